@@ -1,30 +1,20 @@
 //! One query as it is sent, and its way over UDP: it is sent again until there is a response.
 
-use std::io;
-use std::net::SocketAddr;
-use std::os::fd::OwnedFd;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use domain::base::Message;
-use rustix::buffer::spare_capacity;
-use rustix::net::{RecvFlags, SendFlags, recv, send};
-use socket2::{Domain, Socket, Type};
-use tokio::io::Interest;
-use tokio::io::unix::AsyncFd;
 use tokio::time::{Instant, timeout_at};
 
 use super::fault::Fault;
+use super::sockets::UpstreamSockets;
 use super::upstream_query::UpstreamQuery;
 use super::wire_answer::{FLAGS, HEADER, TYPE_AND_CLASS};
-use crate::watched::watch_to_read;
 
 /// How long to wait after each time that the query was sent. Some resolvers drop a query that takes long, and answer the
 /// next one from their cache.
 const PAUSES_MS: [u64; 5] = [1000, 1500, 1500, 2000, 2000];
-/// The longest response that is ever asked for.
-const MAX_DATAGRAM: usize = 4096;
 /// The bit that differs between lower and upper case.
 const CASE: u8 = 0x20;
 
@@ -55,26 +45,18 @@ impl SentQuery {
     }
 
     /// Sends the query from a random port and returns the first response to it.
-    pub(super) async fn exchange(&self, upstream: SocketAddr) -> Result<Message<Bytes>, Fault> {
-        let socket = connect(upstream)?;
-        let mut buffer = Vec::with_capacity(MAX_DATAGRAM);
-        // The first time it is sent at once. There is room in the buffer of a socket that sends so little.
-        let send = |socket: &OwnedFd| send(socket, &self.message, SendFlags::empty()).map_err(io::Error::from);
-        send(&socket)?;
-        let socket = watch_to_read(socket)?;
-        for (times, pause) in PAUSES_MS.into_iter().enumerate() {
-            if times > 0 {
-                send(socket.get_ref())?;
-            }
+    pub(super) async fn exchange(&self, sockets: &UpstreamSockets) -> Result<Message<Bytes>, Fault> {
+        let socket = sockets.connect().await?;
+        for pause in PAUSES_MS {
+            socket.send(&self.message)?;
             let end = Instant::now() + Duration::from_millis(pause);
-            while let Ok(received) = timeout_at(end, receive(&socket, &mut buffer)).await {
-                received?;
+            while let Ok(received) = timeout_at(end, socket.receive()).await {
+                let received = received?;
                 // A response to another query can be a forged one, and the real one still comes.
-                if self.is_answered_by(&buffer) {
-                    // The buffer is larger than most answers, which may be kept.
-                    return Message::from_octets(Bytes::copy_from_slice(&buffer)).map_err(|_| Fault::Malformed);
+                if self.is_answered_by(&received) {
+                    socket.finish();
+                    return Message::from_octets(received.into()).map_err(|_| Fault::Malformed);
                 }
-                buffer.clear();
             }
         }
         Err(Fault::Silent)
@@ -120,18 +102,6 @@ impl SentQuery {
         restored.get_mut(name).ok_or(Fault::Malformed)?.copy_from_slice(&self.name);
         Message::from_octets(restored.freeze()).map_err(|_| Fault::Malformed)
     }
-}
-
-async fn receive(socket: &AsyncFd<OwnedFd>, buffer: &mut Vec<u8>) -> io::Result<usize> {
-    let receive = |socket: &OwnedFd| Ok(recv(socket, spare_capacity(buffer), RecvFlags::empty())?.0);
-    socket.async_io(Interest::READABLE, receive).await
-}
-
-/// A socket for one query. The system chooses a random port.
-fn connect(upstream: SocketAddr) -> io::Result<OwnedFd> {
-    let socket = Socket::new(Domain::for_address(upstream), Type::DGRAM.nonblocking().cloexec(), None)?;
-    socket.connect(&upstream.into())?;
-    Ok(socket.into())
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@
 //!  │       ├─ transport  queries over UDP (`plain`, `datagram`), TCP and TLS (`streams`), HTTPS (`requests`), or from the
 //!  │       │   │           root (`from_root`)
 //!  │       │   ├─ habits      how an old server has to be asked
+//!  │       │   ├─ sockets     a random port for each query
 //!  │       │   ├─ connection  the connection that queries share
 //!  │       │   └─ fault       why there is no usable answer
 //!  │       └─ validator  DNSSEC, and why an answer is invalid (`bogus`)
@@ -53,6 +54,7 @@ mod response;
 mod route;
 mod settings;
 mod slot;
+mod sockets;
 mod streams;
 #[cfg(test)]
 mod tests;

@@ -15,6 +15,7 @@ use super::datagram::SentQuery;
 use super::message_records::records;
 use super::resolver::Resolver;
 use super::settings::{UpstreamAddress, UpstreamProtocol};
+use super::sockets::UpstreamSockets;
 use super::streams::StreamTransport;
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
 use crate::vocabulary::{OutsideQuestion, ParentAnswer};
@@ -88,7 +89,8 @@ fn question(name: &Name, rtype: RecordType) -> OutsideQuestion {
 async fn ask(server: SocketAddr, zone: &Name) -> Option<ParentAnswer> {
     let query = UpstreamQuery { is_recursive: false, ..UpstreamQuery::from(&question(zone, RecordType::DS)) };
     let exchange = async {
-        let response = SentQuery::new(&query, rand::random(), Some(UDP_PAYLOAD)).exchange(server).await.ok()?;
+        let sockets = UpstreamSockets::new(server, 1);
+        let response = SentQuery::new(&query, rand::random(), Some(UDP_PAYLOAD)).exchange(&sockets).await.ok()?;
         if !response.header().tc() {
             return Some(response);
         }

@@ -16,7 +16,6 @@ use domain::base::Message;
 use domain::base::iana::Rcode;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use tokio::sync::Semaphore;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -24,6 +23,7 @@ use super::datagram::SentQuery;
 use super::fault::Fault;
 use super::habits::{Habits, Way};
 use super::settings::UpstreamAddress;
+use super::sockets::UpstreamSockets;
 use super::streams::StreamTransport;
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
 
@@ -39,9 +39,7 @@ const LONG_PAYLOAD: u16 = 4096;
 /// An upstream over UDP and TCP.
 #[derive(Debug)]
 pub(super) struct PlainTransport {
-    upstream: UpstreamAddress,
-    /// One permit for each socket.
-    sockets: Semaphore,
+    sockets: UpstreamSockets,
     streams: StreamTransport,
     habits: Mutex<Habits>,
 }
@@ -50,8 +48,7 @@ impl PlainTransport {
     /// At most `sockets` queries are on their way over UDP.
     pub(super) fn new(upstream: &UpstreamAddress, sockets: usize) -> PlainTransport {
         PlainTransport {
-            upstream: upstream.clone(),
-            sockets: Semaphore::new(sockets),
+            sockets: UpstreamSockets::new(upstream.socket, sockets),
             streams: StreamTransport::new(upstream, None),
             habits: Mutex::default(),
         }
@@ -68,14 +65,13 @@ impl PlainTransport {
             (habits.way(now), habits.patience(now))
         };
         let mut first = pin!(self.ask_in(way, query));
-        let early = timeout(patience, &mut first).await;
-        if let Ok(Ok(response)) = &early
-            && !refuses_format(response)
-        {
-            self.habits().answered(way, Instant::now().into_std());
-            return Ok(response.clone());
+        match timeout(patience, &mut first).await {
+            Ok(Ok(response)) if !refuses_format(&response) => {
+                self.habits().answered(way, Instant::now().into_std());
+                Ok(response)
+            }
+            early => Box::pin(self.ask_in_all(way, early, first, query)).await,
         }
-        Box::pin(self.ask_in_all(way, early, first, query)).await
     }
 
     /// Asks in the other ways too, while the first one may still be answered.
@@ -134,7 +130,7 @@ impl PlainTransport {
         let has_fixed_letters = self.habits().changes_letters(Instant::now().into_std());
         let bits = if has_fixed_letters { [0; 32] } else { rand::random() };
         let sent = SentQuery::new(query, rand::random(), payload).with_letters(bits);
-        let response = self.exchange(&sent).await?;
+        let response = sent.exchange(&self.sockets).await?;
         let has_letters = has_fixed_letters || sent.has_same_letters(&response);
         if has_letters && !response.header().tc() {
             return sent.with_own_letters(response);
@@ -156,7 +152,7 @@ impl PlainTransport {
             return match (answered, payload) {
                 (Err(_), Some(_)) => {
                     let sent = SentQuery::new(query, rand::random(), Some(LONG_PAYLOAD)).with_letters(bits);
-                    let response = self.exchange(&sent).await?;
+                    let response = sent.exchange(&self.sockets).await?;
                     if response.header().tc() { Err(Fault::Silent) } else { sent.with_own_letters(response) }
                 }
                 (answered, _) => answered,
@@ -167,11 +163,6 @@ impl PlainTransport {
         }
         self.habits().has_changed_letters(Instant::now().into_std());
         sent.with_own_letters(response)
-    }
-
-    async fn exchange(&self, query: &SentQuery) -> Result<Message<Bytes>, Fault> {
-        let _permit = self.sockets.acquire().await.expect("it is never closed");
-        query.exchange(self.upstream.socket).await
     }
 }
 
