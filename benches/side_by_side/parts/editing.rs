@@ -33,9 +33,9 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const EDIT_PATIENCE: Duration = Duration::from_secs(30);
 /// How often servers are queried for an edit, and how long to wait for an answer.
 const ASK_EVERY: Duration = Duration::from_micros(500);
-/// The number of measured edits of each server in a round.
+/// The number of Grapevine's measured edits in a round.
 const EDITS: usize = 100;
-/// The same for NSD, which takes about a second for each.
+/// The same for Knot and NSD, which take about a second for each.
 const SLOW_EDITS: usize = 10;
 const SUSTAINED: u32 = 1000;
 
@@ -52,7 +52,7 @@ pub(crate) fn propagation(options: &Options) -> io::Result<()> {
     for (kind, size) in CLUSTERS {
         let scratch = tempfile::Builder::new().prefix("grapevine-bench-").tempdir()?;
         let cluster = Cluster::start(kind, size, options.port, scratch.path())?;
-        let count = if kind == Kind::Nsd { SLOW_EDITS } else { EDITS } * options.rounds as usize;
+        let count = if kind == Kind::Grapevine { EDITS } else { SLOW_EDITS } * options.rounds as usize;
         let took = cluster.time_edits(count)?;
         let (spread, p99) = (Spread::of(took.clone()), percentile(took, 99));
         rows.push(vec![size.to_string(), kind.to_string(), count.to_string(), cell(spread, 1), format!("{p99:.1}")]);
