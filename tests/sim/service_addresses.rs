@@ -27,6 +27,9 @@ const ASTRAY_MS: u64 = 2500;
 /// be, and some more for the handover.
 const QUIET_MS: u64 = (60_000 << 5) + 130_000;
 
+/// The longest time that a busy machine takes to set an address during a planned stop.
+const SETTING_MS: u64 = 1200;
+
 /// One in this many seeds waits for the spreading.
 const LONG: u64 = 20;
 
@@ -37,6 +40,10 @@ struct Machine {
     is_up: bool,
     /// The addresses of its kernel, and when they end unless they are renewed.
     kernel: BTreeMap<IpAddr, u64>,
+    /// The addresses that the node has taken and its kernel does not have yet, and when it gets them.
+    setting: BTreeMap<IpAddr, u64>,
+    /// The addresses that it has last reported to its node as set.
+    reported: BTreeSet<IpAddr>,
     side: bool,
 }
 
@@ -64,6 +71,8 @@ struct World {
     /// A member that was taken for a machine outside the cluster.
     mistaken: Option<String>,
     loss: u32,
+    /// How long machines take to set an address.
+    setting_ms: u64,
     /// Since when nobody holds an address on each side.
     missing: BTreeMap<(IpAddr, bool), u64>,
     report: Report,
@@ -80,6 +89,8 @@ impl World {
             stopped_until_ms: 0,
             is_up: true,
             kernel: BTreeMap::new(),
+            setting: BTreeMap::new(),
+            reported: BTreeSet::new(),
             side: false,
         };
         let machines = (0..count).map(machine).collect();
@@ -96,6 +107,7 @@ impl World {
             seen,
             mistaken: None,
             loss: 0,
+            setting_ms: 0,
             missing,
             report,
         };
@@ -108,6 +120,8 @@ impl World {
     fn begin(&mut self, index: usize) {
         self.machines[index].holder = Holder::new(format!("ns{index}"), self.now_ms);
         self.machines[index].is_up = true;
+        self.machines[index].setting.clear();
+        self.machines[index].reported.clear();
         self.event(index, HolderEvent::Addresses(self.addresses.iter().copied().collect()));
     }
 
@@ -121,10 +135,13 @@ impl World {
             match effect {
                 HolderEffect::Take(address) => {
                     self.report.count("addresses taken");
-                    self.machines[index].kernel.insert(address, now_ms + LIFETIME_MS);
-                    self.announce(index, address);
+                    self.machines[index].setting.insert(address, now_ms + self.setting_ms);
                 }
-                HolderEffect::Release(address) => drop(self.machines[index].kernel.remove(&address)),
+                HolderEffect::Release(address) => {
+                    self.machines[index].kernel.remove(&address);
+                    self.machines[index].setting.remove(&address);
+                }
+                HolderEffect::Announce(address) if self.machines[index].setting.contains_key(&address) => {}
                 HolderEffect::Announce(address) | HolderEffect::Defend(address) => self.announce(index, address),
                 HolderEffect::Probe(address) => {
                     for other in self.having(address, index) {
@@ -146,6 +163,19 @@ impl World {
                     }
                 }
             }
+        }
+    }
+
+    /// Lets a machine set the addresses that are due, renew the others, and report them to its node.
+    fn set_addresses(&mut self, index: usize) {
+        let (machine, now_ms) = (&mut self.machines[index], self.now_ms);
+        let due: Vec<(IpAddr, u64)> = machine.setting.extract_if(.., |_, at_ms| *at_ms <= now_ms).collect();
+        let set: BTreeSet<IpAddr> = machine.holder.held().filter(|held| !machine.setting.contains_key(held)).collect();
+        machine.kernel.extend(set.iter().map(|address| (*address, now_ms + LIFETIME_MS)));
+        due.into_iter().for_each(|(address, _)| self.announce(index, address));
+        if self.machines[index].reported != set {
+            self.machines[index].reported.clone_from(&set);
+            self.event(index, HolderEvent::OnMachine(set));
         }
     }
 
@@ -198,8 +228,7 @@ impl World {
             for index in 0..self.machines.len() {
                 if self.runs(index) {
                     self.event(index, HolderEvent::Tick);
-                    let (machine, end_ms) = (&mut self.machines[index], self.now_ms + LIFETIME_MS);
-                    machine.kernel.extend(machine.holder.held().map(|address| (address, end_ms)));
+                    self.set_addresses(index);
                 }
                 let now_ms = self.now_ms;
                 self.machines[index].kernel.retain(|_, end| *end > now_ms);
@@ -265,7 +294,7 @@ impl World {
             0 | 1 if self.machines[index].is_up => {
                 self.report.count("crashes");
                 self.machines[index].is_up = false;
-                // Either its helper removes the addresses at once, or the kernel does so later.
+                // Either its setter removes the addresses at once, or the kernel does so later.
                 if self.rng.random() {
                     self.machines[index].kernel.clear();
                 }
@@ -306,9 +335,10 @@ impl World {
         self.clients.iter_mut().for_each(|client| client.side = false);
     }
 
-    /// A planned stop: no address is without a holder for a moment, if the network works.
+    /// A planned stop: no address is without a holder for a moment, if the network works. The other machines can be busy.
     fn stop_in_order(&mut self, index: usize) -> Result<(), String> {
         self.report.count("planned stops");
+        self.setting_ms = if self.rng.random() { 0 } else { self.rng.random_range(0..SETTING_MS) };
         self.event(index, HolderEvent::Fitness(Fitness::Stopping));
         let end_ms = self.now_ms + 5000;
         let held: BTreeSet<IpAddr> = self.machines[index].kernel.keys().copied().collect();
@@ -322,6 +352,7 @@ impl World {
                 break;
             }
         }
+        self.setting_ms = 0;
         let has_other = (0..self.machines.len()).any(|other| other != index && self.runs(other));
         if is_whole && has_other && self.runs(index) && self.now_ms <= end_ms {
             for address in held {

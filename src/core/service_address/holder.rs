@@ -47,6 +47,8 @@ pub enum HolderEvent {
     Fitness(Fitness),
     /// Another machine in this network says that it has an address.
     Seen(Sighting),
+    /// The addresses that this machine has set and announced. On a busy machine, that can be long after [`HolderEffect::Take`].
+    OnMachine(BTreeSet<IpAddr>),
 }
 
 /// Something to be done.
@@ -77,6 +79,8 @@ pub struct Holder {
     fitness: Fitness,
     fit_since_ms: u64,
     addresses: BTreeMap<IpAddr, Own>,
+    /// The addresses that the machine has.
+    on_machine: BTreeSet<IpAddr>,
     peers: BTreeMap<String, Neighbour>,
     /// Until then the node only listens.
     listens_until_ms: u64,
@@ -88,6 +92,8 @@ pub struct Holder {
 #[derive(Clone, Debug)]
 struct Own {
     part: AddressPart,
+    /// Whether it was handed over to this node, and the machine does not have it yet.
+    is_arriving: bool,
     /// The greatest term of any holder.
     term: u64,
     /// When this node took it, or began to hand it over.
@@ -136,6 +142,7 @@ impl Own {
     fn new(now_ms: u64) -> Own {
         Own {
             part: AddressPart::Ready,
+            is_arriving: false,
             term: 0,
             since_ms: now_ms,
             taken_over_ms: None,
@@ -144,6 +151,12 @@ impl Own {
             next_announcement_ms: 0,
             others: OtherMachines::default(),
         }
+    }
+
+    /// The part that heartbeats state. The previous holder removes the address soon after it hears a claim, so the claim waits until
+    /// this machine has the address.
+    fn stated_part(&self) -> AddressPart {
+        if self.is_arriving { AddressPart::Ready } else { self.part.clone() }
     }
 
     /// Whether the node holds the address, and no other member can still have it.
@@ -165,6 +178,7 @@ impl Holder {
             fitness: Fitness::Fit,
             fit_since_ms: now_ms,
             addresses: BTreeMap::new(),
+            on_machine: BTreeSet::new(),
             peers: BTreeMap::new(),
             listens_until_ms: now_ms + LISTEN_MS,
             next_beat_ms: now_ms,
@@ -182,12 +196,16 @@ impl Holder {
             HolderEvent::Addresses(addresses) => self.set_addresses(&addresses, now_ms, &mut effects),
             HolderEvent::Fitness(fitness) => self.set_fitness(fitness, now_ms),
             HolderEvent::Seen(sighting) => self.see(sighting, now_ms, &mut effects),
+            HolderEvent::OnMachine(addresses) => self.on_machine = addresses,
         }
         self.notice_absent(now_ms);
         for address in self.addresses.keys().copied().collect::<Vec<_>>() {
-            let before = self.addresses[&address].part.clone();
+            let before = self.addresses[&address].stated_part();
             self.decide(address, now_ms, &mut effects);
-            if self.addresses[&address].part != before {
+            if self.on_machine.contains(&address) {
+                self.own(address).is_arriving = false;
+            }
+            if self.addresses[&address].stated_part() != before {
                 self.next_beat_ms = now_ms;
             }
         }
@@ -425,6 +443,7 @@ impl Holder {
             // A node that is cut off notices the silence of the others one by one, and cannot know yet whether it is.
             let claim = Claim { heard_others: is_handed_over, term: own.term };
             (own.part, own.since_ms, own.orphaned_ms) = (AddressPart::Holds(claim), now_ms, None);
+            own.is_arriving = is_handed_over;
             own.announce(now_ms);
             // Taking it announces it.
             own.next_announcement_ms += ANNOUNCE_EVERY_MS;
@@ -457,7 +476,7 @@ impl Holder {
             fitness: self.fitness,
             fit_for_ms: if self.fitness == Fitness::Fit { now_ms - self.fit_since_ms } else { 0 },
             next_ms: if is_busy { BEAT_MS } else { QUIET_BEAT_MS },
-            parts: self.addresses.iter().map(|(address, own)| (*address, own.part.clone())).collect(),
+            parts: self.addresses.iter().map(|(address, own)| (*address, own.stated_part())).collect(),
         }
     }
 }

@@ -87,6 +87,17 @@ fn an_address_is_handed_over_before_it_is_removed() {
 }
 
 #[test]
+fn an_address_that_is_handed_over_is_claimed_only_when_the_machine_has_it() {
+    let mut node = One::new();
+    let offer = Some(beat("ns2", Fitness::Stopping, AddressPart::HandsOver(claim(3), "ns1".to_owned())));
+    assert_eq!(node.run(1200, offer), [HolderEffect::Take(ADDRESS)]);
+    assert_eq!(node.holder.heartbeat(node.now_ms).parts[0].1, AddressPart::Ready);
+    let effects = node.holder.handle(HolderEvent::OnMachine([ADDRESS].into()), node.now_ms);
+    let [HolderEffect::Send(heartbeat)] = &effects[..] else { panic!("one heartbeat at once: {effects:?}") };
+    assert_eq!(heartbeat.parts[0].1, AddressPart::Holds(claim(4)));
+}
+
+#[test]
 fn a_node_that_returns_gets_its_address_back_after_a_minute() {
     let (mut node, mut other) = (One::new(), "ns2");
     // One of these names comes before this node for the address.

@@ -306,6 +306,9 @@ impl HolderThread {
     }
 
     fn tick(&mut self) {
+        if let Some(outcome) = self.permission.outcome() {
+            self.follow_outcome(outcome);
+        }
         for link in self.holders.keys().copied().collect::<Vec<_>>() {
             self.event(link, HolderEvent::Tick);
         }
@@ -321,10 +324,17 @@ impl HolderThread {
         let held = self.holders.iter().flat_map(|(link, it)| it.holder.held().map(|address| (address, *link)));
         let hold: Vec<HeldAddress> = held.map(|(address, link)| HeldAddress { address, link }).collect();
         let orders = Orders { hold, ..std::mem::take(&mut self.next_orders) };
-        let OrderOutcome { failures, seen } = match self.permission.order(&orders) {
-            Ok(outcome) => outcome.unwrap_or_default(),
-            Err(reason) => return orders.hold.iter().for_each(|held| self.fail(held.address, &reason)),
-        };
+        if let Err(reason) = self.permission.order(&orders) {
+            orders.hold.iter().for_each(|held| self.fail(held.address, &reason));
+            self.follow_outcome(OrderOutcome::default());
+        }
+    }
+
+    fn follow_outcome(&mut self, OrderOutcome { set, failures, seen }: OrderOutcome) {
+        for link in self.holders.keys().copied().collect::<Vec<_>>() {
+            let on_link = set.iter().filter(|held| held.link == link).map(|held| held.address);
+            self.event(link, HolderEvent::OnMachine(on_link.collect()));
+        }
         for (address, reason) in failures {
             self.fail(address, &reason);
         }

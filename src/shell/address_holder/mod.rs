@@ -23,5 +23,5 @@ pub use holder_state::HolderState;
 pub use holder_thread::{HolderPorts, HolderThread};
 pub use own_answer::ask_itself;
 pub use setter::run;
-pub use setter_process::{AddressPermission, AddressSetter};
+pub use setter_process::{AddressPermission, AddressSetter, LoopbackAddresses};
 pub use trial::refusal;

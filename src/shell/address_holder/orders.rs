@@ -26,9 +26,11 @@ pub(super) struct HeldAddress {
     pub(super) link: u32,
 }
 
-/// The results. They are sent when the failures change, and for each other machine.
+/// The results. They are sent when they change, and for each other machine.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct OrderOutcome {
+    /// The addresses that the machine has now.
+    pub(super) set: Vec<HeldAddress>,
     /// The addresses that could not be set, with the reasons.
     pub(super) failures: Vec<(IpAddr, String)>,
     /// The machines that say that they have an address of this one.

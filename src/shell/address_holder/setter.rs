@@ -137,8 +137,9 @@ impl Setter {
         if !orders.announce.is_empty() || !orders.probe.is_empty() {
             self.tell_network(orders, &mut outcome);
         }
-        let on_cables = self.held.iter().filter(|(_, (link, _))| *link != LOOPBACK);
-        outcome.seen = self.watches.look(on_cables.map(|(address, (link, _))| (*address, *link)));
+        outcome.set = self.held.iter().map(|(&address, &(link, _))| HeldAddress { address, link }).collect();
+        let on_cables = outcome.set.iter().filter(|held| held.link != LOOPBACK);
+        outcome.seen = self.watches.look(on_cables.map(|held| (held.address, held.link)));
         outcome
     }
 

@@ -57,38 +57,54 @@ impl AddressPermission {
         }
     }
 
-    /// Passes on orders, and starts the process if it does not run yet. Returns the outcome if it has changed. An error says
-    /// why nothing is set.
-    pub(super) fn order(&mut self, orders: &Orders) -> Result<Option<OrderOutcome>, String> {
+    /// Passes on orders, and starts the process if it does not run yet. An error says why nothing is set.
+    pub(super) fn order(&mut self, orders: &Orders) -> Result<(), String> {
         if matches!(self, AddressPermission::OnDemand) && !orders.hold.is_empty() {
             let started = AddressSetter::start();
             *self = AddressPermission::Given(
                 started.map_err(|error| format!("the process that sets addresses does not start: {error}"))?,
             );
         }
-        let AddressPermission::Given(setter) = self else { return Ok(None) };
-        let (sent, outcome) = (setter.order(orders), setter.outcome());
-        if let Err(error) = sent {
+        let AddressPermission::Given(setter) = self else { return Ok(()) };
+        if let Err(error) = setter.order(orders) {
             let is_root = rustix::process::geteuid().is_root();
             *self = if is_root { AddressPermission::OnDemand } else { AddressPermission::Missing };
             return Err(format!("the process that sets addresses has ended: {error}"));
         }
-        Ok(outcome)
+        Ok(())
+    }
+
+    /// The next change in the results of the orders, if the process has reported one.
+    pub(super) fn outcome(&mut self) -> Option<OrderOutcome> {
+        let AddressPermission::Given(setter) = self else { return None };
+        setter.outcome()
     }
 
     /// Keeps these addresses on the loopback interface, where no other machine of the network sees them. This has to be repeated
-    /// several times a second. Returns the addresses that cannot be set, if that has changed. An error concerns all.
-    pub fn hold_on_loopback(
-        &mut self,
-        addresses: &BTreeSet<IpAddr>,
-    ) -> Result<Option<BTreeMap<IpAddr, String>>, String> {
-        if matches!(self, AddressPermission::Missing) {
-            return Err(NO_PERMISSION.to_owned());
-        }
+    /// several times a second. Returns the result if it has changed.
+    pub fn hold_on_loopback(&mut self, addresses: &[IpAddr]) -> Option<LoopbackAddresses> {
         let hold = addresses.iter().map(|address| HeldAddress { address: *address, link: LOOPBACK }).collect();
-        let outcome = self.order(&Orders { hold, ..Orders::default() })?;
-        Ok(outcome.map(|outcome| outcome.failures.into_iter().collect()))
+        let ordered = match self {
+            AddressPermission::Missing => Err(NO_PERMISSION.to_owned()),
+            _ => self.order(&Orders { hold, ..Orders::default() }),
+        };
+        if let Err(reason) = ordered {
+            let failures = addresses.iter().map(|address| (*address, reason.clone())).collect();
+            return Some(LoopbackAddresses { set: BTreeSet::new(), failures });
+        }
+        let OrderOutcome { set, failures, .. } = self.outcome()?;
+        let set = set.iter().map(|held| held.address).collect();
+        Some(LoopbackAddresses { set, failures: failures.into_iter().collect() })
     }
+}
+
+/// The service addresses on the loopback interface.
+#[derive(Debug, Default)]
+pub struct LoopbackAddresses {
+    /// The addresses that the machine has.
+    pub set: BTreeSet<IpAddr>,
+    /// The addresses that cannot be set, with the reasons.
+    pub failures: BTreeMap<IpAddr, String>,
 }
 
 /// The way out if the node may not set addresses.

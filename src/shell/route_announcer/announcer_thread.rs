@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use super::connection::{Connection, News};
 use super::next_hop::{next_hop, router_id};
 use super::path_link::{PathReceivers, sender};
-use crate::address_holder::AddressPermission;
+use crate::address_holder::{AddressPermission, LoopbackAddresses};
 use crate::bgp::{Neighbour, PathEvent, PathWatch, Preference, Route, Session, SessionEffect, SessionEvent, Standing};
 use crate::netlink::{Link, links};
 use crate::vocabulary::RouterSession;
@@ -58,9 +58,8 @@ pub struct RouteAnnouncer {
     ports: AnnouncerPorts,
     receivers: PathReceivers,
     links: Vec<Link>,
-    /// The addresses that this machine was to have at the last order, and those that it cannot have.
-    ordered: BTreeSet<IpAddr>,
-    failures: BTreeMap<IpAddr, String>,
+    /// Only addresses that the machine has are announced.
+    loopback: LoopbackAddresses,
     began: Instant,
 }
 
@@ -104,15 +103,14 @@ impl RouteAnnouncer {
             ports,
             receivers: PathReceivers::default(),
             links,
-            ordered: BTreeSet::new(),
-            failures: BTreeMap::new(),
+            loopback: LoopbackAddresses::default(),
             began: Instant::now(),
         }
     }
 
     /// Runs until the node has stopped announcing, or ends.
     pub fn run(mut self) {
-        let (mut next_order, mut next_look, mut ready) = (self.began, self.began, BTreeSet::new());
+        let (mut next_order, mut next_look) = (self.began, self.began);
         loop {
             std::thread::sleep(TICK);
             let offer = self.ports.offer.borrow().clone();
@@ -124,15 +122,12 @@ impl RouteAnnouncer {
             }
             if Instant::now() >= next_order {
                 next_order = Instant::now() + ORDER_EVERY;
-                // By now the last order is carried out, or has failed.
-                ready = self.ordered.clone();
                 self.set_addresses();
-                ready.retain(|address| self.ordered.contains(address) && !self.failures.contains_key(address));
             }
             self.hear_paths();
             let now_ms = self.now_ms();
             for peer in &mut self.peers {
-                let routes = peer.routes(offer.standing, &offer.addresses & &ready, &self.links);
+                let routes = peer.routes(offer.standing, &offer.addresses & &self.loopback.set, &self.links);
                 peer.event(SessionEvent::Routes(routes), now_ms);
                 peer.look(now_ms);
             }
@@ -154,15 +149,13 @@ impl RouteAnnouncer {
 
     /// Keeps the addresses on the loopback interface, also while they are not announced: packets can be on their way.
     fn set_addresses(&mut self) {
-        self.ordered = self.ports.addresses.borrow().iter().copied().collect();
-        match self.permission.hold_on_loopback(&self.ordered) {
-            Ok(None) => {}
-            Ok(Some(failures)) => self.failures = failures,
-            Err(reason) => self.failures = self.ordered.iter().map(|address| (*address, reason.clone())).collect(),
+        let wanted = self.ports.addresses.borrow().clone();
+        if let Some(changed) = self.permission.hold_on_loopback(&wanted) {
+            self.loopback = changed;
         }
         self.ports.failures.send_if_modified(|known| {
-            let is_new = *known != self.failures;
-            known.clone_from(&self.failures);
+            let is_new = *known != self.loopback.failures;
+            known.clone_from(&self.loopback.failures);
             is_new
         });
     }
