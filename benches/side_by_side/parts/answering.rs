@@ -184,9 +184,9 @@ pub(super) fn table(report: &mut Report, samples: &Samples, kinds: &[Kind], at: 
         let mut row = vec![kind.to_string(), bytes.map_or_else(String::new, |of| format!("{:.1}", of.median))];
         for at in at {
             row.push(cell(samples.spread(at.rate, kind), 0));
-            let part = |key| samples.spread(key, kind).map_or(f64::NAN, |of| of.median);
-            row.push(format!("{:.2} + {:.2}", part(at.user), part(at.system)));
-            row.push(format!("{:.2}", part(at.lost)));
+            let part = |key| samples.spread(key, kind).map_or_else(|| "–".to_owned(), |of| format!("{:.2}", of.median));
+            row.push(format!("{} + {}", part(at.user), part(at.system)));
+            row.push(part(at.lost));
         }
         row
     };
