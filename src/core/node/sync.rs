@@ -45,8 +45,8 @@ pub(super) struct Synchronisation {
     transfers: Transfers,
     /// Parts of states that this node was fetching when the transfer was interrupted.
     partials: Partials,
-    /// Whether [`Timer::Announce`] is armed.
-    is_announcing: bool,
+    /// While [`Timer::Announce`] is armed, the number of publications when it was armed.
+    announcing: Option<u64>,
     /// The number of publications at the last announcement.
     announced: u64,
     /// Members to announce to before any hears of this node again. The last is the next.

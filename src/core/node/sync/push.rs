@@ -63,17 +63,23 @@ impl Synchronisation {
 
     /// Announces what was published since the last announcement, after a moment.
     pub(in crate::node) fn announce_soon(&mut self, state: &mut NodeState) {
-        if self.announced != state.durability.publications() && !self.is_announcing {
-            self.is_announcing = true;
+        let publications = state.durability.publications();
+        if self.announced != publications && self.announcing.is_none() {
+            self.announcing = Some(publications);
             let members = state.membership.alive_count();
             let pause = if members <= FEW { ANNOUNCE_SOON } else { ANNOUNCE_SOON_EACH * members as u32 };
             state.out.arm(pause, Timer::Announce);
         }
     }
 
+    /// Announces the new version. In a larger cluster that waits while edits keep coming and the next versions still fit into the
+    /// announcement: it would be outdated at once, and all members together send the square of their number in datagrams.
     pub(in crate::node) fn on_announce_timer(&mut self, state: &mut NodeState) {
-        self.is_announcing = false;
-        self.announce(state);
+        let has_changed_again = self.announcing.take() != Some(state.durability.publications());
+        let can_wait = state.membership.alive_count() > FEW && self.points.len() <= MAX_POINTS / 2;
+        if !(has_changed_again && can_wait) {
+            self.announce(state);
+        }
     }
 
     /// Tells members which version this node serves.

@@ -11,6 +11,19 @@ use crate::zone::{Change, Record, RecordKey};
 
 const NODES: usize = 70;
 
+fn add_address(world: &mut World, at: usize, last: u8) {
+    let RecordKey { owner, rtype, rdata } = a("new.corp.example.", last);
+    world.edit(at, &[Change::Add(Record { owner, rtype, ttl: 60, rdata })]).expect("an edit");
+}
+
+fn assert_all_know_that_they_agree(world: &World) {
+    let all = world.nodes.len();
+    for node in &world.nodes {
+        let view = node.view(world.now());
+        assert!(view.zones.iter().all(|zone| (zone.same_on, zone.live) == (all, all)), "{}", view.name);
+    }
+}
+
 #[test]
 fn every_member_is_told_before_any_is_told_again() {
     let mut world = World::new(NODES);
@@ -19,13 +32,24 @@ fn every_member_is_told_before_any_is_told_again() {
     let told: BTreeSet<SocketAddr> = (0..3).flat_map(|_| sync.next_to_announce(state)).collect();
     assert_eq!(told.len(), NODES - 1);
     // So all nodes know within seconds that all have the same zones.
-    let RecordKey { owner, rtype, rdata } = a("new.corp.example.", 7);
-    world.edit(3, &[Change::Add(Record { owner, rtype, ttl: 60, rdata })]).expect("an edit");
+    add_address(&mut world, 3, 7);
     world.pass(6_000);
-    for node in &world.nodes {
-        let view = node.view(world.now());
-        assert!(view.zones.iter().all(|zone| (zone.same_on, zone.live) == (NODES, NODES)), "{}", view.name);
+    assert_all_know_that_they_agree(&world);
+}
+
+#[test]
+fn a_stream_of_edits_is_announced_seldom_and_its_end_soon() {
+    let (nodes, edits) = (20, 100);
+    let mut world = World::new(nodes);
+    world.pass(5_000);
+    world.datagrams = 0;
+    for edit in 0..edits {
+        add_address(&mut world, edit % nodes, edit as u8);
+        world.pass(20);
     }
+    assert!(world.datagrams < 4 * nodes * edits, "{} datagrams", world.datagrams);
+    world.pass(150);
+    assert_all_know_that_they_agree(&world);
 }
 
 #[test]

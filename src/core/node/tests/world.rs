@@ -76,6 +76,8 @@ pub(in crate::node) struct World {
     /// The zones that the servers of each node use, after its first publication.
     pub(in crate::node) published: BTreeMap<usize, Arc<ZoneSet>>,
     pub(in crate::node) reports: Vec<(usize, Severity, String)>,
+    /// The number of datagrams that were sent.
+    pub(in crate::node) datagrams: usize,
     /// Every request that arrived, with its sender.
     pub(in crate::node) requests: Vec<(usize, Request)>,
     /// How many more requests for chunks are answered. Later ones fail.
@@ -106,6 +108,7 @@ impl World {
             full: BTreeSet::new(),
             published: BTreeMap::new(),
             reports: Vec::new(),
+            datagrams: 0,
             requests: Vec::new(),
             chunks_left: usize::MAX,
             asked: Vec::new(),
@@ -174,6 +177,7 @@ impl World {
         match effect {
             Effect::SendDatagram { to, payload } => {
                 let to = self.index_of(to);
+                self.datagrams += 1;
                 if self.reaches(at, to) {
                     self.events.push_back((to, Event::Datagram { from: self.addresses[at], payload }));
                 }
