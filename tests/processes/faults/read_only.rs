@@ -58,8 +58,9 @@ impl Ext4 {
     /// Unmounts it, repairs it and mounts it again.
     fn mend(&self) {
         assert!(run("umount", &[&self.at]).status.success());
-        // A process in a namespace of its own has a copy of all mounts, and the file system stays as it is until that ends.
-        until("nobody to use the disk", || run("losetup", &["-j", &self.image]).stdout.is_empty());
+        // Processes of other tests can keep the aborted file system mounted in their namespaces, so a copy takes its place.
+        let copy = format!("{}.copy", self.image);
+        fs::copy(&self.image, &copy).and_then(|_| fs::rename(&copy, &self.image)).expect("room for a copy");
         // 1: errors were corrected.
         let code = run("e2fsck", &["-fp", &self.image]).status.code();
         assert!(matches!(code, Some(0 | 1)), "{code:?}");
