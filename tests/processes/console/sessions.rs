@@ -73,7 +73,7 @@ fn wrong_passwords_slow_a_client_down_on_all_nodes_together() {
 #[test]
 #[ignore = "needs root: makes network namespaces"]
 fn a_session_at_a_service_address_survives_the_death_of_its_node() {
-    let (scene, net) = (Scene::new(), Net::new("c", 3));
+    let (scene, net) = (Scene::new(), Net::new(3));
     let mut nodes: Vec<Node> = Vec::new();
     for index in 0..2 {
         let mut node = scene.node(&format!("ns{}", index + 1));

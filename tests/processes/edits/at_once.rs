@@ -78,7 +78,7 @@ fn of_two_deployments_at_once_at_least_one_is_told_if_the_zone_is_not_as_declare
 #[test]
 #[ignore = "needs root: makes network namespaces"]
 fn what_two_people_stated_stays_in_sight_until_somebody_decides() {
-    let (scene, net) = (Scene::new(), Net::new("o", 2));
+    let (scene, net) = (Scene::new(), Net::new(2));
     let [mut one, mut two] = ["one", "two"].map(|name| scene.node(name));
     net.place(&mut one, 0, 5300);
     net.place(&mut two, 1, 5300);

@@ -122,7 +122,7 @@ fn harm(nodes: &mut [Node], net: &Net, rng: &mut StdRng, rounds: &AtomicUsize, d
 #[ignore = "needs root: makes network namespaces"]
 fn no_edit_is_lost_while_nodes_are_killed_paused_and_cut_off() {
     let (edits, seed) = (number("GRAPEVINE_CHAOS_EDITS", EDITS as u64) as usize, number("GRAPEVINE_CHAOS_SEED", 1));
-    let (scene, net) = (Scene::new(), Net::new("c", NODES));
+    let (scene, net) = (Scene::new(), Net::new(NODES));
     let mut nodes: Vec<Node> = Vec::new();
     for index in 0..NODES {
         let mut node = scene.node(&format!("node{index}"));

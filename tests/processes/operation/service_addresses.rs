@@ -47,7 +47,7 @@ fn await_one_holder(net: &Net, address: &str) -> usize {
 #[test]
 #[ignore = "needs root: makes network namespaces"]
 fn clients_of_a_service_address_get_answers_whichever_machine_is_lost() {
-    let (scene, net) = (Scene::new(), Net::new("s", NODES + 1));
+    let (scene, net) = (Scene::new(), Net::new(NODES + 1));
     let mut nodes = cluster(&scene, &net);
     for (refused, reason) in [
         ("192.0.2.53", "run the command on a node in its network"),
@@ -114,7 +114,7 @@ fn clients_of_a_service_address_get_answers_whichever_machine_is_lost() {
 #[test]
 #[ignore = "needs root: makes network namespaces"]
 fn another_machine_with_a_service_address_is_named_on_all_nodes() {
-    let (scene, net) = (Scene::new(), Net::new("o", NODES + 1));
+    let (scene, net) = (Scene::new(), Net::new(NODES + 1));
     let nodes = cluster(&scene, &net);
     nodes[0].told(&["service", "add", V4, V6]);
     await_one_holder(&net, V4);
@@ -282,7 +282,7 @@ fn measure(server: &str, scene: &Scene, net: &Net, nodes: &mut [Node], mut keepa
 #[test]
 #[ignore = "measures: scripts/takeover runs it"]
 fn takeover_times() {
-    let (scene, net) = (Scene::new(), Net::new("t", NODES + 1));
+    let (scene, net) = (Scene::new(), Net::new(NODES + 1));
     let mut nodes = cluster(&scene, &net);
     println!("| fault | server | address | queries lost | longest gap |\n| --- | --- | --- | ---: | ---: |");
     nodes[0].told(&["service", "add", V4, V6]);

@@ -24,7 +24,7 @@ fn hardware(net: &Net, machine: usize) -> String {
 #[ignore = "needs root: makes network namespaces"]
 fn a_device_keeps_its_group_and_its_name_with_new_addresses_at_another_node() {
     let scene = Scene::new();
-    let net = Net::new("devices", 5);
+    let net = Net::new(5);
     let mut outside = scene.node("outside");
     net.place(&mut outside, OUTSIDE, 53);
     (outside.key, outside.gossip) = (None, ([127, 0, 0, 1], 7946).into());

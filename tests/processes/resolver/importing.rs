@@ -114,7 +114,7 @@ fn answers(net: &Net, server: &str, questions: &Path) -> Vec<(String, BTreeSet<S
 #[ignore = "needs root: makes network namespaces"]
 fn clients_of_dnsmasq_and_unbound_get_the_same_answers_after_the_move() {
     let (scene, household) = (Scene::new(), household());
-    let net = Net::new("moving", 3);
+    let net = Net::new(3);
     let old = address(0, 53).ip().to_string();
     // A node uses only upstreams that answer.
     let mut outside = scene.node("outside");

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use crate::support::harness::*;
+use crate::support::network::unique_name;
 
 /// The address of the Unbound that resolves from the root.
 pub(crate) const UNBOUND: &str = "127.53.0.1";
@@ -23,7 +24,7 @@ impl Internet {
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/internet");
         let copied = run("cp", &["-r", source, text(&scene.path("internet"))]);
         assert!(copied.status.success(), "{}", said(&copied));
-        let mut internet = Internet { space: format!("gv{}{name}", std::process::id()), scene, servers: Vec::new() };
+        let mut internet = Internet { space: format!("{}{name}", unique_name()), scene, servers: Vec::new() };
         let up = internet.script("up.sh").stderr(Stdio::piped()).output().expect("the script runs");
         assert!(up.status.success(), "the small Internet did not start: {}", said(&up));
         let unbound = internet.script("resolvers/run.sh").arg("unbound").spawn().expect("the script runs");

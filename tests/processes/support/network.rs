@@ -1,6 +1,7 @@
 //! Machines in one network: a network namespace each, on one bridge.
 
 use std::net::{Ipv6Addr, SocketAddr};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use crate::support::harness::{Node, PROGRAM, run, said};
 
@@ -15,6 +16,12 @@ pub(crate) fn ip(arguments: &[&str]) {
     assert!(output.status.success(), "ip {arguments:?}: {}", said(&output));
 }
 
+/// A beginning for names of namespaces that no other test has, also in another process.
+pub(crate) fn unique_name() -> String {
+    static NEXT: AtomicUsize = AtomicUsize::new(0);
+    format!("gv{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed))
+}
+
 /// The IPv4 address of a machine.
 pub(crate) fn address(index: usize, port: u16) -> SocketAddr {
     SocketAddr::from(([10, 98, 0, index as u8 + 1], port))
@@ -26,9 +33,9 @@ pub(crate) fn address_v6(index: usize, port: u16) -> SocketAddr {
 }
 
 impl Net {
-    /// Machines in a network with this name, which no other test uses.
-    pub(crate) fn new(name: &str, count: usize) -> Net {
-        let id = format!("gv{}{name}", std::process::id());
+    /// Machines in a network that no other test uses.
+    pub(crate) fn new(count: usize) -> Net {
+        let id = unique_name();
         let net = Net { hub: format!("{id}hub"), spaces: (0..count).map(|index| format!("{id}n{index}")).collect() };
         ip(&["netns", "add", &net.hub]);
         ip(&["-n", &net.hub, "link", "add", "bridge", "type", "bridge"]);

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use super::harness::{Ending, Node, PROGRAM, Scene, run, said, until};
-use super::network::ip;
+use super::network::{ip, unique_name};
 
 pub(crate) const SITES: usize = 3;
 /// The AS of the nodes. Those of the sites' routers follow.
@@ -25,9 +25,9 @@ const BIRD: usize = 2;
 const FRR: usize = 3;
 
 impl Sites {
-    /// Everything but the nodes. The name differs from those of other tests.
+    /// Everything but the nodes. The name is part of the names of its namespaces.
     pub(crate) fn start(scene: &Scene, name: &str) -> Sites {
-        let id = format!("gv{}{name}", std::process::id());
+        let id = format!("{}{name}", unique_name());
         let mut sites = Sites { id, routers: Vec::new(), spaces: Vec::new() };
         let backbone = sites.hub("far");
         for site in 0..SITES {
