@@ -1,6 +1,6 @@
 //! The UDP sockets for queries to one upstream. Each query leaves from a new random port (RFC 5452 §9.2).
 //!
-//! Opening, watching and closing a socket costs more than the query itself, so sockets are used again. Linux frees the port of a
+//! Opening, watching and closing a socket is a tenth of the work for a new name, so sockets are used again. Linux frees the port of a
 //! socket that is disconnected, and chooses a new random one at the next `connect`. An idle socket has no port.
 
 use std::collections::VecDeque;
