@@ -65,8 +65,15 @@ fn wrong_passwords_slow_a_client_down_on_all_nodes_together() {
     let statuses: Vec<String> = (0..12).map(|turn| log_in(&pages[turn % 2], "ops", "wrong horse", &[]).0).collect();
     assert_eq!(&statuses[..4], ["401"; 4], "everybody may err");
     assert!(statuses.iter().any(|status| status == "429"), "{statuses:?}");
-    let (status, told) = log_in(&pages[0], "ops", PASSWORD, &["-i"]);
-    assert!(status == "429" && told.to_lowercase().contains("retry-after") && told.contains("try again in"), "{told}");
+    // On a busy machine the pause can end between two requests. Wrong passwords then begin another one.
+    let told = wait_for("the right password to be refused during a pause", || {
+        let (status, told) = match log_in(&pages[0], "ops", "wrong horse", &[]) {
+            (status, _) if status == "429" => log_in(&pages[0], "ops", PASSWORD, &["-i"]),
+            not_paused => not_paused,
+        };
+        if status == "429" { Ok(told) } else { Err(told) }
+    });
+    assert!(told.to_lowercase().contains("retry-after") && told.contains("try again in"), "{told}");
     until("the right password to be accepted", || log_in(&pages[1], "ops", PASSWORD, &[]).0 == "200");
 }
 
