@@ -92,7 +92,7 @@ pub struct Holder {
 #[derive(Clone, Debug)]
 struct Own {
     part: AddressPart,
-    /// Whether it was handed over to this node, and the machine does not have it yet.
+    /// True from a handover to this node until its machine has set the address.
     is_arriving: bool,
     /// The greatest term of any holder.
     term: u64,
