@@ -26,6 +26,7 @@ mod no_version;
 mod node;
 mod node_config;
 mod outbox;
+mod recent_roots;
 mod show;
 mod state;
 mod sync;

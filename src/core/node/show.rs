@@ -103,8 +103,7 @@ impl Node {
         let published = self.state.durability.published(origin);
         let serves_the_same = |member: &&Identity| {
             let has_same_root = self.sync.peers().get(member.addr).is_some_and(|peer| peer.root == Some(root));
-            has_same_root
-                || is_current && self.sync.peers().serves(member.addr, state.incarnation(), state.version().hash())
+            has_same_root || is_current && self.sync.peers().serves(member.addr, state, &self.state.replica)
         };
         let same =
             if published.is_some() { 1 + self.state.membership.alive().filter(serves_the_same).count() } else { 0 };

@@ -10,6 +10,7 @@ use rand::rngs::StdRng;
 use super::bootstrap::Bootstrap;
 use super::durability::{Durability, Snapshot};
 use super::outbox::{Outbox, Timer};
+use super::recent_roots::RecentRoots;
 use super::wire::{self, WireError};
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::membership::{Membership, Output};
@@ -32,6 +33,7 @@ pub(super) struct NodeState {
     pub(super) replica: Replica,
     pub(super) bootstrap: Bootstrap,
     pub(super) durability: Durability,
+    pub(super) recent_roots: RecentRoots,
     pub(super) rng: StdRng,
     pub(super) out: Outbox,
     /// Members that came or went. [`super::Node`] passes them on to the parts that need to know.
@@ -60,6 +62,7 @@ impl NodeState {
         NodeState {
             bootstrap: Bootstrap::new(config.joins, facts.initialised),
             durability: Durability::new(config.waiting_bytes),
+            recent_roots: RecentRoots::default(),
             config,
             facts,
             membership,
@@ -191,7 +194,9 @@ impl NodeState {
     /// Serves the replica's zones as soon as they are on disk.
     pub(super) fn publish(&mut self) {
         self.bootstrap.end_provisional(self.replica.catalog());
-        self.durability.publish(self.snapshot(), &mut self.out);
+        let snapshot = self.snapshot();
+        self.recent_roots.note(snapshot.root, self.replica.last_change());
+        self.durability.publish(snapshot, &mut self.out);
     }
 
     /// The name of an incarnation's zone. The root stands for one that is gone.

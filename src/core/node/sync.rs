@@ -118,7 +118,7 @@ impl Synchronisation {
             // SWIM has to admit the sender first. Anti-entropy then brings these edits.
             return;
         }
-        self.peers.note(from, gossip.root, gossip.initialised);
+        self.peers.note(from, gossip.root, gossip.initialised, &state.recent_roots);
         self.peers.entry(from).actor = gossip.actor;
         state.compare_actor(gossip.actor);
         if state.bootstrap.is_done() {
@@ -136,9 +136,10 @@ impl Synchronisation {
             }
         }
         let now = state.out.now().mono;
-        let differs = gossip.root != state.replica.root();
+        // A member that is behind has nothing new. It asks for the missing edits itself.
+        let is_behind = self.is_synced && state.recent_roots.find(gossip.root).is_some();
         let recently = self.peers.get(from).and_then(|peer| peer.asked).is_some_and(|at| now < at + ASK_AGAIN);
-        if differs && (gossip.ask || !recently) {
+        if (gossip.ask || !recently && !is_behind) && gossip.root != state.replica.root() {
             self.ask(state, from);
         }
     }

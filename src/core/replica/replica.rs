@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::digest::Accumulator;
 use super::edit::unreceivable;
 use super::edit_error::refuse_reserved;
 use super::history::DEFAULT_ENTRY_BYTES;
+use super::root::{ChangeNumber, Root};
 use super::scratch::catch;
 use super::state::ZoneState;
 use super::wanted::Wanted;
@@ -45,9 +45,7 @@ pub struct Replica {
     unreadable: BTreeMap<IncarnationId, String>,
     /// Writes that delete data found to be useless at the start.
     leftover: Vec<Write>,
-    /// The contribution of each incarnation to the root digest.
-    prints: BTreeMap<IncarnationId, [u8; 40]>,
-    root: Accumulator,
+    root: Root,
     /// Incarnations with staged edits, each with the lowest journal position of these edits.
     pub(super) staged: BTreeMap<IncarnationId, u64>,
     /// Incarnations with staged edits that were removed from the catalog meanwhile.
@@ -190,8 +188,7 @@ impl Replica {
             wanted: BTreeSet::new(),
             unreadable,
             leftover: Vec::new(),
-            prints: BTreeMap::new(),
-            root: Accumulator::default(),
+            root: Root::default(),
             staged: BTreeMap::new(),
             overtaken: BTreeSet::new(),
             forgotten: BTreeSet::new(),
@@ -285,22 +282,22 @@ impl Replica {
 
     /// A digest over all zones. Nodes with equal digests have equal zones.
     pub fn root(&self) -> Digest {
-        self.root.finish(b"")
+        self.root.digest()
+    }
+
+    /// The last change of [`Replica::root`].
+    pub fn last_change(&self) -> ChangeNumber {
+        self.root.last_change()
+    }
+
+    /// Whether an incarnation has the version and the content that it had after this change.
+    pub fn is_unchanged_since(&self, incarnation: IncarnationId, change: ChangeNumber) -> bool {
+        self.root.last_change_of(incarnation).is_some_and(|last| last <= change)
     }
 
     /// Updates the contribution of an incarnation to the root digest.
     pub(super) fn reprint(&mut self, incarnation: IncarnationId) {
-        if let Some(old) = self.prints.remove(&incarnation) {
-            self.root.remove([&old, b""]);
-        }
-        let Some(zone) = self.get(incarnation) else { return };
-        let (digest, version) = zone.fingerprint();
-        let mut print = [0; 40];
-        print[..16].copy_from_slice(&incarnation.0);
-        print[16..32].copy_from_slice(&digest.0);
-        print[32..].copy_from_slice(&version);
-        self.root.add([&print, b""]);
-        self.prints.insert(incarnation, print);
+        self.root.set(incarnation, self.get(incarnation).map(ZoneReplica::fingerprint));
     }
 
     /// Applies a batch from a peer. If it does not belong to a listed zone, it is ignored: either the zone was deleted,

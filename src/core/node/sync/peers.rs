@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::replica::{ActorId, Digest, IncarnationId, Summary, VersionHash};
+use crate::node::recent_roots::RecentRoots;
+use crate::replica::{ActorId, ChangeNumber, Digest, IncarnationId, Replica, Summary, VersionHash, ZoneState};
 
 /// The zones of one member, as it last reported them.
 #[derive(Clone, Debug, Default)]
@@ -17,6 +18,8 @@ pub(in crate::node) struct Peer {
     pub(in crate::node) initialised: bool,
     /// Its version of each zone at the last session.
     zones: BTreeMap<IncarnationId, PeerZone>,
+    /// The member has reported the digest that this node had after this change. `None` if `zones` is newer.
+    pub(in crate::node) same_after: Option<ChangeNumber>,
     /// When a session with it last began.
     pub(in crate::node) asked: Option<Duration>,
 }
@@ -48,9 +51,10 @@ impl Peers {
         self.0.remove(&addr);
     }
 
-    /// Notes a member's digest.
-    pub(in crate::node) fn note(&mut self, addr: SocketAddr, root: Digest, initialised: bool) {
+    /// Notes a member's digest. `own` has this node's recent digests.
+    pub(in crate::node) fn note(&mut self, addr: SocketAddr, root: Digest, initialised: bool, own: &RecentRoots) {
         let peer = self.entry(addr);
+        peer.same_after = own.find(root).or(peer.same_after);
         peer.root = Some(root);
         peer.initialised = initialised;
     }
@@ -62,14 +66,18 @@ impl Peers {
             let is_served = !unserved.contains(&zone.incarnation);
             (zone.incarnation, PeerZone { version: zone.version.hash(), digest: zone.digest, is_served })
         };
-        self.entry(addr).zones = zones.iter().map(held).collect();
+        let peer = self.entry(addr);
+        peer.zones = zones.iter().map(held).collect();
+        peer.same_after = None;
     }
 
-    /// Whether a member is known to serve this version of a zone. Equal content would not prove it: a zone may return
-    /// to an earlier content while the member serves a version in between.
-    pub(in crate::node) fn serves(&self, addr: SocketAddr, zone: IncarnationId, version: VersionHash) -> bool {
-        let known = self.get(addr).and_then(|peer| peer.zones.get(&zone));
-        known.is_some_and(|held| held.is_served && held.version == version)
+    /// Whether a member is known to serve the version of a zone that the replica has. Equal content would not prove it: a zone
+    /// may return to an earlier content while the member serves a version in between.
+    pub(in crate::node) fn serves(&self, addr: SocketAddr, zone: &ZoneState, replica: &Replica) -> bool {
+        let Some(peer) = self.get(addr) else { return false };
+        let is_same = |held: &PeerZone| held.is_served && held.version == zone.version().hash();
+        peer.same_after.is_some_and(|change| replica.is_unchanged_since(zone.incarnation(), change))
+            || peer.zones.get(&zone.incarnation()).is_some_and(is_same)
     }
 
     /// A member's version of a zone and the digest of its content, at the last session.

@@ -92,11 +92,11 @@ impl Synchronisation {
             }
             (SessionStep::Summaries, Response::Same { served, initialised }) => {
                 session.initialised = initialised;
-                self.peers.note(peer, served, initialised);
+                self.peers.note(peer, served, initialised, &state.recent_roots);
                 self.finish(state, peer, session);
             }
             (SessionStep::Summaries, Response::Summaries { served, initialised, zones, unserved }) => {
-                self.peers.note(peer, served, initialised);
+                self.peers.note(peer, served, initialised, &state.recent_roots);
                 self.peers.note_zones(peer, &zones, &unserved);
                 session.initialised = initialised;
                 zones.iter().for_each(|theirs| state.compare_version(theirs.incarnation, &theirs.version));

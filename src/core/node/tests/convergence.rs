@@ -2,7 +2,7 @@
 //! version before.
 
 use super::kept::Kept;
-use super::world::{World, a, direct};
+use super::world::{World, a, content, direct};
 use super::*;
 use crate::vocabulary::{Wait, WaitFor};
 
@@ -41,6 +41,31 @@ fn a_member_that_holds_an_edit_and_does_not_serve_it_is_not_counted() {
     world.release_disk(1);
     world.pass(3_000);
     assert_eq!(seen(&world), [(2, true); 2]);
+}
+
+#[test]
+fn a_member_that_is_behind_in_one_zone_costs_no_session_and_counts_for_the_others() {
+    let mut world = World::new(20);
+    let create = Command::Create {
+        content: Box::new(content("quiet.example.").into()),
+        source: EditSource::new(EditOrigin::Api),
+    };
+    world.tell(0, Event::Command { ticket: Ticket(1), command: create });
+    world.pass(3_000);
+    let slow = 10..20;
+    world.hung.extend(slow.clone().map(|at| (at, Vec::new())));
+    world.requests.clear();
+    let seconds = 5;
+    for last in 0..10 * seconds {
+        world.edit(0, &[record(last)]).expect("an edit");
+        world.pass(100);
+        let view = world.nodes[1].view(world.now());
+        let [edited, quiet] = &view.zones[..] else { panic!("{:?}", view.zones) };
+        assert!(edited.same_on <= slow.start, "{} serve the edit", edited.same_on);
+        assert_eq!(quiet.same_on, 20);
+    }
+    let sessions = world.requests.iter().filter(|(from, _)| *from == 1).count();
+    assert!(sessions <= 2 * usize::from(seconds), "{sessions} sessions");
 }
 
 #[test]
