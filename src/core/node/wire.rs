@@ -8,13 +8,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, DecodeError};
 
-use crate::membership::MemberRecord;
+use crate::membership::{self, MemberRecord};
 use crate::replica::{ActorId, Batch, Digest, Dot, IncarnationId, Summary, VersionHash, VersionName, VersionVector};
 use crate::vocabulary::{Inquiry, Reply};
 use crate::zone::Name;
 
-/// The most bytes of batches in one datagram: with its head and the seal it stays below 1400 bytes.
-pub(super) const MAX_RUMOUR: usize = 1000;
+/// The most bytes of batches in one datagram: with its head it is as long as the longest one about membership. A batch has 17
+/// bytes or more for each actor that has edited its zone, so a small one fits up to about 60 actors.
+pub(super) const MAX_RUMOUR: usize = membership::MAX_PAYLOAD - GOSSIP_HEAD;
+/// The most bytes of a [`Gossip`] without batches and points.
+const GOSSIP_HEAD: usize = 60;
 
 /// The version of all messages between nodes. It rises when a node of an older version would misread one; nodes of
 /// different versions do not form a cluster, and say so.
@@ -327,5 +330,29 @@ impl Pulled {
     /// Whether nothing of it has to be asked for again.
     pub(super) fn is_whole(&self) -> bool {
         !matches!(self, Pulled::State { chunks: 2.., .. })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_longest_datagram_with_batches_is_not_too_long() {
+        let (incarnation, actor) = (IncarnationId([0xff; 16]), ActorId([0xff; 16]));
+        let mut batch = Enclosed { incarnation, dot: Dot { actor, seq: u64::MAX }, batch: Vec::new() };
+        batch.batch = vec![0xff; MAX_RUMOUR - batch.size()];
+        let gossip = Gossip {
+            from: ([0xffff_u16; 8], u16::MAX).into(),
+            actor: Some(actor),
+            root: Digest([0xff; 16]),
+            initialised: true,
+            ask: true,
+            points: Vec::new(),
+            batches: vec![batch],
+        };
+        let datagram = gossip_datagram(&gossip);
+        assert!(datagram.len() <= membership::MAX_PAYLOAD, "{} bytes", datagram.len());
+        assert!(matches!(parse_datagram(&datagram), Ok(Datagram::Gossip(_))));
     }
 }

@@ -53,6 +53,19 @@ fn a_stream_of_edits_is_announced_seldom_and_its_end_soon() {
 }
 
 #[test]
+fn an_edit_fits_a_datagram_after_each_of_fifty_nodes_has_edited_the_zone() {
+    let nodes = 50;
+    let mut world = World::new(nodes);
+    world.pass(3_000);
+    world.requests.clear();
+    for edit in 0..nodes + 5 {
+        add_address(&mut world, edit % nodes, edit as u8);
+        assert!(world.is_equal(), "edit {edit}");
+        assert_eq!(world.requests.len(), 0, "edit {edit} was requested");
+    }
+}
+
+#[test]
 fn one_that_joins_is_sent_few_rosters_and_asked_by_some() {
     let mut world = World::new(NODES);
     world.pass(10_000);
