@@ -21,6 +21,7 @@ use super::survey::{FoundIn, Survey, Surveys, ZonesFound, ZonesWanted};
 use super::watcher::FileChange as Touch;
 use super::work::{Errands, Surroundings};
 use super::workers::Workers;
+use super::write_pace::WritePace;
 use super::{FilesError, lock, origin};
 use crate::metrics::Metrics;
 use crate::replica::FileNote;
@@ -88,8 +89,8 @@ pub struct ZoneFiles {
     pub(super) retries: Schedule,
     /// Zones that may have to be written into their files, and when that may begin.
     pub(super) outdated: Schedule,
-    /// Zones whose files take long to write, and when the next write may begin.
-    pub(super) resting: BTreeMap<Name, Instant>,
+    /// When files that were written recently may be written again.
+    pub(super) pace: WritePace,
     /// What else to do about files.
     pub(super) errands: BTreeMap<Name, Errands>,
     /// The zones in `errands` for which somebody waits.
@@ -133,7 +134,7 @@ impl ZoneFiles {
             due: Schedule::default(),
             retries: Schedule::default(),
             outdated: Schedule::default(),
-            resting: BTreeMap::new(),
+            pace: WritePace::default(),
             errands: BTreeMap::new(),
             urgent: BTreeSet::new(),
             large: BTreeMap::new(),
@@ -296,7 +297,7 @@ impl ZoneFiles {
         if let Some(file) = lock::file_of(path) {
             // An editor opened or closed the file. A zone that waits to be written into it may be written now.
             for origin in self.entries.at(&file) {
-                self.resting.remove(origin);
+                self.pace.hurry(origin);
                 self.outdated.set(origin, now);
             }
             return;

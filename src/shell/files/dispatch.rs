@@ -158,13 +158,13 @@ impl ZoneFiles {
         outcome.look_at.iter().for_each(|at| self.due.set_if_none(&origin, *at));
         outcome.retry_at.iter().for_each(|at| self.retries.set(&origin, *at));
         if outcome.is_awaited {
-            self.resting.remove(&origin);
+            self.pace.hurry(&origin);
         }
         if let Some(until) = outcome.rests_until {
-            self.resting.insert(origin.clone(), until);
+            self.pace.note_write(&origin, now, until);
         }
         if outcome.is_outdated {
-            self.outdated.set(&origin, self.resting.get(&origin).copied().unwrap_or(now));
+            self.outdated.set(&origin, self.pace.next_write(&origin, now));
         }
     }
 

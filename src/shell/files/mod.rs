@@ -42,6 +42,7 @@ mod work;
 mod workers;
 mod write;
 mod write_back;
+mod write_pace;
 
 #[cfg(test)]
 mod tests;

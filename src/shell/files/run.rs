@@ -22,8 +22,7 @@ use crate::zone::{Name, ZoneSet};
 /// The time between scans of all files. They find changes without a notification, as on network file systems.
 const RESCAN: Duration = Duration::from_secs(3);
 
-/// How long after an edit files are updated. By then all nodes have it, also if many share a machine, and of a stream of edits
-/// nobody needs every version in a file.
+/// How long after an edit files are updated. By then all nodes have it, also if many share a machine.
 const PUBLISHED_PERIOD: Duration = Duration::from_millis(100);
 
 /// After this time people are told that a file is still being read.
@@ -185,7 +184,7 @@ impl ZoneFiles {
         }
         if now >= inputs.next_rescan {
             self.rescan(UNSEEN);
-            self.resting.retain(|_, until| now < *until);
+            self.pace.forget_old(now);
             self.show_slow(TOLD_AFTER);
             let directory = &self.around.directory;
             inputs.watcher.directories.keep(|path| path == directory || self.entries.use_directory(path));
