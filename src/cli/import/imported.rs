@@ -35,6 +35,8 @@ pub(super) type Include<'i> = &'i mut dyn FnMut(&str) -> Result<Vec<String>, Str
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(super) struct Imported {
     pub(super) settings: Vec<ChangeSetting>,
+    /// The elements that were added to each list of the settings.
+    pub(super) added: BTreeMap<String, BTreeSet<String>>,
     pub(super) lists: Vec<ListRequest>,
     pub(super) block: Vec<String>,
     pub(super) allow: Vec<String>,
@@ -68,20 +70,20 @@ impl Imported {
     }
 
     /// Adds elements to a list of the settings.
-    pub(super) fn add_to(&mut self, key: &str, elements: Vec<String>) {
+    pub(super) fn add_to(&mut self, key: &str, mut elements: Vec<String>) {
+        let added = self.added.entry(key.to_owned()).or_default();
+        elements.retain(|element| added.insert(element.clone()));
         let known = self.settings.iter_mut().find(|setting| setting.key == key && setting.value.is_none());
         match known {
             _ if elements.is_empty() => {}
-            Some(known) => {
-                let new: Vec<String> = elements.into_iter().filter(|element| !known.add.contains(element)).collect();
-                known.add.extend(new);
-            }
+            Some(known) => known.add.extend(elements),
             None => self.settings.push(ChangeSetting { add: elements, ..ChangeSetting::of(key) }),
         }
     }
 
     pub(super) fn set(&mut self, key: &str, value: &str) {
         self.settings.retain(|setting| setting.key != key);
+        self.added.remove(key);
         self.settings.push(ChangeSetting { value: Some(vec![value.to_owned()]), ..ChangeSetting::of(key) });
     }
 
