@@ -3,6 +3,8 @@
 //! Everything that outsiders can open has a share of its own. So it ends at its own limit, and the store, zone files and
 //! other nodes always find a free descriptor.
 
+use std::collections::HashSet;
+
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::admission::MAX_CLOSING;
@@ -37,6 +39,7 @@ struct Demand {
     /// The configured number of DNS connections.
     dns: usize,
     has_http: bool,
+    /// The number of different upstream resolvers.
     upstreams: usize,
     /// The number of listening sockets.
     sockets: usize,
@@ -48,7 +51,8 @@ impl Demand {
         let encrypted = dns.tls.as_ref().map_or(0, |tls| tls.tls.len() + tls.https.len() + tls.quic.len());
         let addresses = dns.listen.len() + dns.anycast.len();
         let upstreams = config.resolver.as_ref().map_or(0, |resolver| {
-            resolver.upstreams.len() + resolver.routes.iter().map(|route| route.upstreams.len()).sum::<usize>()
+            let routed = resolver.routes.iter().flat_map(|route| &route.upstreams);
+            routed.chain(&resolver.upstreams).collect::<HashSet<_>>().len()
         });
         let sockets = addresses * (1 + dns.workers) + encrypted + config.http.listen.len();
         Demand { dns: dns.tcp.max_connections, has_http: !config.http.listen.is_empty(), upstreams, sockets }

@@ -6,7 +6,7 @@
 //!  ├─ local     names that only have a meaning here, such as that of the encrypted service (`discovery`)
 //!  ├─ merge     equal questions at the same time
 //!  ├─ owner     the member that asks the upstreams for all
-//!  ├─ route     the upstreams for a name: which is asked first, and fail-over
+//!  ├─ route     the upstreams that `route_table` finds for a name: which is asked first, and fail-over
 //!  │   └─ upstream  one upstream resolver, its `latency`, its `health` and its validated answers
 //!  │       ├─ transport  queries over UDP (`plain`, `datagram`), TCP and TLS (`streams`), HTTPS (`requests`), or from the
 //!  │       │   │           root (`from_root`)
@@ -52,6 +52,7 @@ mod requests;
 mod resolver;
 mod response;
 mod route;
+mod route_table;
 mod settings;
 mod slot;
 mod sockets;

@@ -9,7 +9,6 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::anchors::Anchors;
 use super::cache::AnswerCache;
 use super::discovery;
 use super::dns64;
@@ -19,14 +18,14 @@ use super::message_records;
 use super::owner::{OwnerRequest, QuestionOwners};
 use super::response::Answer;
 use super::route::Upstreams;
-use super::settings::{ResolverSettings, UpstreamAddress};
-use super::transport::SharedByUpstreams;
+use super::route_table::RouteTable;
+use super::settings::ResolverSettings;
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
 use super::without_ipv6::is_concerned;
 use crate::answer::Deferred;
 use crate::metrics::Metrics;
-use crate::vocabulary::{CachedAnswer, OutsideQuestion, ResolverReport, SharedAnswer};
+use crate::vocabulary::{CachedAnswer, OutsideQuestion, ResolverReport, SharedAnswer, UpstreamReport};
 use crate::zone::{Name as ZoneName, RecordType, is_wire_at_or_below, wire_name_len};
 
 /// How long the owner of a question may take. After that this node asks the upstreams itself.
@@ -44,8 +43,7 @@ const STALE_AGAIN: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub struct Resolver {
     settings: ResolverSettings,
-    /// The upstreams of each route, those of the longest domains first. The last one is for all names.
-    routes: Vec<(Box<[u8]>, Arc<Upstreams>)>,
+    routes: RouteTable,
     cache: AnswerCache,
     /// The questions that other members or upstreams are being asked.
     running: EqualQuestions<OutsideQuestion, Arc<Answer>>,
@@ -66,25 +64,7 @@ impl Resolver {
         metrics: Arc<Metrics>,
     ) -> Arc<Resolver> {
         let owners = owners.into();
-        let shared = SharedByUpstreams::new(&settings, metrics.clone());
-        let upstreams = |domains: Vec<Box<[u8]>>, list: &[UpstreamAddress], anchors: Option<&Anchors>| {
-            let upstreams = Arc::new(Upstreams::new(&domains[0], list, anchors, &shared));
-            domains.into_iter().map(move |domain| (domain, Arc::clone(&upstreams)))
-        };
-        let wire = |domain: &ZoneName| domain.as_wire().to_ascii_lowercase().into();
-        let named = settings.routes.iter();
-        // Only resolvers of this network can know the names of its machines. An answer about them is never signed.
-        let private: Vec<UpstreamAddress> =
-            settings.upstreams.iter().filter(|upstream| upstream.is_private()).cloned().collect();
-        let is_multicast = |domain: &ZoneName| domain.as_wire().eq_ignore_ascii_case(local::MULTICAST);
-        let has_route = settings.routes.iter().flat_map(|route| &route.domains).any(is_multicast);
-        let multicast = (!has_route && !private.is_empty()).then(|| vec![Box::from(local::MULTICAST)]);
-        let mut routes: Vec<(Box<[u8]>, Arc<Upstreams>)> = named
-            .flat_map(|route| upstreams(route.domains.iter().map(wire).collect(), &route.upstreams, None))
-            .chain(multicast.into_iter().flat_map(|domains| upstreams(domains, &private, None)))
-            .chain(upstreams(vec![Box::from([0])], &settings.upstreams, settings.anchors.as_ref()))
-            .collect();
-        routes.sort_by_key(|(domain, _)| std::cmp::Reverse(domain.len()));
+        let routes = RouteTable::new(&settings, metrics.clone());
         let cache = AnswerCache::new(settings.cache_bytes);
         let (running, owned) = Default::default();
         let runtime = Handle::current();
@@ -221,7 +201,7 @@ impl Resolver {
     /// upstreams are responsible for, those count.
     fn accept(&self, key: &OutsideQuestion, answer: Answer) -> Arc<Answer> {
         let (domain, _) = self.route(key);
-        let answer = answer.until(|target| self.route_of(target).0 != *domain);
+        let answer = answer.until(|target| self.routes.find(target).0 != domain);
         let refused = if self.may_be_private(key, &answer) { None } else { answer.private_address() };
         let name = refused.and_then(|_| ZoneName::from_wire(&key.name).ok());
         match refused.zip(name) {
@@ -273,7 +253,7 @@ impl Resolver {
 
     /// Asks the upstreams. Without an answer, a stale one is used again for a while.
     async fn fetch(&self, key: &OutsideQuestion) -> Arc<Answer> {
-        let (old, upstreams) = (self.cache.get(key), &self.route(key).1);
+        let (old, upstreams) = (self.cache.get(key), self.route(key).1);
         if upstreams.is_empty() {
             return self.keep(key, Answer::refused());
         }
@@ -395,15 +375,28 @@ impl Resolver {
 
     /// Its state.
     pub fn report(&self) -> ResolverReport {
-        let routes = self.settings.routes.iter().map(|route| (route.domains[0].clone(), route.domains.len() - 1));
-        let domains = routes.chain([(ZoneName::root(), 0)]);
-        let upstreams = domains.flat_map(|(domain, others)| {
-            let route = self.routes.iter().find(|(of, _)| of.eq_ignore_ascii_case(domain.as_wire()));
-            let shown = if others == 0 { domain.to_string() } else { format!("{domain} and {others} more") };
-            route.into_iter().flat_map(|(_, upstreams)| upstreams.iter()).map(move |upstream| upstream.report(&shown))
-        });
         let (answers, bytes) = self.cache.extent();
-        ResolverReport { upstreams: upstreams.collect::<Vec<_>>(), answers, bytes }
+        ResolverReport { upstreams: self.report_routes(|_| true), answers, bytes }
+    }
+
+    /// The upstreams of the routes in which all fail.
+    pub fn failing(&self) -> Vec<UpstreamReport> {
+        self.report_routes(|upstreams| upstreams.iter().all(|upstream| upstream.is_failing()))
+    }
+
+    /// The upstreams of the wanted routes, in the order of the settings.
+    fn report_routes(&self, is_wanted: impl Fn(&Upstreams) -> bool) -> Vec<UpstreamReport> {
+        let root = ZoneName::root();
+        let routes = self.settings.routes.iter().map(|route| (&route.domains[0], route.domains.len() - 1));
+        let mut reports = Vec::new();
+        for (domain, others) in routes.chain([(&root, 0)]) {
+            let (_, upstreams) = self.routes.find(domain.as_wire());
+            if is_wanted(upstreams) {
+                let shown = if others == 0 { domain.to_string() } else { format!("{domain} and {others} more") };
+                reports.extend(upstreams.iter().map(|upstream| upstream.report(&shown)));
+            }
+        }
+        reports
     }
 
     /// Whether a question has upstreams of its own.
@@ -412,15 +405,9 @@ impl Resolver {
     }
 
     /// The domain and the upstreams for a question. A DS record is in the zone above its name (RFC 4035 §3.1.4.1).
-    fn route(&self, key: &OutsideQuestion) -> &(Box<[u8]>, Arc<Upstreams>) {
+    fn route<'k>(&self, key: &'k OutsideQuestion) -> (&'k [u8], &Upstreams) {
         let is_in_parent = key.rtype == RecordType::DS.0 && key.name.len() > 1;
         let parent = if is_in_parent { 1 + usize::from(key.name[0]) } else { 0 };
-        self.route_of(&key.name[parent..])
-    }
-
-    /// The closest domain above a name that has upstreams. The name is in lower case.
-    fn route_of(&self, name: &[u8]) -> &(Box<[u8]>, Arc<Upstreams>) {
-        let route = self.routes.iter().find(|(domain, _)| is_wire_at_or_below(name, domain));
-        route.or(self.routes.last()).expect("the last route is for all names")
+        self.routes.find(&key.name[parent..])
     }
 }

@@ -71,7 +71,7 @@ impl Upstreams {
         domain: &[u8],
         list: &[UpstreamAddress],
         anchors: Option<&Anchors>,
-        shared: &SharedByUpstreams,
+        shared: &mut SharedByUpstreams,
     ) -> Upstreams {
         // Until there was another answer, upstreams are tried with a question that all of them can answer.
         let trial = Arc::new(Mutex::new(first_question(domain)));

@@ -109,7 +109,7 @@ pub struct Route {
 /// How to reach an upstream resolver: `192.0.2.53`, `192.0.2.53:5353`, `tls://192.0.2.53#dns.example.net` or
 /// `https://192.0.2.53/dns-query#dns.example.net`. Without a name, the certificate must be for the address. `root` stands
 /// for no other resolver: this node asks the name servers itself, from the root zone on.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct UpstreamAddress {
     /// Its address, unspecified for `root`.
     pub socket: SocketAddr,
@@ -118,7 +118,7 @@ pub struct UpstreamAddress {
 }
 
 /// The protocol for an upstream resolver.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum UpstreamProtocol {
     /// From the root zone on, without another resolver.
     Root,

@@ -2,6 +2,7 @@
 
 mod fail_over;
 mod old_servers;
+mod routes;
 mod scripted_server;
 
 use std::net::SocketAddr;

@@ -1,5 +1,6 @@
 //! The ways to send a query to an upstream: over UDP and TCP, TLS, or HTTPS.
 
+use std::collections::HashMap;
 use std::fmt;
 use std::pin::Pin;
 use std::sync::{Arc, LazyLock};
@@ -28,11 +29,13 @@ const HTTP_ALPN: &[u8] = b"h2";
 #[derive(Debug)]
 pub(super) struct SharedByUpstreams {
     /// The most UDP sockets for each of them.
-    pub(super) sockets: usize,
+    sockets: usize,
     /// Which one is asked first.
     pub(super) order: UpstreamOrder,
     /// Resolves from the root.
-    pub(super) root: Arc<RootEngine>,
+    root: Arc<RootEngine>,
+    /// Routes to the same address share its sockets and its connection.
+    transports: HashMap<UpstreamAddress, UpstreamTransport>,
     pub(super) metrics: Arc<Metrics>,
 }
 
@@ -43,7 +46,14 @@ impl SharedByUpstreams {
             key_directory: settings.root.key_directory.clone(),
             root_servers: settings.root.servers.clone(),
         });
-        SharedByUpstreams { sockets: settings.upstream_sockets, order: settings.order, root: Arc::new(root), metrics }
+        let (sockets, order) = (settings.upstream_sockets, settings.order);
+        SharedByUpstreams { sockets, order, root: Arc::new(root), transports: HashMap::new(), metrics }
+    }
+
+    /// The way to the upstream at this address. Must be called on a tokio runtime.
+    pub(super) fn transport(&mut self, address: &UpstreamAddress) -> UpstreamTransport {
+        let new = || UpstreamTransport::new(address, self.sockets, &self.root);
+        self.transports.entry(address.clone()).or_insert_with(new).clone()
     }
 }
 
@@ -57,11 +67,11 @@ pub(super) enum UpstreamTransport {
 }
 
 impl UpstreamTransport {
-    /// Must be called on a tokio runtime. Connects when there is a query.
-    pub(super) fn new(upstream: &UpstreamAddress, shared: &SharedByUpstreams) -> UpstreamTransport {
+    /// Connects when there is a query.
+    fn new(upstream: &UpstreamAddress, sockets: usize, root: &Arc<RootEngine>) -> UpstreamTransport {
         match &upstream.protocol {
-            UpstreamProtocol::Root => UpstreamTransport::Root(Arc::clone(&shared.root)),
-            UpstreamProtocol::Plain => UpstreamTransport::Plain(PlainTransport::new(upstream, shared.sockets).into()),
+            UpstreamProtocol::Root => UpstreamTransport::Root(Arc::clone(root)),
+            UpstreamProtocol::Plain => UpstreamTransport::Plain(PlainTransport::new(upstream, sockets).into()),
             UpstreamProtocol::Tls { name } => {
                 UpstreamTransport::Tls(StreamTransport::new(upstream, Some((name.clone(), client_config(DNS_ALPN)))))
             }

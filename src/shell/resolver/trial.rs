@@ -11,6 +11,6 @@ use crate::metrics::Metrics;
 /// Whether any of the upstreams answers within the time, with whatever result. Must be called on a tokio runtime.
 pub async fn any_answers(settings: &ResolverSettings, time: Duration) -> bool {
     let trial = ResolverSettings { upstream_sockets: 1, order: UpstreamOrder::Fastest, ..settings.clone() };
-    let upstreams = Upstreams::new(&[0], &trial.upstreams, None, &SharedByUpstreams::new(&trial, Arc::default()));
+    let upstreams = Upstreams::new(&[0], &trial.upstreams, None, &mut SharedByUpstreams::new(&trial, Arc::default()));
     upstreams.ask(&first_question(&[0]), time, &Metrics::default()).await.is_some()
 }

@@ -52,10 +52,10 @@ impl Upstream {
     pub(super) fn new(
         address: &UpstreamAddress,
         anchors: Option<&Anchors>,
-        shared: &SharedByUpstreams,
+        shared: &mut SharedByUpstreams,
         trial: TrialQuestion,
     ) -> Upstream {
-        let transport = UpstreamTransport::new(address, shared);
+        let transport = shared.transport(address);
         // Whoever resolves from the root validates already.
         let anchors = anchors.filter(|_| address.protocol != UpstreamProtocol::Root);
         let validator = anchors.map(|anchors| Validator::new(anchors, transport.clone()));

@@ -8,7 +8,7 @@ use hickory_server::proto::rr::RecordType;
 
 use crate::support::client::{ask, dig};
 use crate::support::cluster::Cluster;
-use crate::support::harness::{ORIGIN, PROGRAM, Scene, ZONE, text, until};
+use crate::support::harness::{ORIGIN, PROGRAM, Scene, ZONE, free_sockets, text, until};
 
 /// The cookie in the output of `dig`: the client's part and the server's.
 fn cookie(output: &str) -> Option<&str> {
@@ -89,4 +89,17 @@ fn a_limit_on_files_that_is_too_low_for_all_clients_is_told() {
     node.start();
     until("it to be told", || node.log().contains("dns.tcp.max-connections"));
     assert!(node.log().contains("ulimit") && node.log().contains("allows 128 open files"), "{}", node.log());
+}
+
+#[test]
+fn thousands_of_routes_to_one_upstream_leave_clients_their_files() {
+    let scene = Scene::new();
+    let (config, (upstream, _udp, _tcp)) = (scene.path("routes.toml"), free_sockets());
+    let routes: Vec<String> = (0..5_000).map(|number| format!("d{number}.example={upstream}")).collect();
+    fs::write(&config, format!("[resolver]\nroutes = {routes:?}\n")).expect("the directory is ours");
+    let mut node = scene.node("node").flag("--config", text(&config));
+    node.wrapper = ["prlimit", "--nofile=4096:4096", "--", PROGRAM].map(str::to_owned).to_vec();
+    node.start();
+    assert!(node.told(&["upstreams"]).contains("d4999.example."));
+    assert!(!node.log().contains("open files"), "{}", node.log());
 }

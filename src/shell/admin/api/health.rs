@@ -65,7 +65,7 @@ impl Admin {
             let reason = "/etc/resolv.conf names no resolver except this node";
             return vec![format!("names outside the zones do not resolve: {reason}")];
         }
-        let upstreams = resolver.report().upstreams;
+        let upstreams = resolver.failing();
         let by_domain = upstreams.chunk_by(|a, b| a.domain == b.domain);
         let failing = by_domain.filter_map(|upstreams| {
             let problems = upstreams.iter().map(|upstream| {
