@@ -4,6 +4,7 @@
 //! repeats the run with a trace. `GRAPEVINE_SIM_SEEDS=<n>` sets the number of seeds, `GRAPEVINE_SIM_FIRST=<n>` the
 //! first one. `scripts/sim` runs many seeds with an optimised build.
 
+mod agreement;
 mod anycast;
 mod desk;
 mod disk;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use grapevine::node::{Applied, Ticket};
 use grapevine::zone::{Change, Name, RecordType, Zone, ZoneSet};
 
+use crate::agreement::Agreement;
 use crate::ledger::{Ledger, Verdict, live_records};
 use crate::people::Saves;
 use crate::secondary::Secondary;
@@ -30,6 +31,7 @@ pub(crate) struct Oracle {
     /// The highest serial that a client was told, by incarnation.
     told: BTreeMap<IncarnationId, u64>,
     published: u64,
+    pub(crate) agreement: Agreement,
     pub(crate) secondary: Secondary,
     pub(crate) versions: Versions,
     /// The beginnings of alarms that the faults of the run cause.
@@ -166,6 +168,7 @@ impl Oracle {
             if before.get(zone.origin()).is_some_and(|old| Arc::ptr_eq(old, zone)) {
                 continue;
             }
+            self.agreement.published(machine, zone);
             if let Some(reason) = illegal(zone) {
                 self.violations.push(format!("node {machine} serves an illegal zone {}: {reason}", zone.origin()));
             }

@@ -357,6 +357,11 @@ impl World {
         for effect in effects {
             self.carry_out(index, effect);
         }
+        if let Machine { node: Some(node), served, .. } = &self.machines[index]
+            && self.oracle.agreement.is_due(served.len())
+        {
+            self.oracle.violations.extend(self.oracle.agreement.wrong(&node.view(now)));
+        }
         if let Some(at) = deadline
             && self.machines[index].tick_at.is_none_or(|armed| at < armed)
         {

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use self::waiting_writes::{SetKey, WaitingWrites, bytes, subject};
 use super::outbox::{Outbox, Timer};
+use super::snapshot::Snapshot;
 use super::{Applied, Effect, PersistId, Severity};
 use crate::replica::{Digest, Write};
 use crate::zone::{Name, Zone, ZoneSet};
@@ -28,16 +29,6 @@ const LARGEST_ATTEMPT: usize = 4 << 20;
 const SMALLEST_ATTEMPT: usize = 4 << 10;
 /// One zone may take this part of the limit.
 const SHARE: usize = 8;
-
-/// Zones to serve.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Snapshot {
-    pub(super) zones: Arc<ZoneSet>,
-    /// The digest over them.
-    pub(super) root: Digest,
-    /// Whether they are those of the cluster. A new node serves its files first.
-    pub(super) is_replicated: bool,
-}
 
 /// Effects that wait for writes. Each answer speaks of one zone.
 #[derive(Debug, Default)]
@@ -230,14 +221,7 @@ impl Durability {
             false => Some(zone.clone()),
         };
         let stored = ZoneSet::new(zones.iter().filter_map(as_stored));
-        // Members compare digests, so a set with older zones has a digest of its own.
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(&root.0);
-        for zone in outdated {
-            hasher.update(zone.as_wire()).update(&stored.get(zone).map_or([0; 8], |zone| zone.version()));
-        }
-        let root = Digest(*hasher.finalize().as_bytes().first_chunk().expect("32 bytes have 16"));
-        Some(Snapshot { zones: Arc::new(stored), root, is_replicated })
+        Some(Snapshot { zones: Arc::new(stored), root, is_replicated }.with_older(outdated))
     }
 
     /// Sends an answer about a zone once that zone is served.

@@ -28,6 +28,7 @@ mod node_config;
 mod outbox;
 mod recent_roots;
 mod show;
+mod snapshot;
 mod state;
 mod sync;
 #[cfg(test)]

@@ -8,9 +8,10 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 
 use super::bootstrap::Bootstrap;
-use super::durability::{Durability, Snapshot};
+use super::durability::Durability;
 use super::outbox::{Outbox, Timer};
 use super::recent_roots::RecentRoots;
+use super::snapshot::Snapshot;
 use super::wire::{self, WireError};
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::membership::{Membership, Output};
@@ -188,15 +189,20 @@ impl NodeState {
     }
 
     pub(super) fn snapshot(&self) -> Snapshot {
-        Snapshot { zones: self.served(), root: self.replica.root(), is_replicated: self.bootstrap.is_done() }
+        let is_replicated = self.bootstrap.is_done();
+        let snapshot = Snapshot { zones: self.served(), root: self.replica.root(), is_replicated };
+        if is_replicated && self.bootstrap.provisional().next().is_none() {
+            snapshot.with_older(self.replica.held_back())
+        } else {
+            snapshot.with_files_of(self.config.gossip)
+        }
     }
 
     /// Serves the replica's zones as soon as they are on disk.
     pub(super) fn publish(&mut self) {
         self.bootstrap.end_provisional(self.replica.catalog());
-        let snapshot = self.snapshot();
-        self.recent_roots.note(snapshot.root, self.replica.last_change());
-        self.durability.publish(snapshot, &mut self.out);
+        self.recent_roots.note(self.replica.root(), self.replica.last_change());
+        self.durability.publish(self.snapshot(), &mut self.out);
     }
 
     /// The name of an incarnation's zone. The root stands for one that is gone.

@@ -25,6 +25,11 @@ impl Replica {
             .map(|(_, zone)| zone)
     }
 
+    /// The names under which this node serves an older incarnation than [`Replica::serving`], or none.
+    pub fn held_back(&self) -> &BTreeSet<Name> {
+        &self.held_back
+    }
+
     /// Takes the edits that this node has to make.
     pub fn take_wanted(&mut self) -> BTreeSet<Wanted> {
         std::mem::take(&mut self.wanted)
@@ -49,6 +54,7 @@ impl Replica {
     pub(super) fn serve_all(&mut self) -> Vec<Write> {
         let origins: BTreeSet<Name> = self.catalog().members().map(|member| member.origin.clone()).collect();
         self.in_service.retain(|origin, _| origins.contains(origin));
+        self.held_back.retain(|origin| origins.contains(origin));
         self.waiting.retain(|origin| origins.contains(origin));
         self.contested.retain(|origin| origins.contains(origin));
         let mut zones: Vec<Arc<Zone>> = origins.iter().filter_map(|origin| self.choose(origin)).collect();
@@ -67,6 +73,9 @@ impl Replica {
             let old = old.map(|zone| zone.snapshot().clone());
             if old.is_none() {
                 self.in_service.remove(origin);
+                self.held_back.remove(origin);
+            } else {
+                self.held_back.insert(origin.clone());
             }
             return old;
         };
@@ -75,10 +84,14 @@ impl Replica {
         if self.in_service.get(origin) != Some(&id)
             && let Some(meanwhile) = self.hold_back(origin, id, snapshot.soa().serial)
         {
+            self.held_back.insert(origin.clone());
             return self.served.get(origin).cloned().or(meanwhile);
         }
         self.waiting.remove(origin);
-        self.in_service.insert(origin.clone(), id);
+        let was_held_back = self.held_back.remove(origin);
+        if self.in_service.insert(origin.clone(), id) != Some(id) || was_held_back {
+            self.root.note_served(id);
+        }
         self.note_contested(origin);
         Some(snapshot)
     }

@@ -36,6 +36,8 @@ pub struct Replica {
     pub(super) served: Arc<ZoneSet>,
     /// The incarnation served under each name.
     pub(super) in_service: BTreeMap<Name, IncarnationId>,
+    /// Names under which this node does not serve the incarnation that all nodes choose.
+    pub(super) held_back: BTreeSet<Name>,
     /// Names with a new incarnation whose serial must be raised first.
     pub(super) waiting: BTreeSet<Name>,
     /// Whole zones for which the catalog also lists versions that lost.
@@ -45,7 +47,7 @@ pub struct Replica {
     unreadable: BTreeMap<IncarnationId, String>,
     /// Writes that delete data found to be useless at the start.
     leftover: Vec<Write>,
-    root: Root,
+    pub(super) root: Root,
     /// Incarnations with staged edits, each with the lowest journal position of these edits.
     pub(super) staged: BTreeMap<IncarnationId, u64>,
     /// Incarnations with staged edits that were removed from the catalog meanwhile.
@@ -183,6 +185,7 @@ impl Replica {
             retired: BTreeMap::new(),
             served: Arc::default(),
             in_service,
+            held_back: BTreeSet::new(),
             waiting: BTreeSet::new(),
             contested: BTreeSet::new(),
             wanted: BTreeSet::new(),
@@ -285,14 +288,15 @@ impl Replica {
         self.root.digest()
     }
 
-    /// The last change of [`Replica::root`].
+    /// The last change of any zone.
     pub fn last_change(&self) -> ChangeNumber {
         self.root.last_change()
     }
 
-    /// Whether an incarnation has the version and the content that it had after this change.
-    pub fn is_unchanged_since(&self, incarnation: IncarnationId, change: ChangeNumber) -> bool {
-        self.root.last_change_of(incarnation).is_some_and(|last| last <= change)
+    /// Whether this incarnation has been served as it is since this change, as on all nodes with the same zones.
+    pub fn is_unchanged_since(&self, zone: &ZoneState, change: ChangeNumber) -> bool {
+        let is_unchanged = self.root.last_change_of(zone.incarnation()).is_some_and(|last| last <= change);
+        is_unchanged && !self.held_back.contains(zone.zone())
     }
 
     /// Updates the contribution of an incarnation to the root digest.

@@ -1,11 +1,11 @@
-//! The digest over all zones, and when each zone last changed it.
+//! The digest over all zones, and when each zone last changed.
 
 use std::collections::BTreeMap;
 
 use super::digest::Accumulator;
 use super::{Digest, IncarnationId, VersionHash};
 
-/// Counts the changes of the root digest since this process started. Other nodes count differently.
+/// Counts the changes of zones since this process started. Other nodes count differently.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct ChangeNumber(u64);
 
@@ -31,6 +31,14 @@ impl Root {
 
     pub(super) fn last_change_of(&self, incarnation: IncarnationId) -> Option<ChangeNumber> {
         self.prints.get(&incarnation).map(|(_, change)| *change)
+    }
+
+    /// Counts it as a change that an incarnation is served from now on. The digest stays.
+    pub(super) fn note_served(&mut self, incarnation: IncarnationId) {
+        if let Some((_, change)) = self.prints.get_mut(&incarnation) {
+            self.last_change.0 += 1;
+            *change = self.last_change;
+        }
     }
 
     /// Replaces the contribution of an incarnation. `None` removes it.

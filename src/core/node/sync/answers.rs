@@ -69,7 +69,7 @@ impl NodeState {
     pub(in crate::node) fn summaries(&self, theirs: Digest) -> Response {
         let (root, served) = (self.replica.root(), self.durability.published_root());
         let initialised = self.bootstrap.is_done();
-        if root == theirs {
+        if root == theirs && served == root {
             return Response::Same { served, initialised };
         }
         let zones = self.replica.summaries();
@@ -77,8 +77,7 @@ impl NodeState {
             let held = self.replica.get(zone.incarnation);
             held.is_none_or(|held| !self.durability.serves(held.snapshot()))
         };
-        let unserved = zones.iter().filter(|zone| served != root && is_unserved(zone));
-        let unserved = unserved.map(|zone| zone.incarnation).collect();
+        let unserved = zones.iter().filter(|zone| is_unserved(zone)).map(|zone| zone.incarnation).collect();
         Response::Summaries { served, initialised, zones, unserved }
     }
 }

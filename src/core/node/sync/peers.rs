@@ -76,7 +76,7 @@ impl Peers {
     pub(in crate::node) fn serves(&self, addr: SocketAddr, zone: &ZoneState, replica: &Replica) -> bool {
         let Some(peer) = self.get(addr) else { return false };
         let is_same = |held: &PeerZone| held.is_served && held.version == zone.version().hash();
-        peer.same_after.is_some_and(|change| replica.is_unchanged_since(zone.incarnation(), change))
+        peer.same_after.is_some_and(|change| replica.is_unchanged_since(zone, change))
             || peer.zones.get(&zone.incarnation()).is_some_and(is_same)
     }
 
