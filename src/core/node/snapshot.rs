@@ -1,6 +1,6 @@
 //! The zones that a node serves, with the digest that it announces for them.
 //!
-//! Members take equal digests for equal answers. So the digest is the replica's only if exactly the replica's zones are served.
+//! Members assume that equal digests mean equal answers. So the digest is the replica's only if exactly its zones are served.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -19,7 +19,7 @@ pub(in crate::node) struct Peer {
     /// Its version of each zone at the last session.
     zones: BTreeMap<IncarnationId, PeerZone>,
     /// The member has reported the digest that this node had after this change. `None` if `zones` is newer.
-    pub(in crate::node) same_after: Option<ChangeNumber>,
+    same_after: Option<ChangeNumber>,
     /// When a session with it last began.
     pub(in crate::node) asked: Option<Duration>,
 }
