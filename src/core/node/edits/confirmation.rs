@@ -1,7 +1,8 @@
 //! Answers that wait until an edit is on the disks of enough members.
 //!
 //! The node that took the edit asks all live members. A member replies when it has stored that version of the zone, now
-//! or later. Members that have not replied are asked again, and then also fetch what they lack.
+//! or later. Members that have not replied are asked again, and then also fetch what they lack. A version that does not fit a
+//! datagram is sent in parts, and a member counts once it has confirmed all of them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -12,15 +13,14 @@ use super::{Edits, Timer};
 use crate::node::state::NodeState;
 use crate::node::wire::{self, Confirmation};
 use crate::node::{Applied, Detail, Effect, Ticket};
-use crate::replica::{IncarnationId, Stated, VersionVector, ZoneReplica, catalog_name};
+use crate::replica::{Dot, IncarnationId, Stated, VersionVector, ZoneReplica, catalog_name};
 use crate::vocabulary::{MemberState, Spread, Wait, WaitFor};
 
 /// The pause before members that have not replied are asked again: some round trips, and a write on a busy disk.
 const ASK_AGAIN: Duration = Duration::from_millis(200);
 /// The most replies that a node owes. Beyond it the oldest are forgotten, and asked for again.
 const MAX_OWED: usize = 1024;
-/// The most actors in a version that is waited for, so that the question fits a datagram. Only an edit that changes
-/// nothing waits for more than one.
+/// The most actors in one question, so that it fits a datagram. Only an edit that changes nothing waits for more than one.
 const MAX_ACTORS: usize = 32;
 
 /// A client that waits for its edit to spread.
@@ -29,11 +29,20 @@ struct Watch {
     ticket: Ticket,
     applied: Applied,
     incarnation: IncarnationId,
-    version: VersionVector,
+    /// The parts of the version. Their questions have consecutive ids, which begin with the id of the watch.
+    parts: Vec<VersionVector>,
     stated: Stated,
     wait: WaitFor,
     deadline: Duration,
-    stored_by: BTreeSet<SocketAddr>,
+    /// The replies so far: the member and the index of the part.
+    stored: BTreeSet<(SocketAddr, usize)>,
+}
+
+impl Watch {
+    /// The indexes of the parts that a member has not confirmed.
+    fn missing_at(&self, member: SocketAddr) -> impl Iterator<Item = usize> {
+        (0..self.parts.len()).filter(move |part| !self.stored.contains(&(member, *part)))
+    }
 }
 
 /// A reply that this node owes a member until it has stored the version.
@@ -50,7 +59,7 @@ struct Owed {
 pub(super) struct Confirmations {
     watches: BTreeMap<u64, Watch>,
     owed: VecDeque<Owed>,
-    last_id: Option<u64>,
+    next_id: Option<u64>,
 }
 
 impl Edits {
@@ -63,16 +72,14 @@ impl Edits {
         ((incarnation, version), stated): ((IncarnationId, VersionVector), Stated),
         wait: Wait,
     ) {
-        if version.iter().count() > MAX_ACTORS {
-            return self.acknowledge(state, ticket, incarnation, applied);
-        }
-        // Ids begin at random, so that a late reply to an earlier process of this node does not count.
-        let last = self.confirmations.last_id.unwrap_or_else(|| rand::RngExt::random(&mut state.rng));
-        let id = last.wrapping_add(1);
-        self.confirmations.last_id = Some(id);
+        let parts = split(&version);
+        // Ids begin at random, so that a late reply to an earlier process of this node does not count. They begin in the lower
+        // half of the range, and so never wrap around.
+        let id = self.confirmations.next_id.unwrap_or_else(|| rand::RngExt::random::<u64>(&mut state.rng) / 2);
+        self.confirmations.next_id = Some(id + parts.len() as u64);
         let deadline = state.out.now().mono + wait.timeout;
-        let stored_by = BTreeSet::new();
-        let watch = Watch { ticket, applied, incarnation, version, stated, wait: wait.level, deadline, stored_by };
+        let stored = BTreeSet::new();
+        let watch = Watch { ticket, applied, incarnation, parts, stated, wait: wait.level, deadline, stored };
         self.ask_members(state, id, &watch, false);
         self.confirmations.watches.insert(id, watch);
         state.out.arm(ASK_AGAIN.min(wait.timeout), Timer::Confirm(id));
@@ -81,15 +88,12 @@ impl Edits {
 
     /// Asks the members that have not replied yet.
     fn ask_members(&self, state: &mut NodeState, id: u64, watch: &Watch, again: bool) {
-        let payload = wire::confirmation_datagram(&Confirmation::Ask {
-            from: state.config.gossip,
-            id,
-            incarnation: watch.incarnation,
-            version: watch.version.clone(),
-            again,
-        });
-        for to in state.alive().into_iter().filter(|addr| !watch.stored_by.contains(addr)) {
-            state.out.send(to, payload.clone());
+        let (from, incarnation) = (state.config.gossip, watch.incarnation);
+        let ask = |(version, id)| Confirmation::Ask { from, id, incarnation, version, again };
+        let questions = watch.parts.iter().cloned().zip(id..).map(ask);
+        let payloads: Vec<Vec<u8>> = questions.map(|question| wire::confirmation_datagram(&question)).collect();
+        for to in state.alive() {
+            watch.missing_at(to).for_each(|part| state.out.send(to, payloads[part].clone()));
         }
     }
 
@@ -116,9 +120,11 @@ impl Edits {
                 (again && self.confirmations.owed.iter().any(is_same)).then_some(from)
             }
             Confirmation::Kept { id, .. } => {
-                if let Some(watch) = self.confirmations.watches.get_mut(&id) {
-                    watch.stored_by.insert(from);
-                    self.review(state, id, false);
+                if let Some((&first, watch)) = self.confirmations.watches.range_mut(..=id).next_back()
+                    && id - first < watch.parts.len() as u64
+                {
+                    watch.stored.insert((from, (id - first) as usize));
+                    self.review(state, first, false);
                 }
                 None
             }
@@ -173,7 +179,7 @@ impl Edits {
         let (mut live, mut lagging) = (1, Vec::new());
         for member in state.membership.alive() {
             live += 1;
-            if !watch.stored_by.contains(&member.addr) {
+            if watch.missing_at(member.addr).next().is_some() {
                 lagging.push(member.name.to_string());
             }
         }
@@ -198,6 +204,15 @@ impl Edits {
         let applied = Applied { detail: Some(Arc::new(detail)), ..watch.applied };
         self.acknowledge(state, watch.ticket, watch.incarnation, applied);
     }
+}
+
+/// Divides a version into parts that fit a datagram. There is at least one.
+fn split(version: &VersionVector) -> Vec<VersionVector> {
+    let mut parts = vec![VersionVector::new(); version.iter().count().div_ceil(MAX_ACTORS).max(1)];
+    for (index, (actor, seq)) in version.iter().enumerate() {
+        parts[index / MAX_ACTORS].advance(Dot { actor, seq });
+    }
+    parts
 }
 
 impl NodeState {

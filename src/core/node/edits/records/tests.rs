@@ -220,6 +220,27 @@ fn an_edit_that_waits_for_all_is_answered_when_the_last_disk_has_it() {
     assert!(!applied.changed && applied.detail.expect("details").spread.expect("how far").reached);
 }
 
+/// The version of this zone does not fit one question.
+#[test]
+fn an_edit_that_changes_nothing_waits_also_in_a_zone_that_many_nodes_have_edited() {
+    const NODES: usize = 40;
+    let mut world = World::new(NODES);
+    let add = |last: usize| [Change::AddDefault(a("www.corp.example.", last as u8))];
+    for at in 0..NODES {
+        world.edit(at, &add(at)).expect("a legal edit");
+        world.run_until(World::is_equal);
+    }
+    let ticket = world.begin(0, all(direct(&add(0), None), 60_000));
+    assert_eq!(world.events.len(), 2 * (NODES - 1), "two questions for each member");
+    world.events.pop_back();
+    world.settle();
+    assert!(!world.done.contains_key(&ticket), "one member has confirmed only a part");
+    world.run_until(|world| world.done.contains_key(&ticket));
+    let applied = world.done.remove(&ticket).expect("an answer").expect("it is done");
+    let spread = applied.detail.expect("details").spread.expect("how far");
+    assert_eq!((applied.changed, spread.reached, spread.seen), (false, true, NODES));
+}
+
 #[test]
 fn a_wait_that_times_out_tells_how_far_the_edit_came_and_a_lost_message_is_made_good() {
     let mut world = World::new(2);
