@@ -202,7 +202,9 @@ impl Resolver {
     fn accept(&self, key: &OutsideQuestion, answer: Answer) -> Arc<Answer> {
         let (domain, _) = self.route(key);
         let answer = answer.until(|target| self.routes.find(target).0 != domain);
-        let refused = if self.may_be_private(key, &answer) { None } else { answer.private_address() };
+        let private = self.settings.no_rebinding.then(|| answer.private_address()).flatten();
+        // The list of permitted domains can be long, and few answers have a private address.
+        let refused = private.filter(|_| !self.may_be_private(key, &answer));
         let name = refused.and_then(|_| ZoneName::from_wire(&key.name).ok());
         match refused.zip(name) {
             Some((address, name)) => self.keep(key, Answer::without_private(&name, key.rtype, address)),
@@ -215,9 +217,7 @@ impl Resolver {
         let is_permitted = |name: &[u8]| {
             self.settings.private_domains.iter().any(|domain| is_wire_at_or_below(name, domain.as_wire()))
         };
-        !self.settings.no_rebinding
-            || self.is_routed(key)
-            || std::iter::once(&*key.name).chain(answer.targets()).any(is_permitted)
+        self.is_routed(key) || std::iter::once(&*key.name).chain(answer.targets()).any(is_permitted)
     }
 
     fn keep(&self, key: &OutsideQuestion, answer: Answer) -> Arc<Answer> {
