@@ -50,6 +50,7 @@ pub(crate) enum Nemesis {
     SpoiltAnswers,
     ZonesComeAndGo,
     ZonesComeAndGoApart,
+    RequestRepeatedApart,
     SameFileEverywhere,
     LargeEdits,
     SignedVersions,
@@ -89,6 +90,7 @@ pub(crate) const ALL: &[(Nemesis, &str, u32)] = &[
     (SpoiltAnswers, "members that spoil answers", 2),
     (ZonesComeAndGo, "zones created or deleted", 14),
     (ZonesComeAndGoApart, "zones created or deleted on both sides of a partition", 4),
+    (RequestRepeatedApart, "requests repeated across a partition", 4),
     (SameFileEverywhere, "same file on all nodes at once", 4),
     (LargeEdits, "series of large edits", 4),
     (SignedVersions, "versions of a signed zone", 10),
@@ -141,6 +143,10 @@ impl Run {
                     self.create_or_delete();
                 }
                 Some(())
+            }
+            RequestRepeatedApart => {
+                let (first, second) = (self.some_up()?, self.some_up()?);
+                (first != second).then(|| self.repeat_apart(first, second))
             }
             SameFileEverywhere => {
                 self.deploy();
@@ -197,6 +203,25 @@ impl Run {
                     self.world.network.cut(a, b);
                 }
             }
+        }
+    }
+
+    /// A client's machine is cut off, so the client repeats its request at another one. Then the record is replaced on one side.
+    fn repeat_apart(&mut self, first: usize, second: usize) {
+        for other in (0..self.world.machines.len()).filter(|other| *other != first) {
+            self.world.network.cut(first, other);
+            self.world.network.cut(other, first);
+        }
+        let host = self.world.rng.random_range(0..3);
+        let request = self.replacement(host, 100);
+        for index in [first, second] {
+            self.send_request(index, request.clone());
+        }
+        self.pass(Duration::from_millis(100));
+        let (index, later) =
+            (if self.world.rng.random_bool(0.5) { first } else { second }, self.replacement(host, 101));
+        if self.world.machines[index].is_up() {
+            self.send_request(index, later);
         }
     }
 

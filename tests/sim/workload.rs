@@ -69,16 +69,26 @@ impl Run {
                 edit
             }
             _ => {
-                let zone = origin("corp.example.");
                 let number = self.world.rng.random_range(0..6);
-                let record = a_record(&zone, &format!("host{}", number / 2), 100 + number % 2);
-                let old = Change::RemoveRrset { owner: record.owner.clone(), rtype: record.rtype };
-                let (_, source) = self.ticket();
-                Edit { zone, changes: vec![old, Change::Add(record)], serial: None, source }
+                self.replacement(number / 2, 100 + number % 2)
             }
         };
-        self.tickets += 1;
         self.request = Some(edit.clone());
+        self.send_request(index, edit);
+    }
+
+    /// A new request that leaves a host with this address alone.
+    pub(crate) fn replacement(&mut self, host: u32, address: u32) -> Edit {
+        let zone = origin("corp.example.");
+        let record = a_record(&zone, &format!("host{host}"), address);
+        let old = Change::RemoveRrset { owner: record.owner.clone(), rtype: record.rtype };
+        let (_, source) = self.ticket();
+        Edit { zone, changes: vec![old, Change::Add(record)], serial: None, source }
+    }
+
+    /// Sends a request to a machine, for the first time or again.
+    pub(crate) fn send_request(&mut self, index: usize, edit: Edit) {
+        self.tickets += 1;
         // The client states the whole RRset, like `record replace`.
         let stated = |change: &Change| Some((change.owner()?.clone(), change.rtype()?));
         let terms = EditTerms { whole: edit.changes.iter().filter_map(stated).collect(), ..EditTerms::default() };
