@@ -73,7 +73,7 @@ impl WrittenZones {
         let mut written = HashMap::new();
         for zone in zones.iter().filter(|zone| zone.has_aliases()) {
             let new = without_alias_addresses(zones, zone);
-            let known = self.0.remove(zone.origin()).filter(|known| known.diff(&new).is_empty());
+            let known = self.0.remove(zone.origin()).filter(|known| known.has_same_content(&new));
             written.insert(zone.origin().clone(), known.unwrap_or(new));
         }
         self.0 = written;

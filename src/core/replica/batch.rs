@@ -187,7 +187,8 @@ impl Batch {
     pub fn owners(&self) -> Vec<Name> {
         let mut owners: Vec<Name> =
             self.keys().map(|(owner, _)| owner).chain(self.ttls.iter().map(|write| &write.owner)).cloned().collect();
-        owners.sort_unstable();
+        // They consist of a few sorted runs, which the stable sort only merges.
+        owners.sort();
         owners.dedup();
         owners
     }

@@ -61,7 +61,7 @@ fn count(records: usize) -> String {
 fn drift(declared: &Zone, served: &Zone) -> Option<String> {
     if soa_signature(declared).or(soa_signature(served)).is_some() {
         let (file, zone) = (declared.soa().serial, served.soa().serial);
-        let differs = file != zone || !served.diff(declared).is_empty();
+        let differs = file != zone || !served.has_same_content(declared);
         return differs.then(|| format!("the file has serial {file} of this signed zone, and serial {zone} is served"));
     }
     let changes = served.diff(declared);

@@ -115,7 +115,7 @@ impl File {
 
     /// Records that this version is served. After a repair its content can differ from before.
     pub(super) fn is_served(&mut self, zone: &Zone) {
-        let differs = |shown: &Arc<Zone>| !shown.diff(zone).is_empty();
+        let differs = |shown: &Arc<Zone>| !shown.has_same_content(zone);
         self.agrees &= !self.shown(marker_of(zone)).is_some_and(differs);
     }
 

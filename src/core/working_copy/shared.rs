@@ -83,7 +83,7 @@ impl WorkingCopy {
         if !is_free {
             return Vec::new();
         }
-        if served.diff(&text.zone).is_empty() {
+        if served.has_same_content(&text.zone) {
             file.state = FileState::Settled;
         } else {
             let hold = Hold::shared(origin, text.hash, &shared.with);

@@ -1,14 +1,24 @@
 //! The changes that lead from one version of a zone to another.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::{Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneDelta};
+use super::{Change, DeltaRecorder, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneDelta};
 
 impl Zone {
     /// The changes from this version to a newer one, without the SOA's serial: first removals, then additions, each in
     /// canonical order.
     pub fn diff(&self, newer: &Zone) -> Vec<Change> {
         self.delta(newer).changes()
+    }
+
+    /// Whether [`Zone::diff`] finds no change. It stops at the first one.
+    pub fn has_same_content(&self, other: &Zone) -> bool {
+        let mut recorder = DeltaRecorder::new(0);
+        let is_same = |(old, new)| {
+            recorder.node(old, new);
+            recorder.removed + recorder.added == 0
+        };
+        *self.soa() == Soa { serial: self.soa().serial, ..other.soa().clone() } && self.differing(other).all(is_same)
     }
 
     /// The names that differ between two versions. At the apex that may be the SOA alone.
@@ -88,7 +98,7 @@ pub fn is_cut_short(lost: usize, records: usize) -> bool {
 /// The number of records that these changes remove without adding others to the same RRset. Signatures and denials of
 /// existence do not count, because signing makes them anew.
 pub fn records_lost(changes: &[Change]) -> usize {
-    let mut lost: BTreeMap<(&Name, RecordType), isize> = BTreeMap::new();
+    let mut lost: HashMap<(&Name, RecordType), isize> = HashMap::new();
     for change in changes {
         match change {
             Change::Remove(key) if !is_made_from_others(key.rtype) => {
@@ -177,11 +187,15 @@ pub(super) mod tests {
             content(2, &[("a", 1, 60), ("a", 3, 60), ("c.d", 2, 60)]),
             content(2, &[("a", 1, 90), ("a", 3, 90)]),
             content(2, &[("a", 1, 90), ("a", 4, 90)]),
+            content(2, &[("a", 1, 60), ("a", 4, 60)]),
+            content(1, &[("a", 1, 60), ("a", 4, 60)]),
+            ZoneContent { soa: Soa { serial: 7, ..content(1, &[]).soa }, ..content(1, &[]) },
         ];
         for old in &versions {
             for new in &versions {
                 let (before, after) = (Zone::from_content(old), Zone::from_content(new));
                 assert_eq!(before.diff(&after), model(old, new));
+                assert_eq!(before.has_same_content(&after), model(old, new).is_empty());
             }
         }
         let zone = |index: usize| Zone::from_content(&versions[index]);

@@ -10,8 +10,6 @@ use std::sync::Arc;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::labels::{Labels, label_at};
-
 /// The longest name on the wire in bytes, root label included (RFC 1035 §2.3.4).
 pub const MAX_NAME: usize = 255;
 /// The longest label in bytes (RFC 1035 §2.3.4).
@@ -280,11 +278,31 @@ impl Ord for Name {
 
 /// The canonical order (RFC 4034 §6.1) of two valid, lower-cased wire-form names.
 pub fn canonical_cmp(a: &[u8], b: &[u8]) -> Ordering {
-    let (mine, theirs) = (Labels::of(a), Labels::of(b));
-    let mut pairs = mine.rev().zip(theirs.rev());
-    pairs
-        .find_map(|(i, j)| Some(label_at(a, i)[1..].cmp(&label_at(b, j)[1..])).filter(|order| order.is_ne()))
-        .unwrap_or_else(|| mine.count().cmp(&theirs.count()))
+    let (mine, theirs) = (depth(a), depth(b));
+    let ancestor = |name, levels| (0..levels).fold(name, |name, _| split_label(name).1);
+    let (mut a, mut b) = (ancestor(a, mine.saturating_sub(theirs)), ancestor(b, theirs.saturating_sub(mine)));
+    // The last pair of labels that differ decides. Without one, the ancestor comes first.
+    let mut order = mine.cmp(&theirs);
+    while a[0] > 0 {
+        let ((one, rest_of_a), (other, rest_of_b)) = (split_label(a), split_label(b));
+        // Labels are short, so a loop is faster than a call of `memcmp`.
+        order = one.iter().cmp(other).then(order);
+        (a, b) = (rest_of_a, rest_of_b);
+        if a == b {
+            break;
+        }
+    }
+    order
+}
+
+/// The number of labels in a valid wire-form name, without the root's.
+fn depth(name: &[u8]) -> usize {
+    std::iter::successors(wire_parent(name), |name| wire_parent(name)).count()
+}
+
+/// The first label of a valid wire-form name without its length, and the rest.
+fn split_label(name: &[u8]) -> (&[u8], &[u8]) {
+    name[1..].split_at(name[0].into())
 }
 
 impl PartialOrd for Name {
@@ -417,6 +435,25 @@ mod tests {
         ];
         for pair in sorted.windows(2) {
             assert!(name(pair[0]) < name(pair[1]), "{} before {}", pair[0], pair[1]);
+        }
+    }
+
+    #[test]
+    fn names_are_ordered_like_their_labels_from_the_right() {
+        // Some labels contain what looks like a length and a further label.
+        let labels: [&[u8]; 6] = [b"a", b"b", b"ab", b"\x01a", b"a\x01a", b"\0"];
+        let mut names: Vec<Vec<&[u8]>> = vec![Vec::new()];
+        for depth in 0..3 {
+            let parents: Vec<_> = names.iter().filter(|name| name.len() == depth).cloned().collect();
+            names.extend(parents.iter().flat_map(|parent| labels.map(|label| [parent, &[label][..]].concat())));
+        }
+        let wire = |name: &[&[u8]]| -> Vec<u8> {
+            name.iter().rev().flat_map(|label| [&[label.len() as u8], *label].concat()).chain([0]).collect()
+        };
+        for a in &names {
+            for b in &names {
+                assert_eq!(canonical_cmp(&wire(a), &wire(b)), a.cmp(b), "{a:?} {b:?}");
+            }
         }
     }
 
