@@ -12,6 +12,7 @@ use grapevine::working_copy::{
 use grapevine::zone::{Name, RecordType, Zone, ZoneSet};
 use rand::RngExt;
 
+use crate::workload::a_record;
 use crate::world::{Happening, World};
 use grapevine::replica::{FileNote, FoundVersion};
 use grapevine::vocabulary::Decision;
@@ -67,6 +68,8 @@ pub(crate) struct Desk {
     agreed: BTreeMap<Name, (TextHash, Option<Marker>)>,
     pub(crate) copy: Option<WorkingCopy>,
     arrivals: BTreeMap<Name, Arrival>,
+    /// For each file that a tool replaced while the new node started: the zone in it before, and the new text.
+    replaced: BTreeMap<Name, (Zone, TextHash)>,
     /// The commands and searches under way, with the marker of the version that is sought.
     asked: BTreeMap<Ticket, (Name, Option<Marker>)>,
     last_ticket: u64,
@@ -96,11 +99,47 @@ impl World {
         }
         desk.copy = Some(copy);
         desk.asked.clear();
+        desk.replaced.clear();
         let origins: Vec<Name> = desk.files.keys().cloned().collect();
         desk.arrivals = origins.iter().map(|origin| (origin.clone(), Arrival::Found)).collect();
         for origin in origins {
+            if is_new && self.rng.random_bool(0.1) {
+                self.replace_at_start(index, &origin);
+            }
             self.do_later(index, &origin, Chore::Look, 50);
         }
+    }
+
+    /// A tool removes a file that a new node has just offered, and writes it anew with one more record.
+    fn replace_at_start(&mut self, index: usize, origin: &Name) {
+        let Some(desk) = &mut self.machines[index].desk else { return };
+        let Text { zone, marker: None, .. } = desk.files[origin].text.clone() else { return };
+        if zone.is_signed() {
+            return;
+        }
+        let (mut content, who) = (zone.to_content(), format!("installer on {index}"));
+        content.add(a_record(origin, &format!("installed{index}"), 1));
+        let page = Page::new(content.into(), None, &who);
+        desk.replaced.insert(origin.clone(), (*zone, page.text.hash));
+        desk.files.remove(origin);
+        self.report.count("files replaced during a start");
+        self.look_at_file(index, origin);
+        self.oracle.saves.deploys(&who);
+        self.save(index, page, Arrival::Written);
+    }
+
+    /// The zone replaces the text of a file. That must not happen to an edit of the very zone that is served.
+    fn keep_aside(&mut self, index: usize, origin: &Name) {
+        if let Some(Desk { replaced, files, copy: Some(copy), .. }) = &self.machines[index].desk
+            && let Some((offered, text)) = replaced.get(origin)
+            && files.get(origin).is_some_and(|page| page.text.hash == *text)
+            && copy.served(origin).is_some_and(|served| served.has_same_content(offered))
+        {
+            self.oracle
+                .violations
+                .push(format!("node {index} set aside a file of {origin} that was saved while it started"));
+        }
+        self.tell_desk(index, origin, FileEvent::KeptAside);
     }
 
     /// The process ends.
@@ -230,7 +269,7 @@ impl World {
                 FileEffect::Look(delay) => self.do_at(index, origin, Chore::Look, delay),
                 FileEffect::Wait(delay) => self.do_at(index, origin, Chore::Retry, delay),
                 FileEffect::Outdated => self.do_later(index, origin, Chore::Write, 300),
-                FileEffect::KeepAside => self.tell_desk(index, origin, FileEvent::KeptAside),
+                FileEffect::KeepAside => self.keep_aside(index, origin),
                 FileEffect::MoveAside => {
                     if let Some(desk) = &mut self.machines[index].desk {
                         desk.files.remove(origin);

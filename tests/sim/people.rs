@@ -80,6 +80,12 @@ impl Saves {
             }
         }
     }
+
+    /// This tool may remove declared records.
+    pub(crate) fn deploys(&mut self, who: &str) {
+        self.known.insert(who.to_owned(), Knowledge::Deploys);
+    }
+
     /// This person may remove any record.
     pub(crate) fn trust(&mut self, who: &str) {
         self.known.insert(who.to_owned(), Knowledge::Everything);

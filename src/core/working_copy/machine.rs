@@ -298,7 +298,7 @@ impl WorkingCopy {
         }
         let text = &saved.text;
         let is_raised = serial_gt(text.zone.soa().serial, served.soa().serial);
-        if !is_raised && served.diff(&text.zone).is_empty() {
+        if !is_raised && served.has_same_content(&text.zone) {
             return self.accept(&saved, None, None);
         }
         // Without its notes, as after a move to another directory, a file of this node still names the version it was made from.
@@ -310,9 +310,10 @@ impl WorkingCopy {
         if !file.is_known() && !is_from_before {
             // The file was never part of the cluster's zone. The cluster's zone has precedence, except for edits that
             // were saved after the file was offered.
-            let offered = file.offered.take();
+            // The offer counts until a text is accepted: the node may refuse this one for now.
+            let offered = file.offered.clone();
             // An author whose text has another marker started from another text.
-            let offered = offered.filter(|(zone, marker)| *marker == text.marker && zone.diff(&served).is_empty());
+            let offered = offered.filter(|(zone, marker)| *marker == text.marker && zone.has_same_content(&served));
             let is_made_from_served = text.marker == Some(marker_of(&served));
             if let Some(zone) =
                 offered.map(|(zone, _)| zone).or_else(|| is_made_from_served.then(|| Box::new(Zone::clone(&served))))
@@ -460,7 +461,7 @@ impl WorkingCopy {
         let origin = saved.origin().clone();
         let file = self.file(&origin);
         if let Some(marker) = saved.text.marker.filter(|marker| file.is_put_back_to(*marker))
-            && version.diff(&saved.text.zone).is_empty()
+            && version.has_same_content(&saved.text.zone)
         {
             return match saved.arrival {
                 Arrival::Switched => self.revert(saved),
@@ -580,7 +581,10 @@ impl WorkingCopy {
                 return vec![FileEffect::Outdated];
             }
             // The file appeared and disappeared, or was never written. If there is a zone, it gets a file.
-            self.files.remove(origin);
+            // A tool may be replacing it. Its next text is an edit of the one that was offered.
+            if let Some(offered) = self.files.remove(origin).and_then(|file| file.offered) {
+                self.file(origin).offered = Some(offered);
+            }
             return if is_served { vec![FileEffect::Outdated] } else { vec![FileEffect::Shown] };
         }
         match is_served {
@@ -620,7 +624,7 @@ impl WorkingCopy {
     fn written(&mut self, origin: &Name, hash: TextHash, zone: &Arc<Zone>) -> Vec<FileEffect> {
         let file = self.file(origin);
         file.accepted = Some(Accepted { hash, marker: Some(marker_of(zone)) });
-        (file.agrees, file.is_half_written) = (true, false);
+        (file.agrees, file.is_half_written, file.offered) = (true, false, None);
         file.shows(zone);
         if matches!(file.state, FileState::Held { .. } | FileState::Doubted { .. }) {
             file.state = FileState::Settled;

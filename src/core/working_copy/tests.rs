@@ -247,6 +247,23 @@ fn a_zone_that_is_deleted_before_its_first_file_was_read_stays_deleted() {
 }
 
 #[test]
+fn a_file_that_is_removed_and_written_anew_while_a_new_node_starts_is_deployed() {
+    let mut scene = Scene { copy: WorkingCopy::new(DirectoryKind::Edited, &[], &ZoneSet::default()) };
+    scene.copy.offer(&zone(1, &["www"]), None);
+    scene.tell(FileEvent::Missing);
+    scene.publish(&zone(1, &["www"]));
+    scene.tell(read(SavedText { arrival: Arrival::Found, ..text(&zone(1, &["www", "new"]), None) }));
+    // That holds also if the node cannot take it at the first attempt.
+    scene.tell(FileEvent::Answered(Err(CommandError::Busy)));
+    let effects = scene.tell(FileEvent::Retry);
+    let [FileEffect::Ask(command)] = &effects[..] else { panic!("{effects:?}") };
+    let Command::FromFile { command, .. } = &**command else { panic!("{command:?}") };
+    assert!(
+        matches!(&**command, Command::Declare(declare) if declare.content.has_same_content(&zone(1, &["www", "new"])))
+    );
+}
+
+#[test]
 fn the_newest_of_several_texts_counts() {
     let mut scene = Scene::new(DirectoryKind::Edited, &zone(1, &["www"]));
     scene.tell(read(text(&zone(1, &["www", "one"]), Some(1))));
