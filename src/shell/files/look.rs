@@ -5,7 +5,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::directory::{MOVING, QUIET};
+use super::directory::{MOVING, QUIET, UNSEEN};
 use super::effort::TooLong;
 use super::link::LinkTarget;
 use super::read::{Earlier, FileStamp, Reading, SourceFile, Unread, read, still};
@@ -79,6 +79,10 @@ impl FileWork {
         match self.read(&self.path(), None) {
             Err(Unread::TooLong) => return Err(TooLong),
             Ok(reading) => self.entry_at(&self.path(), Arrival::Found).reading = Some(Box::new(reading)),
+            Err(Unread::Moving) => tracing::info!(
+                zone = %self.origin, file = %self.path().display(),
+                "a zone file is still being written, and is read when that has ended"
+            ),
             // The first look reports it.
             Err(_) => {}
         }
@@ -162,6 +166,9 @@ impl FileWork {
             reading.sources = sources;
             return Ok(*reading);
         }
-        read(path, &self.origin, &self.around.includable, earlier, &self.effort)
+        let reading = read(path, &self.origin, &self.around.includable, earlier, &self.effort)?;
+        // No notification says whether the writer of a file from before the start has closed it.
+        let is_found = self.entry.as_ref().is_some_and(|entry| entry.arrival == Arrival::Found);
+        if is_found && reading.is_unfinished(UNSEEN) { Err(Unread::Moving) } else { Ok(reading) }
     }
 }

@@ -62,6 +62,18 @@ impl FileStamp {
         self.size >= LARGE as u64
     }
 
+    /// The time since the last write. It is zero if the file's time is in the future.
+    fn age(self) -> Duration {
+        let (seconds, nanoseconds) = self.modified;
+        let since_epoch = Duration::new(seconds.try_into().unwrap_or(0), nanoseconds.try_into().unwrap_or(0));
+        SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().saturating_sub(since_epoch)
+    }
+
+    /// Whether a program has written to this very file since. A file that has replaced it does not count.
+    fn was_written_to(self, now: FileStamp) -> bool {
+        (now.device, now.inode) == (self.device, self.inode) && (now.size, now.modified) != (self.size, self.modified)
+    }
+
     /// Whether the file certainly has not changed since it had these attributes.
     pub(super) fn proves_unchanged(self, now: Option<FileStamp>) -> bool {
         !self.fresh && now.is_some_and(|now| FileStamp { fresh: false, ..now } == self)
@@ -129,6 +141,17 @@ impl Reading {
     pub(super) fn is_within(&self, effort: &Effort) -> bool {
         let records = self.parsed.as_ref().map_or(0, |file| file.zone().record_count());
         effort.allows_bytes(self.text.len()) && effort.allows_records(records)
+    }
+
+    /// Whether the file is large, and a program goes on writing it. Blocks until its last write is `pause` ago. Small files are
+    /// not waited for: they are written in a moment, and a start must stay quick.
+    pub(super) fn is_unfinished(&self, pause: Duration) -> bool {
+        let stamps = || self.sources.iter().filter_map(|source| Some((&source.path, source.signature?)));
+        if stamps().map(|(_, stamp)| stamp.length()).sum::<usize>() < LARGE {
+            return false;
+        }
+        std::thread::sleep(pause.saturating_sub(stamps().map(|(_, stamp)| stamp.age()).min().unwrap_or(pause)));
+        stamps().any(|(path, stamp)| FileStamp::now(path).is_some_and(|now| stamp.was_written_to(now)))
     }
 }
 

@@ -1,7 +1,7 @@
-//! Zone files on a file system that does not answer.
+//! Zone files that take long: on a file system that does not answer, or from a slow writer.
 
 use std::fs;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Command, Stdio};
 
 use hickory_server::proto::rr::RecordType;
@@ -68,4 +68,26 @@ fn a_disk_that_does_not_answer_holds_up_only_the_zone_with_a_file_there() {
     drop(silent);
     until("the zone of the file", || answers(&node, "host.silent.test.") == ["192.0.2.90"]);
     until("nothing to be held", || held(&node) == "[]");
+}
+
+#[test]
+fn a_large_file_that_is_being_written_at_the_start_is_not_served_in_part() {
+    let scene = Scene::new();
+    let mut node = scene.node("node");
+    let mut file = fs::File::create(node.file(ORIGIN)).expect("the directory is ours");
+    let mut write = |text: &str| file.write_all(text.as_bytes()).expect("the disk has room");
+    let line = |number: u32| format!("host{number} A 192.0.2.1\n");
+    write(&(0..30_000).fold(ZONE.to_owned(), |text, number| text + &line(number)));
+    node.launch();
+    let mut numbers = 30_000..;
+    until("the node to notice the writer", || {
+        write(&line(numbers.next().expect("the range has no end")));
+        node.log().contains("still being written")
+    });
+    write("last A 192.0.2.2\n");
+    drop(file);
+    node.await_up();
+    let answers = |name: &str| lookup(node.dns, &format!("{name}.{ORIGIN}."), RecordType::A);
+    until("the zone to be served", || !answers("host0").is_empty());
+    assert_eq!(answers("last"), ["192.0.2.2"]);
 }
