@@ -24,7 +24,7 @@ pub(super) fn patch(
     shared: &BTreeSet<String>,
 ) -> Vec<(String, Vec<u8>)> {
     let plan = Plan::new(file, target, shared);
-    let same_but_serial = Soa { serial: file.zone().soa().serial, ..target.soa().clone() } == *file.zone().soa();
+    let same_but_serial = file.zone().soa().is_same_but_serial(target.soa());
     // In most cases only the serial differs. Then no entry after the SOA changes.
     let only_soa = plan.changes.is_empty() && same_but_serial && !file.form.soa_repeats && shared.is_empty();
     let to_soa = only_soa.then(|| file.entries_to_soa());

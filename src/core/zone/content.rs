@@ -29,6 +29,11 @@ pub struct Soa {
 }
 
 impl Soa {
+    /// Whether the two are equal apart from their serials.
+    pub fn is_same_but_serial(&self, other: &Soa) -> bool {
+        *self == Soa { serial: self.serial, ..other.clone() }
+    }
+
     /// Reads SOA rdata; `None` if it is malformed.
     pub fn from_rdata(ttl: u32, rdata: &[u8]) -> Option<Soa> {
         let fields = super::rdata::fields(RecordType::SOA, rdata).ok()?;

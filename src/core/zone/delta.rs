@@ -63,7 +63,7 @@ impl ZoneDelta {
 
     /// Whether the SOA differs in more than its serial.
     pub fn changes_soa(&self) -> bool {
-        self.before != Soa { serial: self.before.serial, ..self.after.clone() }
+        !self.before.is_same_but_serial(&self.after)
     }
 }
 

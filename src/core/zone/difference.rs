@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::{Change, DeltaRecorder, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneDelta};
+use super::{Change, DeltaRecorder, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Zone, ZoneDelta};
 
 impl Zone {
     /// The changes from this version to a newer one, without the SOA's serial: first removals, then additions, each in
@@ -18,7 +18,7 @@ impl Zone {
             recorder.node(old, new);
             recorder.removed + recorder.added == 0
         };
-        *self.soa() == Soa { serial: self.soa().serial, ..other.soa().clone() } && self.differing(other).all(is_same)
+        self.soa().is_same_but_serial(other.soa()) && self.differing(other).all(is_same)
     }
 
     /// The names that differ between two versions. At the apex that may be the SOA alone.
@@ -63,7 +63,7 @@ impl ZoneDelta {
     /// The difference as changes to RRsets: a new TTL is one change, not one for each record.
     fn changes(&self) -> Vec<Change> {
         let mut changes = Vec::new();
-        if (Soa { serial: self.before.serial, ..self.after.clone() }) != self.before {
+        if self.changes_soa() {
             changes.push(Change::Soa(self.after.clone()));
         }
         let mut additions = Vec::new();
@@ -120,7 +120,7 @@ fn is_made_from_others(rtype: RecordType) -> bool {
 pub(super) mod tests {
     use std::cmp::Ordering;
 
-    use super::super::{RrsetContent, ZoneContent};
+    use super::super::{RrsetContent, Soa, ZoneContent};
     use super::*;
 
     /// A zone of address records: owner label, last byte, TTL.
