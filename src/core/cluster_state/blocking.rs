@@ -258,7 +258,7 @@ impl Blocking {
         for (record, texts) in named {
             let PolicyRecord::Group(name) = *record else { continue };
             let Some(zone) = group_origin(name) else { continue };
-            let (mut clients, mut is_exempt) = (Vec::<GroupMember>::new(), false);
+            let (mut clients, mut seen, mut is_exempt) = (Vec::new(), BTreeSet::new(), false);
             for word in words(texts) {
                 if word == EXEMPT {
                     is_exempt = true;
@@ -278,7 +278,7 @@ impl Blocking {
                             taken.entry(mark).or_insert(name);
                         }
                         // The same client can be there in another spelling.
-                        if !clients.contains(&client) {
+                        if seen.insert(client.clone()) {
                             clients.push(client);
                         }
                         other

@@ -3,19 +3,15 @@
 //! A change is checked when its edit is made, against everything that was decided before. The result is a
 //! list of changes of single records, so that what people add and remove on separated nodes is united.
 
-use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use super::blocking::{Blocking, ListPurpose};
+use super::blocking::ListPurpose;
 use super::entry_change::EntryChange;
 use super::records::policy_zone;
 use super::subject::Subject;
 use crate::replica::catalog_name;
 use crate::vocabulary::{GroupMember, Hours, group_origin};
-use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone, ZoneSet};
-
-/// How long clients remember that a name is blocked, and nodes what is blocked for whom, in seconds.
-const TTL: u32 = 300;
+use crate::zone::{Change, Name};
 
 /// A change of anything that people decide for all nodes.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -139,19 +135,6 @@ pub enum GroupClients {
     },
 }
 
-/// What a change is based on.
-#[derive(Clone, Copy, Debug)]
-pub struct Basis<'a> {
-    /// Everything that is decided now.
-    pub blocking: &'a Blocking,
-    /// The zone that the change edits, if it exists.
-    pub zone: Option<&'a Zone>,
-    /// All zones of the cluster.
-    pub zones: &'a ZoneSet,
-    /// The time in milliseconds since 1970.
-    pub now_ms: u64,
-}
-
 /// A change as records, with the words for people.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct CheckedChange {
@@ -177,8 +160,6 @@ pub enum ChangeRefused {
     Unknown(String),
 }
 
-pub(super) type CheckResult = Result<CheckedChange, ChangeRefused>;
-
 impl BlockingChange {
     /// The zone that the change edits.
     pub fn zone(&self) -> Name {
@@ -190,54 +171,6 @@ impl BlockingChange {
             }
             _ => policy_zone(),
         }
-    }
-
-    /// Checks the change, and turns it into records.
-    pub fn check(&self, basis: Basis<'_>) -> CheckResult {
-        match self {
-            BlockingChange::Names { place, names, action, hours } => basis.names(place, names, *action, *hours),
-            BlockingChange::SetList { name, source, purpose, groups, hours } => {
-                basis.set_list(name, source, *purpose, groups, *hours)
-            }
-            BlockingChange::RefreshLists(names) => basis.refresh_lists(names),
-            BlockingChange::RemoveList(name) => basis.remove_list(name),
-            BlockingChange::SetGroup { name, clients, exempt } => basis.set_group(name, clients, *exempt),
-            BlockingChange::RemoveGroup(name) => basis.remove_group(name),
-            BlockingChange::NameDevice { mark, addresses, name } => basis.name_device(mark, addresses, name),
-            BlockingChange::ForgetDevice(name) => basis.forget_device(name),
-            BlockingChange::Pause { group, seconds } => basis.pause(group.as_deref(), *seconds),
-            BlockingChange::Resume(group) => basis.resume(group.as_deref()),
-            BlockingChange::SeparateWords => basis.separate_words(),
-        }
-    }
-}
-
-impl Basis<'_> {
-    /// The records of a name.
-    pub(super) fn known(&self, owner: &Name, rtype: RecordType) -> BTreeSet<Rdata> {
-        let rrset = self.zone.and_then(|zone| zone.get(owner.as_wire())?.get(rtype));
-        rrset.into_iter().flat_map(|rrset| rrset.rdatas().map(Rdata::new)).collect()
-    }
-
-    /// The changes after which a name has these records of a type. Those that it has already stay, so that what others do at the
-    /// same time counts too.
-    pub(super) fn replace(&self, owner: &Name, rtype: RecordType, new: &BTreeSet<Rdata>) -> Vec<Change> {
-        let known = self.known(owner, rtype);
-        let key = |rdata: &Rdata| RecordKey { owner: owner.clone(), rtype, rdata: rdata.clone() };
-        let gone = known.difference(new).map(|rdata| Change::Remove(key(rdata)));
-        let record = |rdata: &Rdata| Record { owner: owner.clone(), rtype, ttl: TTL, rdata: rdata.clone() };
-        let added = new.difference(&known).map(|rdata| Change::Add(record(rdata)));
-        gone.chain(added).collect()
-    }
-
-    /// The same for one record.
-    pub(super) fn set(&self, owner: &Name, rtype: RecordType, rdata: Rdata) -> Vec<Change> {
-        self.replace(owner, rtype, &BTreeSet::from([rdata]))
-    }
-
-    /// Removes all records of a type.
-    pub(super) fn clear(&self, owner: &Name, rtype: RecordType) -> Vec<Change> {
-        self.replace(owner, rtype, &BTreeSet::new())
     }
 }
 

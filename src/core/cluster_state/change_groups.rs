@@ -1,203 +1,189 @@
-//! Makes, changes and removes groups of clients, and pauses.
+//! Creates, changes and removes client groups, and pauses.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::ChangeRefused;
-use super::blocking::{ClientGroup, time_text};
-use super::change::{Basis, CheckResult, CheckedChange, GroupClients, unfitting, wrong};
+use super::blocking::time_text;
+use super::blocking_draft::{BlockingDraft, ChangeTexts, DraftResult};
+use super::change::{GroupClients, unfitting, wrong};
+use super::client_index::ClientIndex;
 use super::records::{EXEMPT, PolicyRecord, policy_zone, txt};
-use crate::vocabulary::{GroupMember, plural};
-use crate::zone::{Change, Name, Rdata, RecordType, rdata};
+use crate::vocabulary::{GroupMember, group_origin, plural};
+use crate::zone::{Name, Rdata, RecordType, rdata};
 
 /// The longest pause, in seconds.
 const MAX_PAUSE_S: u64 = 366 * 24 * 3600;
 /// The most bytes of words in one record. Further ones have a record each.
 const MAX_WORDS: usize = 60_000;
 
-impl Basis<'_> {
-    pub(super) fn set_group(&self, name: &str, clients: &GroupClients, exempt: Option<bool>) -> CheckResult {
+impl BlockingDraft {
+    pub(super) fn set_group(&mut self, name: &str, clients: &GroupClients, exempt: Option<bool>) -> DraftResult {
         let name = &name.to_ascii_lowercase()[..];
-        let owner = owner(PolicyRecord::Group(name))?;
-        let before = self.blocking.group(name);
-        let new = match clients {
-            GroupClients::All(clients) => self.distinct(clients)?,
+        owner(PolicyRecord::Group(name))?;
+        if matches!(clients, GroupClients::But { add, .. } if add.is_empty()) {
+            self.known_group(name)?;
+        }
+        self.new_zones.extend(group_origin(name));
+        let index = self.clients();
+        let (existed, was_exempt) = (index.has_group(name), index.is_exempt(name));
+        let (added, mut gone) = match clients {
+            GroupClients::All(clients) => (index.resolve(clients)?, index.clear(name)),
             GroupClients::But { add, remove } => {
-                if add.is_empty() {
-                    self.known_group(name)?;
-                }
-                let known = before.map(|group| &group.clients[..]).unwrap_or_default();
-                let removed = self.present(name, known, remove)?;
-                let mut clients = known.to_vec();
-                clients.extend(self.distinct(add)?.into_iter().filter(|client| !known.contains(client)));
-                clients.retain(|client| !removed.contains(client));
-                clients
+                let removed = remove.iter().map(|client| index.find(name, client)).collect::<Result<_, _>>()?;
+                (index.resolve(add)?, removed)
             }
         };
-        if new.is_empty() {
+        added.iter().for_each(|client| index.add(name, client));
+        if let GroupClients::But { .. } = clients {
+            gone.iter().for_each(|client| index.remove(name, client));
+        }
+        gone.retain(|client| !index.has_client(name, client));
+        let count = index.client_count(name);
+        if count == 0 {
             return wrong(format!("a group has a client at least; `grapevine group remove {name}` removes it"));
         }
-        let marks: BTreeSet<GroupMember> = new.iter().flat_map(|client| self.blocking.marks_of(client)).collect();
-        let has_one = |group: &ClientGroup| {
-            let mut clients = group.clients.iter().flat_map(|client| self.blocking.marks_of(client));
-            clients.find(|client| marks.contains(client))
-        };
-        let others = self.blocking.groups.iter().filter(|group| group.name != name);
-        if let Some((other, client)) = others.into_iter().find_map(|group| Some((&group.name, has_one(group)?))) {
-            let client = self.shown(&client);
+        let mut kept = added.iter().filter(|client| index.has_client(name, client));
+        if let Some((other, client)) = kept.find_map(|client| index.other_group(name, client)) {
+            let client = index.shown(&client);
             return unfitting(format!(
                 "the group {other} has {client} already; first run `grapevine group remove {other} {client}`"
             ));
         }
-        let is_exempt = exempt.unwrap_or(before.is_some_and(|group| group.is_exempt));
-        let words =
-            new.iter().map(GroupMember::to_string).chain(is_exempt.then(|| EXEMPT.to_owned())).collect::<Vec<_>>();
-        let lost = before.map(|before| losses(before, &new, is_exempt)).unwrap_or_default();
-        let is_new = before.is_none() && matches!(clients, GroupClients::But { .. });
+        let is_exempt = exempt.unwrap_or(was_exempt);
+        index.set_exempt(name, is_exempt);
+        let is_new = !existed && matches!(clients, GroupClients::But { .. });
         let has = if is_new { "is new and has" } else { "has" };
-        let said = format!("group {name} {has} {} on all nodes\n{lost}", plural(new.len(), "client"));
-        Ok(CheckedChange { records: self.words(&owner, &words), note: format!("group {name}"), said })
+        let lost = losses(&gone, was_exempt && !is_exempt);
+        let said = format!("group {name} {has} {} on all nodes\n{lost}", plural(count, "client"));
+        Ok(ChangeTexts { note: format!("group {name}"), said })
     }
 
-    /// The clients, each once. A device that has a name is meant by it.
-    fn distinct(&self, clients: &[GroupMember]) -> Result<Vec<GroupMember>, ChangeRefused> {
-        let mut distinct = Vec::new();
-        for client in clients {
-            let client = match client {
-                GroupMember::Device(name) if self.blocking.device(name).is_none() => {
-                    return unfitting(format!("there is no device {name}; `grapevine device` lists all"));
-                }
-                GroupMember::Network(_) | GroupMember::Hardware(_) => match self.blocking.device_with(client) {
-                    Some(device) => GroupMember::Device(device.name.clone()),
-                    None => client.clone(),
-                },
-                other => other.clone(),
-            };
-            if !distinct.contains(&client) {
-                distinct.push(client);
-            }
+    /// Writes the records of the groups that have changed.
+    pub(super) fn write_groups(&mut self) {
+        let Some(index) = self.clients.take() else { return };
+        for name in index.changed() {
+            let Ok(owner) = owner(PolicyRecord::Group(name)) else { continue };
+            let exempt = index.is_exempt(name).then(|| EXEMPT.to_owned());
+            let words: Vec<String> = index.clients(name).map(GroupMember::to_string).chain(exempt).collect();
+            self.set_words(&owner, &words);
         }
-        Ok(distinct)
     }
 
-    /// The clients of a group that a person means.
-    fn present(
-        &self,
-        group: &str,
-        known: &[GroupMember],
-        wanted: &[GroupMember],
-    ) -> Result<Vec<GroupMember>, ChangeRefused> {
-        let mut present = Vec::new();
-        for client in wanted {
-            let as_device = self.blocking.device_with(client).map(|device| GroupMember::Device(device.name.clone()));
-            let is_meant = |member: &&GroupMember| *member == client || Some(*member) == as_device.as_ref();
-            let around = |member: &&GroupMember| match (member, client) {
-                (GroupMember::Network(network), GroupMember::Network(client)) => network.contains(client),
-                _ => false,
-            };
-            match (known.iter().find(is_meant), known.iter().find(around)) {
-                (Some(member), _) => present.push(member.clone()),
-                (None, Some(network)) => {
-                    let client = self.shown(client);
-                    return unfitting(format!("{client} is in the group {group} only as a part of {network}"));
-                }
-                (None, None) => return unfitting(format!("{} is not in the group {group}", self.shown(client))),
-            }
-        }
-        Ok(present)
-    }
-
-    /// A client as people write it: a device by its name, and a single address without the length of its prefix.
-    pub(super) fn shown(&self, client: &GroupMember) -> String {
-        self.blocking.device_with(client).map_or_else(|| client.short_text(), |device| device.name.clone())
-    }
-
-    pub(super) fn remove_group(&self, name: &str) -> CheckResult {
+    pub(super) fn remove_group(&mut self, name: &str) -> DraftResult {
         let name = &name.to_ascii_lowercase()[..];
-        let owners = [owner(PolicyRecord::Group(name))?, owner(PolicyRecord::Pause(Some(name)))?];
-        if self.blocking.group(name).is_none() {
+        let pause = owner(PolicyRecord::Pause(Some(name)))?;
+        if !self.has_group(name) {
             return unfitting(format!("there is no group {name}; `grapevine group list` shows all"));
         }
-        let lists = || self.blocking.lists.iter().filter(|list| list.groups.iter().any(|group| group == name));
-        if let Some(list) = lists().find(|list| list.groups.len() == 1) {
-            let list = &list.name;
-            return unfitting(format!(
-                "the list {list} is only for the group {name}; first run `grapevine blocklist remove {list}`"
-            ));
+        let mut scopes = Vec::new();
+        for list in self.lists.values_mut().filter(|list| list.groups.iter().any(|group| group == name)) {
+            if let ([_], list) = (&list.groups[..], &list.name) {
+                return unfitting(format!(
+                    "the list {list} is only for the group {name}; first run `grapevine blocklist remove {list}`"
+                ));
+            }
+            list.groups.retain(|group| group != name);
+            scopes.push((owner(PolicyRecord::Scope(&list.name))?, list.groups.clone()));
         }
-        let mut records: Vec<Change> = owners.iter().flat_map(|owner| self.clear(owner, RecordType::TXT)).collect();
-        for list in lists() {
-            let others: Vec<String> = list.groups.iter().filter(|group| *group != name).cloned().collect();
-            records.extend(self.words(&owner(PolicyRecord::Scope(&list.name))?, &others));
-        }
-        Ok(CheckedChange { records, note: format!("group {name} removed"), said: format!("group {name} removed\n") })
+        self.clients().remove_group(name);
+        self.records().clear_texts(&pause);
+        scopes.iter().for_each(|(owner, groups)| self.set_words(owner, groups));
+        Ok(ChangeTexts { note: format!("group {name} removed"), said: format!("group {name} removed\n") })
     }
 
-    pub(super) fn pause(&self, group: Option<&str>, seconds: u64) -> CheckResult {
-        let group = group.map(|group| self.known_group(group)).transpose()?.map(|group| &group.name[..]);
+    pub(super) fn pause(&mut self, group: Option<&str>, seconds: u64) -> DraftResult {
+        let group = group.map(|group| self.known_group(group)).transpose()?;
         match seconds {
             0 => return wrong("a pause lasts a second or longer; `grapevine pause --end` ends one"),
             MAX_PAUSE_S.. => return wrong("a pause lasts a year at most"),
             _ => {}
         }
         let end = time_text(self.now_ms / 1000 + seconds);
-        let records = self.set(&owner(PolicyRecord::Pause(group))?, RecordType::TXT, txt(&[&end]));
-        Ok(CheckedChange {
-            records,
-            note: "pause".to_owned(),
-            said: format!("nothing is blocked{} until {end}\n", whom(group)),
-        })
+        self.records().set(&owner(PolicyRecord::Pause(group.as_deref()))?, RecordType::TXT, txt(&[&end]));
+        let said = format!("nothing is blocked{} until {end}\n", whom(group.as_deref()));
+        Ok(ChangeTexts { note: "pause".to_owned(), said })
     }
 
-    pub(super) fn resume(&self, group: Option<&str>) -> CheckResult {
+    pub(super) fn resume(&mut self, group: Option<&str>) -> DraftResult {
         let group = group.map(|group| self.known_group(group)).transpose()?;
-        let (name, end_s) = match group {
-            Some(group) => (Some(&group.name[..]), group.paused_until_s),
-            None => (None, self.blocking.paused_until_s),
+        let end_s = match &group {
+            Some(group) => self.before.group(group).map_or(0, |group| group.paused_until_s),
+            None => self.before.paused_until_s,
         };
-        let records = self.clear(&owner(PolicyRecord::Pause(name))?, RecordType::TXT);
+        self.records().clear_texts(&owner(PolicyRecord::Pause(group.as_deref()))?);
         let now_s = self.now_ms / 1000;
         let said = if end_s > now_s {
-            format!("names are blocked again{}\n", whom(name))
+            format!("names are blocked again{}\n", whom(group.as_deref()))
         } else {
-            self.blocking.told_pauses(now_s)
+            self.before.told_pauses(now_s)
         };
-        Ok(CheckedChange { records, note: "pause".to_owned(), said })
+        Ok(ChangeTexts { note: "pause".to_owned(), said })
     }
 
-    pub(super) fn separate_words(&self) -> CheckResult {
-        let groups = self.blocking.groups.iter().map(|group| PolicyRecord::Group(&group.name));
-        let mut records = Vec::new();
-        for record in groups.chain(self.blocking.lists.iter().map(|list| PolicyRecord::Scope(&list.name))) {
-            let owner = owner(record)?;
-            let known = self.known(&owner, RecordType::TXT);
-            let words = known.iter().flat_map(|text| rdata::strings(text.as_wire())).filter(|word| !word.is_empty());
-            let separate = words.map(|word| Rdata::new([&[word.len() as u8], word].concat())).collect();
-            records.extend(self.replace(&owner, RecordType::TXT, &separate));
+    pub(super) fn separate_words(&mut self) -> DraftResult {
+        let before = Arc::clone(&self.before);
+        let groups = before.groups.iter().map(|group| PolicyRecord::Group(&group.name));
+        for record in groups.chain(before.lists.iter().map(|list| PolicyRecord::Scope(&list.name))) {
+            let texts = self.records().texts(&owner(record)?);
+            let words = texts.iter().flat_map(|text| rdata::strings(text.as_wire())).filter(|word| !word.is_empty());
+            *texts = words.map(|word| Rdata::new([&[word.len() as u8], word].concat())).collect();
         }
-        let note = "a record for each client of a group".to_owned();
-        Ok(CheckedChange { records, note, said: String::new() })
+        Ok(ChangeTexts { note: "a record for each client of a group".to_owned(), said: String::new() })
     }
 
-    /// A group, which must exist.
-    pub(super) fn known_group(&self, name: &str) -> Result<&ClientGroup, ChangeRefused> {
-        let name = &name.to_ascii_lowercase()[..];
-        owner(PolicyRecord::Group(name))?;
-        let missing = || format!("there is no group {name}; make it with `grapevine group set {name} ADDRESS...`");
-        self.blocking.group(name).map_or_else(|| unfitting(missing()), Ok)
+    /// The name of a group in lower case. The group must exist.
+    pub(super) fn known_group(&self, name: &str) -> Result<String, ChangeRefused> {
+        let name = name.to_ascii_lowercase();
+        owner(PolicyRecord::Group(&name))?;
+        if !self.has_group(&name) {
+            return unfitting(format!(
+                "there is no group {name}; make it with `grapevine group set {name} ADDRESS...`"
+            ));
+        }
+        Ok(name)
     }
 
-    /// The changes after which a name has these words, in any order. Nodes of earlier releases read one record, so it has all
-    /// words. If there are several, each word has a record of its own: then what people add and remove on separated nodes is
-    /// united word by word.
-    pub(super) fn words(&self, owner: &Name, words: &[String]) -> Vec<Change> {
-        let known = self.known(owner, RecordType::TXT);
+    /// Gives a name these words, in any order. Nodes of earlier releases read one record, so it has all words. If there
+    /// are several records, each word has its own: then concurrent additions and removals merge word by word.
+    pub(super) fn set_words(&mut self, owner: &Name, words: &[String]) {
+        let texts = self.records().texts(owner);
         let bytes: usize = words.iter().map(|word| word.len() + 1).sum();
-        let records: BTreeSet<Rdata> = match words {
+        *texts = match words {
             [] => BTreeSet::new(),
-            _ if known.len() > 1 || bytes > MAX_WORDS => words.iter().map(|word| txt(&[word])).collect(),
+            _ if texts.len() > 1 || bytes > MAX_WORDS => words.iter().map(|word| txt(&[word])).collect(),
             _ => BTreeSet::from([txt(words)]),
         };
-        self.replace(owner, RecordType::TXT, &records)
+    }
+}
+
+impl ClientIndex {
+    /// The clients as groups list them: an address of a named device stands for that device.
+    fn resolve(&self, clients: &[GroupMember]) -> Result<Vec<GroupMember>, ChangeRefused> {
+        let resolve = |client: &GroupMember| match client {
+            GroupMember::Device(name) if self.device(name).is_none() => {
+                unfitting(format!("there is no device {name}; `grapevine device` lists all"))
+            }
+            _ => Ok(self.as_device(client).unwrap_or_else(|| client.clone())),
+        };
+        clients.iter().map(resolve).collect()
+    }
+
+    /// The member of a group that a user means by this client.
+    fn find(&self, group: &str, client: &GroupMember) -> Result<GroupMember, ChangeRefused> {
+        let mut forms = [Some(client.clone()), self.as_device(client)].into_iter().flatten();
+        if let Some(member) = forms.find(|member| self.has_client(group, member)) {
+            return Ok(member);
+        }
+        let around = self.clients(group).find(|member| match (member, client) {
+            (GroupMember::Network(network), GroupMember::Network(client)) => network.contains(client),
+            _ => false,
+        });
+        let client = self.shown(client);
+        unfitting(match around {
+            Some(network) => format!("{client} is in the group {group} only as a part of {network}"),
+            None => format!("{client} is not in the group {group}"),
+        })
     }
 }
 
@@ -210,14 +196,10 @@ fn whom(group: Option<&str>) -> String {
     group.map_or(String::new(), |group| format!(" for the group {group}"))
 }
 
-/// What a group has lost. People may not have meant that.
-fn losses(before: &ClientGroup, now: &[GroupMember], is_exempt: bool) -> String {
-    let gone: Vec<String> =
-        before.clients.iter().filter(|old| !now.contains(old)).map(GroupMember::to_string).collect();
+/// Reports the clients and the exemption that a group has lost, which the user may not have intended.
+fn losses(gone: &[GroupMember], is_exemption_lost: bool) -> String {
+    let mut seen = BTreeSet::new();
+    let gone: Vec<String> = gone.iter().filter(|client| seen.insert(*client)).map(GroupMember::to_string).collect();
     let left = if gone.is_empty() { String::new() } else { format!("it no longer has {}\n", gone.join(", ")) };
-    let exemption = match (before.is_exempt, is_exempt) {
-        (true, false) => "it is no longer exempt; --exempt keeps that\n",
-        _ => "",
-    };
-    left + exemption
+    left + if is_exemption_lost { "it is no longer exempt; --exempt keeps that\n" } else { "" }
 }

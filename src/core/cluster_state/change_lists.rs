@@ -1,94 +1,93 @@
 //! Adds, changes and removes lists.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
 
 use super::blocking::{Blocklist, ListPurpose};
-use super::change::{Basis, CheckResult, CheckedChange, unfitting, wrong};
+use super::blocking_draft::{BlockingDraft, ChangeTexts, DraftResult};
+use super::change::{unfitting, wrong};
 use super::records::{PolicyRecord, policy_zone, txt};
 use crate::vocabulary::{HIDDEN, Hours, group_origin, list_origin, shown_url, without_secrets};
-use crate::zone::{Change, Name, RecordType};
+use crate::zone::{Name, RecordType};
 
 /// What people read if there are no lists.
 const NO_LISTS: &str = "no lists; add one with `grapevine blocklist add NAME URL`\n";
 
-impl Basis<'_> {
+impl BlockingDraft {
     pub(super) fn set_list(
-        &self,
+        &mut self,
         name: &str,
         source: &str,
         purpose: ListPurpose,
         groups: &[String],
         hours: Option<Hours>,
-    ) -> CheckResult {
+    ) -> DraftResult {
         let name = &name.to_ascii_lowercase()[..];
         let owners = ListOwners::of(name)?;
         let source = checked_source(source).or_else(wrong)?;
-        let mut for_groups: Vec<String> = Vec::new();
-        for group in groups {
-            let group = &self.known_group(group)?.name;
-            if !for_groups.contains(group) {
-                for_groups.push(group.clone());
-            }
-        }
-        let known = self.blocking.list(name);
-        let mut records = self.set(&owners.source, RecordType::TXT, txt(&[&source]));
-        records.extend(match purpose {
+        let mut groups: Vec<String> = groups.iter().map(|group| self.known_group(group)).collect::<Result<_, _>>()?;
+        let mut seen = BTreeSet::new();
+        groups.retain(|group| seen.insert(group.clone()));
+        let known = self.lists.remove(name);
+        let records = self.records();
+        records.set(&owners.source, RecordType::TXT, txt(&[&source]));
+        match purpose {
             // Any text counts.
-            ListPurpose::Allow if known.is_some_and(|known| known.purpose == purpose) => Vec::new(),
-            ListPurpose::Allow => self.set(&owners.allows, RecordType::TXT, txt(&["yes"])),
-            ListPurpose::Block => self.clear(&owners.allows, RecordType::TXT),
-        });
-        records.extend(self.words(&owners.scope, &for_groups));
-        let labels = hours.iter().map(|hours| txt(&[hours.to_label()])).collect();
-        records.extend(self.replace(&owners.hours, RecordType::TXT, &labels));
-        if known.is_some_and(|known| (&known.source, known.purpose) != (&source, purpose)) {
-            // Most of the list can be replaced.
-            records.extend(self.wanted_now(&owners));
+            ListPurpose::Allow if known.as_ref().is_some_and(|known| known.purpose == purpose) => {}
+            ListPurpose::Allow => records.set(&owners.allows, RecordType::TXT, txt(&["yes"])),
+            ListPurpose::Block => drop(records.clear_texts(&owners.allows)),
         }
-        let said = told(name, known, &source, purpose, &for_groups, hours);
-        Ok(CheckedChange { records, note: format!("blocklist {name}"), said })
+        self.set_words(&owners.scope, &groups);
+        *self.records().texts(&owners.hours) = hours.iter().map(|hours| txt(&[hours.to_label()])).collect();
+        if known.as_ref().is_some_and(|known| (&known.source, known.purpose) != (&source, purpose)) {
+            // Most of the list can be replaced.
+            self.request_refresh(&owners);
+        }
+        let said = told(name, known.as_ref(), &source, purpose, &groups, hours);
+        if let Some(zone) = list_origin(name) {
+            self.new_zones.insert(zone.clone());
+            let list = Blocklist { name: name.to_owned(), zone, source, wanted: String::new(), purpose, groups, hours };
+            self.lists.insert(name.to_owned(), list);
+        }
+        Ok(ChangeTexts { note: format!("blocklist {name}"), said })
     }
 
-    pub(super) fn refresh_lists(&self, names: &[String]) -> CheckResult {
-        let lists = &self.blocking.lists;
+    pub(super) fn refresh_lists(&mut self, names: &[String]) -> DraftResult {
         let names: Vec<String> = match names {
-            [] => lists.iter().map(|list| list.name.clone()).collect(),
+            [] => self.lists.keys().cloned().collect(),
             names => names.iter().map(|name| name.to_ascii_lowercase()).collect(),
         };
         if names.is_empty() {
-            return Ok(CheckedChange { said: NO_LISTS.to_owned(), ..CheckedChange::default() });
+            return Ok(ChangeTexts { said: NO_LISTS.to_owned(), ..ChangeTexts::default() });
         }
-        let mut records = Vec::new();
         for name in &names {
-            if self.blocking.list(name).is_none() {
+            if !self.lists.contains_key(name) {
                 return unfitting(no_list(name));
             }
-            records.extend(self.wanted_now(&ListOwners::of(name)?));
+            self.request_refresh(&ListOwners::of(name)?);
         }
         let are = if names.len() == 1 { "is" } else { "are" };
         let said = format!("{} {are} read now; `grapevine blocklist list` shows the result\n", names.join(", "));
-        Ok(CheckedChange { records, note: "blocklists refreshed".to_owned(), said })
+        Ok(ChangeTexts { note: "blocklists refreshed".to_owned(), said })
     }
 
-    pub(super) fn remove_list(&self, name: &str) -> CheckResult {
+    pub(super) fn remove_list(&mut self, name: &str) -> DraftResult {
         let name = &name.to_ascii_lowercase()[..];
         let ListOwners { source, scope, allows, refresh, hours } = ListOwners::of(name)?;
-        let records: Vec<Change> = [source, scope, allows, refresh, hours]
-            .iter()
-            .flat_map(|owner| self.clear(owner, RecordType::TXT))
-            .collect();
+        let removed = [source, scope, allows, refresh, hours].map(|owner| self.records().clear_texts(&owner));
         // Its zone can be left if a node stopped between the two edits.
         let has_zone = list_origin(name).is_some_and(|zone| self.zones.get(&zone).is_some());
-        if records.is_empty() && !has_zone {
+        if !removed.contains(&true) && !has_zone {
             return unfitting(no_list(name));
         }
-        Ok(CheckedChange { records, note: format!("blocklist {name} removed"), said: format!("list {name} removed\n") })
+        self.lists.remove(name);
+        Ok(ChangeTexts { note: format!("blocklist {name} removed"), said: format!("list {name} removed\n") })
     }
 
-    /// Lets a node read the list now.
-    fn wanted_now(&self, owners: &ListOwners) -> Vec<Change> {
+    /// Makes a node read the list now.
+    fn request_refresh(&mut self, owners: &ListOwners) {
         let now = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(self.now_ms)).to_string();
-        self.set(&owners.refresh, RecordType::TXT, txt(&[now]))
+        self.records().set(&owners.refresh, RecordType::TXT, txt(&[now]));
     }
 }
 

@@ -76,7 +76,7 @@ pub struct RulesOfGroup {
     /// Whether the policy zones for all clients do not count.
     pub is_exempt: bool,
     /// The lists. An exception in any of them counts for all.
-    pub lists: Vec<PolicyZone>,
+    pub lists: Arc<[PolicyZone]>,
     /// Until this time nothing counts, in seconds since 1970.
     pub paused_until_s: u64,
 }
@@ -90,14 +90,22 @@ impl ClientRules {
         lists.sort_by_key(|(list, _)| !zones.get(&list.name).is_some_and(|rules| rules.has_answers));
         let is_common = |(list, groups): &(PolicyZone, &Vec<String>)| groups.is_empty().then(|| list.clone());
         let common: Vec<PolicyZone> = lists.iter().filter_map(is_common).collect();
+        let mut by_group = HashMap::<&str, Vec<&PolicyZone>>::new();
+        for (list, groups) in &lists {
+            groups.iter().for_each(|group| by_group.entry(group).or_default().push(list));
+        }
+        let shared: Arc<[PolicyZone]> = common.clone().into();
         let mut rules = ClientRules::default();
         for (index, group) in blocking.groups.iter().enumerate() {
-            let own = lists.iter().filter(|(_, groups)| groups.contains(&group.name)).map(|(list, _)| list);
-            let others = if group.is_exempt { &[][..] } else { &common[..] };
+            let lists = match (by_group.remove(&group.name[..]), group.is_exempt) {
+                (None, false) => Arc::clone(&shared),
+                (own, true) => own.into_iter().flatten().cloned().collect(),
+                (Some(own), false) => own.into_iter().chain(&common).cloned().collect(),
+            };
             rules.groups.push(RulesOfGroup {
                 own: PolicyZone::with_parts(&group.zone, zones),
                 is_exempt: group.is_exempt,
-                lists: own.chain(others).cloned().collect(),
+                lists,
                 paused_until_s: group.paused_until_s.max(blocking.paused_until_s),
             });
             // A client that is in two groups belongs to the first one.
@@ -119,9 +127,9 @@ impl ClientRules {
             prefixes.dedup();
         }
         let paused_until_s = blocking.paused_until_s;
-        let is_timed = |rules: &RulesOfGroup| rules.own.iter().chain(&rules.lists).any(|zone| zone.hours.is_some());
-        rules.has_hours = common.iter().any(|list| list.hours.is_some()) || rules.groups.iter().any(is_timed);
-        rules.everybody = RulesOfGroup { own: Vec::new(), is_exempt: false, lists: common, paused_until_s };
+        let is_timed = |rules: &RulesOfGroup| rules.own.iter().any(|zone| zone.hours.is_some());
+        rules.has_hours = lists.iter().any(|(list, _)| list.hours.is_some()) || rules.groups.iter().any(is_timed);
+        rules.everybody = RulesOfGroup { own: Vec::new(), is_exempt: false, lists: shared, paused_until_s };
         rules
     }
 

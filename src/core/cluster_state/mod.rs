@@ -16,22 +16,26 @@
 //! expressions    rules with regular expressions, as people and lists write them and as records
 //! zone_rules     what the zone of a list or a group says beyond the names in it
 //! client_rules   the policy zones that count for each client
-//! change         the changes of blocking, and how they become records: change_names, change_lists, change_groups,
-//!                change_devices
+//! change         the changes of blocking
+//! blocking_draft how they become records: change_names, change_lists, change_groups and change_devices work on
+//!                client_index and record_draft
 //! ```
 
 mod blocking;
+mod blocking_draft;
 mod change;
 mod change_devices;
 mod change_groups;
 mod change_lists;
 mod change_names;
+mod client_index;
 mod client_rules;
 mod compiled;
 mod decisions;
 mod entry_change;
 mod expressions;
 mod listed_names;
+mod record_draft;
 mod records;
 mod settings;
 mod snapshot;
@@ -40,7 +44,8 @@ mod subject;
 mod zone_rules;
 
 pub use blocking::{Blocking, BlockingReader, Blocklist, ClientGroup, IgnoredRecord, ListPurpose, NamedDevice};
-pub use change::{Basis, BlockingChange, ChangeRefused, CheckedChange, ClusterChange, ForWhom, GroupClients};
+pub use blocking_draft::BlockingDraft;
+pub use change::{BlockingChange, ChangeRefused, CheckedChange, ClusterChange, ForWhom, GroupClients};
 pub use change_lists::{checked_source, zone_of_removed};
 pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
 pub use decisions::Decisions;

@@ -34,9 +34,9 @@ impl Decisions {
 
     fn check(&self, change: &BlockingChange) -> Result<CheckedChange, ChangeRefused> {
         let zones = self.snapshot();
-        let zone = zones.get(&change.zone()).cloned();
-        let blocking = zones.state().blocking();
-        change.check(Basis { blocking, zone: zone.as_deref(), zones: &zones, now_ms: NOW_MS })
+        let mut draft = BlockingDraft::new(zones.state().blocking().clone(), zones.zones().clone(), NOW_MS);
+        draft.apply(change, zones.get(&change.zone()))?;
+        Ok(draft.finish().into_values().next().expect("the edit of its zone"))
     }
 
     fn apply(&mut self, zone: Name, changes: &[Change]) {

@@ -3,13 +3,20 @@
 
 use super::Edits;
 use super::queue::{QueuedEdit, QueuedMode};
-use crate::cluster_state::{Basis, BlockingChange};
+use crate::cluster_state::{BlockingChange, BlockingDraft};
 use crate::node::state::NodeState;
 use crate::node::{CommandError, Edit, Ticket};
 use crate::replica::EditSource;
 use crate::vocabulary::{POLICY_ZONE, Wait};
 
 impl Edits {
+    /// A draft that begins with the present blocking configuration.
+    pub(super) fn blocking_draft(&mut self, state: &NodeState) -> BlockingDraft {
+        let policy_zone = state.replica.serving(&POLICY_ZONE.parse().expect("a name"));
+        let blocking = self.decided.read(policy_zone.map(|zone| zone.snapshot()));
+        BlockingDraft::new(blocking.clone(), state.served(), state.out.now().wall_ms)
+    }
+
     /// The edit of a change. `None` if the change is refused, and its command answered. The zone has no edit under way.
     pub(super) fn decide(
         &mut self,
@@ -20,18 +27,11 @@ impl Edits {
         source: EditSource,
     ) -> Option<QueuedEdit> {
         let zone = change.zone();
-        let policy_zone = POLICY_ZONE.parse().expect("a name");
-        let blocking = self.decided.read(state.replica.serving(&policy_zone).map(|zone| zone.snapshot()));
-        let edited = state.replica.serving(&zone).map(|zone| zone.snapshot());
-        let basis = Basis {
-            blocking,
-            zone: edited.map(|zone| &**zone),
-            zones: &state.served(),
-            now_ms: state.out.now().wall_ms,
-        };
-        let checked = match change.check(basis) {
-            Ok(_) if edited.is_none() => Err(CommandError::NoSuchZone(zone.clone())),
-            checked => checked.map_err(CommandError::Decision),
+        let (mut draft, edited) = (self.blocking_draft(state), state.replica.serving(&zone));
+        let checked = match draft.apply(change, edited.map(|zone| zone.snapshot())) {
+            Ok(()) if edited.is_none() => Err(CommandError::NoSuchZone(zone.clone())),
+            Ok(()) => Ok(draft.finish().remove(&zone).unwrap_or_default()),
+            Err(refused) => Err(CommandError::Decision(refused)),
         };
         let checked = match checked {
             Ok(checked) => checked,

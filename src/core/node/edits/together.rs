@@ -1,16 +1,15 @@
 //! Several changes as one. They are staged one after another and stored with one write, so a crash leaves all of them or none. Other
 //! nodes get them zone by zone.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::waiter::Waiter;
 use super::{Edits, Expected, applied, refusal};
-use crate::cluster_state::{Basis, BlockingChange, BlockingReader, ClusterChange, EntryDraft, new_policy_zone};
+use crate::cluster_state::{BlockingChange, BlockingDraft, CheckedChange, ClusterChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Together};
 use crate::replica::{Batch, CatalogDraft, EditMode, EditRequest, EditSource, Staged, ZoneReplica, catalog_name};
-use crate::vocabulary::POLICY_ZONE;
 use crate::zone::{Change, Name, Zone};
 
 /// The result of one of the changes, while it is being stored.
@@ -19,15 +18,6 @@ pub(super) struct PartResult {
     zone: Name,
     changed: bool,
     detail: Detail,
-}
-
-/// The edit of a zone by changes of what is blocked.
-struct PolicyEdit {
-    /// The zone after them.
-    zone: Arc<Zone>,
-    changes: Vec<Change>,
-    notes: Vec<String>,
-    said: String,
 }
 
 /// The parts as they are staged. If one is refused, all are abandoned.
@@ -45,9 +35,9 @@ impl Edits {
         if let Some(answer) = state.earlier_set(&together) {
             return self.done(state, ticket, answer);
         }
-        let source = state.signed(&together.source);
+        let (source, policies) = (state.signed(&together.source), self.blocking_draft(state));
         let mut draft = Draft { state, dry_run: together.dry_run, source, staged: Vec::new(), results: Vec::new() };
-        let outcome = draft.stage(&together.parts, &self.decided);
+        let outcome = draft.stage(&together.parts, policies);
         let Draft { mut staged, results, .. } = draft;
         if outcome.is_err() || together.dry_run {
             staged.drain(..).for_each(|staged| state.replica.abandon(&staged));
@@ -127,27 +117,25 @@ impl NodeState {
 }
 
 impl Draft<'_> {
-    fn stage(&mut self, parts: &[Part], decided: &BlockingReader) -> Result<(), CommandError> {
+    fn stage(&mut self, parts: &[Part], mut policies: BlockingDraft) -> Result<(), CommandError> {
         let is_single = parts.len() == 1;
         let named = |zone: &Name, reason: CommandError| match reason {
             reason if is_single => reason,
             CommandError::Twice(zone) => CommandError::Twice(zone),
             reason => CommandError::Part { zone: zone.clone(), reason: Box::new(reason) },
         };
-        let (mut catalog, mut policies) = (CatalogDraft::default(), BTreeMap::<Name, PolicyEdit>::new());
+        let mut catalog = CatalogDraft::default();
         let zones = self.state.served();
         let sealer = Arc::clone(&self.state.config.sealer);
-        let (mut entries, mut reader, mut seen) = (EntryDraft::new(&zones, &sealer), decided.clone(), BTreeSet::new());
+        let (mut entries, mut seen) = (EntryDraft::new(&zones, &sealer), BTreeSet::new());
         for part in parts {
             let zone = part.zone();
             let staged = match part {
                 Part::Decide(ClusterChange::Entry(change)) => entries.apply(change).map_err(CommandError::Decision),
                 Part::Decide(ClusterChange::Blocking(change)) if !seen.contains(&zone) => {
-                    self.decide(change, &zone, &mut policies, &mut reader)
+                    self.decide(change, &zone, &mut policies)
                 }
-                _ if policies.contains_key(&zone) || !seen.insert(zone.clone()) => {
-                    Err(CommandError::Twice(zone.clone()))
-                }
+                _ if policies.edits(&zone) || !seen.insert(zone.clone()) => Err(CommandError::Twice(zone.clone())),
                 Part::Decide(_) => Err(CommandError::Twice(zone.clone())),
                 Part::Records { changes, serial, terms, .. } => {
                     let mode = EditMode::OnTerms(terms);
@@ -168,14 +156,14 @@ impl Draft<'_> {
             };
             staged.map_err(|reason| named(&zone, reason))?;
         }
-        for (zone, PolicyEdit { changes, notes, said, .. }) in policies {
+        for (zone, CheckedChange { records: changes, note, said }) in policies.finish() {
             if self.state.replica.serving(&zone).is_none() {
                 // The client makes the zone first, unless it only tries.
                 let detail = Detail { created: true, changes, said, ..Detail::default() };
                 self.results.push(PartResult { zone, changed: true, detail });
                 continue;
             }
-            let source = self.source.clone().or_noted(notes.join(", "));
+            let source = self.source.clone().or_noted(note);
             self.edit(&zone, &changes, EditMode::InOrder, None, &source).map_err(|reason| named(&zone, reason))?;
             self.results.iter_mut().last().into_iter().for_each(|result| result.detail.said.clone_from(&said));
         }
@@ -253,46 +241,13 @@ impl Draft<'_> {
         self.staged.extend(staged);
     }
 
-    /// Adds a change of what is blocked to the edit of its zone.
-    fn decide(
-        &mut self,
-        change: &BlockingChange,
-        zone: &Name,
-        policies: &mut BTreeMap<Name, PolicyEdit>,
-        reader: &mut BlockingReader,
-    ) -> Result<(), CommandError> {
-        let policy_zone: Name = POLICY_ZONE.parse().expect("a name");
-        let served = |zone: &Name| self.state.replica.serving(zone).map(|zone| Arc::clone(zone.snapshot()));
-        let after = |zone: &Name| policies.get(zone).map(|edit| Arc::clone(&edit.zone)).or_else(|| served(zone));
-        let new = || self.dry_run.then(|| Arc::new(new_policy_zone(zone)));
-        let edited = after(zone).or_else(new).ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?;
-        let basis = Basis {
-            blocking: reader.read(after(&policy_zone).as_ref()),
-            zone: Some(&edited),
-            zones: &self.state.served(),
-            now_ms: self.state.out.now().wall_ms,
-        };
-        let checked = change.check(basis).map_err(CommandError::Decision)?;
-        let mut content = edited.to_content();
-        for change in &checked.records {
-            match change {
-                Change::Add(record) => drop(content.add(record.clone())),
-                Change::Remove(key) => drop(content.remove(key.clone())),
-                _ => {}
-            }
+    /// Adds a change of blocking to the draft.
+    fn decide(&self, change: &BlockingChange, zone: &Name, policies: &mut BlockingDraft) -> Result<(), CommandError> {
+        let edited = self.state.replica.serving(zone).map(|zone| zone.snapshot());
+        if edited.is_none() && !self.dry_run {
+            return Err(CommandError::NoSuchZone(zone.clone()));
         }
-        let next = Arc::new(Zone::from_content(&content));
-        let edit = policies.entry(zone.clone()).or_insert_with(|| PolicyEdit {
-            zone: edited,
-            changes: Vec::new(),
-            notes: Vec::new(),
-            said: String::new(),
-        });
-        edit.zone = next;
-        edit.changes.extend(checked.records);
-        edit.notes.push(checked.note);
-        edit.said.push_str(&checked.said);
-        Ok(())
+        policies.apply(change, edited).map_err(CommandError::Decision)
     }
 }
 

@@ -1,0 +1,85 @@
+//! Pending changes of one policy zone, on top of its present version. The zone is never copied.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone};
+
+/// The TTL of new records in seconds: how long clients cache that a name is blocked.
+const TTL: u32 = 300;
+
+type Rrsets = BTreeMap<RecordType, BTreeSet<Rdata>>;
+
+/// A policy zone with pending changes.
+#[derive(Debug, Default)]
+pub(super) struct RecordDraft {
+    /// `None` if the zone does not exist yet.
+    base: Option<Arc<Zone>>,
+    /// The names that were accessed, in that order, with all their RRsets.
+    owners: Vec<(Name, Rrsets)>,
+    positions: BTreeMap<Name, usize>,
+}
+
+impl RecordDraft {
+    pub(super) fn new(base: Option<Arc<Zone>>) -> RecordDraft {
+        RecordDraft { base, ..RecordDraft::default() }
+    }
+
+    /// All RRsets of a name, to read or change.
+    fn at(&mut self, owner: &Name) -> &mut Rrsets {
+        let position = *self.positions.entry(owner.clone()).or_insert(self.owners.len());
+        if position == self.owners.len() {
+            self.owners.push((owner.clone(), stored(self.base.as_deref(), owner)));
+        }
+        &mut self.owners[position].1
+    }
+
+    /// The TXT records of a name, to read or change.
+    pub(super) fn texts(&mut self, owner: &Name) -> &mut BTreeSet<Rdata> {
+        self.at(owner).entry(RecordType::TXT).or_default()
+    }
+
+    /// Replaces an RRset by one record.
+    pub(super) fn set(&mut self, owner: &Name, rtype: RecordType, rdata: Rdata) {
+        self.at(owner).insert(rtype, BTreeSet::from([rdata]));
+    }
+
+    /// Removes all records of a name. Returns whether it had any.
+    pub(super) fn clear(&mut self, owner: &Name) -> bool {
+        let is_stored = self.base.as_ref().is_some_and(|zone| zone.get(owner.as_wire()).is_some());
+        (is_stored || self.positions.contains_key(owner))
+            && std::mem::take(self.at(owner)).values().any(|rdatas| !rdatas.is_empty())
+    }
+
+    /// Removes the TXT records of a name. Returns whether it had any.
+    pub(super) fn clear_texts(&mut self, owner: &Name) -> bool {
+        !std::mem::take(self.texts(owner)).is_empty()
+    }
+
+    /// The net changes. Records that stay are not among them, so concurrent edits on other nodes merge record by record.
+    pub(super) fn finish(self) -> Vec<Change> {
+        let mut changes = Vec::new();
+        for (owner, after) in self.owners {
+            let before = stored(self.base.as_deref(), &owner);
+            let removed =
+                only_in(&before, &after).map(|(rtype, rdata)| RecordKey { owner: owner.clone(), rtype, rdata });
+            changes.extend(removed.map(Change::Remove));
+            let record = |(rtype, rdata)| Record { owner: owner.clone(), rtype, ttl: TTL, rdata };
+            changes.extend(only_in(&after, &before).map(record).map(Change::Add));
+        }
+        changes
+    }
+}
+
+fn stored(zone: Option<&Zone>, owner: &Name) -> Rrsets {
+    let rrsets = zone.and_then(|zone| zone.get(owner.as_wire())).into_iter().flat_map(|entry| entry.rrsets());
+    rrsets.map(|rrset| (rrset.rtype, rrset.rdatas().map(Rdata::new).collect())).collect()
+}
+
+/// The records of `these` that `others` lacks.
+fn only_in<'r>(these: &'r Rrsets, others: &'r Rrsets) -> impl Iterator<Item = (RecordType, Rdata)> + 'r {
+    these.iter().flat_map(move |(rtype, rdatas)| {
+        let is_missing = move |rdata: &&Rdata| others.get(rtype).is_none_or(|known| !known.contains(*rdata));
+        rdatas.iter().filter(is_missing).map(|rdata| (*rtype, rdata.clone()))
+    })
+}
