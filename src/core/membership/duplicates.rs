@@ -12,6 +12,7 @@
 //! counts as alive.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use foca::{Foca, Header, Message};
@@ -20,7 +21,6 @@ use rand::{RngExt, SeedableRng};
 
 use super::codec::{Packet, PacketCodec};
 use super::notice::Notice;
-use super::roster::Roster;
 use super::{Identity, Membership, Output};
 use crate::codec::encode;
 use crate::vocabulary::Now;
@@ -159,7 +159,7 @@ impl Membership {
         self.say_goodbye(now, out);
         let known = self.roster.active().map(|member| member.identity.addr);
         self.saved_peers = known.chain(self.saved_peers.iter().copied()).collect();
-        self.roster = Roster::default();
+        self.roster = Arc::default();
         self.alive = 0;
         self.foca_count += 1;
         let me = foca::Identity::renew(self.me()).unwrap_or_else(|| self.me().clone());

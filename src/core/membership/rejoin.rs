@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use rand::RngExt;
@@ -31,7 +32,7 @@ impl Membership {
         if was_out {
             out.push(Output::DuplicateGone);
         }
-        self.roster.forget_long_gone(now);
+        Arc::make_mut(&mut self.roster).forget_long_gone(now);
         let mut missing = self.missing();
         let alone = self.alive == 0;
         self.choose(&mut missing, if alone { ANNOUNCE_TO_ALONE } else { ANNOUNCE_TO });

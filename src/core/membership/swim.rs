@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use foca::{Foca, NoCustomBroadcast};
 use rand::rngs::StdRng;
@@ -33,7 +34,8 @@ pub struct Membership {
     pub(super) settings: Settings,
     pub(super) config: foca::Config,
     pub(super) rng: StdRng,
-    pub(super) roster: Roster,
+    /// Copied on write, while the node reads an earlier version.
+    pub(super) roster: Arc<Roster>,
     /// Counts the instances of foca. Timers of an earlier instance are ignored.
     pub(super) foca_count: u64,
     pub(super) duplicates: Duplicates,
@@ -92,7 +94,7 @@ impl Membership {
             settings,
             config,
             rng,
-            roster: Roster::default(),
+            roster: Arc::default(),
             foca_count: 0,
             duplicates: Duplicates::default(),
             followed: Vec::new(),
@@ -185,7 +187,7 @@ impl Membership {
         self.apply(updates, now, out);
         self.follow_foca(now, out);
         for record in &records {
-            self.roster.backdate(record);
+            Arc::make_mut(&mut self.roster).backdate(record);
         }
     }
 
@@ -236,7 +238,7 @@ impl Membership {
     }
 
     /// All known members except this node.
-    pub fn roster(&self) -> &Roster {
+    pub fn roster(&self) -> &Arc<Roster> {
         &self.roster
     }
 
@@ -297,7 +299,7 @@ impl Membership {
         let Some(known) = self.roster.get(farewell.addr).filter(is_meant) else { return };
         self.receive_goodbye(known.identity.clone(), now, out);
         self.follow_foca(now, out);
-        self.roster.forget(farewell.addr);
+        Arc::make_mut(&mut self.roster).forget(farewell.addr);
         self.spread_goodbye(farewell, out);
     }
 
@@ -416,7 +418,8 @@ impl Membership {
             }
             count += 1;
             if left || !is_known {
-                changes.extend(self.roster.observe(identity, member.state(), member.incarnation(), left, now));
+                let roster = Arc::make_mut(&mut self.roster);
+                changes.extend(roster.observe(identity, member.state(), member.incarnation(), left, now));
             }
         }
         self.followed.truncate(count);

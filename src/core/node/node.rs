@@ -15,7 +15,7 @@ use super::state::NodeState;
 use super::sync::Synchronisation;
 use super::versions::Versions;
 use super::wire::{self, Datagram, Request, Response};
-use super::{Command, Effect, Event, InboundId, NodeConfig, PersistId, RequestId, Severity};
+use super::{Command, Effect, Event, InboundId, NodeConfig, PersistId, RequestId, Severity, SharedMembership};
 use crate::membership::{Identity, Membership, Output, next_generation};
 use crate::replica::{Changed, Facts, Replica, StoredState, VersionName, Write};
 use crate::vocabulary::Now;
@@ -69,8 +69,15 @@ impl Node {
             self.is_started = true;
             self.start();
         }
+        // Another thread may have driven membership since the last step.
+        self.state.follow_membership();
+        self.pass_on();
         self.dispatch(event);
         self.pass_on();
+        if self.state.swim.next_deadline().is_some_and(|due| due <= now.mono) {
+            self.state.tick_membership();
+            self.pass_on();
+        }
         while let Some(timer) = self.state.out.next_due() {
             self.on_timer(timer);
             self.pass_on();
@@ -81,7 +88,12 @@ impl Node {
 
     /// The latest time for the next [`Event::Tick`], in [`Now::mono`].
     pub fn next_deadline(&self) -> Option<Duration> {
-        self.state.out.next_deadline()
+        self.state.out.next_deadline().into_iter().chain(self.state.swim.next_deadline()).min()
+    }
+
+    /// The handle with which another thread keeps membership running during a long step.
+    pub fn membership(&self) -> SharedMembership {
+        self.state.swim.clone()
     }
 
     /// The zones to serve. Some of them may not be on disk yet.
@@ -144,9 +156,6 @@ impl Node {
     fn on_timer(&mut self, timer: Timer) {
         let state = &mut self.state;
         match timer {
-            Timer::Membership(timer) => {
-                state.with_membership(|membership, now, out| membership.timer(timer, now, out));
-            }
             Timer::AntiEntropy => self.sync.on_anti_entropy_timer(state),
             Timer::Announce => self.sync.on_announce_timer(state),
             Timer::RetryWrites => state.durability.retry(&mut state.out),
@@ -256,10 +265,10 @@ impl Node {
     fn on_request(&mut self, inbound: InboundId, payload: &[u8]) {
         let state = &mut self.state;
         let response = match wire::decode::<Request>(payload) {
-            Ok(Request::Roster(records)) => {
-                state.with_membership(|membership, now, out| membership.import(records, now, out));
-                Response::Roster(state.membership.export())
-            }
+            Ok(Request::Roster(records)) => Response::Roster(state.with_membership(|membership, now, out| {
+                membership.import(records, now, out);
+                membership.export()
+            })),
             Ok(Request::Summaries { root }) => state.summaries(root),
             Ok(Request::Pull(wants)) => self.sync.pulled(state, &wants),
             Ok(Request::State { incarnation }) => self.sync.whole_state(state, incarnation),

@@ -6,13 +6,11 @@ use std::time::Duration;
 
 use super::alarms::Alarms;
 use super::{Effect, SearchId, Severity};
-use crate::membership;
 use crate::vocabulary::Now;
 
 /// The purpose of a timer.
 #[derive(Clone, Debug)]
 pub(super) enum Timer {
-    Membership(membership::ProtocolTimer),
     /// Compare zones with a random member.
     AntiEntropy,
     /// Announce the new version to members.
@@ -26,7 +24,7 @@ pub(super) enum Timer {
     FindVersion(SearchId),
 }
 
-/// The effects of the current event, and all timers.
+/// The effects of the current event, and all timers except those of membership.
 #[derive(Debug)]
 pub(super) struct Outbox {
     now: Now,

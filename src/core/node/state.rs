@@ -9,10 +9,11 @@ use rand::rngs::StdRng;
 
 use super::bootstrap::Bootstrap;
 use super::durability::Durability;
-use super::outbox::{Outbox, Timer};
+use super::outbox::Outbox;
 use super::recent_roots::RecentRoots;
+use super::shared_membership::{MembersSnapshot, SharedMembership};
 use super::snapshot::Snapshot;
-use super::wire::{self, WireError};
+use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::membership::{Membership, Output};
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write};
@@ -30,7 +31,9 @@ const REJOIN_TIME: Duration = Duration::from_millis(1_500);
 pub(super) struct NodeState {
     pub(super) config: NodeConfig,
     pub(super) facts: Facts,
-    pub(super) membership: Membership,
+    pub(super) swim: SharedMembership,
+    /// The members as of the last call into `swim`.
+    pub(super) membership: MembersSnapshot,
     pub(super) replica: Replica,
     pub(super) bootstrap: Bootstrap,
     pub(super) durability: Durability,
@@ -60,7 +63,9 @@ impl NodeState {
         now: Now,
     ) -> NodeState {
         let rejoins_until = if facts.peers.is_empty() { Duration::ZERO } else { now.mono + REJOIN_TIME };
+        let (swim, membership) = SharedMembership::new(membership, now);
         NodeState {
+            swim,
             bootstrap: Bootstrap::new(config.joins, facts.initialised),
             durability: Durability::new(config.waiting_bytes),
             recent_roots: RecentRoots::default(),
@@ -81,22 +86,32 @@ impl NodeState {
 
     /// Calls into membership and carries out its outputs, except for those that other parts must hear of.
     pub(super) fn with_membership<T>(&mut self, call: impl FnOnce(&mut Membership, Now, &mut Vec<Output>) -> T) -> T {
-        let mut outputs = Vec::new();
-        let result = call(&mut self.membership, self.out.now(), &mut outputs);
-        for output in outputs {
-            match output {
-                Output::Send { to, payload } => self.out.send(to, wire::membership_datagram(&payload)),
-                Output::After { delay, timer } => self.out.arm(delay, Timer::Membership(timer)),
-                output => {
-                    self.members_changed |= matches!(output, Output::Up(_) | Output::Left(_));
-                    self.member_events.push_back(output);
-                }
-            }
+        self.with_swim(|swim, now, effects| swim.call(now, effects, call))
+    }
+
+    /// Handles the due timers of membership.
+    pub(super) fn tick_membership(&mut self) {
+        self.with_swim(|swim, now, effects| effects.extend(swim.tick(now)));
+    }
+
+    fn with_swim<T>(&mut self, call: impl FnOnce(&SharedMembership, Now, &mut Vec<Effect>) -> T) -> T {
+        let mut effects = Vec::new();
+        self.membership.release();
+        let result = call(&self.swim, self.out.now(), &mut effects);
+        effects.into_iter().for_each(|effect| self.out.push(effect));
+        self.follow_membership();
+        result
+    }
+
+    /// Takes over the present members, and the events that lead to them.
+    pub(super) fn follow_membership(&mut self) {
+        for event in self.swim.catch_up(&mut self.membership) {
+            self.members_changed |= matches!(event, Output::Up(_) | Output::Left(_));
+            self.member_events.push_back(event);
         }
         if self.membership.alive_count() <= SMALL_CLUSTER {
             self.save_peers();
         }
-        result
     }
 
     /// Saves the addresses by which the cluster can be found again, if members came or went.

@@ -1,8 +1,9 @@
 //! The datagram transport: one UDP socket, sealed payloads, and counters for dropped datagrams.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use rustix::net::{RecvFlags, recvfrom};
 use socket2::SockRef;
 use tokio::net::UdpSocket;
 
@@ -11,11 +12,12 @@ use super::seal::{MAX_DATAGRAM, MAX_PAYLOAD, OpenError, Opened, Sealer};
 use super::secrets::Secrets;
 use crate::metrics::Metrics;
 
-/// The gossip socket.
+/// The gossip socket. Clones share it.
+#[derive(Clone)]
 pub(super) struct Datagrams {
-    socket: UdpSocket,
+    socket: Arc<UdpSocket>,
     ipv6: bool,
-    sealer: Sealer,
+    sealer: Arc<Mutex<Sealer>>,
     metrics: Arc<Metrics>,
     pub(super) known: Arc<KnownHosts>,
     /// One byte more than a datagram may have, so that longer ones are detected and not cut off.
@@ -25,7 +27,7 @@ pub(super) struct Datagrams {
 impl Datagrams {
     pub(super) fn new(socket: UdpSocket, secrets: Arc<Secrets>, metrics: Arc<Metrics>) -> std::io::Result<Datagrams> {
         let ipv6 = socket.local_addr()?.is_ipv6();
-        let sealer = Sealer::new(secrets)?;
+        let (socket, sealer) = (Arc::new(socket), Arc::new(Mutex::new(Sealer::new(secrets)?)));
         let known = Arc::default();
         Ok(Datagrams { socket, ipv6, sealer, metrics, known, buffer: Box::new([0; MAX_DATAGRAM + 1]) })
     }
@@ -36,14 +38,14 @@ impl Datagrams {
             tracing::error!(%to, len = payload.len(), "a datagram that is too long was not sent");
             return;
         }
-        let datagram = self.sealer.seal(to, payload);
+        let datagram = self.sealer().seal(to, payload);
         self.send_sealed(to, &datagram);
     }
 
     fn send_sealed(&self, to: SocketAddr, datagram: &[u8]) {
         // tokio's `try_send_to` fails until the runtime has once seen the socket as writable, and would lose a node's
         // first announcements.
-        let socket = SockRef::from(&self.socket);
+        let socket = SockRef::from(&*self.socket);
         if let Err(error) = socket.send_to(datagram, &reachable_from(self.ipv6, to).into()) {
             tracing::debug!(%to, %error, "datagram not sent");
         }
@@ -68,10 +70,27 @@ impl Datagrams {
         Ok(self.open(len, from))
     }
 
+    /// The same without the runtime, whose threads may all be busy.
+    pub(super) fn receive_without_runtime(&mut self) -> std::io::Result<Option<(SocketAddr, Vec<u8>)>> {
+        let (len, _, from) = recvfrom(&*self.socket, &mut self.buffer[..], RecvFlags::DONTWAIT)?;
+        let from = from.and_then(|from| SocketAddr::try_from(from).ok());
+        Ok(from.and_then(|from| self.open(len, from)))
+    }
+
+    /// Counts an authentic datagram that the core did not understand.
+    pub(super) fn count_malformed(&self) {
+        self.metrics.gossip_malformed.inc();
+    }
+
+    fn sealer(&self) -> MutexGuard<'_, Sealer> {
+        self.sealer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Opens the datagram in the buffer, or counts the reason why it cannot.
     fn open(&mut self, len: usize, from: SocketAddr) -> Option<(SocketAddr, Vec<u8>)> {
         let from = SocketAddr::new(from.ip().to_canonical(), from.port());
-        match self.sealer.open(from, &self.buffer[..len]) {
+        let opened = self.sealer().open(from, &self.buffer[..len]);
+        match opened {
             Ok(Opened::Payload(payload)) => {
                 self.metrics.gossip_datagrams.inc();
                 self.known.note(from.ip());

@@ -16,12 +16,13 @@ use super::datagram::Datagrams;
 use super::endpoint::Endpoint;
 use super::inbound::{InboundRequest, serve};
 use super::inquiries::InquiryChannels;
+use super::membership_thread::{MAX_DATAGRAMS, MembershipThread};
 use super::outbound::ConnectionPool;
 use super::seeds;
 use crate::metrics::Metrics;
 use crate::node::{
     Applied, CommandError, Effect, Event, InboundId, Inspection, InspectionResult, NoVersion, Node, PersistId,
-    RequestId, SearchId, SearchResult, Severity, Ticket, VersionSearch, View,
+    RequestId, SearchId, SearchResult, Severity, SharedMembership, Ticket, VersionSearch, View,
 };
 use crate::pace::pause_after;
 use crate::ports::{
@@ -69,6 +70,10 @@ pub trait Core: Send {
     fn inspect(&self, _question: &Inspection) -> Result<InspectionResult, CommandError> {
         Err(CommandError::NotInitialised)
     }
+    /// The handle with which another thread keeps membership running during a long step.
+    fn membership(&self) -> Option<SharedMembership> {
+        None
+    }
 }
 
 impl Core for Node {
@@ -86,6 +91,10 @@ impl Core for Node {
 
     fn inspect(&self, question: &Inspection) -> Result<InspectionResult, CommandError> {
         Node::inspect(self, question)
+    }
+
+    fn membership(&self) -> Option<SharedMembership> {
+        Some(Node::membership(self))
     }
 }
 
@@ -159,6 +168,9 @@ pub enum DriverError {
     /// A task of the driver ended.
     #[error("{0} ended unexpectedly")]
     TaskEnded(&'static str),
+    /// The system refused a new thread.
+    #[error("the thread for membership does not start: {0}")]
+    NoThread(std::io::Error),
 }
 
 /// The loop and all that it owns.
@@ -168,6 +180,8 @@ pub struct Driver<C> {
     shutdown: CancellationToken,
     metrics: Arc<Metrics>,
     datagrams: Datagrams,
+    /// Events from the [`MembershipThread`].
+    passed_on: mpsc::Receiver<Event>,
     peers: Arc<ConnectionPool>,
     /// Requests to peers that have no response yet.
     requests: JoinSet<(RequestId, Result<Vec<u8>, String>)>,
@@ -274,6 +288,7 @@ impl<C: Core> Driver<C> {
             shutdown: options.shutdown,
             metrics,
             datagrams,
+            passed_on: mpsc::channel(1).1,
             peers,
             requests: JoinSet::new(),
             searches: JoinSet::new(),
@@ -308,6 +323,7 @@ impl<C: Core> Driver<C> {
     /// Runs until the daemon stops. Then leaves the cluster and waits for the last writes.
     pub async fn run(mut self) -> Result<(), DriverError> {
         self.feed(Event::Tick)?;
+        let membership = self.start_membership_thread()?;
         let mut in_a_row = 0;
         loop {
             if in_a_row == AT_ONCE {
@@ -318,7 +334,10 @@ impl<C: Core> Driver<C> {
             in_a_row = if ready.is_some() { in_a_row + 1 } else { 0 };
             let wake = match ready {
                 Some(wake) => wake,
-                None => self.wake().await,
+                None => {
+                    membership.iter().for_each(MembershipThread::note_progress);
+                    self.wake().await
+                }
             };
             match wake {
                 Wake::Event(event) => self.feed(event)?,
@@ -359,6 +378,14 @@ impl<C: Core> Driver<C> {
         }
     }
 
+    fn start_membership_thread(&mut self) -> Result<Option<MembershipThread>, DriverError> {
+        let Some(membership) = self.core.membership() else { return Ok(None) };
+        let (events, clock);
+        ((events, self.passed_on), clock) = (mpsc::channel(MAX_DATAGRAMS), self.clock);
+        let thread = MembershipThread::start(membership, self.datagrams.clone(), move || clock.now(), events);
+        thread.map(Some).map_err(DriverError::NoThread)
+    }
+
     /// Returns an event that has happened already, of the frequent kinds. Waiting for each of them like for a new event
     /// costs more than handling many of them. Datagrams and commands take turns, so that a flood of datagrams does not
     /// keep people waiting.
@@ -375,7 +402,8 @@ impl<C: Core> Driver<C> {
     }
 
     fn ready_datagram(&mut self) -> Option<Wake> {
-        self.datagrams.try_receive().ok().map(Wake::datagram)
+        let passed_on = self.passed_on.try_recv().ok().map(Wake::Event);
+        passed_on.or_else(|| self.datagrams.try_receive().ok().map(Wake::datagram))
     }
 
     fn ready_command(&mut self) -> Option<Wake> {
@@ -402,6 +430,7 @@ impl<C: Core> Driver<C> {
             () = at(tick) => Wake::Event(Event::Tick),
             () = at(view) => Wake::ViewOld,
             received = self.datagrams.receive() => Wake::datagram(received),
+            Some(event) = self.passed_on.recv() => Wake::Event(event),
             Some(request) = self.inbound.recv(), if keeps_up => Wake::Inbound(request),
             Some(done) = self.requests.join_next(), if keeps_up => match done {
                 Ok((id, result)) => Wake::Event(Event::Response { id, result }),

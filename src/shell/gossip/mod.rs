@@ -13,6 +13,7 @@ mod inquiries;
 mod invitation;
 mod key;
 mod known_hosts;
+mod membership_thread;
 mod noise;
 mod outbound;
 

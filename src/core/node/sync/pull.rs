@@ -35,7 +35,7 @@ impl Synchronisation {
         let session = Session::new();
         if is_new && (is_small || !recently) {
             self.sessions.roster_asked = Some(now);
-            let records = state.membership.export();
+            let records = state.with_membership(|membership, _, _| membership.export());
             self.go_on(state, peer, session, SessionStep::Roster, Request::Roster(records));
         } else {
             let root = state.replica.root();

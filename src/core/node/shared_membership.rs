@@ -1,0 +1,163 @@
+//! Membership with its timers, behind a handle that a second thread can drive.
+//!
+//! One step of a node can take seconds, for example an edit with a million records. SWIM must go on meanwhile, or the
+//! other members declare the node down. So the shell may pass datagrams and time to [`SharedMembership`] at any moment.
+//! The rest of the node reads a [`MembersSnapshot`], which changes only when a step begins or calls into membership. Then it
+//! also receives the events that it missed.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use super::Effect;
+use super::wire::{self, Datagram};
+use crate::membership::{Identity, Membership, Output, ProtocolTimer, Roster};
+use crate::vocabulary::Now;
+
+/// A handle of a node's membership. The lock is held for one datagram or timer at a time.
+#[derive(Clone)]
+pub struct SharedMembership(Arc<Mutex<Protocol>>);
+
+struct Protocol {
+    membership: Membership,
+    /// By due time, then by order of arrival.
+    timers: BTreeMap<(Duration, u64), ProtocolTimer>,
+    timer_count: u64,
+    /// The latest time that any caller has passed. The time of a long step is outdated at its end.
+    now: Now,
+    /// Changes of members that the node has not received yet.
+    events: Vec<Output>,
+}
+
+/// The members at one moment.
+#[derive(Clone, Debug)]
+pub(super) struct MembersSnapshot {
+    roster: Option<Arc<Roster>>,
+    me: Identity,
+    alive_count: usize,
+    duplicate: Option<String>,
+}
+
+impl SharedMembership {
+    pub(super) fn new(membership: Membership, now: Now) -> (SharedMembership, MembersSnapshot) {
+        let snapshot = MembersSnapshot::of(&membership);
+        let protocol = Protocol { membership, timers: BTreeMap::new(), timer_count: 0, now, events: Vec::new() };
+        (SharedMembership(Arc::new(Mutex::new(protocol))), snapshot)
+    }
+
+    /// Handles a datagram about membership. Returns `None` for any other, which is for [`super::Node::handle`].
+    pub fn receive(&self, from: SocketAddr, datagram: &[u8], now: Now) -> Option<Vec<Effect>> {
+        let Ok(Datagram::Membership(payload)) = wire::parse_datagram(datagram) else { return None };
+        let mut effects = Vec::new();
+        let received =
+            self.lock().call(now, &mut effects, |membership, now, out| membership.receive(from, payload, now, out));
+        effects.extend(received.err().map(|_| Effect::Malformed));
+        Some(effects)
+    }
+
+    /// Handles the timers that are due.
+    pub fn tick(&self, now: Now) -> Vec<Effect> {
+        let (mut protocol, mut effects) = (self.lock(), Vec::new());
+        while let Some(due) = protocol.timers.first_entry().filter(|first| first.key().0 <= now.mono) {
+            let timer = due.remove();
+            protocol.call(now, &mut effects, |membership, now, out| membership.timer(timer, now, out));
+        }
+        effects
+    }
+
+    /// The time at which the next timer is due.
+    pub(super) fn next_deadline(&self) -> Option<Duration> {
+        self.lock().timers.keys().next().map(|(due, _)| *due)
+    }
+
+    /// Calls into membership. The datagrams to send are added to `effects`.
+    pub(super) fn call<T>(
+        &self,
+        now: Now,
+        effects: &mut Vec<Effect>,
+        call: impl FnOnce(&mut Membership, Now, &mut Vec<Output>) -> T,
+    ) -> T {
+        self.lock().call(now, effects, call)
+    }
+
+    /// Updates a snapshot, and returns the events that lead to it.
+    pub(super) fn catch_up(&self, snapshot: &mut MembersSnapshot) -> Vec<Output> {
+        let mut protocol = self.lock();
+        *snapshot = MembersSnapshot::of(&protocol.membership);
+        std::mem::take(&mut protocol.events)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Protocol> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Protocol {
+    fn call<T>(
+        &mut self,
+        now: Now,
+        effects: &mut Vec<Effect>,
+        call: impl FnOnce(&mut Membership, Now, &mut Vec<Output>) -> T,
+    ) -> T {
+        if now.mono >= self.now.mono {
+            self.now = now;
+        }
+        let mut outputs = Vec::new();
+        let result = call(&mut self.membership, self.now, &mut outputs);
+        for output in outputs {
+            match output {
+                Output::Send { to, payload } => {
+                    effects.push(Effect::SendDatagram { to, payload: wire::membership_datagram(&payload) });
+                }
+                Output::After { delay, timer } => {
+                    self.timer_count += 1;
+                    self.timers.insert((self.now.mono + delay, self.timer_count), timer);
+                }
+                event => self.events.push(event),
+            }
+        }
+        result
+    }
+}
+
+impl MembersSnapshot {
+    fn of(membership: &Membership) -> MembersSnapshot {
+        MembersSnapshot {
+            roster: Some(Arc::clone(membership.roster())),
+            me: membership.me().clone(),
+            alive_count: membership.alive_count(),
+            duplicate: membership.duplicate().map(str::to_owned),
+        }
+    }
+
+    /// Releases the roster until the next [`SharedMembership::catch_up`], so that membership changes it without a copy.
+    pub(super) fn release(&mut self) {
+        self.roster = None;
+    }
+
+    /// All known members except this node.
+    pub(super) fn roster(&self) -> &Roster {
+        self.roster.as_deref().expect("the roster is only released during a call into membership")
+    }
+
+    /// The live members except this node.
+    pub(super) fn alive(&self) -> impl Iterator<Item = &Identity> {
+        self.roster().active().map(|member| &member.identity)
+    }
+
+    /// The number of live members except this node.
+    pub(super) fn alive_count(&self) -> usize {
+        self.alive_count
+    }
+
+    /// The identity of this node's present run.
+    pub(super) fn me(&self) -> &Identity {
+        &self.me
+    }
+
+    /// How to resolve the conflict, if another node has this node's address or name.
+    pub(super) fn duplicate(&self) -> Option<&str> {
+        self.duplicate.as_deref()
+    }
+}
