@@ -52,6 +52,7 @@ use self::zone_files::{FilesStart, FilesTask, ToNode};
 use crate::address_holder::{AddressPermission, HolderState};
 use crate::admin::{self, Admin, ControlSocket, HttpOptions, Logins, Process, WebCertificates};
 use crate::audit::{self, AuditJournal};
+use crate::blocklists::inherited_files;
 use crate::config::{Config, Overrides};
 use crate::device_watch::KnownDevices;
 use crate::exchange::ServedVersions;
@@ -63,6 +64,7 @@ use crate::query_store::{self, QueryStore};
 use crate::replica::FileNote;
 use crate::resolver::{OwnerRequest, QuestionOwners, ResolverSlot};
 use crate::route_announcer::RouteState;
+use crate::secret_files::SecretFiles;
 use crate::serve::{self, CookieRoots, ServeConfig, Servers};
 use crate::signing::SigningDesk;
 use crate::store::{Retention, Store, Writer};
@@ -216,10 +218,15 @@ impl Daemon {
         let (seeds_in, seeds) = watch::channel(config.gossip.join.iter().map(ToString::to_string).collect());
         let options =
             DriverOptions { clock, seeds, zones: zones.clone(), history: history_in.clone(), shutdown: tasks.stop() };
+        // Before the driver runs, these are the stored zones.
+        let inherited = inherited_files(&config.data, &config.name, zones.load().state().blocking());
+        let secret_files = SecretFiles::default();
+        secret_files.add(config.secret_files());
         let (driver, ports) = Driver::new(node, endpoint, options);
         let (files, files_handle, offered) = FilesTask::new(FilesStart {
             config: config.clone(),
             metrics: metrics.clone(),
+            secrets: secret_files.clone(),
             notes: self.notes.into(),
             stored: zones.load().zones().clone(),
             is_offer_wanted,
@@ -259,6 +266,7 @@ impl Daemon {
             devices: self.devices.0.clone(),
             queries: self.queries.clone(),
             audit: audit.clone(),
+            secret_files: secret_files.clone(),
             keys: keys.clone(),
             settings: self.settings.clone(),
             process: process(&config, &dns),
@@ -276,7 +284,7 @@ impl Daemon {
             &admin,
             ports.published.clone(),
             mirror_states,
-            list_states,
+            (list_states, inherited),
             &self.servers,
         );
         let (to_use_in, to_use) = mpsc::channel(1);
@@ -374,6 +382,7 @@ impl Daemon {
             started: config.clone(),
             last: config.clone(),
             keys,
+            secret_files,
             updates,
             cookies: self.cookies,
             resolver: self.resolver,

@@ -20,8 +20,8 @@ pub use grapevine_core::{
 };
 pub use grapevine_shell::{
     account, address_holder, admin, admission, audit, blocklists, certificate, device_watch, exchange, files, gossip,
-    late_address, metrics, named_file, netlink, pace, ports, query_store, recursion, resolver, route_announcer, serve,
-    store, wall_clock,
+    late_address, metrics, named_file, netlink, pace, ports, query_store, recursion, resolver, route_announcer,
+    secret_files, serve, store, wall_clock,
 };
 
 pub mod cli;

@@ -5,6 +5,7 @@ use super::control::{ControlArgs, JsonArgs, ask};
 use super::credentials::{self, LongArgs, if_known, too_old, unknown};
 use super::exit::{CommandFailure, Exit};
 use super::output::{print, print_json};
+use super::revocation::revoke;
 use crate::admin::{AddedRule, RefusedOn, requests};
 use crate::vocabulary::{CredentialKind, RefusalReason, RefusedAttempts};
 
@@ -67,8 +68,8 @@ pub(super) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
             }
         }
         AccessCommand::Remove(args) => {
-            let rule = args.control.ask(requests::REMOVE_RULE.with(&args.rule.join(" ")))?;
-            print(&format!("removed on all nodes: {rule}\n"))?;
+            let done = |rule, nodes: &str| format!("removed on {nodes}: {rule}");
+            return revoke(&args.control, requests::REMOVE_RULE.with(&args.rule.join(" ")), done);
         }
         AccessCommand::List(args) => list(args)?,
         AccessCommand::Refused(args) => refused(args)?,

@@ -6,6 +6,7 @@ use super::confirm::ConfirmArgs;
 use super::control::{ControlArgs, JsonArgs, ask};
 use super::exit::{CommandFailure, Exit};
 use super::output::{print, print_json};
+use super::revocation::report_unconfirmed;
 use super::shared_settings::confirmed;
 use super::{change_set, zone_log, zone_undo};
 use crate::admin::{ControlClient, UndoDecision, ZoneChange, requests};
@@ -145,10 +146,18 @@ impl TakeBackArgs {
                     return print(&format!("this would be taken back: {}\n", by.note));
                 }
                 let request = UndoDecision { actor: by.actor.clone(), count: by.count, accept_loss: false };
-                let undone = confirmed(client, &self.confirm, async |client, accept_loss| {
-                    client.send(requests::UNDO_DECISION.with(&UndoDecision { accept_loss, ..request.clone() })).await
+                let (undone, confirmation) = confirmed(client, &self.confirm, async |client, accept_loss| {
+                    client
+                        .send_confirmed(requests::UNDO_DECISION.with(&UndoDecision { accept_loss, ..request.clone() }))
+                        .await
                 })?;
-                print(&format!("taken back: {undone}\n"))
+                print(&format!("taken back: {undone}\n"))?;
+                match report_unconfirmed(&confirmation)? {
+                    Exit::Ok => Ok(()),
+                    exit => {
+                        Err(CommandFailure::say(exit, "the revocation is stored, but not confirmed by all live nodes"))
+                    }
+                }
             }
             ("edit", Some(serial), _) => zone_undo::show(&ask(
                 client.send(requests::UNDO.of(origin).query("serial", serial).flag("dry_run", self.dry_run))

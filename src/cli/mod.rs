@@ -41,6 +41,7 @@ mod person;
 mod policy_zone;
 mod queries;
 mod record;
+mod revocation;
 mod serve;
 mod service;
 mod settings;

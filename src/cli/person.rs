@@ -7,6 +7,7 @@ use super::control::{ControlArgs, JsonArgs};
 use super::exit::{CommandFailure, Exit};
 use super::output::{print, print_json};
 use super::password::{ask_new, hashed};
+use super::revocation::revoke;
 use super::table::{Alignment, TextTable};
 use crate::admin::{PersonReport, PersonRights, SetPerson, requests};
 
@@ -83,18 +84,18 @@ pub(super) fn run(command: &PersonCommand) -> Result<Exit, CommandFailure> {
         PersonCommand::Password(PersonArgs { name, control }) => {
             let hash = Some(hashed(&ask_new(name)?)?);
             let change = SetPerson { name: name.clone(), hash, ..SetPerson::default() };
-            control.ask(requests::CHANGE_PERSON.with(&change))?;
-            print(&format!("{name} has another password, and logs in again everywhere\n"))?;
+            let done = |(), nodes: &str| format!("{name} has another password, and must log in again on {nodes}");
+            return revoke(control, requests::CHANGE_PERSON.with(&change), done);
         }
         PersonCommand::Rights(PersonRightsArgs { name, rights, control }) => {
             let change = SetPerson { name: name.clone(), rights: Some(rights.to_string()), ..SetPerson::default() };
-            control.ask(requests::CHANGE_PERSON.with(&change))?;
-            print(&format!("{name} may now: {rights}\n"))?;
+            return revoke(control, requests::CHANGE_PERSON.with(&change), |(), _| format!("{name} may now: {rights}"));
         }
         PersonCommand::List(args) => list(args)?,
         PersonCommand::Remove(PersonArgs { name, control }) => {
-            control.ask(requests::REMOVE_PERSON.with(name))?;
-            print(&format!("{name} may not log in any more\n"))?;
+            return revoke(control, requests::REMOVE_PERSON.with(name), |(), _| {
+                format!("{name} may not log in any more")
+            });
         }
         PersonCommand::Certificate(args) => {
             let certificate = args.control.ask(requests::CERTIFICATE)?;

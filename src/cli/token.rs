@@ -4,6 +4,7 @@ use super::control::{ControlArgs, JsonArgs};
 use super::credentials;
 use super::exit::{CommandFailure, Exit};
 use super::output::{print, print_json};
+use super::revocation::revoke;
 use crate::admin::{AddToken, TokenScope, requests};
 use crate::vocabulary::CredentialKind;
 
@@ -86,8 +87,8 @@ pub(super) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
             }
         }
         TokenCommand::Remove(args) => {
-            args.control.ask(requests::REMOVE_TOKEN.with(&args.name))?;
-            print(&format!("token {} removed on all nodes\n", args.name))?;
+            let done = |(), nodes: &str| format!("token {} removed on {nodes}", args.name);
+            return revoke(&args.control, requests::REMOVE_TOKEN.with(&args.name), done);
         }
     }
     Ok(Exit::Ok)

@@ -6,6 +6,7 @@ use super::control::ControlArgs;
 use super::credentials::{self, LongArgs};
 use super::exit::{CommandFailure, Exit};
 use super::output::{plural, print, print_json};
+use super::revocation::revoke;
 use crate::admin::{AddKeys, SharedKey, requests};
 use crate::files::MAX_FILE_BYTES;
 use crate::named_conf::read_keys;
@@ -72,9 +73,8 @@ pub(super) fn run(command: &TsigCommand) -> Result<Exit, CommandFailure> {
             Ok(Exit::Ok)
         }
         TsigCommand::Remove(args) => {
-            args.control.ask(requests::REMOVE_TSIG_KEY.with(&args.name))?;
-            print(&format!("key {} removed on all nodes\n", args.name))?;
-            Ok(Exit::Ok)
+            let done = |(), nodes: &str| format!("key {} removed on {nodes}", args.name);
+            revoke(&args.control, requests::REMOVE_TSIG_KEY.with(&args.name), done)
         }
     }
 }

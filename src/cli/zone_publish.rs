@@ -7,9 +7,10 @@ use super::confirm::ConfirmArgs;
 use super::control::{ControlArgs, ask};
 use super::exit::{CommandFailure, Exit};
 use super::output::print;
+use super::revocation::report_unconfirmed;
 use super::shared_settings::change_as;
 use super::zone_catalog;
-use crate::admin::{AddKeys, ChangeSetting, ControlClient, MirrorRequest, SharedKey, requests};
+use crate::admin::{AddKeys, ChangeSetting, Confirmation, ControlClient, MirrorRequest, SharedKey, requests};
 use crate::zone::Name;
 
 /// The setting with the servers that are notified of changes.
@@ -84,16 +85,14 @@ pub(super) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     let rules = args.zones.iter().map(|zone| rule(&client, &name, zone)).collect::<Result<Vec<String>, _>>()?;
     if args.remove && !rules.is_empty() {
-        for rule in &rules {
-            ask(client.send(requests::REMOVE_RULE.with(rule)))?;
-        }
+        let confirmation = remove_rules(&client, &rules)?;
         print(&format!("{} gets no more changes of {}\n", args.name, args.zones.join(", ")))?;
-        return Ok(Exit::Ok);
+        return report_unconfirmed(&confirmation);
     }
     if args.remove {
-        remove(&client, &name, &args.confirm)?;
+        let confirmation = remove(&client, &name, &args.confirm)?;
         print(&format!("{} gets no more changes\n", args.name))?;
-        return Ok(Exit::Ok);
+        return report_unconfirmed(&confirmation);
     }
     let known = ask(client.send(requests::TSIG_KEYS))?.into_iter().find(|key| key.name == name);
     let key = match known {
@@ -141,7 +140,7 @@ fn own_addresses(client: &ControlClient) -> Result<Vec<SocketAddr>, CommandFailu
     Ok(members.map(|member| SocketAddr::new(member.gossip.ip(), port)).collect())
 }
 
-fn remove(client: &ControlClient, name: &Name, confirm: &ConfirmArgs) -> Result<(), CommandFailure> {
+fn remove(client: &ControlClient, name: &Name, confirm: &ConfirmArgs) -> Result<Confirmation, CommandFailure> {
     let settings = ask(client.send(requests::SETTINGS))?.settings;
     let value = settings.into_iter().find(|setting| setting.key == SECONDARIES).and_then(|setting| setting.value);
     let elements = crate::cluster_state::elements(value.as_deref()).unwrap_or_default();
@@ -152,11 +151,19 @@ fn remove(client: &ControlClient, name: &Name, confirm: &ConfirmArgs) -> Result<
         change_as(client, confirm, &ChangeSetting { remove: told, ..ChangeSetting::of(SECONDARIES) })?;
     }
     let prefix = transfer(name, "");
-    for rule in ask(client.send(requests::RULES))?.into_iter().filter(|rule| rule.starts_with(&prefix)) {
-        ask(client.send(requests::REMOVE_RULE.with(&rule)))?;
-    }
-    ask(client.send(requests::REMOVE_TSIG_KEY.with(name)))?;
-    zone_catalog::end(client, name)
+    let mut rules = ask(client.send(requests::RULES))?;
+    rules.retain(|rule| rule.starts_with(&prefix));
+    remove_rules(client, &rules)?;
+    let ((), confirmation) = ask(client.send_confirmed(requests::REMOVE_TSIG_KEY.with(name)))?;
+    zone_catalog::end(client, name)?;
+    Ok(confirmation)
+}
+
+/// Removes rules. Returns the confirmation by the fewest nodes.
+fn remove_rules(client: &ControlClient, rules: &[String]) -> Result<Confirmation, CommandFailure> {
+    let remove = |rule| Ok(ask(client.send_confirmed(requests::REMOVE_RULE.with(rule)))?.1);
+    let confirmations: Vec<Confirmation> = rules.iter().map(remove).collect::<Result<_, CommandFailure>>()?;
+    Ok(confirmations.into_iter().min_by_key(|confirmation| confirmation.confirmed).unwrap_or_default())
 }
 
 pub(super) fn follow(args: &ZoneFollowArgs) -> Result<Exit, CommandFailure> {

@@ -11,6 +11,7 @@ mod layers;
 mod load;
 mod route;
 mod rules;
+mod secret_files;
 mod seed;
 mod settings;
 mod system_resolvers;

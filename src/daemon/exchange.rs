@@ -1,5 +1,6 @@
 //! The tasks that exchange zones with other name servers and websites.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tokio::sync::{mpsc, watch};
@@ -24,7 +25,7 @@ pub(super) fn start(
     admin: &Admin,
     published: watch::Receiver<Arc<ZoneSet>>,
     mirror_states: watch::Sender<Arc<Vec<MirrorState>>>,
-    list_states: watch::Sender<Vec<ListState>>,
+    (list_states, inherited): (watch::Sender<Vec<ListState>>, BTreeSet<String>),
     servers: &Servers,
 ) -> (Arc<Updates>, watch::Sender<SecondarySettings>) {
     let changes = published.clone();
@@ -72,7 +73,9 @@ pub(super) fn start(
 
     tasks.spawn_named("the sealing of URLs", admin::keep_urls_sealed(admin.clone(), tasks.stop()));
 
-    let lists = RefreshPorts { zones, published: changes, views, commands, sealer, states: list_states };
+    let secrets = admin.secret_files.clone();
+    let lists =
+        RefreshPorts { zones, published: changes, views, commands, sealer, secrets, inherited, states: list_states };
     tasks.spawn_named("the refresh of blocklists", ListRefresher::new(lists).run(tasks.stop()));
     (updates, secondaries)
 }

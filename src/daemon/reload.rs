@@ -19,6 +19,7 @@ use crate::device_watch::KnownDevices;
 use crate::exchange::{SecondarySettings, ServedVersions, Updates};
 use crate::query_store::QueryStore;
 use crate::resolver::ResolverSlot;
+use crate::secret_files::SecretFiles;
 use crate::serve::{CookieRoots, LiveSettings, ServeConfig};
 
 /// Everything that a reload can change.
@@ -30,6 +31,7 @@ pub(super) struct Reload {
     /// The configuration that was read last.
     pub(super) last: Config,
     pub(super) keys: Arc<NodeKeys>,
+    pub(super) secret_files: SecretFiles,
     pub(super) updates: Arc<Updates>,
     pub(super) cookies: Arc<CookieRoots>,
     pub(super) resolver: Arc<ResolverSlot>,
@@ -166,6 +168,7 @@ impl Reload {
             Ok(false) => {}
             Err(error) => tracing::error!("the DNS servers keep their old settings: {error}"),
         }
+        self.secret_files.add(config.secret_files());
         self.secondaries.send_replace(dns::secondaries(&config));
         self.service.send_replace(config.dns.service.clone());
         self.leases.send_if_modified(|files| {

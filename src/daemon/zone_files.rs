@@ -22,6 +22,7 @@ use crate::files::{DirectoryOptions, FilesError, OldTexts, ZoneFiles};
 use crate::metrics::Metrics;
 use crate::ports::{CommandRequest, DecisionRequest, FilesHandle, FirstText, SettleRequest, VersionRequest};
 use crate::replica::{FileNote, StoredState, Write, without_alias_addresses};
+use crate::secret_files::SecretFiles;
 use crate::store::Store;
 use crate::vocabulary::{FileRemarks, HeldFile};
 use crate::working_copy::DirectoryKind;
@@ -29,6 +30,8 @@ use crate::zone::{Name, Zone, ZoneSet};
 
 /// The data that the task for zone files needs when the node starts.
 pub(super) struct FilesStart {
+    /// The files that are never read.
+    pub(super) secrets: SecretFiles,
     pub(super) config: Config,
     pub(super) metrics: Arc<Metrics>,
     /// The store's notes about the files.
@@ -206,13 +209,15 @@ impl FilesTask {
     fn open(&self, listed: &Arc<AtomicUsize>) -> Opening {
         let mut opening = JoinSet::new();
         for (number, (zones, kind, cache)) in (FIRST..).zip(self.directories()) {
+            let secrets = self.start.secrets.clone();
             let (include, notes, stored) =
                 (self.start.config.include.clone(), self.start.notes.clone(), self.start.stored.clone());
             let (metrics, is_new) = (self.start.metrics.clone(), self.start.is_offer_wanted);
             let listed = Arc::clone(listed);
             opening.spawn_blocking(move || {
                 let (zones, include, cache, notes, stored) = (&*zones, &include[..], &*cache, &notes[..], &*stored);
-                let options = DirectoryOptions { zones, kind, include, cache, notes, stored, is_new, metrics, listed };
+                let options =
+                    DirectoryOptions { zones, kind, include, secrets, cache, notes, stored, is_new, metrics, listed };
                 ZoneFiles::open(options).map(|files| (number, files))
             });
         }

@@ -30,6 +30,7 @@ pub mod query_store;
 pub mod recursion;
 pub mod resolver;
 pub mod route_announcer;
+pub mod secret_files;
 pub mod serve;
 pub mod store;
 pub mod wall_clock;

@@ -34,6 +34,11 @@ pub fn read_soon(path: &Path, most: u64) -> io::Result<Vec<u8>> {
     read_within(WRITER_TIME, path, most)
 }
 
+/// Like [`read_soon`], for a file that [`open_at_once`] has opened.
+pub fn read_opened(file: &File, most: u64) -> io::Result<Vec<u8>> {
+    collect(file, SoonReader { file, since: Instant::now(), writer_time: WRITER_TIME }, most)
+}
+
 /// Opens a file without waiting for the writer of a pipe.
 pub fn open_at_once(path: &Path) -> io::Result<File> {
     OpenOptions::new().read(true).custom_flags(libc::O_NONBLOCK).open(path)

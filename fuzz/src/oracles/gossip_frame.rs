@@ -278,7 +278,7 @@ impl Bench {
 
                     Effect::Done { .. } | Effect::VersionFound { .. } => {}
                     Effect::Report { .. } | Effect::Malformed => {}
-                    Effect::Merged { .. } | Effect::Ambiguous { .. } => {}
+                    Effect::Merged { .. } | Effect::Ambiguous { .. } | Effect::UnstoredCatalog(_) => {}
                     Effect::Inquiry { .. } | Effect::Inquired { .. } => {}
                 }
             }

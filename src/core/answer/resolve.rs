@@ -312,7 +312,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let lower = name.lower();
         if self.rtype == RecordType::DS && lower.len() > 1 && zone.origin().as_wire() == lower {
             let above = self.zones.find(&lower[1 + usize::from(lower[0])..]);
-            return Some(self.if_seen(above).unwrap_or(zone));
+            return Some(self.if_seen(above, name).unwrap_or(zone));
         }
         Some(zone)
     }
@@ -329,11 +329,12 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     /// The closest zone above a name.
     fn zone_of(&self, name: &NameBuf<'q>) -> Option<&'z Zone> {
-        self.if_seen(self.zones.find_by(name.lower(), name.labels()))
+        self.if_seen(self.zones.find_by(name.lower(), name.labels()), name)
     }
 
-    fn if_seen(&self, zone: Option<&'z Arc<Zone>>) -> Option<&'z Zone> {
-        zone.map(|zone| &**zone).filter(|zone| self.context.may_transfer || !zone.is_hidden())
+    fn if_seen(&self, zone: Option<&'z Arc<Zone>>, name: &NameBuf<'q>) -> Option<&'z Zone> {
+        let is_seen = |zone: &&Zone| !zone.is_hidden() || self.context.may_transfer && !zone.is_internal(name.lower());
+        zone.map(|zone| &**zone).filter(is_seen)
     }
 
     /// The answer phase: looks up the name and the targets of its aliases, until there is an answer, a loop, or no zone

@@ -118,7 +118,8 @@ pub(super) fn begin(zones: &ClusterSnapshot, query: &Query<'_>, context: &Contex
         cookie: query.edns.as_ref().and_then(|edns| edns.response_cookie(context)),
         transport: context.transport,
         limit: size_limit(query.edns.as_ref(), context.transport, context.server),
-        known_serial,
+        // A difference could contain internal records.
+        known_serial: known_serial.filter(|_| !zone.is_hidden()),
         content: None,
         next: Position::FirstSoa,
         first_message: true,
@@ -230,7 +231,9 @@ impl Transfer {
 
 fn whole(zone: &Zone) -> TransferContent {
     let nodes = if zone.name_count() > MAX_SORTED { zone.iter().collect() } else { zone.sorted() };
-    TransferContent::Whole(nodes.into_iter().map(|node| node.block().clone()).collect())
+    TransferContent::Whole(
+        nodes.into_iter().filter(|node| !zone.is_internal(node.owner())).map(|node| node.block().clone()).collect(),
+    )
 }
 
 /// Writes the record at a position and returns the next position.

@@ -108,6 +108,15 @@ pub struct ClientGroup {
     pub is_exempt: bool,
     /// Until this time nothing is blocked for the group, in seconds since 1970.
     pub paused_until_s: u64,
+    /// The same clients, for lookups.
+    sorted: BTreeSet<GroupMember>,
+}
+
+impl ClientGroup {
+    /// Whether the group lists exactly this client.
+    pub fn has(&self, client: &GroupMember) -> bool {
+        self.sorted.contains(client)
+    }
 }
 
 /// A record of the policy zone that has no effect, or not all that it should have.
@@ -133,11 +142,6 @@ impl Blocking {
     /// The device with this name.
     pub fn device(&self, name: &str) -> Option<&NamedDevice> {
         self.devices.binary_search_by(|device| device.name[..].cmp(name)).ok().map(|index| &self.devices[index])
-    }
-
-    /// The device that is known by this address.
-    pub fn device_with(&self, mark: &GroupMember) -> Option<&NamedDevice> {
-        self.devices.iter().find(|device| device.marks().any(|known| known == *mark))
     }
 
     /// The addresses that a member of a group stands for. A device with a name can have several.
@@ -184,11 +188,8 @@ impl Blocking {
             let why = match known {
                 Some(PolicyRecord::Pause(None)) => None,
                 Some(record) => {
-                    blocking.zones.extend(match record {
-                        PolicyRecord::Device(_) => None,
-                        PolicyRecord::Group(_) | PolicyRecord::Pause(_) => group_origin(name),
-                        _ => list_origin(name),
-                    });
+                    // A name with several labels is no group or list, and must not hide the zone of that name.
+                    blocking.zones.extend(record.zone().filter(|zone| zone.label_count() == 2));
                     (!is_short_name(name))
                         .then_some("lists, groups and devices have names of letters, digits and hyphens")
                 }
@@ -258,7 +259,7 @@ impl Blocking {
         for (record, texts) in named {
             let PolicyRecord::Group(name) = *record else { continue };
             let Some(zone) = group_origin(name) else { continue };
-            let (mut clients, mut seen, mut is_exempt) = (Vec::new(), BTreeSet::new(), false);
+            let (mut clients, mut sorted, mut is_exempt) = (Vec::new(), BTreeSet::new(), false);
             for word in words(texts) {
                 if word == EXEMPT {
                     is_exempt = true;
@@ -278,7 +279,7 @@ impl Blocking {
                             taken.entry(mark).or_insert(name);
                         }
                         // The same client can be there in another spelling.
-                        if seen.insert(client.clone()) {
+                        if sorted.insert(client.clone()) {
                             clients.push(client);
                         }
                         other
@@ -289,7 +290,7 @@ impl Blocking {
                 }
             }
             let paused_until_s = self.pause(named, Some(name));
-            self.groups.push(ClientGroup { name: name.to_owned(), clients, zone, is_exempt, paused_until_s });
+            self.groups.push(ClientGroup { name: name.to_owned(), clients, zone, is_exempt, paused_until_s, sorted });
         }
         for record in named.keys() {
             if let PolicyRecord::Pause(Some(name)) = record

@@ -121,10 +121,16 @@ fn no_list(name: &str) -> String {
     format!("there is no list {name}; `grapevine blocklist list` shows all")
 }
 
+/// The node and the absolute path in a source of the form `file://NODE/PATH`.
+pub fn file_of(source: &str) -> Option<(&str, &str)> {
+    let place = source.strip_prefix("file://")?;
+    Some(place.split_at(place.find('/')?))
+}
+
 /// The URL of a list, or the place of its file on a node. An error says what is wrong with it.
 pub fn checked_source(text: &str) -> Result<String, String> {
-    if let Some(file) = text.strip_prefix("file://") {
-        let is_whole = file.split_once('/').is_some_and(|(node, path)| !node.is_empty() && !path.is_empty());
+    if text.starts_with("file://") {
+        let is_whole = file_of(text).is_some_and(|(node, path)| !node.is_empty() && path != "/");
         return is_whole.then(|| text.to_owned()).ok_or_else(|| format!("{text}: write file://NODE/PATH"));
     }
     if !text.starts_with("http://") && !text.starts_with("https://") {

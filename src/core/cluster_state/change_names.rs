@@ -13,6 +13,8 @@ use crate::zone::{Name, Rdata, RecordType};
 /// The target of an alias that stands for no name, and the one for the real answer.
 const NO_NAME: &[u8] = b"\0";
 const REAL_ANSWER: &[u8] = b"\x0crpz-passthru\0";
+/// The most different schedules in one zone. Each costs every query and every `unblock` a lookup.
+const MAX_SCHEDULES: usize = 1000;
 
 impl BlockingDraft {
     pub(super) fn names(
@@ -76,7 +78,13 @@ impl BlockingDraft {
         let Some(owner) = hours_owner(origin) else {
             return wrong(format!("the name {origin} is too long for a policy zone with hours"));
         };
-        self.records_of(origin).texts(&owner).insert(txt(&[hours.to_label()]));
+        let schedules = self.records_of(origin).texts(&owner);
+        if schedules.insert(txt(&[hours.to_label()])) && schedules.len() > MAX_SCHEDULES {
+            return unfitting(format!(
+                "{origin} has {MAX_SCHEDULES} different schedules already; use one of them, or delete unused ones from the TXT \
+                 records of {owner}"
+            ));
+        }
         Ok(())
     }
 

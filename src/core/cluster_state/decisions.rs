@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+use super::revocations::{CREDENTIALS, credential_id};
 use super::settings::SettingLog;
 use crate::replica::{SettingKind, catalog_name, settings};
 use crate::update::{Access, KeySealer, StoredPerson, StoredToken, TsigKey};
-use crate::vocabulary::MirroredZone;
+use crate::vocabulary::{EndedSessions, MirroredZone, Revocations};
 use crate::zone::{Name, ZoneSet};
 
 /// The entries of the catalog that it is read from.
-const READ: [SettingKind; 10] = [
+const READ: [SettingKind; 12] = [
     SettingKind::Setting,
     SettingKind::Tsig,
     SettingKind::Access,
@@ -23,6 +24,8 @@ const READ: [SettingKind; 10] = [
     SettingKind::Catalog,
     SettingKind::Silent,
     SettingKind::Expired,
+    SettingKind::Logout,
+    SettingKind::ListFile,
 ];
 
 /// The texts of the entries of each kind.
@@ -37,6 +40,7 @@ pub struct Decisions {
     access: Arc<Access>,
     tokens: Vec<StoredToken>,
     people: Vec<StoredPerson>,
+    ended_sessions: Vec<EndedSessions>,
     plans: Vec<(Option<String>, String)>,
     mirrors: Vec<MirroredZone>,
     catalogs: BTreeSet<Name>,
@@ -45,9 +49,15 @@ pub struct Decisions {
 }
 
 impl Decisions {
-    /// Reads the catalog.
-    pub(super) fn read(zones: &ZoneSet, sealer: &KeySealer) -> Decisions {
-        Decisions::of(READ.map(|kind| (kind, settings(zones, kind))).into(), sealer)
+    /// Reads the catalog, as if it had these revocations.
+    pub(super) fn read(zones: &ZoneSet, sealer: &KeySealer, revoked: &Revocations) -> Decisions {
+        let mut entries: Entries = READ.map(|kind| (kind, settings(zones, kind))).into();
+        for kind in CREDENTIALS.into_iter().filter(|_| !revoked.credentials.is_empty()) {
+            let is_valid = |entry: &String| !revoked.credentials.contains(&credential_id(zones, sealer, kind, entry));
+            entries.entry(kind).or_default().retain(is_valid);
+        }
+        entries.entry(SettingKind::Logout).or_default().extend(revoked.sessions.iter().map(ToString::to_string));
+        Decisions::of(entries, sealer)
     }
 
     /// Reads these entries. Those that only a later release understands stay among them, and have no effect.
@@ -69,6 +79,7 @@ impl Decisions {
             keys,
             tokens: texts(SettingKind::Token).filter_map(|text| StoredToken::read(text)).collect(),
             people: texts(SettingKind::Person).filter_map(|text| StoredPerson::read(text)).collect(),
+            ended_sessions: texts(SettingKind::Logout).filter_map(|text| EndedSessions::read(text)).collect(),
             plans: texts(SettingKind::Signing).map(|text| (sealer.open_text(text), text.clone())).collect(),
             mirrors: texts(SettingKind::Mirror).filter_map(|text| text.parse().ok()).collect(),
             catalogs: zones(SettingKind::Catalog),
@@ -137,6 +148,25 @@ impl Decisions {
     /// Usually one. If nodes without contact changed a person at the same time, there is one for each password, until the next change.
     pub fn people_named(&self, name: &str) -> Vec<&StoredPerson> {
         self.people.iter().filter(|person| is_same_name(&person.name, name)).collect()
+    }
+
+    /// Whether the user has logged out of the session with this login time.
+    pub fn has_ended(&self, user: &str, login_ms: u64) -> bool {
+        self.ended_sessions.iter().any(|ended| ended.covers(user, login_ms))
+    }
+
+    /// The login time for a new session. It is outside all ended ranges, whatever the clocks of other nodes say.
+    pub fn next_login_ms(&self, user: &str, now_ms: u64) -> u64 {
+        let mut login_ms = now_ms;
+        while let Some(ended) = self.ended_sessions.iter().find(|ended| ended.covers(user, login_ms)) {
+            login_ms = ended.last_ms.wrapping_add(1 + now_ms % 1000);
+        }
+        login_ms
+    }
+
+    /// Whether an administrator has named this `file://` source as a blocklist.
+    pub fn is_approved_file(&self, source: &str) -> bool {
+        self.entries(SettingKind::ListFile).iter().any(|approved| approved == source)
     }
 
     /// The zones that people let follow a primary outside the cluster. Those of followed catalogs are not among them.

@@ -4,10 +4,11 @@
 
 use super::change::{ChangeRefused, unfitting};
 use super::decisions::{Decisions, Entries};
+use super::revocations::{CREDENTIALS, bounded};
 use super::settings::sealed_setting;
 use crate::replica::{EntryEdit, SettingKind, settings};
 use crate::update::{AccessRule, KeySealer, StoredPerson, StoredToken, TsigKey};
-use crate::vocabulary::{ClusterSetting, MirroredZone, without_secrets};
+use crate::vocabulary::{ClusterSetting, EndedSessions, MirroredZone, Removal, Revocations, without_secrets};
 use crate::zone::{Name, ZoneSet};
 
 /// The most entries of one kind. They are in one RRset.
@@ -37,6 +38,20 @@ pub enum EntryChange {
     },
     /// Removes the person with this name.
     RemovePerson(String),
+    /// Ends sessions of a user.
+    EndSessions {
+        /// The sessions.
+        ended: EndedSessions,
+        /// The time in seconds since 1970. Entries of expired sessions may be dropped.
+        now_s: u64,
+    },
+    /// Approves local files as sources of blocklists, and withdraws approvals.
+    ApproveFiles {
+        /// The `file://` sources that are approved.
+        add: Vec<String>,
+        /// The sources that no longer are.
+        remove: Vec<String>,
+    },
     /// Changes a setting.
     Set {
         /// The change. Its value fits the setting.
@@ -64,6 +79,46 @@ pub enum EntryChange {
         /// A description of the earlier change, for the history.
         what: String,
     },
+}
+
+impl EntryChange {
+    /// The change that a member makes for another one. `None` for a rule that this release cannot read.
+    pub fn of_removal(removal: Removal, now_s: u64) -> Option<EntryChange> {
+        Some(match removal {
+            Removal::Token(name) => EntryChange::RemoveToken(name),
+            Removal::User(name) => EntryChange::RemovePerson(name),
+            Removal::Key(name) => EntryChange::RemoveKey(name),
+            Removal::Rule(rule) => EntryChange::RemoveRule(rule.parse().ok()?),
+            Removal::Sessions(ended) => EntryChange::EndSessions { ended, now_s },
+        })
+    }
+
+    /// The same change for another member to make, if it only revokes something.
+    pub fn as_removal(&self) -> Option<Removal> {
+        Some(match self {
+            EntryChange::RemoveToken(name) => Removal::Token(name.clone()),
+            EntryChange::RemovePerson(name) => Removal::User(name.clone()),
+            EntryChange::RemoveKey(name) => Removal::Key(name.clone()),
+            EntryChange::RemoveRule(rule) => Removal::Rule(rule.to_string()),
+            EntryChange::EndSessions { ended, .. } => Removal::Sessions(ended.clone()),
+            _ => return None,
+        })
+    }
+
+    /// The credentials and sessions of this version of the catalog that the change revokes.
+    pub fn revocations(&self, zones: &ZoneSet, sealer: &KeySealer) -> Revocations {
+        let mut revocations = Revocations::default();
+        if let EntryChange::EndSessions { ended, .. } = self {
+            revocations.sessions.insert(ended.clone());
+        }
+        let mut draft = EntryDraft::new(zones, sealer);
+        if draft.apply(self).is_ok() {
+            for edit in draft.finish().0.iter().filter(|edit| CREDENTIALS.contains(&edit.kind)) {
+                revocations.extend(Revocations::of_entries(zones, sealer, edit.kind, &edit.remove));
+            }
+        }
+        revocations
+    }
 }
 
 /// The entries, as they are after some changes.
@@ -162,6 +217,18 @@ impl EntryDraft<'_> {
                     return unknown(format!("there is nobody named {name}"));
                 }
                 format!("{name} may not log in any more")
+            }
+            EntryChange::EndSessions { ended, now_s } => {
+                let texts = self.texts(SettingKind::Logout);
+                let all = texts.iter().filter_map(|text| EndedSessions::read(text)).chain([ended.clone()]).collect();
+                texts.clear();
+                self.add(SettingKind::Logout, bounded(all, *now_s).iter().map(ToString::to_string).collect())?;
+                format!("{} logged out", ended.user)
+            }
+            EntryChange::ApproveFiles { add, remove } => {
+                self.remove(SettingKind::ListFile, remove);
+                self.add(SettingKind::ListFile, add.clone())?;
+                "files of blocklists approved".to_owned()
             }
             EntryChange::Set { change, seals } => {
                 let known = self.decisions(&[SettingKind::Setting]);

@@ -10,6 +10,7 @@
 //! ```text
 //! decisions      what the catalog says: settings, keys, rules, tokens, followed zones, plans for signed zones
 //! entry_change   the changes of that
+//! revocations    revoked credentials that the stored catalog still has
 //! settings       the log of the settings, and what follows if people change one at the same time
 //! records        the names of the records, and their texts
 //! blocking       the lists, the groups and the pauses, from these records
@@ -37,6 +38,7 @@ mod expressions;
 mod listed_names;
 mod record_draft;
 mod records;
+mod revocations;
 mod settings;
 mod snapshot;
 mod state;
@@ -46,7 +48,7 @@ mod zone_rules;
 pub use blocking::{Blocking, BlockingReader, Blocklist, ClientGroup, IgnoredRecord, ListPurpose, NamedDevice};
 pub use blocking_draft::BlockingDraft;
 pub use change::{BlockingChange, ChangeRefused, CheckedChange, ClusterChange, ForWhom, GroupClients};
-pub use change_lists::{checked_source, zone_of_removed};
+pub use change_lists::{checked_source, file_of, zone_of_removed};
 pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
 pub use decisions::Decisions;
 pub use entry_change::{EntryChange, EntryDraft};

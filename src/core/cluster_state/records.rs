@@ -12,7 +12,7 @@
 //! kids.rpz-pause   TXT "2026-01-31T18:00:00Z"            the same for a group
 //! ```
 
-use crate::vocabulary::{POLICY_ZONE, is_short_name};
+use crate::vocabulary::{POLICY_ZONE, group_origin, is_short_name, list_origin};
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Soa, Zone, ZoneContent, rdata};
 
 /// What the labels of all such records begin with.
@@ -72,6 +72,31 @@ impl<'a> PolicyRecord<'a> {
             PolicyRecord::Pause(name),
         ];
         kinds.into_iter().find(|kind| kind.parts() == (label, name))
+    }
+
+    /// The kind of record at a name of the cluster's policy zone, in wire form.
+    pub fn at(owner: &'a [u8]) -> Option<PolicyRecord<'a>> {
+        let mut labels = Vec::new();
+        let mut rest = owner;
+        while let Some((&length, tail)) = rest.split_first().filter(|(length, _)| **length > 0) {
+            let (label, tail) = tail.split_at_checked(length.into())?;
+            labels.push(std::str::from_utf8(label).ok()?);
+            rest = tail;
+        }
+        match labels[..] {
+            [name, label, _] => PolicyRecord::of(label, Some(name)),
+            [label, _] => PolicyRecord::of(label, None),
+            _ => None,
+        }
+    }
+
+    /// The zone of the group or the list that the record is about.
+    pub fn zone(self) -> Option<Name> {
+        match (self, self.parts().1?) {
+            (PolicyRecord::Device(_), _) => None,
+            (PolicyRecord::Group(_) | PolicyRecord::Pause(_), group) => group_origin(group),
+            (_, list) => list_origin(list),
+        }
     }
 
     /// The owner of the record. `None` if the name of the group or the list cannot be a label.

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use super::ClusterState;
 use crate::update::KeySealer;
-use crate::zone::ZoneSet;
+use crate::vocabulary::Revocations;
+use crate::zone::{Zone, ZoneSet};
 
 /// One version of all zones, with the decisions that stand in them. So an answer never mixes two versions.
 #[derive(Clone, Debug)]
@@ -35,6 +36,18 @@ impl ClusterSnapshot {
     /// The snapshot with a later version of the zones.
     pub fn next(&self, zones: Arc<ZoneSet>) -> ClusterSnapshot {
         ClusterSnapshot { state: self.state.after(&zones), zones }
+    }
+
+    /// The same snapshot without these credentials and sessions. `None` if it refuses all of them already. Later snapshots
+    /// refuse them too.
+    pub fn revoking(&self, revocations: &Revocations) -> Option<ClusterSnapshot> {
+        let state = Arc::new(self.state.revoking(&self.zones, revocations)?);
+        Some(ClusterSnapshot { zones: Arc::clone(&self.zones), state })
+    }
+
+    /// The revocations in a later version of the catalog.
+    pub fn revoked_in(&self, catalog: Arc<Zone>) -> Revocations {
+        Revocations::between(&self.zones, &ZoneSet::new([catalog]), self.state.sealer())
     }
 
     /// The same decisions with other views of the same zones.

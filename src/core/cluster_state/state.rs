@@ -10,7 +10,7 @@ use super::records::policy_zone;
 use super::zone_rules::ZoneRules;
 use crate::replica::{catalog_name, following_zones};
 use crate::update::KeySealer;
-use crate::vocabulary::{GroupMember, HardwareAddress, POLICY_ZONE};
+use crate::vocabulary::{GroupMember, HardwareAddress, POLICY_ZONE, Revocations};
 use crate::zone::{Name, NameMap, ZoneSet};
 
 /// Everything that people have decided for all nodes.
@@ -23,6 +23,8 @@ pub struct ClusterState {
     looked_at: (Option<[u8; 8]>, u64),
     /// What the catalog says about the decisions, see [`Decisions::fingerprint`].
     fingerprint: [u8; 32],
+    /// Revocations that the stored catalog does not have yet.
+    revoked: Revocations,
     expired: Vec<Name>,
     reader: BlockingReader,
     blocking: Arc<Blocking>,
@@ -55,6 +57,7 @@ impl ClusterState {
             decisions: Arc::default(),
             looked_at: (None, 0),
             fingerprint: [0; 32],
+            revoked: Revocations::default(),
             expired: Vec::new(),
             reader: BlockingReader::default(),
             blocking: Arc::default(),
@@ -94,8 +97,10 @@ impl ClusterState {
             return Arc::clone(self);
         }
         let fingerprint = if is_same_catalog { self.fingerprint } else { Decisions::fingerprint(zones) };
-        let has_new_decisions = fingerprint != self.fingerprint || looked_at.1 != self.looked_at.1;
-        let read = || Arc::new(Decisions::read(zones, &self.sealer));
+        let revoked = if is_same_catalog { self.revoked.clone() } else { self.revoked.pending(zones, &self.sealer) };
+        let has_new_decisions =
+            fingerprint != self.fingerprint || looked_at.1 != self.looked_at.1 || revoked != self.revoked;
+        let read = || Arc::new(Decisions::read(zones, &self.sealer, &revoked));
         let decisions = if has_new_decisions { read() } else { Arc::clone(&self.decisions) };
         let expired = if is_same_catalog { self.expired.clone() } else { expired_zones(&decisions, zones) };
         let new = || Arc::new(ClientRules::new(&blocking, &rules));
@@ -107,6 +112,7 @@ impl ClusterState {
             decisions,
             looked_at,
             fingerprint,
+            revoked,
             expired,
             reader,
             blocking,
@@ -114,6 +120,20 @@ impl ClusterState {
             policy_parts,
             clients,
         })
+    }
+
+    /// The same state with further revocations. `None` if it has all of them. `zones` are those that it was read from.
+    pub(super) fn revoking(&self, zones: &ZoneSet, revocations: &Revocations) -> Option<ClusterState> {
+        let mut revoked = self.revoked.clone();
+        revoked.extend(revocations.pending(zones, &self.sealer));
+        (revoked != self.revoked).then(|| {
+            let decisions = Arc::new(Decisions::read(zones, &self.sealer, &revoked));
+            ClusterState { decisions, revoked, ..self.clone() }
+        })
+    }
+
+    pub(super) fn sealer(&self) -> &KeySealer {
+        &self.sealer
     }
 
     /// The settings, keys, rules and tokens, and the plans by which zones are signed.

@@ -162,6 +162,11 @@ impl Durability {
         self.backlog.holds_all()
     }
 
+    /// Whether the disk has refused a write about the catalog or the node itself. Nothing newer is served then.
+    pub(super) fn refuses_catalog(&self) -> bool {
+        self.backlog.holds_all()
+    }
+
     /// Why an edit of this zone is not even tried: the disk has refused so much about it that the traces of another
     /// refusal have no room in memory.
     pub(super) fn refuses(&self, zone: &Name) -> Option<&str> {

@@ -177,6 +177,8 @@ pub enum Effect {
     },
     /// Serve these zones from now on.
     Publish(Arc<ZoneSet>),
+    /// The newest catalog, which is not served because the disk refuses it. Its revocations apply all the same.
+    UnstoredCatalog(Arc<Zone>),
     /// A command is finished.
     Done {
         /// Which command.

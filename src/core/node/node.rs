@@ -33,6 +33,8 @@ pub struct Node {
     inquiries: Inquiries,
     pub(super) started_ms: u64,
     is_started: bool,
+    /// The version of the catalog in the last [`Effect::UnstoredCatalog`].
+    unstored_catalog: Option<[u8; 8]>,
 }
 
 impl Node {
@@ -58,6 +60,7 @@ impl Node {
             inquiries: Inquiries::default(),
             started_ms: now.wall_ms,
             is_started: false,
+            unstored_catalog: None,
         }
     }
 
@@ -83,6 +86,7 @@ impl Node {
             self.pass_on();
         }
         self.sync.announce_soon(&mut self.state);
+        self.report_unstored_catalog();
         self.state.out.take()
     }
 
@@ -123,6 +127,17 @@ impl Node {
         self.sync.start(&mut self.state);
         if !self.state.bootstrap.is_done() {
             self.state.out.arm(CHECK_PERIOD, Timer::Bootstrap);
+        }
+    }
+
+    /// A revocation must not wait for a disk that refuses the catalog.
+    fn report_unstored_catalog(&mut self) {
+        if !self.state.durability.refuses_catalog() {
+            return;
+        }
+        let catalog = self.state.replica.catalog_snapshot();
+        if self.unstored_catalog.replace(catalog.version()) != Some(catalog.version()) {
+            self.state.out.push(Effect::UnstoredCatalog(Arc::clone(catalog)));
         }
     }
 

@@ -44,8 +44,8 @@ pub struct Stub {
     pub serial: u64,
 }
 
-/// A kind of settings that the whole cluster has. Each is a TXT record at a name of its own, which outsiders ignore (RFC
-/// 9432 §4.4).
+/// A kind of settings that the whole cluster has. Each is a TXT record below `ext` (RFC 9432 §4.4), which no client
+/// can read: see [`Zone::is_internal`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum SettingKind {
     /// TSIG keys, sealed.
@@ -74,6 +74,10 @@ pub enum SettingKind {
     Parent,
     /// The addresses that names have by their ALIAS records.
     Alias,
+    /// Sessions that users have ended.
+    Logout,
+    /// Local files that an administrator has named as blocklists.
+    ListFile,
 }
 
 impl SettingKind {
@@ -102,6 +106,8 @@ impl SettingKind {
             SettingKind::Signing => "signing",
             SettingKind::Parent => "parent",
             SettingKind::Alias => "alias",
+            SettingKind::Logout => "logout",
+            SettingKind::ListFile => "list-file",
         };
         below("ext").child(label.as_bytes()).expect("constant names")
     }

@@ -239,7 +239,9 @@ fn the_golden_records_of_the_catalog() {
         SettingKind::Setting => Some(SettingKind::Signing),
         SettingKind::Signing => Some(SettingKind::Parent),
         SettingKind::Parent => Some(SettingKind::Alias),
-        SettingKind::Alias => None,
+        SettingKind::Alias => Some(SettingKind::Logout),
+        SettingKind::Logout => Some(SettingKind::ListFile),
+        SettingKind::ListFile => None,
     };
     for kind in std::iter::successors(Some(SettingKind::Tsig), next) {
         add(&format!("a setting, {kind:?}"), &change_settings(kind, &[], &["a text".to_owned()]));

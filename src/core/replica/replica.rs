@@ -441,7 +441,8 @@ impl Replica {
         self.catalog.state()
     }
 
-    pub(super) fn catalog_snapshot(&self) -> &Arc<Zone> {
+    /// The newest version of the catalog, stored or not.
+    pub fn catalog_snapshot(&self) -> &Arc<Zone> {
         self.catalog.snapshot()
     }
 }

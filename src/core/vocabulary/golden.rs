@@ -75,6 +75,8 @@ fn held_file() -> HeldFile {
 #[test]
 fn the_golden_questions_between_members() {
     let mut golden = Golden::sent("questions");
+    let ended = EndedSessions { user: "ann".to_owned(), first_ms: 1, last_ms: 2, expires_s: 3 };
+    let revocations = Revocations { credentials: [CredentialId([7; 16])].into(), sessions: [ended.clone()].into() };
     let question = OutsideQuestion {
         name: b"\x03www\x07example\0".as_slice().into(),
         rtype: 28,
@@ -122,6 +124,19 @@ fn the_golden_questions_between_members() {
         Drain(true),
         Routers,
         Stay(vec![[192, 0, 2, 53].into()]),
+        Revoke(revocations.clone()),
+        Remove { removal: Removal::Token("ci".to_owned()), who: "ann".to_owned() },
+    });
+    golden.value("Revocations", &revocations);
+    golden.value("CredentialId", &CredentialId([7; 16]));
+    golden.value("EndedSessions", &ended);
+    golden.text("EndedSessions, as text", &ended.to_string());
+    variants!(golden, Removal {
+        Token("ci".to_owned()),
+        User("ann".to_owned()),
+        Key(zone()),
+        Rule("acme. update all".to_owned()),
+        Sessions(ended.clone()),
     });
     golden.value("QuerySearch", &query_search());
     golden.value("WantedClients", &query_search().clients);
@@ -268,6 +283,8 @@ fn the_golden_answers_between_members() {
         Drained(Err("a reason".to_owned())),
         Routers(vec![session.clone()]),
         Stays(true),
+        Revoked,
+        Removed(Ok(())),
     });
     golden.value("RouterSession", &session);
     let found = found_queries();

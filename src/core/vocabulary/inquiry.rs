@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     CredentialUse, EditId, FailedLogins, FoundQueries, HeldFile, KeyChange, KnownEdit, ListState, MemberHealth,
-    MirrorState, NodeSetting, OtherMachine, OutsideQuestion, OwnAnswer, QuerySearch, RefusedAttempts, RouterSession,
-    ServiceReport, SharedAnswer, Sighting,
+    MirrorState, NodeSetting, OtherMachine, OutsideQuestion, OwnAnswer, QuerySearch, RefusedAttempts, Removal,
+    Revocations, RouterSession, ServiceReport, SharedAnswer, Sighting,
 };
 use crate::zone::{Name, RecordType};
 
@@ -101,6 +101,15 @@ pub enum Inquiry {
     Routers,
     /// Whether the member goes on announcing these service addresses for ten seconds, whatever happens to it.
     Stay(Vec<IpAddr>),
+    /// Refuse these credentials and sessions from now on, even if that cannot be stored.
+    Revoke(Revocations),
+    /// Store a revocation that the disk of the requesting member refuses.
+    Remove {
+        /// The revocation.
+        removal: Removal,
+        /// The author, for the history.
+        who: String,
+    },
 }
 
 /// The ability to read sealed URLs of lists in the policy zone, and sealed settings.
@@ -176,6 +185,10 @@ pub enum Reply {
     Routers(Vec<RouterSession>),
     /// Whether it promises that.
     Stays(bool),
+    /// The member refuses the credentials and sessions.
+    Revoked,
+    /// Whether the revocation is stored, or why not.
+    Removed(Result<(), String>),
 }
 
 /// The outcome of a decision about a held file.

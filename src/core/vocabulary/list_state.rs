@@ -16,3 +16,19 @@ pub struct ListState {
     /// Why the last attempt failed, if it did.
     pub problem: Option<String>,
 }
+
+/// The words that begin a quotation from a list. It lasts until the end of the text.
+const QUOTES: [&str; 3] = ["; its lines are such as ", ", such as ", "; details: "];
+
+/// A report about a list without its quotation. The node fetched the list, and the reader may have no access to it.
+pub fn without_quote(text: &str) -> &str {
+    &text[..QUOTES.iter().filter_map(|quote| text.find(quote)).min().unwrap_or(text.len())]
+}
+
+impl ListState {
+    /// The same without quotations from the list.
+    pub fn without_quotes(self) -> ListState {
+        let cut = |text: Option<String>| text.map(|text| without_quote(&text).to_owned());
+        ListState { read: cut(self.read), problem: cut(self.problem), ..self }
+    }
+}

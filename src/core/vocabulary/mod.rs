@@ -28,6 +28,7 @@ mod plural;
 mod policy_zones;
 mod queries;
 mod resolution;
+mod revocation;
 mod saved_text;
 mod secret_url;
 mod service;
@@ -50,7 +51,7 @@ pub use inquiry::{
     ALIASES, DecisionOutcome, Inquiry, OTHER_VERSION, Reply, SEALED_URLS, SEVERAL_RECORDS, ServedVersion,
 };
 pub use key_change::{KeyChange, KeyStep, KeyText};
-pub use list_state::ListState;
+pub use list_state::{ListState, without_quote};
 pub use member::MemberState;
 pub use mirror::{MirrorState, MirroredZone};
 pub use name_pattern::{NamePattern, PatternAction};
@@ -68,6 +69,7 @@ pub use queries::{
 pub use resolution::{
     CachedAnswer, FlushReport, OutsideQuestion, ResolverReport, SharedAnswer, UpstreamProblem, UpstreamReport,
 };
+pub use revocation::{CredentialId, EndedSessions, Removal, Revocations};
 pub use saved_text::{has_only_returns, is_utf16, legible, packed_with, text_of};
 pub use secret_url::{HIDDEN, HIDDEN_IN_RECORDS, SEAL_MARK, is_sealed_url, shown_url, without_secrets};
 pub use service::{OtherMachine, RouterSession, ServiceReport, ServiceState};

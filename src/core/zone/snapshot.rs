@@ -174,6 +174,23 @@ impl Zone {
         self.hidden
     }
 
+    /// Whether a lower-cased wire-form name is at or below `ext` in a hidden zone. The catalog has the cluster's credentials
+    /// and settings there. No answer, transfer or report may contain these names.
+    pub fn is_internal(&self, wire: &[u8]) -> bool {
+        let is_ext = |name: &[u8]| name.strip_prefix(b"\x03ext") == Some(self.origin.as_wire());
+        self.hidden && std::iter::successors(Some(wire), |name| wire_parent(name)).any(is_ext)
+    }
+
+    /// The same zone without its [internal](Zone::is_internal) names.
+    pub fn disclosed(&self) -> Zone {
+        let mut zone = self.clone();
+        if self.hidden {
+            let internal = self.blocks().filter(|block| self.is_internal(block.owner()));
+            internal.for_each(|block| zone.replace(block.owner(), None));
+        }
+        zone
+    }
+
     /// The short hash of this version's vector; zeros for a zone that is not replicated.
     pub fn version(&self) -> [u8; 8] {
         self.version

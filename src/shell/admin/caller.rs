@@ -41,6 +41,8 @@ pub(super) struct Caller {
     reads: bool,
     /// Whether its session should begin anew.
     has_old_session: bool,
+    /// The login time of its session, in milliseconds since 1970.
+    login_ms: Option<u64>,
 }
 
 /// The right to change some records.
@@ -107,9 +109,14 @@ impl Caller {
         Caller { name: person.name[..].into(), sees_queries: *sees_queries, has_old_session: false, ..caller }
     }
 
-    /// The same client with an old session.
-    pub(super) fn with_old_session(self, has_old_session: bool) -> Caller {
-        Caller { has_old_session, ..self }
+    /// The same client with its session.
+    pub(super) fn with_session(self, login_ms: u64, has_old_session: bool) -> Caller {
+        Caller { has_old_session, login_ms: Some(login_ms), ..self }
+    }
+
+    /// The login time of its session, which identifies the session among those of the user.
+    pub(super) fn login_ms(&self) -> Option<u64> {
+        self.login_ms
     }
 
     /// Whether its session should begin anew.
@@ -159,6 +166,14 @@ impl Caller {
         self.scope.as_ref().map_or(!self.is_stranger, |scope| is_seen || needs.are_within(scope, zone))
     }
 
+    /// Like [`Caller::may`]. A scope for the records of all zones does not extend to the zones that it may not read.
+    pub(super) fn may_in(&self, zones: &ClusterSnapshot, needs: Needs, zone: Option<&Name>) -> bool {
+        let is_for_all = self.records.as_ref().is_some_and(|rights| rights.scope.zones().is_empty());
+        let is_hidden =
+            is_for_all && needs == Needs::RecordEditor && zone.is_some_and(|zone| !self.may_read(zones, zone));
+        self.may(needs, zone) && !is_hidden
+    }
+
     /// The name of its token.
     pub(super) fn token(&self) -> Option<&str> {
         self.scope.as_ref().and_then(|_| self.name.strip_prefix(TOKEN))
@@ -184,7 +199,7 @@ impl Caller {
         self.is_stranger
     }
 
-    /// Whether the client may read passwords and tokens in the settings.
+    /// Whether the client may read passwords and tokens in the settings, and quotations from blocklists.
     pub(super) fn sees_secrets(&self) -> bool {
         self.is_admin
     }
@@ -195,7 +210,7 @@ impl Caller {
         // history is left.
         let was_of_group = || group_of(zone).is_some() && zones.get(zone).is_none();
         let is_about_blocking = list_of(zone).is_some() || zones.state().is_private(zone);
-        // The catalog has the settings, the rules and the hashes of tokens.
+        // The history of the catalog describes the settings and the rules.
         let is_hidden = || zones.get(zone).is_some_and(|zone| zone.is_hidden());
         !self.is_stranger || !(is_about_blocking || is_hidden() || was_of_group())
     }

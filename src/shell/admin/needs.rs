@@ -13,7 +13,7 @@ pub(super) enum Needs {
     RecordEditor,
     /// Whoever may edit the zone as a whole, and delete it.
     Editor,
-    /// Whoever may know what is blocked for whom: clients with a token.
+    /// The scope `read`: blocking, settings and the resolver.
     PolicyReader,
     /// Whoever may know the devices of clients, and what they ask for.
     QueryReader,

@@ -26,6 +26,7 @@ use crate::ports::{
 use crate::query_store::QueryStore;
 use crate::resolver::ResolverSlot;
 use crate::route_announcer::RouteState;
+use crate::secret_files::SecretFiles;
 use crate::serve::ClientAnswers;
 use crate::signing::SigningDesk;
 use crate::update::KeySealer;
@@ -98,6 +99,8 @@ pub struct Admin {
     pub logins: Arc<Logins>,
     /// The certificates for browsers.
     pub certificates: Arc<WebCertificates>,
+    /// The files that are never a blocklist.
+    pub secret_files: SecretFiles,
     /// The cluster's keys.
     pub keys: Arc<dyn ClusterKeys>,
     /// The settings that the cluster can have.

@@ -1,11 +1,15 @@
 //! Gets the text of a list over HTTP or HTTPS.
 
+use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use ureq::http::StatusCode;
+use ureq::config::Config;
 use ureq::http::header::{ETAG, HeaderValue, IF_NONE_MATCH};
+use ureq::http::{StatusCode, Uri};
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
+use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
 
 use crate::vocabulary::without_secrets;
 
@@ -31,7 +35,7 @@ pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Do
         .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
         .build();
     let config = ureq::Agent::config_builder().timeout_global(Some(TIMEOUT)).tls_config(tls).build();
-    let mut request = ureq::Agent::new_with_config(config).get(url);
+    let mut request = ureq::Agent::with_parts(config, DefaultConnector::default(), NoMetadata::default()).get(url);
     if let Some(tag) = tag {
         request = request.header(IF_NONE_MATCH, tag);
     }
@@ -44,6 +48,32 @@ pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Do
     Ok(Some(Downloaded { text, tag }))
 }
 
+/// Resolves the host of a URL and of each redirect, and refuses the addresses at which clouds give a machine its credentials.
+#[derive(Debug, Default)]
+struct NoMetadata(DefaultResolver);
+
+#[derive(Debug, thiserror::Error)]
+#[error("its server has a link-local or cloud metadata address; publish the list at another address")]
+struct MetadataAddress;
+
+impl Resolver for NoMetadata {
+    fn resolve(&self, uri: &Uri, config: &Config, timeout: NextTimeout) -> Result<ResolvedSocketAddrs, ureq::Error> {
+        let addresses = self.0.resolve(uri, config, timeout)?;
+        if addresses.iter().any(|address| is_metadata(address.ip())) {
+            return Err(ureq::Error::Other(Box::new(MetadataAddress)));
+        }
+        Ok(addresses)
+    }
+}
+
+fn is_metadata(address: IpAddr) -> bool {
+    const AMAZON: Ipv6Addr = Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254);
+    match address.to_canonical() {
+        IpAddr::V4(address) => address.is_link_local(),
+        IpAddr::V6(address) => address.is_unicast_link_local() || address == AMAZON,
+    }
+}
+
 /// The reason for people.
 fn explain(error: &ureq::Error) -> String {
     match error {
@@ -54,6 +84,21 @@ fn explain(error: &ureq::Error) -> String {
         }
         ureq::Error::Io(error) => format!("the connection broke before the list was complete: {error}"),
         ureq::Error::BodyExceedsLimit(most) => format!("it has more than {} MB", most >> 20),
-        error => without_secrets(&error.to_string()),
+        ureq::Error::Other(error) if error.is::<MetadataAddress>() => error.to_string(),
+        ureq::Error::HostNotFound | ureq::Error::ConnectionFailed | ureq::Error::TooManyRedirects => error.to_string(),
+        // These can quote what the server sent.
+        error => format!("the download failed; details: {}", without_secrets(&error.to_string())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn link_local_addresses_are_no_source_and_private_ones_are() {
+        let is_refused = |address: &str| is_metadata(address.parse().expect("an address"));
+        assert!(["169.254.0.1", "::ffff:169.254.0.1", "fe80::1"].into_iter().all(is_refused));
+        assert!(!["127.0.0.1", "192.168.1.9", "fd00::9", "192.0.2.1"].into_iter().any(is_refused));
     }
 }

@@ -8,6 +8,7 @@ mod convert;
 mod disabled;
 mod download;
 mod excluding;
+mod inherited_files;
 mod omitted;
 mod policy_zone;
 mod read;
@@ -21,5 +22,6 @@ mod trial;
 mod unpack;
 mod usable_name;
 
+pub use inherited_files::inherited_files;
 pub use refresh::{ListRefresher, RefreshPorts};
 pub use trial::{ListTrial, try_list};

@@ -65,8 +65,10 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
     let text = &*if form == ZoneForm::Records { completed(origin, text).into() } else { Cow::Borrowed(text) };
     let own = soa_owner(text.as_bytes()).unwrap_or_else(|| origin.clone());
     let mut include = |_: &str| Err("a list cannot include other files".to_owned());
-    let file = ZoneFile::parse("the list", text.as_bytes(), &own, &mut include)
-        .map_err(|found| found.first().map_or_else(String::new, |diagnostic| diagnostic.to_string()))?;
+    let file = ZoneFile::parse("the list", text.as_bytes(), &own, &mut include).map_err(|found| {
+        let details = found.first().map_or_else(String::new, |diagnostic| diagnostic.to_string());
+        format!("it is a policy zone with an error; details: {details}")
+    })?;
     let zone = file.zone();
     let (mut left_out, mut rules) = (OmittedLines::default(), 0);
     let outside = file.warnings().iter().filter(|warning| warning.message.ends_with("is left out"));

@@ -1,6 +1,7 @@
 //! Reads one list and declares its zone.
 
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -10,11 +11,13 @@ use ureq::http::HeaderValue;
 use super::convert::{ConvertedList, convert};
 use super::download::{Downloaded, MAX_BYTES, download};
 use crate::cluster_state::Blocklist;
-use crate::named_file::read_soon;
+use crate::named_file::{open_at_once, read_opened};
 use crate::node::{Command, Declare};
 use crate::ports::CommandRequest;
 use crate::replica::{EditOrigin, EditSource};
+use crate::secret_files::{SecretFiles, file_id};
 use crate::update::without_root;
+use crate::vocabulary::without_quote;
 
 /// After a person wanted a list to be read, it may be much shorter than before for so long.
 const WANTED_FOR: Duration = Duration::from_secs(600);
@@ -40,6 +43,7 @@ pub(super) struct ListReading {
     pub(super) list: Blocklist,
     /// Its file, if it is on this node.
     pub(super) file: Option<PathBuf>,
+    pub(super) secrets: SecretFiles,
     /// The version that is known.
     pub(super) tag: Option<HeaderValue>,
     /// The lines of all lists that disable rules.
@@ -59,7 +63,7 @@ pub(super) enum ReadList {
 impl ListReading {
     /// Reads the list. An error says why it stays as it is.
     pub(super) async fn run(self) -> Result<ReadList, String> {
-        let ListReading { list, file, tag, disabling, commands, limits } = self;
+        let ListReading { list, file, secrets, tag, disabling, commands, limits } = self;
         let stopping = "the node is stopping";
         let origin = list.zone.clone();
         if list.is_sealed() {
@@ -69,8 +73,8 @@ impl ListReading {
         let source = list.source.clone();
         let get = move || match file {
             Some(file) => {
-                let text = read_soon(&file, MAX_BYTES).map_err(|error| {
-                    let is_closed = error.kind() == std::io::ErrorKind::PermissionDenied;
+                let text = read_file(&file, &secrets).map_err(|error| {
+                    let is_closed = error.kind() == io::ErrorKind::PermissionDenied;
                     let advice = if is_closed {
                         "; the node's user must be able to read it: the service of the package reads no home directories, but /etc/grapevine"
                     } else {
@@ -91,8 +95,8 @@ impl ListReading {
         let ConvertedList { zone: content, rules, read, .. } = converted.map_err(|error| error.to_string())??;
         let records = content.record_count();
         let who = "blocklist".to_owned();
-        let source =
-            EditSource { who, note: format!("{}: {read}", list.shown_source()), ..EditSource::new(EditOrigin::System) };
+        let note = format!("{}: {}", list.shown_source(), without_quote(&read));
+        let source = EditSource { who, note, ..EditSource::new(EditOrigin::System) };
         let declare = Declare {
             content: Box::new(content),
             prune: true,
@@ -109,10 +113,16 @@ impl ListReading {
             format!("{error}; if the new list is right, `grapevine blocklist refresh {}` takes it as it is", list.name)
         })?;
         if applied.changed {
-            tracing::info!(list = list.name, records, read, "blocklist refreshed");
+            tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
         }
         Ok(ReadList::New { tag, rules, read })
     }
+}
+
+fn read_file(path: &Path, secrets: &SecretFiles) -> io::Result<Vec<u8>> {
+    let file = open_at_once(path)?;
+    secrets.check(path, file_id(&file.metadata()?))?;
+    read_opened(&file, MAX_BYTES)
 }
 
 /// Whether a person wanted the list to be read a moment ago. The clocks of nodes can differ a little.

@@ -1,7 +1,7 @@
 //! Keeps the zones of all subscribed lists up to date. The members share the lists by rendezvous hashing. If two of them
 //! refresh the same one, the second one finds nothing to change.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -13,11 +13,12 @@ use tokio_util::sync::CancellationToken;
 use ureq::http::HeaderValue;
 
 use super::reading::{ListReading, ReadList, ReadingLimits};
-use crate::cluster_state::{Blocklist, ClusterState};
+use crate::cluster_state::{Blocklist, ClusterState, file_of};
 use crate::ports::{CommandRequest, Published, RecentView, Views};
 use crate::rendezvous::choose_member;
+use crate::secret_files::SecretFiles;
 use crate::update::KeySealer;
-use crate::vocabulary::ListState;
+use crate::vocabulary::{ListState, without_quote};
 use crate::zone::ZoneSet;
 
 /// How often the node looks for new subscriptions and changed files.
@@ -39,6 +40,10 @@ pub struct RefreshPorts {
     pub commands: mpsc::Sender<CommandRequest>,
     /// Opens the URLs of private lists.
     pub sealer: Arc<KeySealer>,
+    /// The files that are never read.
+    pub secrets: SecretFiles,
+    /// The files that need no approval, see [`inherited_files`](super::inherited_files()).
+    pub inherited: BTreeSet<String>,
     /// Receives the states of the lists that this node refreshes.
     pub states: watch::Sender<Vec<ListState>>,
 }
@@ -146,18 +151,28 @@ impl ListRefresher {
             self.disabling = disabling.into();
         }
         if new != self.subscribed {
-            self.lists.retain(|list, _| new.contains(list));
+            let kept: HashSet<&Blocklist> = new.iter().collect();
+            self.lists.retain(|list, _| kept.contains(list));
             self.subscribed = new;
         }
     }
 
     async fn refresh(&mut self) {
         let view = self.members.get().await;
+        let (decisions, inherited) = (self.read_from.decisions(), &self.ports.inherited);
+        let is_approved = |source: &str| decisions.is_approved_file(source) || inherited.contains(source);
         for list in &self.subscribed {
             let state = self.lists.entry(list.clone()).or_default();
-            let file = match list.source.strip_prefix("file://").and_then(|file| file.split_once('/')) {
+            let file = match file_of(&list.source) {
                 Some((node, _)) if node != view.name => continue,
-                Some((_, path)) => Some(PathBuf::from(format!("/{path}"))),
+                Some(_) if !is_approved(&list.source) => {
+                    // It is read as soon as it is approved.
+                    let problem = Some(not_approved(&list.name));
+                    *state = RefreshState::default();
+                    (state.next, state.problem) = (Some(Instant::now()), problem);
+                    continue;
+                }
+                Some((_, path)) => Some(PathBuf::from(path)),
                 None if choose_member(&list.name, view.names_alive()) != Some(&view.name) => {
                     *state = RefreshState::default();
                     continue;
@@ -179,6 +194,7 @@ impl ListRefresher {
             let reading = ListReading {
                 list: list.clone(),
                 file,
+                secrets: self.ports.secrets.clone(),
                 // Without its zone the list is needed even if it has not changed.
                 tag: state.tag.clone().filter(|_| exists),
                 disabling: self.disabling.clone(),
@@ -204,7 +220,7 @@ impl ListRefresher {
                 }
             }
             Err(problem) => {
-                let (name, source) = (&list.name, list.shown_source());
+                let (name, source, problem) = (&list.name, list.shown_source(), without_quote(&problem));
                 tracing::warn!(list = name, source, problem, "a blocklist was not refreshed and stays as it is");
             }
         }
@@ -229,4 +245,8 @@ impl ListRefresher {
             is_new
         });
     }
+}
+
+fn not_approved(list: &str) -> String {
+    format!("no administrator has named this file; `grapevine blocklist add {list} FILE` on its node approves it")
 }

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use super::address_lookup::{FoundAddresses, by_system, resolved};
 use super::alias_choice::TargetLook;
+use crate::cluster_state::ClusterSnapshot;
 use crate::replica::addresses_at;
 use crate::resolver::ResolverSlot;
-use crate::zone::{Alias, Name, NameEntry, RecordType, Zone, ZoneSet, is_wire_occluded};
+use crate::zone::{Alias, Name, NameEntry, RecordType, Zone, is_wire_occluded};
 
 /// How long an answer without a TTL of its own holds: from the own zones, or from the system's resolver.
 const USUAL_TTL: Duration = Duration::from_secs(30);
@@ -25,7 +26,7 @@ enum AliasEnd {
 }
 
 /// Looks up the target now.
-pub(super) async fn look(zones: &ZoneSet, resolver: &ResolverSlot, alias: &Alias) -> TargetLook {
+pub(super) async fn look(zones: &ClusterSnapshot, resolver: &ResolverSlot, alias: &Alias) -> TargetLook {
     let name = match end_of(zones, alias) {
         AliasEnd::Own(found) => return addresses(found, USUAL_TTL),
         AliasEnd::Missing => return TargetLook::Missing,
@@ -58,12 +59,14 @@ fn addresses(found: BTreeSet<IpAddr>, ttl: Duration) -> TargetLook {
 }
 
 /// Follows an alias through the own zones. The addresses of further aliases on the way are only copies, so their targets count.
-fn end_of(zones: &ZoneSet, alias: &Alias) -> AliasEnd {
+fn end_of(zones: &ClusterSnapshot, alias: &Alias) -> AliasEnd {
     let (mut seen, mut name) = (BTreeSet::from([alias.owner.clone()]), alias.target.clone());
     while seen.insert(name.clone()) {
         let is_own = |zone: &&std::sync::Arc<Zone>| !zone.is_hidden() && !is_wire_occluded(zone, name.as_wire());
         let Some(zone) = zones.find(name.as_wire()).filter(is_own) else { return AliasEnd::Outside(name) };
-        let Some(node) = entry(zone, &name) else { return AliasEnd::Missing };
+        // Editors of other zones may not read the policy zones.
+        let is_readable = !zones.state().is_private(zone.origin()) || zone.get(alias.owner.as_wire()).is_some();
+        let Some(node) = entry(zone, &name).filter(|_| is_readable) else { return AliasEnd::Missing };
         let cname = || Name::from_wire(node.get(RecordType::CNAME)?.rdatas().next()?).ok();
         match node.alias().map(|alias| alias.target).or_else(cname) {
             Some(next) => name = next,
@@ -97,7 +100,7 @@ mod tests {
             *.wild A 192.0.2.2\nself ALIAS self\none ALIAS two\ntwo ALIAS one\ntwo A 192.0.2.9\nsub NS ns.elsewhere.\n";
         let origin: Name = "shop.example.".parse().expect("a name");
         let file = ZoneFile::parse("shop", text.as_bytes(), &origin, &mut |_| Err(String::new())).expect("a zone");
-        let zones = ZoneSet::new([Arc::new(file.zone().clone())]);
+        let zones = crate::zone::ZoneSet::new([Arc::new(file.zone().clone())]).into();
         let end = |target: &str| {
             let alias = Alias { owner: origin.clone(), target: target.parse().expect("a name"), ttl: 60 };
             end_of(&zones, &alias)

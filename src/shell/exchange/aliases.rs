@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::alias_choice::{AnsweredAddresses, TargetLook};
 use super::alias_target::look;
+use crate::cluster_state::ClusterSnapshot;
 use crate::node::{Command, Configure, Edit, View};
 use crate::ports::{CommandRequest, OutgoingInquiry, Published, RecentView, Views};
 use crate::rendezvous::choose_member;
@@ -176,7 +177,7 @@ impl AliasFollower {
 
     /// Looks up the target of an alias, and gives the name its addresses.
     async fn follow(&self, (zone, alias): &ZoneAlias, mut state: FollowedAlias, began: Instant) -> FollowedAlias {
-        let zones = self.zones.load().zones().clone();
+        let zones = ClusterSnapshot::clone(&self.zones.load());
         let found = look(&zones, &self.resolver, alias).await;
         let pause = match &found {
             TargetLook::Addresses(_, ttl) => (*ttl).clamp(LEAST_PAUSE, MOST_PAUSE),

@@ -25,6 +25,7 @@ use super::write_pace::WritePace;
 use super::{FilesError, lock, origin};
 use crate::metrics::Metrics;
 use crate::replica::FileNote;
+use crate::secret_files::SecretFiles;
 use crate::working_copy::{Arrival, DirectoryKind, HoldReason, WorkingCopy, is_replicated};
 use crate::zone::{Name, ZoneSet};
 
@@ -54,6 +55,8 @@ pub struct DirectoryOptions<'a> {
     pub kind: DirectoryKind,
     /// Other directories from which its files may include files.
     pub include: &'a [PathBuf],
+    /// The files that are never read.
+    pub secrets: SecretFiles,
     /// The directory of the cache.
     pub cache: &'a Path,
     /// The store's notes about the files.
@@ -110,7 +113,7 @@ impl ZoneFiles {
     /// Opens a directory of zone files and lists it. On a node that has had zones, a missing directory is reported, and no
     /// zone is deleted. This can take long.
     pub fn open(options: DirectoryOptions<'_>) -> Result<ZoneFiles, FilesError> {
-        let DirectoryOptions { zones, kind, include, cache, notes, stored, is_new, metrics, listed } = options;
+        let DirectoryOptions { zones, kind, include, secrets, cache, notes, stored, is_new, metrics, listed } = options;
         let unusable = |source| FilesError::Directory { path: zones.to_owned(), source };
         let cache = Cache::open(cache.to_owned()).map_err(|source| FilesError::Cache { path: cache.into(), source })?;
         let named = std::path::absolute(zones).map_err(unusable)?;
@@ -119,7 +122,7 @@ impl ZoneFiles {
             fs::read_dir(&named).map_err(unusable)?;
         }
         let directory = named.canonicalize().unwrap_or_else(|_| named.clone());
-        let (includable, started) = (Includable::new(include), Instant::now());
+        let (includable, started) = (Includable::new(include, secrets), Instant::now());
         let mut files = ZoneFiles {
             named,
             around: Arc::new(Surroundings { directory, kind, includable, cache, metrics, started }),

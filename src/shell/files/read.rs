@@ -12,6 +12,7 @@ use super::checksum::Hash;
 use super::effort::{Effort, LARGE};
 use super::kept_text::KeptText;
 use crate::master::{Diagnostic, ZoneFile};
+use crate::secret_files::SecretFiles;
 use crate::zone::{Name, Zone};
 
 /// The largest zone file: ten times the largest known one that is edited by hand or script. Without this limit, a
@@ -179,18 +180,26 @@ pub(super) struct Earlier {
 /// The files that a zone file may include: those below its own directory and below the configured directories. Other
 /// files on the machine may be private.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Includable(Arc<[PathBuf]>);
+pub(super) struct Includable {
+    directories: Arc<[PathBuf]>,
+    secrets: SecretFiles,
+}
 
 impl Includable {
-    pub(super) fn new(directories: &[PathBuf]) -> Includable {
-        Includable(directories.into())
+    pub(super) fn new(directories: &[PathBuf], secrets: SecretFiles) -> Includable {
+        Includable { directories: directories.into(), secrets }
+    }
+
+    /// Refuses a file with secrets of the node. Errors in it would be quoted.
+    fn check_read(&self, path: &Path, stamp: Option<FileStamp>) -> io::Result<()> {
+        stamp.map_or(Ok(()), |stamp| self.secrets.check(path, (stamp.device, stamp.inode)))
     }
 
     fn check(&self, main: &Path, included: &Path) -> io::Result<()> {
         let directory = included.parent().unwrap_or(Path::new("")).canonicalize()?;
         let own = main.parent().map(Path::to_owned);
         let is_below = |allowed: &PathBuf| allowed.canonicalize().is_ok_and(|allowed| directory.starts_with(allowed));
-        if own.iter().chain(self.0.iter()).any(is_below) {
+        if own.iter().chain(self.directories.iter()).any(is_below) {
             return Ok(());
         }
         let reason = "it is outside the directory of the zone files: move it there, or allow its directory (--include)";
@@ -257,6 +266,7 @@ pub(super) fn assemble(
         let is_known = texts.contains_key(included);
         let allowed = if is_known { Ok(()) } else { includable.check(main, &path) };
         let result = allowed.and_then(|()| load(included, &path));
+        let result = result.and_then(|read| includable.check_read(&path, read.1).map(|()| read));
         let signature = result.as_ref().ok().and_then(|(_, signature)| *signature);
         sources.push(SourceFile::new(included.to_owned(), path, signature));
         hash_included(&mut hasher, included);
@@ -277,6 +287,9 @@ pub(super) fn assemble(
         return Err(Unread::Moving);
     }
     let Some(parsed) = parsed.filter(|_| effort.allows_bytes(length)) else { return Err(Unread::TooLong) };
+    if parsed.is_err() {
+        includable.check_read(path, signature).map_err(Unread::Failed)?;
+    }
     Ok(Reading { sources: sources.into(), hash: *hasher.finalize().as_bytes(), text, parsed })
 }
 

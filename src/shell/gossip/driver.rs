@@ -527,6 +527,10 @@ impl<C: Core> Driver<C> {
                 self.zones.publish(zones.clone());
                 self.published.send_replace(zones);
             }
+            Effect::UnstoredCatalog(catalog) => {
+                let revocations = self.zones.load().revoked_in(catalog);
+                self.zones.revoke(&revocations);
+            }
             Effect::Report { severity, message } => report(severity, &message),
             Effect::Malformed => self.metrics.gossip_malformed.inc(),
             Effect::Ambiguous { zone, serial } => {

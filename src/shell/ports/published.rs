@@ -8,6 +8,7 @@ use arc_swap::{ArcSwap, Guard};
 
 use crate::cluster_state::ClusterSnapshot;
 use crate::update::KeySealer;
+use crate::vocabulary::Revocations;
 use crate::zone::ZoneSet;
 
 /// A snapshot with its number.
@@ -87,6 +88,13 @@ impl Published {
         let _next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
         let newest = self.load().snapshot.clone();
         self.publish_snapshot(newest.next(Arc::clone(newest.zones())));
+    }
+
+    /// Refuses these credentials and sessions from now on, although the zones still have them.
+    pub fn revoke(&self, revocations: &Revocations) {
+        let _next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
+        let snapshot = self.load().revoking(revocations);
+        snapshot.into_iter().for_each(|snapshot| self.publish_snapshot(snapshot));
     }
 
     /// Publishes a snapshot.

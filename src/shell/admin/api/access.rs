@@ -9,6 +9,7 @@ use axum::http::StatusCode;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::revocation::Confirmation;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, HandlerState};
@@ -89,8 +90,8 @@ pub(in crate::admin) async fn remove_key(
     State(shared): Ctx,
     caller: Caller,
     body: Bytes,
-) -> Result<Json<()>, ApiError> {
-    shared.decide_for_all(EntryChange::RemoveKey(read(&body)?), &caller).await.map(Json)
+) -> Result<(Confirmation, Json<()>), ApiError> {
+    Ok((shared.revoke(EntryChange::RemoveKey(read(&body)?), &caller).await?, Json(())))
 }
 
 pub(in crate::admin) async fn rules(State(shared): Ctx) -> Json<Vec<String>> {
@@ -114,10 +115,9 @@ pub(in crate::admin) async fn remove_rule(
     State(shared): Ctx,
     caller: Caller,
     body: Bytes,
-) -> Result<Json<String>, ApiError> {
+) -> Result<(Confirmation, Json<String>), ApiError> {
     let rule = parse_rule(&read::<String>(&body)?)?;
-    shared.decide_for_all(EntryChange::RemoveRule(rule.clone()), &caller).await?;
-    Ok(Json(rule.to_string()))
+    Ok((shared.revoke(EntryChange::RemoveRule(rule.clone()), &caller).await?, Json(rule.to_string())))
 }
 
 /// Reads the JSON in a request.

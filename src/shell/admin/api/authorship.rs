@@ -3,8 +3,8 @@
 use axum::http::StatusCode;
 
 use crate::admin::error::ApiError;
-use crate::replica::{Authorship, ClientRequest, EditSource, MAX_SOURCE_TEXT};
-use crate::vocabulary::By;
+use crate::replica::{Authorship, ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT};
+use crate::vocabulary::{By, without_quote};
 
 /// The request of each change of a set begins with this.
 const SET: &str = "set:";
@@ -12,6 +12,8 @@ const SET: &str = "set:";
 pub(in crate::admin) fn by(made: &Authorship) -> By {
     let EditSource { origin, who, node, note, request } = made.source.clone();
     let request = request.map(|request| request.id.strip_prefix(SET).unwrap_or(&request.id).to_owned());
+    // Earlier releases quoted a blocklist in the note of its refresh.
+    let note = if origin == EditOrigin::System { without_quote(&note).to_owned() } else { note };
     let (made_ms, via) = (made.hlc.wall_ms(), origin.to_string());
     By { made_ms, via, who, node, note, request, actor: made.dot.actor.to_string(), count: made.dot.seq }
 }

@@ -23,7 +23,7 @@ use crate::cluster_state::{
     BlockingChange, ForWhom, GroupClients, ListPurpose, PolicyRecord, Subject, checked_source, new_policy_zone, txt,
     zone_of_removed,
 };
-use crate::node::{Command, CommandError, Decide, Declare};
+use crate::node::{Command, CommandError, Decide, Declare, Part, Together};
 use crate::replica::{EditOrigin, EditSource};
 use crate::vocabulary::{Hours, POLICY_ZONE, Wait, WaitFor, group_of};
 use crate::zone::{Change, Name, Record, RecordType, rdata};
@@ -371,10 +371,10 @@ impl HandlerState {
         let held = apply_saves(self, &zone, wait).await?;
         let command = || Command::Decide(Decide { change: change.clone().into(), wait, source: source.clone() });
         let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
-        let applied = match self.command(command(), patience).await? {
+        let applied = match self.submit(caller, command(), patience).await? {
             Err(CommandError::NoSuchZone(_)) => {
-                self.make_policy_zone(&zone, &source).await?;
-                self.command(command(), patience).await?
+                self.make_policy_zones([&zone], &source).await?;
+                self.submit(caller, command(), patience).await?
             }
             applied => applied,
         }?;
@@ -392,19 +392,27 @@ impl HandlerState {
         Ok(answer(edited))
     }
 
-    /// Makes a policy zone without rules. It is the same on every node, so two nodes can make it at once.
-    pub(super) async fn make_policy_zone(&self, zone: &Name, source: &EditSource) -> Result<(), ApiError> {
-        let declare = Declare {
-            content: Box::new(new_policy_zone(zone)),
-            prune: false,
-            may_shrink: false,
-            dry_run: false,
-            wait: None,
-            compared_with: None,
-            expect: None,
-            source: EditSource { note: String::new(), ..source.clone() },
+    /// Creates policy zones without rules. Each is the same on every node, so two nodes can create it at once.
+    pub(super) async fn make_policy_zones(
+        &self,
+        zones: impl IntoIterator<Item = &Name>,
+        source: &EditSource,
+    ) -> Result<(), ApiError> {
+        let source = EditSource { note: String::new(), request: None, ..source.clone() };
+        let declare = |zone| {
+            Part::Declare(Declare {
+                content: Box::new(new_policy_zone(zone)),
+                prune: false,
+                may_shrink: false,
+                dry_run: false,
+                wait: None,
+                compared_with: None,
+                expect: None,
+                source: source.clone(),
+            })
         };
-        self.carry_out(Command::Declare(declare), Duration::ZERO).await.map(drop)
+        let parts = zones.into_iter().map(declare).collect();
+        self.carry_out(Command::Together(Together { parts, dry_run: false, source }), Duration::ZERO).await.map(drop)
     }
 
     /// The text for the URL of a list in the policy zone, and a warning if others can read a secret in it.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::clocks::wall_ms;
 use super::versions;
+use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, parse_origin};
 use crate::cluster_state::{IgnoredRecord, ListedName, listed_names};
@@ -71,9 +72,9 @@ pub struct ListReport {
     pub problem: Option<String>,
 }
 
-pub(in crate::admin) async fn blocking(State(shared): Ctx) -> Json<BlockingReport> {
+pub(in crate::admin) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<BlockingReport> {
     let view = shared.view().await;
-    let states = shared.list_states(&view).await;
+    let states = shared.list_states(&view, caller.sees_secrets()).await;
     let zones = shared.admin.zones.load();
     let blocking = zones.state().blocking();
     // The SOA and the NS record are no rules.

@@ -26,7 +26,7 @@ use crate::cluster_state::{BlockingChange, ClusterChange, EntryChange, ForWhom, 
 use crate::node::{Applied, Command, Declare, Part, Together};
 use crate::replica::{EditOrigin, EditSource, EditTerms, catalog_name};
 use crate::update::AccessRule;
-use crate::vocabulary::{Wait, WaitFor};
+use crate::vocabulary::{POLICY_ZONE, Wait, WaitFor};
 use crate::zone::{Name, RecordType};
 
 /// The most changes at once.
@@ -164,7 +164,8 @@ pub(in crate::admin) async fn change(
     caller: Caller,
     body: Bytes,
 ) -> Result<(StatusCode, Json<ChangedSet>), ApiError> {
-    let request: ChangeSet = read(&body)?;
+    let text = body.clone();
+    let request: ChangeSet = blocking(move || read(&text)).await??;
     let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
     let wait = parse_wait(request.wait, request.timeout.as_deref()).map_err(bad)?;
     if request.changes.is_empty() || request.changes.len() > MAX_CHANGES {
@@ -176,18 +177,35 @@ pub(in crate::admin) async fn change(
         request: Some(request_of(request.request, &body)?),
         ..EditSource::new(EditOrigin::Api)
     };
+    shared.prepare_policy_changes(&request.changes, &caller).await?;
     let (mut parts, mut warnings) = (Vec::new(), Vec::new());
     for change in request.changes {
         parts.extend(shared.part(change, &caller, &mut warnings).await?);
     }
     let together = Together { parts, dry_run: request.dry_run, source };
-    let mut changed = shared.make_together(together, wait).await?;
+    let mut changed = shared.make_together(&caller, together, wait).await?;
     changed.warnings.extend(warnings);
     let status = if changed.is_complete() { StatusCode::OK } else { StatusCode::ACCEPTED };
     Ok((status, Json(changed)))
 }
 
 impl HandlerState {
+    /// Checks the right to change lists, groups and devices before anything is looked up for the client. Then finds the MAC
+    /// addresses of all devices at once, since each lookup can wait for a timeout.
+    async fn prepare_policy_changes(&self, changes: &[OneChange], caller: &Caller) -> Result<(), ApiError> {
+        let is_of_policy =
+            |change: &OneChange| matches!(change, OneChange::List(_) | OneChange::Group(_) | OneChange::Device(_));
+        if changes.iter().any(is_of_policy) {
+            self.check_right(caller, Needs::Editor, Some(&POLICY_ZONE.parse().expect("a name")))?;
+        }
+        let devices = changes.iter().filter_map(|change| match change {
+            OneChange::Device(request) => Some(request),
+            _ => None,
+        });
+        self.find_devices(devices.collect()).await;
+        Ok(())
+    }
+
     /// One of the changes as the node makes it. A setting that has the value already needs none.
     async fn part(
         &self,
@@ -231,7 +249,7 @@ impl HandlerState {
                 change
             }
             OneChange::Group(request) => self.group_change(request)?,
-            OneChange::Device(request) => self.device_name(&request).await?,
+            OneChange::Device(request) => self.device_name(&request)?,
         };
         self.check_right(caller, Needs::Editor, Some(&change.zone()))?;
         Ok(Some(Part::Decide(change.into())))
@@ -270,19 +288,22 @@ impl HandlerState {
     }
 
     /// Makes several changes as one, and waits for other members.
-    pub(super) async fn make_together(&self, together: Together, wait: Option<Wait>) -> Result<ChangedSet, ApiError> {
+    pub(super) async fn make_together(
+        &self,
+        caller: &Caller,
+        together: Together,
+        wait: Option<Wait>,
+    ) -> Result<ChangedSet, ApiError> {
         let (dry_run, source) = (together.dry_run, together.source.clone());
         let missing = self.missing_policies(&together.parts);
         if !dry_run && !missing.is_empty() {
             // Changes that are refused leave no new zone behind.
             let trial = Together { dry_run: true, ..together.clone() };
-            self.command(Command::Together(trial), Duration::ZERO).await?.map_err(refusal)?;
-            for zone in &missing {
-                self.make_policy_zone(zone, &EditSource { request: None, ..source.clone() }).await?;
-            }
+            self.submit(caller, Command::Together(trial), Duration::ZERO).await?.map_err(refusal)?;
+            self.make_policy_zones(&missing, &source).await?;
         }
         let deleted: BTreeSet<Name> = together.parts.iter().filter_map(deleted).collect();
-        let made = self.command(Command::Together(together), Duration::ZERO).await?.map_err(refusal)?;
+        let made = self.submit(caller, Command::Together(together), Duration::ZERO).await?.map_err(refusal)?;
         let detail = made.detail.as_deref().cloned().unwrap_or_default();
         let wait = wait.filter(|_| made.changed && !dry_run);
         let zones = detail.parts.into_iter().map(|(zone, applied)| {

@@ -13,9 +13,12 @@ use crate::answer::clients_named;
 use crate::zone::{Name, RecordType};
 
 impl HandlerState {
-    /// The address of the client, if the question names one.
+    /// The address of the client, if the request names one. A caller without the scope `read` learns no more than it would with
+    /// its own DNS query, so it is the client itself.
     pub(super) async fn client_of(&self, query: &AskQuery, caller: &Caller) -> Result<Option<IpAddr>, ApiError> {
         match &query.client {
+            Some(_) if caller.is_stranger() => Err(self.lacks(caller, "the answer for another client", "read")),
+            None if caller.is_stranger() => Ok(caller.address().map(|address| address.to_canonical())),
             // Not everybody may know the devices.
             Some(text)
                 if caller.may(Needs::QueryReader, None)

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::access::read;
 use super::authorship::by;
 use super::edit_index::STRIDE;
+use super::revocation::Confirmation;
 use super::versions::versions;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
@@ -59,7 +60,11 @@ pub(super) struct DecisionBack {
 }
 
 /// Takes back one decision, and says what that was.
-pub(in crate::admin) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<String>, ApiError> {
+pub(in crate::admin) async fn undo(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(Confirmation, Json<String>), ApiError> {
     let request: UndoDecision = read(&body)?;
     let entry = shared.find_decision(&request).await?;
     let DecisionBack { what, settings, entries } = shared.way_back(entry)?;
@@ -67,10 +72,11 @@ pub(in crate::admin) async fn undo(State(shared): Ctx, caller: Caller, body: Byt
         let before = change.before.map(|value| vec![value]);
         shared.change_setting(shared.setting_with(&change.key, before), request.accept_loss, &caller).await?;
     }
-    if let Some(change) = entries {
-        shared.decide_for_all(change, &caller).await?;
-    }
-    Ok(Json(what))
+    let confirmation = match entries {
+        Some(change) => shared.revoke(change, &caller).await?,
+        None => Confirmation::default(),
+    };
+    Ok((confirmation, Json(what)))
 }
 
 /// Creates a deleted zone again, as it was before.
@@ -90,7 +96,7 @@ pub(in crate::admin) async fn restore(
     let note = "deletion taken back".to_owned();
     let source = EditSource { note, who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
     let command = Command::Create { content: Box::new(content), source };
-    let applied = shared.carry_out(command, Duration::ZERO).await?;
+    let applied = shared.submit(&caller, command, Duration::ZERO).await??;
     let serial = served_serial(applied.serial);
     tracing::info!(zone = %origin, serial, "a deleted zone exists again");
     Ok(Json(RestoredZone { origin, serial, records }))

@@ -76,7 +76,8 @@ pub(in crate::admin) async fn declare(
         // The new file keeps the comments of the text.
         shared.first_text(&origin, Some(request.content.into_bytes().into())).await;
         let warnings = all_doubts(&content).into_iter().chain(readable).collect();
-        let created = shared.create_zone(content, source, wait).await.map(|created| Edited { warnings, ..created });
+        let created =
+            shared.create_zone(&caller, content, source, wait).await.map(|created| Edited { warnings, ..created });
         if created.is_err() {
             shared.first_text(&origin, None).await;
         }
@@ -126,13 +127,14 @@ impl HandlerState {
     /// Creates a zone, and waits for other members.
     pub(in crate::admin) async fn create_zone(
         &self,
+        caller: &Caller,
         content: Zone,
         source: EditSource,
         wait: Option<Wait>,
     ) -> Result<Edited, ApiError> {
         let zone = content.origin().clone();
         let create = Command::Create { content: Box::new(content), source: source.clone() };
-        let created = self.carry_out(create, Duration::ZERO).await?;
+        let created = self.submit(caller, create, Duration::ZERO).await??;
         let waited = self.await_members(zone.clone(), source, wait).await?;
         tracing::info!(%zone, serial = created.serial, "zone created");
         // Another incarnation can only come from a node that created the zone at the same time.

@@ -7,6 +7,7 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
+use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use super::access::read;
@@ -87,7 +88,9 @@ pub(in crate::admin) async fn name(
     Query(options): Query<ChangeOptions>,
     body: Bytes,
 ) -> ChangeAnswer {
-    let change = shared.device_name(&read::<NameDevice>(&body)?).await?;
+    let request: NameDevice = read(&body)?;
+    shared.find_devices(vec![&request]).await;
+    let change = shared.device_name(&request)?;
     shared.change_blocking(change, options, &caller).await
 }
 
@@ -102,14 +105,18 @@ pub(in crate::admin) async fn forget(
 }
 
 impl HandlerState {
-    /// The change that names a device.
-    pub(super) async fn device_name(
-        &self,
-        NameDevice { device, name }: &NameDevice,
-    ) -> Result<BlockingChange, ApiError> {
-        if let Ok(address) = device.parse() {
-            self.admin.devices.find_out(address).await;
+    /// Looks up the MAC addresses of devices that are given by an IP address.
+    pub(super) async fn find_devices(&self, requests: Vec<&NameDevice>) {
+        /// Half of the kernel's usual limit for its neighbour table.
+        const AT_ONCE: usize = 512;
+        let addresses: Vec<IpAddr> = requests.iter().filter_map(|request| request.device.parse().ok()).collect();
+        for addresses in addresses.chunks(AT_ONCE) {
+            join_all(addresses.iter().map(|address| self.admin.devices.find_out(*address))).await;
         }
+    }
+
+    /// The change that names a device, after [`HandlerState::find_devices`].
+    pub(super) fn device_name(&self, NameDevice { device, name }: &NameDevice) -> Result<BlockingChange, ApiError> {
         let missing = || format!("there is no device {device}; `grapevine device` lists all, and an address works too");
         let marks = self.marks_of(device);
         let mark = marks.first().ok_or_else(|| ApiError::new(StatusCode::CONFLICT, missing()))?.clone();
@@ -165,22 +172,22 @@ impl HandlerState {
         present: Option<&ClientGroup>,
     ) -> Result<Vec<GroupMember>, ApiError> {
         let zones = self.admin.zones.load();
+        let has = |member: &GroupMember| present.is_some_and(|group| group.has(member));
         let read = |text: &String| {
             let wrong = || {
                 let message = format!("{text:?} is no address, no network and no device");
                 ApiError::new(StatusCode::BAD_REQUEST, message)
             };
             let member = GroupMember::read(text).ok_or_else(wrong)?;
-            let is_there = present.is_some_and(|group| group.clients.contains(&member));
             let is_single = match &member {
                 GroupMember::Device(name) => zones.state().blocking().device(name).is_none(),
                 other => other.is_single(),
             };
-            if is_there || !is_single {
+            if has(&member) || !is_single {
                 return Ok(member);
             }
             let marks = self.marks_of(text);
-            let known = marks.iter().find(|mark| present.is_some_and(|group| group.clients.contains(mark)));
+            let known = marks.iter().find(|mark| has(mark));
             let named = matches!(member, GroupMember::Device(_)).then(|| marks.first()).flatten();
             Ok(known.or(named).cloned().unwrap_or(member))
         };

@@ -163,7 +163,7 @@ impl HandlerState {
         if let Some(snapshot) = last.as_ref().filter(|snapshot| Instant::now() < snapshot.until) {
             return snapshot.text_for(caller);
         }
-        let status = self.whole_status().await;
+        let (status, public) = self.whole_status().await;
         let changes = self.changes(CHANGES, None).await.unwrap_or_default();
         let mut zones: Vec<&ZoneView> = status.view.zones.iter().collect();
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);
@@ -174,7 +174,7 @@ impl HandlerState {
                 node: &status.view.name,
                 cluster: &status.view.cluster,
                 at_ms: status.view.at_ms,
-                overview: &status.overview,
+                overview: if caller.is_stranger() { &public } else { &status.overview },
                 members: &status.view.members,
                 zones: &zones,
                 zone_count: status.view.zones.len(),

@@ -23,6 +23,9 @@ use crate::zone::{MAX_NAME, Name, RecordType};
 const MAX_STEPS: usize = 16;
 /// The effect of a rule after which clients get the real answer.
 const ALLOWED: &str = "allowed";
+/// The reason for a caller without the right to read settings and blocking.
+const WITHHELD: &str =
+    "no public zone of this cluster has it; a token with the scope `read` shows how it is resolved or blocked";
 
 /// Why a name has its answer.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -89,6 +92,15 @@ pub(in crate::admin) async fn explain(
         }
         let traced = trace(&shared.admin.zones.load(), &name, rtype);
         for step in traced {
+            // An alias, even one in a zone that the caller may read, can lead to any name.
+            let is_withheld = match &step.zone {
+                Some(zone) => !caller.may_read(&shared.admin.zones.load(), zone),
+                None => caller.is_stranger() && shared.admin.resolver.get().is_some(),
+            };
+            if is_withheld {
+                steps.push(OutsideStep { name: step.name, why: WITHHELD.to_owned(), rule: None }.into());
+                break 'names;
+            }
             if step.zone.is_some() {
                 // The cluster has this name itself, so aliases from upstream servers are not followed further.
                 names.clear();
@@ -110,10 +122,6 @@ pub(in crate::admin) async fn explain(
             }
         }
     }
-    // An alias, even one of somebody else's zone, can lead to any name.
-    let zones = shared.admin.zones.load();
-    let is_withheld = |step: &&mut ExplainStep| step.zone.as_ref().is_some_and(|zone| !caller.may_read(&zones, zone));
-    steps.iter_mut().filter(is_withheld).for_each(|step| step.records.clear());
     let resolver = shared.admin.resolver.get();
     let cached = first_outside.zip(resolver).map(|(name, resolver)| resolver.cached(&name)).unwrap_or_default();
     Ok(Json(ExplainReport { answer, steps, cached }))

@@ -1,6 +1,7 @@
 //! The requests about a zone's past: its log, older versions, rollback, and the edits that its records come from.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
@@ -211,8 +212,7 @@ pub(in crate::admin) async fn rollback(
     let note = format!("rollback to serial {}", query.serial);
     let source = EditSource { note, who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
     let command = Command::Edit(Edit { zone: origin.clone(), changes, serial: None, source });
-    let (reply, result) = oneshot::channel();
-    let applied = ask(shared.admin.commands.send((command, reply)), result).await??;
+    let applied = shared.submit(&caller, command, Duration::ZERO).await??;
     let serial = served_serial(applied.serial);
     tracing::info!(zone = %origin, to = query.serial, serial, "zone rolled back by command");
     report.serial = Some(serial);

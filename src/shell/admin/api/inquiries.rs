@@ -81,6 +81,11 @@ impl Admin {
             }
             Inquiry::Routers => Reply::Routers(self.routes.sessions.borrow().clone()),
             Inquiry::Stay(addresses) => Reply::Stays(self.routes.stays(&addresses)),
+            Inquiry::Revoke(revocations) => {
+                self.apply_revocations(&revocations).await;
+                Reply::Revoked
+            }
+            Inquiry::Remove { removal, who } => Reply::Removed(self.store_removal(removal, who).await),
             Inquiry::RefusedAttempts => Reply::RefusedAttempts(self.audit.refusals()),
             Inquiry::Reject(zone) => Reply::Decided(files.decide(&zone, Decision::Reject, false).await?),
         })

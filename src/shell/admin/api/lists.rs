@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 
 use super::clocks::wall_ms;
 use super::members::Answers;
+use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, HandlerState};
 use crate::node::View;
@@ -15,9 +16,9 @@ use crate::vocabulary::{Inquiry, ListState, Reply, list_origin};
 /// For so long a list may fail to be read without a word, in milliseconds.
 const QUIET_MS: u64 = 3 * 86_400_000;
 
-pub(in crate::admin) async fn lists(State(shared): Ctx) -> Result<Json<Vec<ListState>>, ApiError> {
+pub(in crate::admin) async fn lists(State(shared): Ctx, caller: Caller) -> Result<Json<Vec<ListState>>, ApiError> {
     let view = shared.view().await;
-    Ok(Json(shared.list_states(&view).await))
+    Ok(Json(shared.list_states(&view, caller.sees_secrets()).await))
 }
 
 /// The whole URL of a list, which is sealed in the policy zone if it has a secret.
@@ -30,21 +31,23 @@ pub(in crate::admin) async fn url(State(shared): Ctx, Path(list): Path<String>) 
 }
 
 impl HandlerState {
-    pub(super) async fn list_states(&self, view: &View) -> Vec<ListState> {
+    /// The state of each list. Only administrators get quotations: others could not fetch what the node has fetched.
+    pub(super) async fn list_states(&self, view: &View, with_quotes: bool) -> Vec<ListState> {
         let own = self.admin.lists.borrow().to_vec();
         let Answers { replies, .. } = self.inquire_all(view, &Inquiry::Lists).await;
         let others = replies.into_iter().flat_map(|(_, reply)| match reply {
             Reply::Lists(lists) => lists,
             _ => Vec::new(),
         });
-        newest(own.into_iter().chain(others).collect())
+        let states = own.into_iter().chain(others);
+        newest(states.map(|state| if with_quotes { state } else { state.without_quotes() }).collect())
     }
 
     /// The lists that block nothing, or not what their publishers block today.
     pub(in crate::admin) async fn failing_lists(&self, view: &View) -> Vec<String> {
         let zones = self.admin.zones.load();
         let is_there = |name: &str| list_origin(name).is_some_and(|origin| zones.get(&origin).is_some());
-        let states = self.list_states(view).await;
+        let states = self.list_states(view, false).await;
         states.iter().filter_map(|state| notice(state, is_there(&state.name), wall_ms())).collect()
     }
 }

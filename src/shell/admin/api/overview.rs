@@ -1,7 +1,6 @@
 //! The state of the whole cluster in one sentence, and what needs a person's attention.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, UNIX_EPOCH};
 
 use tokio::task::JoinSet;
@@ -14,6 +13,7 @@ use super::members::{ANSWER_TIME, MemberReply, inquire, others};
 use super::mirror_notices::mirror_notices;
 use super::service;
 use super::span::span;
+use crate::admin::caller::Caller;
 use crate::admin::report::{HealthReport, LagReport, Overview, Status};
 use crate::admin::state::HandlerState;
 use crate::node::{MemberView, View, ZoneView};
@@ -44,8 +44,8 @@ struct Lag {
 }
 
 impl HandlerState {
-    /// The overview of a status that has everything else.
-    pub(in crate::admin) async fn overview(&self, status: &Status) -> Overview {
+    /// The overview of a status that has everything else, and the same for callers without the scope `read`.
+    pub(in crate::admin) async fn overview(&self, status: &Status) -> (Overview, Overview) {
         let view = &status.view;
         let (mut health, clocks, (unused, settings), service, lists) = tokio::join!(
             self.ask_health(view),
@@ -57,6 +57,7 @@ impl HandlerState {
         let own = HealthReport { health: self.admin.health().await, latency_us: None };
         health.insert(view.name.clone(), own);
         let lags = self.lags(view, &health).await;
+        let reserved: BTreeSet<String> = unused.iter().chain(&lists).cloned().collect();
         let mut notices = Vec::new();
         for (node, report) in &health {
             notices.extend(report.health.problems.iter().map(|problem| format!("{node}: {problem}")));
@@ -81,26 +82,42 @@ impl HandlerState {
         let held = status.held.len() + status.held_elsewhere.len();
         let is_silent = others(view).any(|member| !health.contains_key(&member.name));
         let is_well = notices.is_empty() && lags.is_empty() && held == 0 && view.initialised && !is_silent;
-        let blocking = Arc::clone(self.admin.zones.load().state().blocking());
-        let pauses = blocking.pauses(wall_ms() / 1000).map(|(pause, _)| format!("; {pause}"));
-        let summary = summary(view, &health, lags.first()) + &pauses.collect::<String>();
-        let mut remarks: Vec<String> =
-            self.admin.files.remarks.borrow().iter().flat_map(|file| file.warnings.clone()).collect();
-        let mut without_address = all_foreign_aliases(&self.admin.zones.load());
+        let (summary, lags) = (summary(view, &health, lags.first()), lags.iter().map(Lag::report).collect());
+        let whole = Overview { summary, is_well, notices, remarks: Vec::new(), settings, health, lags, service };
+        let mut public = Overview { settings: Vec::new(), ..whole.clone() };
+        public.notices.retain(|notice| !reserved.contains(notice));
+        if !reserved.is_empty() {
+            let count = plural(reserved.len(), "problem");
+            public
+                .notices
+                .push(format!("{count} with settings or blocklists: a token with the scope `read` shows more"));
+        }
+        (self.with_blocking(whole, &Caller::default()), self.with_blocking(public, &Caller::stranger()))
+    }
+
+    /// Adds the pauses and the remarks that a caller may read.
+    fn with_blocking(&self, mut overview: Overview, caller: &Caller) -> Overview {
+        let zones = self.admin.zones.load();
+        let pauses = zones.state().blocking().pauses(wall_ms() / 1000);
+        let pauses = pauses.filter(|(_, group)| group.is_none() || !caller.is_stranger());
+        overview.summary.extend(pauses.map(|(pause, _)| format!("; {pause}")));
+        let files = self.admin.files.remarks.borrow().clone();
+        let readable = files.iter().filter(|file| caller.may_read(&zones, &file.origin));
+        let remarks = &mut overview.remarks;
+        remarks.extend(readable.flat_map(|file| file.warnings.clone()));
+        let mut without_address = all_foreign_aliases(&zones);
         without_address.retain(|what| !remarks.iter().any(|known| known.contains(what)));
         remarks.append(&mut without_address);
-        // The records have the addresses of clients, and everybody can read the status.
-        let ignored = self.admin.zones.load().state().ignored().len();
+        // The records have the addresses of clients, so only their number is shown.
+        let ignored = zones.state().ignored().len();
         let have = if ignored == 1 { "has" } else { "have" };
-        let ignored = (ignored > 0).then(|| {
+        remarks.extend((ignored > 0).then(|| {
             format!(
                 "{} about blocking {have} no effect; `grapevine blocklist list` says why",
                 plural(ignored, "record")
             )
-        });
-        remarks.extend(ignored);
-        let lags = lags.iter().map(Lag::report).collect();
-        Overview { summary, is_well, notices, remarks, settings, health, lags, service }
+        }));
+        overview
     }
 
     /// The reports of the other live members that answer in time.

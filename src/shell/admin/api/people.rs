@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::access::read;
 use super::credentials::{LastUse, MadeBy, SilentMember};
+use super::revocation::Confirmation;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::login::{hash_password, hash_within_limits};
@@ -63,19 +64,27 @@ pub(in crate::admin) async fn list(State(shared): Ctx) -> Json<Vec<PersonReport>
 }
 
 pub(in crate::admin) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<()>, ApiError> {
-    shared.set_person(read(&body)?, true, &caller).await.map(Json)
+    shared.set_person(read(&body)?, true, &caller).await.map(|_| Json(()))
 }
 
-pub(in crate::admin) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<()>, ApiError> {
-    shared.set_person(read(&body)?, false, &caller).await.map(Json)
+pub(in crate::admin) async fn change(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(Confirmation, Json<()>), ApiError> {
+    Ok((shared.set_person(read(&body)?, false, &caller).await?, Json(())))
 }
 
-pub(in crate::admin) async fn remove(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<()>, ApiError> {
-    shared.decide_for_all(EntryChange::RemovePerson(read(&body)?), &caller).await.map(Json)
+pub(in crate::admin) async fn remove(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(Confirmation, Json<()>), ApiError> {
+    Ok((shared.revoke(EntryChange::RemovePerson(read(&body)?), &caller).await?, Json(())))
 }
 
 impl HandlerState {
-    async fn set_person(&self, request: SetPerson, is_new: bool, caller: &Caller) -> Result<(), ApiError> {
+    async fn set_person(&self, request: SetPerson, is_new: bool, caller: &Caller) -> Result<Confirmation, ApiError> {
         let refuse = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
         let SetPerson { name, password, hash, rights } = request;
         if let Some(problem) = StoredPerson::misnamed(&name) {
@@ -99,6 +108,6 @@ impl HandlerState {
         };
         let name = known.map_or(name, |known| known.name);
         let person = StoredPerson::new(name, rights, hash);
-        self.decide_for_all(EntryChange::SetPerson { person, is_new }, caller).await
+        self.revoke(EntryChange::SetPerson { person, is_new }, caller).await
     }
 }

@@ -56,7 +56,7 @@ impl HandlerState {
         needs: Needs,
         zone: Option<&Name>,
     ) -> Result<(), ApiError> {
-        if caller.may(needs, zone) {
+        if caller.may_in(&self.admin.zones.load(), needs, zone) {
             return Ok(());
         }
         let what = zone.map_or_else(|| "a change of the cluster".to_owned(), |zone| format!("a change of {zone}"));
@@ -76,7 +76,7 @@ impl HandlerState {
         command: Command,
         patience: Duration,
     ) -> Result<Result<Applied, CommandError>, ApiError> {
-        let Some(rights) = caller.record_rights() else { return self.command(command, patience).await };
+        let Some(rights) = caller.record_rights() else { return self.submit(caller, command, patience).await };
         let declare = match command {
             Command::Declare(declare) => declare,
             // It replaces all records, those that signing adds included.
@@ -93,7 +93,7 @@ impl HandlerState {
             let (compared_with, of, text) = (Some(served.version()), rights.clone(), declare.content.clone());
             let content = blocking(move || Box::new(of.own_part(&served, &text))).await?;
             let trial = Declare { content, compared_with, dry_run: true, wait: None, ..declare.clone() };
-            let worked_out = match self.command(Command::Declare(trial.clone()), patience).await? {
+            let worked_out = match self.submit(caller, Command::Declare(trial.clone()), patience).await? {
                 Err(CommandError::HasChanged(_)) => {
                     sleep(PAUSE).await;
                     continue;
@@ -110,7 +110,7 @@ impl HandlerState {
                 return Ok(Ok(worked_out));
             }
             let checked = Declare { dry_run: false, wait: declare.wait, ..trial };
-            match self.command(Command::Declare(checked), patience).await? {
+            match self.submit(caller, Command::Declare(checked), patience).await? {
                 Err(CommandError::HasChanged(_)) => sleep(PAUSE).await,
                 done => return Ok(done),
             }
@@ -135,16 +135,22 @@ impl HandlerState {
     }
 
     /// Notes and returns the refusal of a client whose token does not permit a request.
-    fn lacks(&self, caller: &Caller, what: &str, least: &str) -> ApiError {
+    pub(super) fn lacks(&self, caller: &Caller, what: &str, least: &str) -> ApiError {
         let advice = format!("grapevine token add NAME --scope {}", shell_words(least));
         self.admin.metrics.http_refused.inc();
         self.admin.audit.refused(RefusedClient {
-            reason: RefusalReason::TokenScope,
+            reason: if caller.has_scope() { RefusalReason::TokenScope } else { RefusalReason::NoToken },
             client: caller.address().unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)),
             credential: caller.token().map(str::to_owned),
             wanted: what.to_owned(),
             advice: Some(advice.clone()),
         });
+        if !caller.has_scope() {
+            return ApiError::new(
+                StatusCode::UNAUTHORIZED,
+                format!("{what} needs a token: `{advice}` on any node creates one"),
+            );
+        }
         let scope = caller.scope_text();
         let message = format!(
             "this token does not permit {what}, so nothing was changed; its scope is {scope}. `{advice}` on any node makes one \

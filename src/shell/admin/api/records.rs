@@ -158,7 +158,7 @@ pub(in crate::admin) async fn edit(
     let direct = DirectEdit { edit, wait, dry_run: request.dry_run, prerequisites: None, terms };
     let held = apply_saves(&shared, &origin, wait.filter(|_| !request.dry_run)).await?;
     let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
-    let applied = shared.command(Command::Direct(direct), patience).await?;
+    let applied = shared.submit(&caller, Command::Direct(direct), patience).await?;
     let applied = applied.map_err(|error| match error {
         CommandError::NoSuchZone(_) => no_zone(&shared, &origin).unwrap_or(error.into()),
         error => error.into(),

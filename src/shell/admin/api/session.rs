@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::access::read;
 use super::clocks::wall_ms;
 use super::members::MemberReply;
+use super::revocation::Confirmation;
 use crate::admin::caller::Caller;
 use crate::admin::console::RELEASE;
 use crate::admin::error::ApiError;
@@ -134,9 +135,11 @@ impl HandlerState {
         Err(ApiError::new(StatusCode::UNAUTHORIZED, message).into_response())
     }
 
-    /// Begins a session for a person in the client's browser.
-    fn begin_session(&self, person: &StoredPerson, caller: &Caller) -> Response {
-        let session = self.admin.logins.sessions.begin(person, wall_ms() / 1000, self.admin.keys.is_secret());
+    /// Begins a session in the client's browser, or renews the one with this login time.
+    fn begin_session(&self, person: &StoredPerson, caller: &Caller, login_ms: Option<u64>) -> Response {
+        let now_ms = wall_ms();
+        let login_ms = login_ms.unwrap_or_else(|| self.admin.decisions().next_login_ms(&person.name, now_ms));
+        let session = self.admin.logins.sessions.begin(person, login_ms, now_ms / 1000, self.admin.keys.is_secret());
         let Some(session) = session else { return ApiError::stopping().into_response() };
         with_cookie(&session, Json(self.session_of(&caller.with_person(person))))
     }
@@ -151,7 +154,7 @@ fn with_cookie(cookie: &str, answer: Json<SessionReport>) -> Response {
 /// Says what the client may do. A session that is in use goes on.
 pub(in crate::admin) async fn session(State(shared): Ctx, caller: Caller) -> Response {
     match shared.admin.decisions().person(caller.who()).filter(|_| caller.has_old_session()) {
-        Some(person) => shared.begin_session(person, &caller),
+        Some(person) => shared.begin_session(person, &caller, caller.login_ms()),
         None => ([(header::CACHE_CONTROL, "no-store")], Json(shared.session_of(&caller))).into_response(),
     }
 }
@@ -166,14 +169,24 @@ pub(in crate::admin) async fn log_in(State(shared): Ctx, caller: Caller, body: B
             if let Some(client) = caller.address() {
                 shared.admin.audit.used(CredentialKind::Person, &person.name, client);
             }
-            shared.begin_session(&person, &caller)
+            shared.begin_session(&person, &caller, None)
         }
         Err(refusal) => refusal,
     }
 }
 
 pub(in crate::admin) async fn log_out(State(shared): Ctx, caller: Caller) -> Response {
-    with_cookie(&Sessions::end(), Json(shared.session_of(&caller.anonymous())))
+    let mut confirmation = Confirmation::default();
+    if let Some(login_ms) = caller.login_ms() {
+        let now_s = wall_ms() / 1000;
+        let ended = Sessions::ended(caller.who(), login_ms, now_s);
+        // The browser drops its cookie in any case, and reachable nodes refuse it.
+        match shared.revoke(EntryChange::EndSessions { ended, now_s }, &caller).await {
+            Ok(confirmed) => confirmation = confirmed,
+            Err(error) => tracing::warn!(user = caller.who(), error = error.message(), "a logout is not stored"),
+        }
+    }
+    (confirmation, with_cookie(&Sessions::end(), Json(shared.session_of(&caller.anonymous())))).into_response()
 }
 
 /// Changes the password of the person who has logged in. Its other sessions end.
@@ -195,8 +208,8 @@ pub(in crate::admin) async fn change_password(
     let hash = hashed.map_err(|_| ApiError::stopping())?;
     let hash = hash.map_err(|problem| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem))?;
     let person = StoredPerson::new(person.name, person.rights, hash);
-    shared.decide_for_all(EntryChange::SetPerson { person: person.clone(), is_new: false }, &caller).await?;
-    Ok(shared.begin_session(&person, &caller))
+    let confirmation = shared.revoke(EntryChange::SetPerson { person: person.clone(), is_new: false }, &caller).await?;
+    Ok((confirmation, shared.begin_session(&person, &caller, None)).into_response())
 }
 
 /// The authority that signs the certificates of nodes without their own.

@@ -17,7 +17,10 @@ use crate::node::{Command, MemberView};
 use crate::vocabulary::HeldOn;
 
 pub(in crate::admin) async fn status(State(shared): Ctx, caller: Caller) -> Json<Status> {
-    let mut status = shared.whole_status().await;
+    let (mut status, public) = shared.whole_status().await;
+    if caller.is_stranger() {
+        status.overview = public;
+    }
     for held in [&mut status.held, &mut status.held_elsewhere] {
         *held = std::mem::take(held).into_iter().map(|held| shared.shown_held(&caller, held)).collect();
     }
@@ -39,7 +42,7 @@ pub(in crate::admin) async fn metrics(State(shared): Ctx) -> Response {
     let resolver = shared.admin.resolver.get().map(|resolver| resolver.report());
     let page = exposition::render(
         &shared.admin.metrics,
-        &shared.whole_status().await,
+        &shared.whole_status().await.0,
         &shared.admin.present_plans(),
         resolver.as_ref(),
     );
@@ -69,14 +72,14 @@ impl HandlerState {
         held
     }
 
-    /// The status with the answers of the other members.
-    pub(in crate::admin) async fn whole_status(&self) -> Status {
+    /// The status with the answers of the other members, and its overview for callers without the scope `read`.
+    pub(in crate::admin) async fn whole_status(&self) -> (Status, Overview) {
         let status = self.status().await;
         let ((held_elsewhere, silent), not_refreshed) =
             tokio::join!(self.held_elsewhere(&status.view), self.not_refreshed(&status.view));
         let status = Status { held_elsewhere, silent, not_refreshed, ..status };
-        let overview = self.overview(&status).await;
-        Status { overview, ..status }
+        let (overview, public) = self.overview(&status).await;
+        (Status { overview, ..status }, public)
     }
 
     /// The status without the answers of other members.

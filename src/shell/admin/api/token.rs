@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::access::read;
 use super::credentials::{LastUse, MadeBy, SilentMember};
+use super::revocation::Confirmation;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::Ctx;
@@ -97,6 +98,10 @@ pub(in crate::admin) async fn list(State(shared): Ctx) -> Json<Vec<TokenReport>>
     Json(zones.state().decisions().tokens().iter().map(report).collect())
 }
 
-pub(in crate::admin) async fn remove(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<()>, ApiError> {
-    shared.decide_for_all(EntryChange::RemoveToken(read(&body)?), &caller).await.map(Json)
+pub(in crate::admin) async fn remove(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(Confirmation, Json<()>), ApiError> {
+    Ok((shared.revoke(EntryChange::RemoveToken(read(&body)?), &caller).await?, Json(())))
 }

@@ -47,7 +47,7 @@ pub(in crate::admin) async fn undo(
     let edit = Edit { zone: origin.clone(), changes, serial: None, source };
     let command =
         Command::Direct(DirectEdit { edit, wait: None, dry_run, prerequisites: None, terms: EditTerms::default() });
-    let applied = shared.carry_out(command, Duration::ZERO).await?;
+    let applied = shared.submit(&caller, command, Duration::ZERO).await??;
     Ok(Json(Edited { stays, ..report(&origin, &applied, dry_run) }))
 }
 

@@ -1,5 +1,7 @@
 //! Takes back several changes that were made as one. That is another such set, so it can be taken back too.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
@@ -17,6 +19,7 @@ use crate::admin::needs::Needs;
 use crate::admin::state::{Ctx, HandlerState};
 use crate::node::{Part, Together};
 use crate::replica::{Cause, EditOrigin, EditSource, EditTerms, HistoryEntry, catalog_name};
+use crate::vocabulary::Revocations;
 use crate::zone::{Name, served_serial};
 
 /// How long before its making a set can appear in the history of a node. Clocks differ.
@@ -53,11 +56,15 @@ pub(in crate::admin) async fn undo(
     if parts.is_empty() {
         return Ok(Json(ChangedSet { dry_run, warnings, ..ChangedSet::default() }));
     }
-    let mut changed = shared.make_together(Together { parts, dry_run, source }, None).await?;
-    for (zone, left) in stays {
-        if let Some(edited) = changed.zones.iter_mut().find(|edited| edited.origin == zone) {
-            edited.stays = left;
-        }
+    let before = Arc::clone(shared.admin.zones.load().zones());
+    let mut changed = shared.make_together(&caller, Together { parts, dry_run, source }, None).await?;
+    let revocations = Revocations::between(&before, &shared.admin.zones.load(), &shared.admin.sealer);
+    if let Some(members) = shared.confirm(revocations).await.unconfirmed() {
+        warnings.push(format!("the removal of rules is not confirmed by {members}"));
+    }
+    let mut stays: BTreeMap<Name, Vec<String>> = stays.into_iter().collect();
+    for edited in &mut changed.zones {
+        edited.stays = stays.remove(&edited.origin).unwrap_or_default();
     }
     changed.warnings.extend(warnings);
     Ok(Json(changed))
@@ -75,14 +82,14 @@ fn undone(note: &str) -> String {
 impl HandlerState {
     /// The entries of a set in this node's history, one for each zone.
     async fn entries_of_set(&self, id: &str) -> Result<Vec<HistoryEntry>, ApiError> {
-        let (mut found, mut older_than) = (Vec::<HistoryEntry>::new(), None);
+        let (mut found, mut zones, mut older_than) = (Vec::<HistoryEntry>::new(), BTreeSet::new(), None);
         loop {
             let page = self.admin.read_history(None, older_than, STRIDE).await?;
             let oldest_ms = page.entries.last().map_or(0, |(_, entry)| entry.at_ms);
             older_than = page.entries.last().map(|(number, _)| *number).or(older_than);
             let is_wanted = |entry: &HistoryEntry| entry.cause.made().and_then(|made| set_of(&made.source)) == Some(id);
             for (_, entry) in page.entries.into_iter().filter(|(_, entry)| is_wanted(entry)) {
-                if found.iter().all(|known| known.zone != entry.zone) {
+                if zones.insert(entry.zone.clone()) {
                     found.push(entry);
                 }
             }

@@ -11,13 +11,14 @@ use crate::admin::state::HandlerState;
 use crate::master::record_to_text;
 use crate::node::CommandError;
 use crate::ports::HistoryRequest;
-use crate::replica::{HistoryPage, HistoryQuery, HistoryWalk, Unreachable};
+use crate::replica::{HistoryPage, HistoryQuery, HistoryWalk, Unreachable, catalog_name};
 use crate::zone::{Name, Record, RecordType, Soa, Zone, ZoneDelta, served_serial};
 
 /// How many entries are read at once on the way back.
 const STRIDE: usize = 100;
 
-/// The versions with these serials, in the same order. `None` stands for the served one.
+/// The versions with these serials, in the same order. `None` stands for the served one. Those of the catalog lack its
+/// internal records.
 pub(in crate::admin) async fn versions(
     shared: &HandlerState,
     origin: &Name,
@@ -32,7 +33,12 @@ pub(in crate::admin) async fn versions(
     let (history, origin) = (shared.admin.history.clone(), origin.clone());
     blocking(move || {
         let back = Back { walk: HistoryWalk::new(served.as_deref()), found: BTreeMap::new(), seen: Vec::new() };
-        back.find(&origin, &wanted, |older_than| page(&history, &origin, older_than))
+        let mut found = back.find(&origin, &wanted, |older_than| page(&history, &origin, older_than))?;
+        for zone in found.iter_mut().filter(|_| origin == catalog_name()) {
+            zone.set_hidden(true);
+            *zone = zone.disclosed();
+        }
+        Ok(found)
     })
     .await?
 }

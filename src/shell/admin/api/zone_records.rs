@@ -136,7 +136,7 @@ impl Wanted {
     /// The first wanted records after the last page. A large zone is not sorted for that.
     fn select(&self, zone: &Zone) -> Selected {
         let (mut found, mut is_more, mut next) = (0, false, BinaryHeap::new());
-        for entry in zone.iter() {
+        for entry in zone.iter().filter(|entry| !zone.is_internal(entry.owner())) {
             let count =
                 if self.is_any() { entry.rrsets().map(|rrset| rrset.count()).sum() } else { self.of(entry).len() };
             found += count;

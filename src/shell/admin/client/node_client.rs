@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
-use hyper::{Method, Request, StatusCode};
+use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use serde::de::DeserializeOwned;
 
 use super::node_address::{NodeAddress, RemoteServer};
+use crate::admin::api::revocation::Confirmation;
 use crate::admin::api_request::{ApiCall, TIMEOUT};
 use crate::admin::error::ErrorBody;
 
@@ -87,9 +88,17 @@ impl ControlClient {
 
     /// Sends a request and waits for its answer.
     pub async fn send<A: DeserializeOwned>(&self, call: impl Into<ApiCall<A>>) -> Result<A, ClientError> {
-        let call = call.into();
+        Ok(self.send_confirmed(call.into()).await?.0)
+    }
+
+    /// The same for a request that can revoke a credential.
+    pub async fn send_confirmed<A: DeserializeOwned>(
+        &self,
+        call: ApiCall<A>,
+    ) -> Result<(A, Confirmation), ClientError> {
         let answer = self.bytes(call.method, &call.path, call.body, call.limit).await?;
-        serde_json::from_slice(&answer).map_err(|error| self.broken(error))
+        let body = serde_json::from_slice(answer.body()).map_err(|error| self.broken(error))?;
+        Ok((body, Confirmation::read(answer.headers())))
     }
 
     /// Takes a backup. `take` gets its bytes as they arrive.
@@ -125,18 +134,23 @@ impl ControlClient {
 
     /// The metrics as Prometheus reads them.
     pub async fn metrics(&self) -> Result<String, ClientError> {
-        let body = self.bytes(Method::GET, "/metrics", Bytes::new(), TIMEOUT).await?;
+        let body = self.bytes(Method::GET, "/metrics", Bytes::new(), TIMEOUT).await?.into_body();
         String::from_utf8(body.into()).map_err(|error| self.broken(error))
     }
 
-    async fn bytes(&self, method: Method, path: &str, body: Bytes, limit: Duration) -> Result<Bytes, ClientError> {
+    async fn bytes(
+        &self,
+        method: Method,
+        path: &str,
+        body: Bytes,
+        limit: Duration,
+    ) -> Result<Response<Bytes>, ClientError> {
         let answer = tokio::time::timeout(limit, self.exchange(method, path, body)).await;
-        let (status, body) =
-            answer.unwrap_or_else(|_| Err(self.broken(format!("nothing within {} s", limit.as_secs()))))?;
-        if status.is_success() {
-            return Ok(body);
+        let answer = answer.unwrap_or_else(|_| Err(self.broken(format!("nothing within {} s", limit.as_secs()))))?;
+        if answer.status().is_success() {
+            return Ok(answer);
         }
-        Err(self.refusal(status, &body))
+        Err(self.refusal(answer.status(), answer.body()))
     }
 
     fn refusal(&self, status: StatusCode, body: &[u8]) -> ClientError {
@@ -146,7 +160,7 @@ impl ControlClient {
         }
     }
 
-    async fn exchange(&self, method: Method, path: &str, body: Bytes) -> Result<(StatusCode, Bytes), ClientError> {
+    async fn exchange(&self, method: Method, path: &str, body: Bytes) -> Result<Response<Bytes>, ClientError> {
         let stream = self.endpoint.connect().await.map_err(|source| self.unreachable(source))?;
         let handshake = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await;
         let (mut sender, connection) = handshake.map_err(|error| self.broken(error))?;
@@ -154,9 +168,9 @@ impl ControlClient {
         // The sender is dropped with this block, which ends the connection.
         let talk = async move {
             let response = sender.send_request(request).await.map_err(|error| error.to_string())?;
-            let status = response.status();
-            let body = Limited::new(response.into_body(), MAX_ANSWER).collect().await;
-            Ok((status, body.map_err(|error| error.to_string())?.to_bytes()))
+            let (head, body) = response.into_parts();
+            let body = Limited::new(body, MAX_ANSWER).collect().await;
+            Ok(Response::from_parts(head, body.map_err(|error| error.to_string())?.to_bytes()))
         };
         let (answer, _) = tokio::join!(talk, connection);
         answer.map_err(|reason: String| self.broken(reason))

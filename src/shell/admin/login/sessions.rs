@@ -1,11 +1,12 @@
 //! Sessions without a store: the browser keeps a text that only the cluster's nodes can make and read. It ends after some weeks, with
-//! the person, and with the password.
+//! the user, with the password, and when the catalog records a logout.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::cluster_state::Decisions;
 use crate::update::{KeySealer, StoredPerson};
+use crate::vocabulary::EndedSessions;
 
 /// The cookie.
 const COOKIE: &str = "grapevine-session";
@@ -29,6 +30,8 @@ pub(in crate::admin) struct Sessions {
 /// A session that is valid.
 pub(in crate::admin) struct ValidSession<'d> {
     pub(in crate::admin) person: &'d StoredPerson,
+    /// The login time in milliseconds since 1970. A renewed cookie keeps it, so a logout ends the older cookies too.
+    pub(in crate::admin) login_ms: u64,
     /// Whether the browser should get a new one.
     pub(in crate::admin) is_old: bool,
 }
@@ -44,9 +47,21 @@ impl Sessions {
     }
 
     /// The `Set-Cookie` header for a person who has logged in.
-    pub(in crate::admin) fn begin(&self, person: &StoredPerson, now_s: u64, is_secret: bool) -> Option<String> {
-        let text = format!("{PURPOSE} {} {now_s} {}", person.name, person.password_id());
+    pub(in crate::admin) fn begin(
+        &self,
+        person: &StoredPerson,
+        login_ms: u64,
+        now_s: u64,
+        is_secret: bool,
+    ) -> Option<String> {
+        let text = format!("{PURPOSE} {} {now_s} {} {login_ms}", person.name, person.password_id());
         Some(cookie(&self.sealer(is_secret).seal_text(&text)?, LIFETIME.as_secs()))
+    }
+
+    /// The record of a logout. A member without contact to others can renew the cookie for a while, so it lasts longer.
+    pub(in crate::admin) fn ended(user: &str, login_ms: u64, now_s: u64) -> EndedSessions {
+        let expires_s = now_s + 2 * LIFETIME.as_secs();
+        EndedSessions { user: user.to_owned(), first_ms: login_ms, last_ms: login_ms, expires_s }
     }
 
     /// The header that ends a session in the browser.
@@ -66,12 +81,15 @@ impl Sessions {
         let (_, sealed) = cookies.find(|(name, _)| *name == COOKIE)?;
         let text = self.sealer(is_secret).open_text(sealed)?;
         let mut words = text.split(' ');
-        let [purpose, name, since_s, password] = std::array::from_fn(|_| words.next().unwrap_or_default());
+        let [purpose, name, since_s, password, login_ms] = std::array::from_fn(|_| words.next().unwrap_or_default());
         let since_s: u64 = since_s.parse().ok()?;
+        // Cookies of earlier releases have no login time.
+        let login_ms = login_ms.parse().unwrap_or(since_s.saturating_mul(1000));
         let is_current = since_s <= now_s + CLOCKS_DIFFER_S && now_s.saturating_sub(since_s) < LIFETIME.as_secs();
         let person = decisions.people_named(name).into_iter().find(|person| person.password_id() == password)?;
         let is_old = now_s.saturating_sub(since_s) > RENEWED_AFTER.as_secs();
-        (purpose == PURPOSE && is_current).then_some(ValidSession { person, is_old })
+        let is_valid = purpose == PURPOSE && is_current && !decisions.has_ended(&person.name, login_ms);
+        is_valid.then_some(ValidSession { person, login_ms, is_old })
     }
 }
 

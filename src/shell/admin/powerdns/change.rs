@@ -72,9 +72,8 @@ impl HandlerState {
         if has_changes {
             let direct =
                 DirectEdit { edit, wait: None, dry_run: false, prerequisites: None, terms: EditTerms::default() };
-            deadline
-                .meet("the records are not stored", self.carry_out(Command::Direct(direct), Duration::ZERO))
-                .await?;
+            let stored = async { Ok(self.submit(caller, Command::Direct(direct), Duration::ZERO).await??) };
+            deadline.meet("the records are not stored", stored).await?;
         }
         let notes = self.change_notes(&zone, notes, caller, deadline);
         let (mut members, noted) = tokio::join!(deadline.spread(self, &zone, caller), notes);

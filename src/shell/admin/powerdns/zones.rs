@@ -71,7 +71,8 @@ pub(in crate::admin) async fn create(
     let old = [zone_notes(&zones, &origin), rrset_notes(&zones, &origin)].concat();
 
     let create = Command::Create { content: Box::new(content), source: source(&caller) };
-    deadline.meet("the zone is not stored", shared.carry_out(create, Duration::ZERO)).await?;
+    let stored = async { Ok(shared.submit(&caller, create, Duration::ZERO).await??) };
+    deadline.meet("the zone is not stored", stored).await?;
     tracing::info!(zone = %origin, "zone created over PowerDNS' API");
     let edit = Edit { zone: origin.clone(), changes: Vec::new(), serial: None, source: source(&caller) };
     let spread = shared.change_records(edit, (old, notes), &caller, deadline).await;

@@ -9,6 +9,7 @@ use axum::http::{Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
+use super::revocable::run_while_valid;
 use crate::admin::api::clocks::wall_ms;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
@@ -16,7 +17,7 @@ use crate::admin::needs::Needs;
 use crate::admin::routes::routes;
 use crate::admin::state::{HandlerState, parse_origin, parse_question};
 use crate::audit::RefusedClient;
-use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::{ClusterSnapshot, Decisions};
 use crate::update::{StoredPerson, StoredToken, TokenScope};
 use crate::vocabulary::{CredentialKind, POLICY_ZONE, RefusalReason, shell_words};
 use crate::zone::Name;
@@ -43,15 +44,30 @@ pub(super) struct Gate {
 }
 
 /// Who a client says it is.
+#[derive(Clone)]
 enum Identity {
     Nobody,
     UnknownToken,
     Token(StoredToken),
-    /// Somebody who has logged in, perhaps long ago.
+    /// A user who has logged in, perhaps long ago.
     Person {
         person: StoredPerson,
+        login_ms: u64,
         is_old: bool,
     },
+}
+
+impl Identity {
+    /// Whether the credential is still valid, with the same rights.
+    fn is_valid(&self, decisions: &Decisions) -> bool {
+        match self {
+            Identity::Nobody | Identity::UnknownToken => true,
+            Identity::Token(token) => decisions.tokens().contains(token),
+            Identity::Person { person, login_ms, .. } => {
+                decisions.people().contains(person) && !decisions.has_ended(&person.name, *login_ms)
+            }
+        }
+    }
 }
 
 /// Why a request is not admitted.
@@ -77,16 +93,26 @@ pub(super) async fn admit(
         Identity::Nobody | Identity::UnknownToken => None,
     };
     let token = used.iter().find(|(kind, _)| *kind == CredentialKind::Token).map(|(_, name)| name.clone());
-    Ok(match gate.check(&request, &peer, identity) {
+    let mut response = match gate.check(&request, &peer, identity.clone()) {
         Ok(caller) => {
-            if let (Some((kind, name)), Some(address)) = (used, peer.address()) {
-                gate.shared.admin.audit.used(kind, &name, address);
-            }
             request.extensions_mut().insert(ConnectInfo(caller));
-            next.run(request).await
+            match used {
+                Some((kind, name)) => {
+                    peer.address().into_iter().for_each(|address| gate.shared.admin.audit.used(kind, &name, address));
+                    let is_valid = move || identity.is_valid(&gate.shared.admin.decisions());
+                    let revoked = "the token or the session was revoked during this request";
+                    let response = run_while_valid(request, next, is_valid).await;
+                    response.unwrap_or_else(|| ApiError::new(StatusCode::UNAUTHORIZED, revoked).into_response())
+                }
+                None => next.run(request).await,
+            }
         }
         Err(refused) => gate.refuse(&request, &peer, token, refused),
-    })
+    };
+    if response.status() == StatusCode::UNAUTHORIZED {
+        response.headers_mut().insert(header::WWW_AUTHENTICATE, header::HeaderValue::from_static("Bearer"));
+    }
+    Ok(response)
 }
 
 impl Gate {
@@ -106,7 +132,9 @@ impl Gate {
         let read = |header| admin.logins.sessions.read(header, &decisions, now_s, admin.keys.is_secret());
         // A browser sends the cookie only where nobody reads along.
         match cookies.filter(|_| peer.is_protected()).find_map(read) {
-            Some(session) => Identity::Person { person: session.person.clone(), is_old: session.is_old },
+            Some(session) => {
+                Identity::Person { person: session.person.clone(), login_ms: session.login_ms, is_old: session.is_old }
+            }
             None => Identity::Nobody,
         }
     }
@@ -116,7 +144,9 @@ impl Gate {
         self.check_origin(request, has_token)?;
         let caller = match identity {
             Identity::Token(token) => peer.with_token(&token.name, &token.scope).reading(true),
-            Identity::Person { person, is_old } => peer.with_person(&person).with_old_session(is_old).reading(true),
+            Identity::Person { person, login_ms, is_old } => {
+                peer.with_person(&person).with_session(login_ms, is_old).reading(true)
+            }
             Identity::UnknownToken => {
                 let message = "this token does not exist".to_owned();
                 let (reason, status) = (RefusalReason::UnknownToken, StatusCode::UNAUTHORIZED);
@@ -132,7 +162,7 @@ impl Gate {
             _ => true,
         };
         let is_within = || match caller.has_scope() {
-            true => caller.may(needs, zone.as_ref()),
+            true => caller.may_in(&self.shared.admin.zones.load(), needs, zone.as_ref()),
             false => self.anonymous && needs.are_within(&TokenScope::Read, zone.as_ref()),
         };
         let is_allowed = needs == Needs::Nobody || may_see && is_within();
@@ -168,11 +198,7 @@ impl Gate {
             wanted: format!("{} {}", request.method(), request.uri().path()),
             advice: least.map(|least| format!("grapevine token add NAME --scope {}", shell_words(&least))),
         });
-        let mut response = ApiError::new(status, message).into_response();
-        if status == StatusCode::UNAUTHORIZED {
-            response.headers_mut().insert(header::WWW_AUTHENTICATE, header::HeaderValue::from_static("Bearer"));
-        }
-        response
+        ApiError::new(status, message).into_response()
     }
 
     /// Whether a client may read what a path names: a zone, or a name that can be in one.

@@ -4,5 +4,6 @@ pub(super) mod connections;
 pub(super) mod control;
 pub(super) mod gate;
 pub(super) mod http;
+mod revocable;
 pub(super) mod socket;
 pub(super) mod web_certificate;

@@ -1,0 +1,19 @@
+//! The files in which a node has keys, passwords and data about clients.
+
+use std::path::PathBuf;
+
+use super::{Config, FIRST_SETTINGS};
+
+/// The private entries of the data directory. Users may keep blocklists and zone files beside them.
+const IN_DATA: [&str; 4] = ["grapevine.redb", "access.json", "queries", "texts"];
+
+impl Config {
+    /// These files and directories are never a source of a blocklist or a zone.
+    pub fn secret_files(&self) -> Vec<PathBuf> {
+        let routers = self.bgp.iter().flat_map(|bgp| &bgp.neighbours).filter_map(|router| router.password.as_ref());
+        let named = self.gossip.key_file.iter().chain(self.dns.tls.iter().map(|tls| &tls.key)).chain(&self.file);
+        let own =
+            IN_DATA.map(|entry| self.data.join(entry)).into_iter().chain([self.data.with_file_name(FIRST_SETTINGS)]);
+        named.chain(routers).chain(&self.leases).cloned().chain(own).collect()
+    }
+}

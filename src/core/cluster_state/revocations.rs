@@ -1,0 +1,134 @@
+//! Revocations that apply before the catalog that has them is stored.
+//!
+//! A node serves only what is on its disk. That must not keep a removed credential valid, so a node also keeps
+//! [`Revocations`] in memory, until its stored catalog has them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::replica::{SettingKind, entry_author, settings};
+use crate::update::KeySealer;
+use crate::vocabulary::{CredentialId, EndedSessions, Revocations};
+use crate::zone::ZoneSet;
+
+/// The entries that grant access.
+pub(super) const CREDENTIALS: [SettingKind; 4] =
+    [SettingKind::Token, SettingKind::Person, SettingKind::Tsig, SettingKind::Access];
+
+/// The most ended sessions that are stored one by one. They are in one RRset.
+const MAX_ENDED: usize = 500;
+
+/// The id of an entry. It includes the time of its creation, so an undo or a new entry with the same text is not revoked.
+pub(super) fn credential_id(zones: &ZoneSet, sealer: &KeySealer, kind: SettingKind, entry: &str) -> CredentialId {
+    let made_ms = entry_author(zones, kind, entry).map_or(0, |author| author.made_ms);
+    // A key keeps its id when it is sealed with a new cluster key.
+    let opened = (kind == SettingKind::Tsig).then(|| sealer.open_text(entry)).flatten();
+    let material = format!("{kind:?} {made_ms} {}", opened.as_deref().unwrap_or(entry));
+    let hash = blake3::derive_key("grapevine 2026 id of a credential", material.as_bytes());
+    CredentialId(*hash.first_chunk().expect("32 bytes have 16"))
+}
+
+fn credential_ids(zones: &ZoneSet, sealer: &KeySealer, kinds: &[SettingKind]) -> BTreeSet<CredentialId> {
+    let entries = kinds.iter().flat_map(|&kind| settings(zones, kind).into_iter().map(move |entry| (kind, entry)));
+    entries.map(|(kind, entry)| credential_id(zones, sealer, kind, &entry)).collect()
+}
+
+fn ended_sessions(zones: &ZoneSet) -> BTreeSet<EndedSessions> {
+    settings(zones, SettingKind::Logout).iter().filter_map(|text| EndedSessions::read(text)).collect()
+}
+
+impl Revocations {
+    /// The revocations from one version of the catalog to a later one.
+    pub fn between(before: &ZoneSet, after: &ZoneSet, sealer: &KeySealer) -> Revocations {
+        let [old, new] = [before, after].map(|zones| credential_ids(zones, sealer, &CREDENTIALS));
+        Revocations { credentials: &old - &new, sessions: &ended_sessions(after) - &ended_sessions(before) }
+    }
+
+    /// The revocation of these entries of the catalog.
+    pub(super) fn of_entries(
+        zones: &ZoneSet,
+        sealer: &KeySealer,
+        kind: SettingKind,
+        entries: &[String],
+    ) -> Revocations {
+        let credentials = entries.iter().map(|entry| credential_id(zones, sealer, kind, entry)).collect();
+        Revocations { credentials, ..Revocations::default() }
+    }
+
+    /// The part of them that this version of the catalog does not have yet.
+    pub fn pending(&self, zones: &ZoneSet, sealer: &KeySealer) -> Revocations {
+        if self.is_empty() {
+            return Revocations::default();
+        }
+        let stored = ended_sessions(zones);
+        let is_stored = |ended: &EndedSessions| {
+            stored.iter().any(|known| known.covers(&ended.user, ended.first_ms) && ended.last_ms <= known.last_ms)
+        };
+        Revocations {
+            credentials: &self.credentials & &credential_ids(zones, sealer, &CREDENTIALS),
+            sessions: self.sessions.iter().filter(|ended| !is_stored(ended)).cloned().collect(),
+        }
+    }
+
+    /// Adds others.
+    pub(super) fn extend(&mut self, others: Revocations) {
+        self.credentials.extend(others.credentials);
+        self.sessions.extend(others.sessions);
+        self.sessions = bounded(std::mem::take(&mut self.sessions), 0);
+    }
+}
+
+/// Keeps the list short without making any cookie valid again. Expired entries go first. Then the entries of the user with
+/// the most are merged into one range, which also ends that user's other sessions from the same period.
+///
+/// A list with room keeps its expired entries, so a wrong clock does no harm.
+pub(super) fn bounded(mut ended: BTreeSet<EndedSessions>, now_s: u64) -> BTreeSet<EndedSessions> {
+    if ended.len() > MAX_ENDED {
+        ended.retain(|sessions| sessions.expires_s > now_s);
+    }
+    while ended.len() > MAX_ENDED {
+        let mut counts = BTreeMap::<&str, usize>::new();
+        ended.iter().for_each(|sessions| *counts.entry(&sessions.user).or_default() += 1);
+        let busiest = counts.into_iter().max_by_key(|(_, count)| *count).filter(|(_, count)| *count > 1);
+        let Some(user) = busiest.map(|(user, _)| user.to_owned()) else { break };
+        let merged = ended.extract_if(.., |sessions| sessions.user == user).reduce(|one, other| EndedSessions {
+            first_ms: one.first_ms.min(other.first_ms),
+            last_ms: one.last_ms.max(other.last_ms),
+            expires_s: one.expires_s.max(other.expires_s),
+            ..one
+        });
+        ended.extend(merged);
+    }
+    ended
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn logout(user: &str, login_ms: u64, expires_s: u64) -> EndedSessions {
+        EndedSessions { user: user.to_owned(), first_ms: login_ms, last_ms: login_ms, expires_s }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 4, rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn no_number_of_logouts_makes_an_unexpired_cookie_valid_again(
+            logouts in prop::collection::vec((0..20_u8, 0..1_000_000_u64, 0..200_u64), 1200..1500),
+        ) {
+            let logouts: Vec<_> =
+                logouts.into_iter().map(|(user, login_ms, expires_s)| logout(&format!("u{user}"), login_ms, expires_s)).collect();
+            let mut ended = BTreeSet::from([logout("quiet", 5, 200), logout("quiet", 9, 200)]);
+            for sessions in &logouts {
+                ended.insert(sessions.clone());
+                ended = bounded(ended, 20);
+                prop_assert!(ended.len() <= MAX_ENDED);
+            }
+            let has_ended = |user: &str, login_ms| ended.iter().any(|known| known.covers(user, login_ms));
+            prop_assert!(logouts.iter().all(|out| out.expires_s <= 20 || has_ended(&out.user, out.first_ms)));
+            prop_assert!(has_ended("quiet", 5) && !has_ended("quiet", 7), "other users' logouts end no further session");
+        }
+    }
+}

@@ -1,0 +1,77 @@
+//! Revoked credentials and ended sessions, as members report them to each other.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::zone::Name;
+
+/// Identifies one token, user, TSIG key or rule from its creation to its removal. If it is created again, it has another id.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct CredentialId(pub [u8; 16]);
+
+/// The sessions of one user with a login time in a range. After a logout, the range has a single session.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct EndedSessions {
+    /// The user's name.
+    pub user: String,
+    /// The first login time, in milliseconds since 1970.
+    pub first_ms: u64,
+    /// The last login time.
+    pub last_ms: u64,
+    /// The time by which their cookies have expired, in seconds since 1970.
+    pub expires_s: u64,
+}
+
+/// Credentials and sessions that a node must refuse.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Revocations {
+    /// The tokens, users, keys and rules.
+    pub credentials: BTreeSet<CredentialId>,
+    /// The sessions.
+    pub sessions: BTreeSet<EndedSessions>,
+}
+
+/// A revocation that a member stores for a node whose own disk refuses it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Removal {
+    /// The token with this name.
+    Token(String),
+    /// The user with this name.
+    User(String),
+    /// The TSIG key with this name.
+    Key(Name),
+    /// The rule with this text.
+    Rule(String),
+    /// These sessions.
+    Sessions(EndedSessions),
+}
+
+impl Revocations {
+    /// Whether nothing is revoked.
+    pub fn is_empty(&self) -> bool {
+        self.credentials.is_empty() && self.sessions.is_empty()
+    }
+}
+
+impl EndedSessions {
+    /// Reads the stored form, `USER FIRST LAST EXPIRES`.
+    pub fn read(text: &str) -> Option<EndedSessions> {
+        let mut words = text.split(' ');
+        let user = words.next()?.to_owned();
+        let mut number = || words.next()?.parse().ok();
+        Some(EndedSessions { user, first_ms: number()?, last_ms: number()?, expires_s: number()? })
+    }
+
+    /// Whether the session of this user and login time is among them.
+    pub fn covers(&self, user: &str, login_ms: u64) -> bool {
+        self.user == user && (self.first_ms..=self.last_ms).contains(&login_ms)
+    }
+}
+
+impl fmt::Display for EndedSessions {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {} {} {}", self.user, self.first_ms, self.last_ms, self.expires_s)
+    }
+}

@@ -1,0 +1,206 @@
+//! Revocations: they apply at once on every reachable member, and the answer names the members that did not confirm them.
+//!
+//! The edit of the catalog spreads like any other. But a member applies an edit only after it has stored it, so each is also
+//! told directly, and then refuses the credential from memory.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::response::{IntoResponseParts, ResponseParts};
+use futures_util::future::join_all;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::clocks::wall_ms;
+use super::files::served;
+use super::members::{inquire, others};
+use crate::admin::caller::Caller;
+use crate::admin::error::ApiError;
+use crate::admin::state::{Admin, HandlerState};
+use crate::cluster_state::{ChangeRefused, EntryChange};
+use crate::node::{Command, CommandError, Decide, MemberView};
+use crate::replica::{EditOrigin, EditSource, catalog_name};
+use crate::vocabulary::{Inquiry, OTHER_VERSION, Removal, Reply, Revocations};
+
+/// How long this node's disk may take before another member is asked to store a revocation.
+const DISK_TIME: Duration = Duration::from_secs(10);
+/// How long a member may take to confirm.
+const CONFIRM_TIME: Duration = Duration::from_secs(3);
+/// How long a member waits for the stored edit. A user with new rights then never lacks an entry on a healthy node.
+const STORE_TIME: Duration = Duration::from_millis(500);
+/// The pause before a member, or this node's catalog, is checked again.
+const AGAIN: Duration = Duration::from_millis(20);
+
+/// The headers of an answer with the names of members, separated by commas.
+const CONFIRMED: HeaderName = HeaderName::from_static("x-grapevine-confirmed");
+const PENDING: HeaderName = HeaderName::from_static("x-grapevine-pending");
+const DOWN: HeaderName = HeaderName::from_static("x-grapevine-down");
+
+/// The members that have and have not confirmed a revocation. All lists are empty if nothing was revoked.
+///
+/// It is sent in headers, because released clients expect the bodies of these answers to be `null` or a string.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Confirmation {
+    /// The number of members that refuse the credential, including this one.
+    pub confirmed: usize,
+    /// The live members that did not confirm in time.
+    pub pending: Vec<String>,
+    /// The members that are down or stopped.
+    pub down: Vec<String>,
+}
+
+impl Confirmation {
+    /// Reads the headers of an answer. A node of an earlier release sends none.
+    pub(in crate::admin) fn read(headers: &HeaderMap) -> Confirmation {
+        let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
+        let names = |name| text(name).into_iter().flat_map(|names| names.split(", ")).map(str::to_owned).collect();
+        let confirmed = text(CONFIRMED).and_then(|count| count.parse().ok()).unwrap_or_default();
+        Confirmation { confirmed, pending: names(PENDING), down: names(DOWN) }
+    }
+
+    /// The members that may still accept the credential.
+    pub(super) fn unconfirmed(&self) -> Option<String> {
+        let names = [&self.pending[..], &self.down].concat().join(", ");
+        (!names.is_empty()).then_some(names)
+    }
+}
+
+impl IntoResponseParts for Confirmation {
+    type Error = Infallible;
+
+    fn into_response_parts(self, mut parts: ResponseParts) -> Result<ResponseParts, Infallible> {
+        if self.confirmed > 0 {
+            parts.headers_mut().insert(CONFIRMED, self.confirmed.into());
+        }
+        for (header, names) in [(PENDING, self.pending), (DOWN, self.down)] {
+            let names = HeaderValue::try_from(names.join(", ")).ok().filter(|names| !names.is_empty());
+            parts.headers_mut().extend(names.map(|names| (header, names)));
+        }
+        Ok(parts)
+    }
+}
+
+impl HandlerState {
+    /// Makes a change that can revoke credentials or sessions.
+    pub(in crate::admin) async fn revoke(
+        &self,
+        change: EntryChange,
+        caller: &Caller,
+    ) -> Result<Confirmation, ApiError> {
+        let revocations = change.revocations(&self.admin.zones.load(), &self.admin.sealer);
+        let removal = change.as_removal().filter(|_| !revocations.is_empty());
+        let Some(removal) = removal else {
+            self.decide_for_all(change, caller).await?;
+            return Ok(self.confirm(revocations).await);
+        };
+        // This node's disk may be slow.
+        self.admin.zones.revoke(&revocations);
+        let refusal = match timeout(DISK_TIME, self.decide_for_all(change, caller)).await {
+            Ok(Ok(())) => return Ok(self.confirm(revocations).await),
+            Ok(Err(refusal)) if refusal.status() == StatusCode::NOT_FOUND => return Err(refusal),
+            Ok(Err(refusal)) => refusal,
+            Err(_) => {
+                let message = format!("this node has not stored the revocation within {} s", DISK_TIME.as_secs());
+                ApiError::new(StatusCode::GATEWAY_TIMEOUT, message)
+            }
+        };
+        let is_stored = self.store_elsewhere(removal, caller).await;
+        let confirmation = self.confirm(revocations).await;
+        if is_stored {
+            return Ok(confirmation);
+        }
+        let except = confirmation.unconfirmed().map(|names| format!(" except {names}")).unwrap_or_default();
+        Err(refusal.and(&format!(
+            "no other node could store it either. All nodes{except} refuse the credential until they restart; repeat the \
+             request when a node can store it"
+        )))
+    }
+
+    /// Applies revocations on this node, and tells all other members.
+    pub(super) async fn confirm(&self, revocations: Revocations) -> Confirmation {
+        if revocations.is_empty() {
+            return Confirmation::default();
+        }
+        self.admin.zones.revoke(&revocations);
+        let view = self.view().await;
+        let asked = others(&view).map(|member| timeout(CONFIRM_TIME, self.confirmed_by(member, &revocations)));
+        let replies = others(&view).zip(join_all(asked).await);
+        let pending: Vec<String> =
+            replies.filter(|(_, reply)| *reply != Ok(true)).map(|(member, _)| member.name.clone()).collect();
+        let down = view.missing().map(|member| member.name.clone()).collect();
+        let confirmation = Confirmation { confirmed: 1 + others(&view).count() - pending.len(), pending, down };
+        if let Some(members) = confirmation.unconfirmed() {
+            tracing::warn!(
+                members,
+                "these members have not confirmed a revocation, and apply it when they are reachable"
+            );
+        }
+        confirmation
+    }
+
+    /// Repeats the request until the member confirms. Returns `false` if it never will.
+    async fn confirmed_by(&self, member: &MemberView, revocations: &Revocations) -> bool {
+        let ask = |inquiry| inquire(&self.admin.members, member.gossip, inquiry);
+        loop {
+            match ask(Inquiry::Revoke(revocations.clone())).await {
+                Ok(Reply::Revoked) => return true,
+                // An earlier release knows no logouts, and applies the rest once it serves the same catalog.
+                Err(reason) if reason == OTHER_VERSION && !revocations.sessions.is_empty() => return false,
+                Err(reason) if reason == OTHER_VERSION => {
+                    let here = served(&self.admin.zones, &catalog_name());
+                    let is_stored_here = revocations.pending(&self.admin.zones.load(), &self.admin.sealer).is_empty();
+                    if is_stored_here && ask(Inquiry::Served(catalog_name())).await == Ok(Reply::Served(here)) {
+                        return true;
+                    }
+                }
+                _ => {}
+            }
+            sleep(10 * AGAIN).await;
+        }
+    }
+
+    /// Asks one member after another to store a revocation. Returns whether one did.
+    async fn store_elsewhere(&self, removal: Removal, caller: &Caller) -> bool {
+        /// Further members would take longer than a client waits.
+        const MAX_TRIED: usize = 5;
+        let view = self.view().await;
+        let inquiry = Inquiry::Remove { removal, who: caller.who().to_owned() };
+        let mut members: Vec<&MemberView> = others(&view).collect();
+        members.sort_by_key(|member| !member.in_sync);
+        for member in members.into_iter().take(MAX_TRIED) {
+            let reply = timeout(CONFIRM_TIME, inquire(&self.admin.members, member.gossip, inquiry.clone())).await;
+            if reply == Ok(Ok(Reply::Removed(Ok(())))) {
+                tracing::warn!(member = member.name, "this node cannot store a revocation, so another member has");
+                return true;
+            }
+        }
+        false
+    }
+}
+
+impl Admin {
+    /// Applies the revocations of another member.
+    pub(super) async fn apply_revocations(&self, revocations: &Revocations) {
+        let end = Instant::now() + STORE_TIME;
+        while Instant::now() < end && !revocations.pending(&self.zones.load(), &self.sealer).is_empty() {
+            sleep(AGAIN).await;
+        }
+        self.zones.revoke(revocations);
+    }
+
+    /// Stores a revocation for another member.
+    pub(super) async fn store_removal(&self, removal: Removal, who: String) -> Result<(), String> {
+        let change = EntryChange::of_removal(removal, wall_ms() / 1000).ok_or(OTHER_VERSION)?;
+        let source = EditSource { who, ..EditSource::new(EditOrigin::Api) };
+        let (reply, result) = oneshot::channel();
+        let stopping = "the node is stopping";
+        let command = Command::Decide(Decide { change: change.into(), wait: None, source });
+        self.commands.send((command, reply)).await.map_err(|_| stopping)?;
+        match result.await.map_err(|_| stopping)? {
+            // It was removed earlier, which the other member could not store either.
+            Ok(_) | Err(CommandError::Decision(ChangeRefused::Unknown(_))) => Ok(()),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+}
