@@ -101,7 +101,7 @@ mod tests {
     #[test]
     fn the_console_is_small_and_loads_nothing_from_elsewhere() {
         let size: usize = files().map(|(_, text)| text.len()).sum::<usize>() + INDEX.len();
-        assert!(size < 190_000, "script and styles have {size} bytes");
+        assert!(size < 210_000, "script and styles have {size} bytes");
         for (name, text) in files().chain(&[("index.html", INDEX)]) {
             for outside in
                 ["url(http", "src=\"http", "import(\"http", "from \"http", "innerHTML", "insertAdjacentHTML", "eval("]

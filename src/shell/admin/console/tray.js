@@ -60,8 +60,9 @@ export async function save(job, describe) {
   return done;
 }
 
-/** How far a change has spread, if the node says so. @param {{ spread?: { live: number, seen: number, reached: boolean } | null }} done */
-function spread({ spread: found } = {}) {
+/** How far a change has spread, if the node says so. @param {{ spread?: import("./types").Spread | null } | null} done */
+function spread(done) {
+  const found = done?.spread;
   if (!found) return "";
   return found.seen >= found.live ? words.onAllNodes(found.live) : words.onSomeNodes(found.seen, found.live);
 }

@@ -248,14 +248,22 @@ export function open(main, place) {
     if (version) saveFile(`${plain(origin)}.zone`, version.text);
   }
 
-  const sign = () => save(() => post(`${url}/sign`), done => [words.isSigned(plain(origin)), " ", done.next]);
-  const unsign = () => save(isAccepted => post(`${url}/unsign`, { only_if_safe: !isAccepted }), done => [words.unsigned(plain(origin)), " ", done?.next ?? ""]);
+  /**
+   * Removes the signatures of the zone. If validating clients could then reject its answers, the user must confirm that first.
+   * @param {"unsign" | "adopt"} verb
+   */
+  const removeSignatures = verb => post(`${url}/${verb}`, { only_if_safe: true }).catch(async error => {
+    if (!(error instanceof Refused) || error.status !== 409) throw error;
+    return (await confirm(error.message)) ? post(`${url}/${verb}`, { only_if_safe: false }) : undefined;
+  });
+  const sign = () => save(() => post(`${url}/sign`, {}), done => [words.isSigned(plain(origin)), " ", done.next]);
+  const unsign = () => save(() => removeSignatures("unsign"), done => [words.unsigned(plain(origin)), " ", done?.next ?? ""]);
   const remove = async () => {
     if (!(await confirm(words.deleteEverywhere(plain(origin)), words.deleteIt))) return;
     if (await save(() => post(`${url}/delete`), () => words.deleted(plain(origin)))) location.hash = "#zones";
   };
   const adopt = async () => {
-    if (await confirm(words.adopt(plain(origin)), words.takeOver)) await save(() => post(`${url}/adopt`), () => words.adopted(plain(origin)));
+    if (await confirm(words.adopt(plain(origin)), words.takeOver)) await save(() => removeSignatures("adopt"), () => words.adopted(plain(origin)));
     about();
   };
 
