@@ -31,10 +31,7 @@ export function people(changed) {
     }
   }
   /** @template T @param {() => Promise<T>} job @param {import("./dom.js").Child} said */
-  const change = (job, said) => save(() => job().then(done => done ?? true), () => said).then(done => {
-    load();
-    return done;
-  });
+  const change = (job, said) => save(() => job().then(done => done ?? true), () => said);
 
   /** @param {Person} [person] */
   function edit(person) {

@@ -76,6 +76,20 @@ export function query(values) {
   return set.length ? `?${new URLSearchParams(set.map(([key, value]) => [key, String(value)]))}` : "";
 }
 
+/**
+ * Returns a handler for new states that calls `load` whenever the history has a new relevant change.
+ * @param {() => void} load
+ * @param {(change: import("./types").ZoneChange) => boolean} [isRelevant]
+ */
+export function onChange(load, isRelevant = () => true) {
+  let seen = live.state?.changes.find(isRelevant)?.number;
+  return (/** @type {State} */ state) => {
+    const newest = state.changes.find(isRelevant)?.number;
+    if (newest !== undefined && newest !== seen) load();
+    seen = newest;
+  };
+}
+
 /** Asks again what this client may do. */
 export async function refreshSession() {
   live.session = await get("/v1/session");

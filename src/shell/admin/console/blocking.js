@@ -1,12 +1,12 @@
 /** What is kept away from whom? */
 
-import { get, live, now, post } from "./api.js";
+import { get, live, now, onChange, post } from "./api.js";
 import { bold, make, prose, renew, text } from "./dom.js";
 import { ago, count, plain } from "./format.js";
 import { ask, close, refuse } from "./login.js";
 import { save } from "./tray.js";
 import { waiting } from "./vine.js";
-import { grape } from "./diary.js";
+import { CATALOG, grape, isPolicy } from "./diary.js";
 import { words } from "./words.js";
 import { select } from "./zones.js";
 
@@ -19,6 +19,9 @@ const SHOWN = 100;
 
 /** The zone with the names of a group, or of all clients. @param {string} group */
 const zoneOf = group => (group ? `${encodeURIComponent(group)}.group` : "rpz");
+
+/** @returns {Promise<Report>} */
+const blockingReport = () => get("/v1/blocking");
 
 /** A short name for a list, from its address. @param {string} source */
 function nameOf(source) {
@@ -37,29 +40,28 @@ export function open(main, place) {
   let problem = "";
   let filter = "";
   let shown = SHOWN;
+  let turn = 0;
+  let isClosed = false;
   const form = { action: "block", name: place.params.get("name") ?? "", group: "", from: "", to: "" };
   const pause = { time: "10m", group: "" };
   const list = { source: "", group: "" };
 
   async function load() {
+    if (!live.session?.who) return;
+    const mine = ++turn;
     try {
-      report = /** @type {Report} */ (await get("/v1/blocking"));
-      const zones = ["", ...report.groups.map(group => group.name)];
+      const next = await blockingReport();
+      const zones = ["", ...next.groups.map(group => group.name)];
       const found = await Promise.all(zones.map(group => get(`/v1/zones/${zoneOf(group)}/names`).then(
         (/** @type {Named[]} */ all) => all.map(it => ({ ...it, group })), () => /** @type {Named[]} */ ([]))));
-      names = found.flat();
-      devices = live.session?.sees_queries ? (await get("/v1/devices")).devices : [];
-      problem = "";
+      const seen = live.session?.sees_queries ? (await get("/v1/devices")).devices : [];
+      if (mine !== turn) return;
+      [report, names, devices, problem] = [next, found.flat(), seen, ""];
     } catch (error) {
       problem = /** @type {Error} */ (error).message;
     }
     show();
   }
-  /** @template T @param {(isAccepted: boolean) => Promise<T>} job @param {(done: T) => import("./dom.js").Child} describe */
-  const change = (job, describe) => save(job, describe).then(done => {
-    if (done !== undefined) load();
-    return done;
-  });
   const said = (/** @type {string} */ usual) => (/** @type {{ message?: string }} */ done) => done?.message?.trim() || usual;
 
   /** @param {Event} event */
@@ -68,7 +70,7 @@ export function open(main, place) {
     const wanted = form.name.split(/[\s,]+/).filter(Boolean);
     if (!wanted.length) return;
     const hours = form.from && form.to ? { from: form.from, to: form.to } : undefined;
-    const done = await change(() => post(`/v1/zones/${zoneOf(form.group)}/${form.action}?wait=all`, { names: wanted, hours }), said(words.done));
+    const done = await save(() => post(`/v1/zones/${zoneOf(form.group)}/${form.action}?wait=all`, { names: wanted, hours }), said(words.done));
     if (done) form.name = "";
     show();
   }
@@ -89,7 +91,7 @@ export function open(main, place) {
     const groups = !group ? [] : present === "own" ? others : [...others, group];
     // A password in the address is not shown to everybody.
     const source = async () => (it.source.includes("...") ? get(`/v1/blocklists/${encodeURIComponent(it.name)}/url`) : it.source);
-    return change(async () => post("/v1/blocklists?wait=all", { name: it.name, source: await source(), groups }), said(words.done));
+    return save(async () => post("/v1/blocklists?wait=all", { name: it.name, source: await source(), groups }), said(words.done));
   };
   /** @param {List} it */
   const listRow = it => {
@@ -104,7 +106,7 @@ export function open(main, place) {
           state === "own" ? grape(true) : make("span", { class: "soft", "aria-hidden": "true" }, state === "common" ? "✓" : "·")));
       }),
       make("td", { class: "number wide-only" }, it.rules === null ? "–" : count(it.rules)), make("td", { class: "number soft wide-only" }, it.read_ms ? ago(it.read_ms, now()) : "–"),
-      make("td", { class: "number" }, make("button", { type: "button", "aria-label": words.removeList(it.name), onclick: () => change(() => post("/v1/blocklists/remove?wait=all", it.name), said(words.done)) }, words.remove)));
+      make("td", { class: "number" }, make("button", { type: "button", "aria-label": words.removeList(it.name), onclick: () => save(() => post("/v1/blocklists/remove?wait=all", it.name), said(words.done)) }, words.remove)));
   };
 
   /** @param {Event} event */
@@ -112,7 +114,7 @@ export function open(main, place) {
     event.preventDefault();
     const source = list.source.trim();
     if (!source) return;
-    const done = await change(() => post("/v1/blocklists?wait=all", { name: nameOf(source), source, groups: list.group ? [list.group] : [] }), said(words.done));
+    const done = await save(() => post("/v1/blocklists?wait=all", { name: nameOf(source), source, groups: list.group ? [list.group] : [] }), said(words.done));
     if (done) list.source = "";
     show();
   }
@@ -128,11 +130,11 @@ export function open(main, place) {
     const submit = async event => {
       event.preventDefault();
       const request = { name: name.value.trim(), clients: clients.value.split(/[\s,]+/).filter(Boolean), exempt: exempt.checked };
-      if (await change(() => post("/v1/groups?wait=all", request), said(words.done))) close();
+      if (await save(() => post("/v1/groups?wait=all", request), said(words.done))) close();
     };
     const remove = async () => {
       close();
-      await change(() => post("/v1/groups/remove?wait=all", group?.name), said(words.done));
+      await save(() => post("/v1/groups/remove?wait=all", group?.name), said(words.done));
     };
     ask(group ? group.name : words.newGroup, make("form", { onsubmit: submit }, make("label", { class: "field more" }, words.name, name),
       make("label", { class: "field more" }, words.clientsOfGroup, clients), make("label", { class: "more" }, exempt, " ", words.onlyOwnLists),
@@ -148,7 +150,7 @@ export function open(main, place) {
     /** @param {Event} event */
     const submit = async event => {
       event.preventDefault();
-      if (await change(() => post("/v1/devices?wait=all", { device: mark, name: name.value.trim() }), said(words.done))) close();
+      if (await save(() => post("/v1/devices?wait=all", { device: mark, name: name.value.trim() }), said(words.done))) close();
     };
     ask(words.nameOfDevice(mark), make("form", { onsubmit: submit }, make("label", { class: "field more" }, words.name, name),
       make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt))));
@@ -159,6 +161,7 @@ export function open(main, place) {
   const take = (values, key) => (/** @type {Event} */ event) => void (values[key] = /** @type {HTMLInputElement} */ (event.target).value);
 
   function show() {
+    if (isClosed) return;
     if (!live.session?.who) {
       renew(main, make("h1", { class: "title" }, words.blocking), make("p", { class: "lead" }, words.logInForBlocking));
       return;
@@ -167,7 +170,7 @@ export function open(main, place) {
     const isPaused = report && !/^nothing is paused|^no pause/i.test(report.pauses) && /until|for/i.test(report.pauses);
     const found = names.filter(it => it.name.includes(filter.toLowerCase()));
     renew(main, make("h1", { class: "title" }, isPaused ? words.isPaused : words.blockingIsOnTitle),
-      isPaused && make("p", { class: "lead" }, report?.pauses, " ", make("button", { type: "button", onclick: () => change(() => post("/v1/pause?wait=all", {}), said(words.done)) }, words.endPause)),
+      isPaused && make("p", { class: "lead" }, report?.pauses, " ", make("button", { type: "button", onclick: () => save(() => post("/v1/pause?wait=all", {}), said(words.done)) }, words.endPause)),
       problem && make("div", { class: "note bad" }, prose(problem)),
       make("form", { class: "say", "aria-label": words.blockOrAllow, onsubmit: decide },
         select(words.what, words.actions, form.action, take(form, "action")), " ",
@@ -178,7 +181,7 @@ export function open(main, place) {
         make("button", { class: "main" }, words.doIt, " ", make("kbd", {}, "Enter"))),
       make("form", { class: "say calm", "aria-label": words.pause, onsubmit: (/** @type {Event} */ event) => {
         event.preventDefault();
-        change(() => post("/v1/pause?wait=all", { time: pause.time, group: pause.group || null }), said(words.paused));
+        save(() => post("/v1/pause?wait=all", { time: pause.time, group: pause.group || null }), said(words.paused));
       } }, `${words.pauseFor} `, select(words.howLong, words.pauseTimes, pause.time, take(pause, "time")), ` ${words.for} `, select(words.whom, whom, pause.group, take(pause, "group")), " ", make("button", { class: "plain" }, words.pause)),
       make("section", {}, make("h2", {}, words.whoHasWhich),
         !report ? (problem ? null : waiting(4)) : report.lists.length > 0 && make("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": words.whoHasWhich }, make("table", { class: "rows matrix" },
@@ -194,7 +197,7 @@ export function open(main, place) {
           found.length === 0 ? make("p", { class: "more soft" }, words.nothingYet) : make("table", { class: "rows fold" }, make("tbody", {}, found.slice(0, shown).map(it =>
             make("tr", { "data-key": `${it.group} ${it.name} ${it.hours}` }, make("th", { scope: "row", class: "name" }, plain(it.name)),
               make("td", { class: "break" }, it.action === "allow" ? bold(words.allowedWord) : words.blocked, ` ${words.for} ${it.group || words.everybody}`, it.hours && `, ${it.hours}`),
-              make("td", { class: "number" }, make("button", { type: "button", onclick: () => change(() => post(`/v1/zones/${zoneOf(it.group)}/unblock?wait=all`, { names: [it.name] }), said(words.done)) }, words.remove, make("span", { class: "unseen" }, ` ${it.name}`))))))),
+              make("td", { class: "number" }, make("button", { type: "button", onclick: () => save(() => post(`/v1/zones/${zoneOf(it.group)}/unblock?wait=all`, { names: [it.name] }), said(words.done)) }, words.remove, make("span", { class: "unseen" }, ` ${it.name}`))))))),
           found.length > shown && make("p", { class: "more soft" }, words.shownOf(shown, found.length), " ", make("button", { type: "button", onclick: () => { shown += SHOWN; show(); } }, words.more100))),
         make("section", {}, make("h2", {}, words.groups),
           make("table", { class: "rows" }, make("tbody", {}, (report?.groups ?? []).map(group => make("tr", { "data-key": group.name },
@@ -209,7 +212,14 @@ export function open(main, place) {
       report && report.ignored.length > 0 && make("section", {}, make("h2", {}, words.noEffect), make("ul", {}, report.ignored.map(it => make("li", { class: "more" }, text`${make("code", {}, it.record)}: ${it.why}`)))));
   }
   show();
-  if (live.session?.who) load();
+  load();
   if (form.name) /** @type {HTMLElement | null} */ (main.querySelector("#block-name"))?.focus();
-  return { create: () => editGroup(), title: () => words.blocking };
+  const follow = onChange(load, change => isPolicy(change.origin) || change.origin === CATALOG);
+  return {
+    reload: load,
+    update: follow,
+    close: () => void (isClosed = true),
+    create: () => editGroup(),
+    title: () => words.blocking,
+  };
 }

@@ -1,6 +1,6 @@
 /** Who changed what, and how do I take it back? */
 
-import { live } from "./api.js";
+import { live, onChange } from "./api.js";
 import { make, renew } from "./dom.js";
 import { diary, older } from "./diary.js";
 import { conflicts, heldFile, settle } from "./settle.js";
@@ -9,6 +9,8 @@ import { words } from "./words.js";
 
 /** How many changes come at once. */
 const PAGE = 50;
+/** The most changes that the API returns at once. */
+const MAX_PAGE = 500;
 
 /** @param {HTMLElement} main @param {import("./main.js").Place} place */
 export function open(main, place) {
@@ -19,18 +21,19 @@ export function open(main, place) {
   let toDecide = [];
   let isAll = false;
   let turn = 0;
-  let newest = live.state?.changes[0]?.number;
 
-  async function load(more = false) {
+  async function load(more = false, limit = PAGE) {
     const mine = ++turn;
     const until = wanted.day ? new Date(`${wanted.day}T23:59:59`).getTime() : undefined;
-    const found = await older({ who: wanted.who, text: wanted.text, until, limit: PAGE, before: more ? changes?.at(-1)?.number : undefined }).catch(() => []);
+    const found = await older({ who: wanted.who, text: wanted.text, until, limit, before: more ? changes?.at(-1)?.number : undefined }).catch(() => []);
     if (mine !== turn) return;
-    isAll = found.length < PAGE;
+    isAll = found.length < limit;
     changes = more && changes ? [...changes, ...found] : found;
     toDecide = await conflicts().catch(() => []);
+    if (mine !== turn) return;
     show();
-    if (!more && place.params.has("number")) document.getElementById(`change-${place.params.get("number")}`)?.scrollIntoView({ block: "center" });
+    if (place.params.has("number")) document.getElementById(`change-${place.params.get("number")}`)?.scrollIntoView({ block: "center" });
+    place.params.delete("number");
   }
   /** @param {"who" | "text" | "day"} key */
   const change = key => (/** @type {Event} */ event) => {
@@ -54,13 +57,11 @@ export function open(main, place) {
   }
   show();
   load();
+  const reload = () => load(false, Math.min(MAX_PAGE, Math.max(PAGE, changes?.length ?? 0)));
   return {
-    /** @param {import("./api.js").State} state */
-    update(state) {
-      const last = state.changes[0]?.number;
-      if (last !== newest && (changes?.length ?? 0) <= PAGE) load();
-      newest = last;
-    },
+    reload,
+    update: onChange(reload),
+    close: () => void turn++,
     title: () => words.changesTitle,
   };
 }

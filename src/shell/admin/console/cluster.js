@@ -1,9 +1,10 @@
 /** How is it set up, and who may do what? */
 
-import { get, live, now, post, token } from "./api.js";
+import { get, live, now, onChange, post, token } from "./api.js";
 import { bold, make, prose, renew, text, unseen } from "./dom.js";
 import { ago, count, path, took } from "./format.js";
 import { people } from "./access.js";
+import { CATALOG } from "./diary.js";
 import { act, ask, close, confirm, refuse } from "./login.js";
 import { conditionOf, rateOf } from "./now.js";
 import { save, say } from "./tray.js";
@@ -33,11 +34,15 @@ export function open(main) {
   /** @type {import("./types").UpstreamReport[]} */
   let upstreams = [];
   let isAll = false;
+  let isClosed = false;
+  let turn = 0;
   const access = people(() => show());
 
   async function load() {
+    const mine = ++turn;
     const [all, resolver] = await Promise.all([
       get("/v1/settings").catch(() => ({ settings: [] })), get("/v1/resolver").catch(() => ({ upstreams: [] }))]);
+    if (mine !== turn) return;
     settings = all.settings;
     upstreams = resolver.upstreams;
     show();
@@ -52,7 +57,6 @@ export function open(main) {
     const done = await save(() => post("/v1/settings", { ...request, accept_loss: true }), (/** @type {import("./types").ChangedSetting} */ changed) => [
       text`${bold(changed.change.key)} ${changed.change.value ? `= ${changed.change.value}` : words.notSetAnyMore}. `, words.usedBy(changed.used_by.length),
       changed.others.map(other => ` ${other.node}: ${other.problem ?? words.usesOther(other.value)}.`)]);
-    load();
     return Boolean(done);
   }
 
@@ -150,7 +154,7 @@ export function open(main) {
 
   function show() {
     const state = live.state;
-    if (!state) return;
+    if (!state || isClosed) return;
     const addresses = (state.overview.service ?? []).map(address => address.address);
     // The sessions are the same for each address.
     const routers = state.overview.service?.[0]?.routers ?? [];
@@ -178,8 +182,19 @@ export function open(main) {
           make("div", {}, make("p", { class: "say calm" }, word(it.key)), make("p", { class: "soft small" }, prose(it.help))), make("p", { class: "by" }, it.change && ago(it.change.changed_ms, now()))))));
   }
   show();
-  load();
-  access.load();
-  return { update: show, create: invite, title: () => words.clusterTitle(live.state?.members.length ?? 1, []) };
+  const reload = () => Promise.all([load(), access.load()]);
+  reload();
+  const follow = onChange(reload, it => it.origin === CATALOG);
+  return {
+    reload,
+    /** @param {import("./api.js").State} state */
+    update(state) {
+      follow(state);
+      show();
+    },
+    close: () => void (isClosed = true),
+    create: invite,
+    title: () => words.clusterTitle(live.state?.members.length ?? 1, []),
+  };
 }
 

@@ -4,7 +4,7 @@ import { get, live, now, post, query } from "./api.js";
 import { bold, draw, make, unseen } from "./dom.js";
 import { clock, dayOf, path, plain } from "./format.js";
 import { act, confirm, refuse } from "./login.js";
-import { say } from "./tray.js";
+import { reloadView, say } from "./tray.js";
 import { words } from "./words.js";
 
 /** @typedef {import("./types").ZoneChange} Change */
@@ -33,7 +33,7 @@ function namesIn(change) {
 const linkTo = zone => make("a", { href: `#zones/${path(zone)}` }, plain(zone));
 
 /** Whether a zone says what is blocked. @param {string} zone */
-const isPolicy = zone => zone === "rpz." || /^[^.]+\.(group|list)\.$/.test(zone);
+export const isPolicy = zone => zone === "rpz." || /^[^.]+\.(group|list)\.$/.test(zone);
 
 /** What a change of a policy zone does, in the words of people. @param {Change} change @returns {string[]} */
 function decisions(change) {
@@ -82,8 +82,8 @@ export const difference = (lines, more = 0) =>
 const hasWayBack = change =>
   change.set || change.what === "deleted" || (change.what === "edit" && isByPerson(change)) || (change.what === "created" && isByPerson(change));
 
-/** Takes a change back, whatever it was. @param {Change} change */
-export async function undoChange(change) {
+/** Takes a change back, whatever it was. @param {Change} change @param {string} [deleted] a zone that was deleted with it */
+export async function undoChange(change, deleted) {
   const zone = `/v1/zones/${path(change.origin)}`;
   /** @param {boolean} isAccepted */
   const job = isAccepted => {
@@ -97,11 +97,13 @@ export async function undoChange(change) {
   try {
     const done = await act(job);
     if (done === undefined) return;
+    if (deleted) await post(`/v1/zones/${path(deleted)}/restore`);
     const stays = done?.stays?.length ? [" ", words.staysAsItIs(done.stays.join(", "))] : [];
     say([words.takenBack, " ", sentence(change), ".", stays]);
   } catch (error) {
     refuse(error);
   }
+  reloadView();
 }
 
 /** One change. @param {Change} change */

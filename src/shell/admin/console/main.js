@@ -11,7 +11,7 @@ import { mark } from "./vine.js";
 import { words } from "./words.js";
 
 /** @typedef {{ name: string, rest: string[], params: URLSearchParams }} Place */
-/** @typedef {{ update?: (state: import("./api.js").State) => void, close?: () => void, create?: () => void, hasDrafts?: () => boolean, title: () => string }} View */
+/** @typedef {{ reload: () => void, update?: (state: import("./api.js").State) => void, close?: () => void, create?: () => void, hasDrafts?: () => boolean, title: () => string }} View */
 
 /** The first view comes with the page, and the others soon after. @type {Record<string, () => Promise<{ open: (main: HTMLElement, place: Place) => View }>>} */
 const VIEWS = {
@@ -152,6 +152,7 @@ function key(event) {
 }
 
 addEventListener("hashchange", route);
+addEventListener("saved", () => view?.reload());
 addEventListener("keydown", key);
 addEventListener("beforeunload", event => {
   if (view?.hasDrafts?.()) event.preventDefault();

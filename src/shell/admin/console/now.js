@@ -1,6 +1,6 @@
 /** Is everything well, and what happened? */
 
-import { get, live, now, post, query } from "./api.js";
+import { get, live, now, onChange, post, query } from "./api.js";
 import { byId, make, prose, renew, text, bold } from "./dom.js";
 import { diary, isByPerson, sentence } from "./diary.js";
 import { count, took } from "./format.js";
@@ -137,6 +137,19 @@ export function open(main) {
     byId("main").removeAttribute("aria-busy");
   }
   show();
-  return { update: show, close: () => void (isClosed = true), title: () => `${live.state?.overview.is_well ? "" : "! "}${words.capital(live.state?.overview.summary ?? "")}` };
+  const findConflicts = onChange(async () => {
+    toDecide = await conflicts().catch(() => []);
+    if (!isClosed) show();
+  });
+  return {
+    reload: ask,
+    /** @param {import("./api.js").State} state */
+    update(state) {
+      findConflicts(state);
+      show();
+    },
+    close: () => void (isClosed = true),
+    title: () => `${live.state?.overview.is_well ? "" : "! "}${words.capital(live.state?.overview.summary ?? "")}`,
+  };
 }
 

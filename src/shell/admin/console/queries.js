@@ -117,6 +117,12 @@ export function open(main, place) {
     opened = id;
     why = () => make("p", { class: "soft" }, words.asking);
     show();
+    await loadReason(line);
+  }
+
+  /** @param {Line} line */
+  async function loadReason(line) {
+    const id = idOf(line);
     const [found, blocking] = await Promise.all([
       get(`/v1/explain/${path(line.name)}${query({ type: line.rtype, client: line.client })}`).catch(error => error),
       get("/v1/devices").catch(() => null)]);
@@ -202,10 +208,18 @@ export function open(main, place) {
     event.preventDefault();
     const form = new FormData(/** @type {HTMLFormElement} */ (event.target));
     save(() => post("/v1/changes", { wait: "all", changes: [
-      { setting: { key: "queries.addresses", value: [String(form.get("addresses"))] } }, { setting: { key: "queries.keep", value: [String(form.get("time"))] } }] }), () => words.keptFromNow).then(load);
+      { setting: { key: "queries.addresses", value: [String(form.get("addresses"))] } }, { setting: { key: "queries.keep", value: [String(form.get("time"))] } }] }), () => words.keptFromNow);
   };
 
+  /** The list stays in place while the user reads the reason for one of its answers. */
+  function reload() {
+    const line = report?.queries.find(it => idOf(it) === opened);
+    if (line) loadReason(line);
+    else if (live.session?.sees_queries) load();
+  }
+
   function show() {
+    if (isClosed) return;
     const isKept = report?.nodes.some(node => node.since_ms !== null);
     if (!live.session?.sees_queries) {
       renew(main, make("h1", { class: "title" }, words.queries), make("p", { class: "lead" }, prose(live.session?.who ? words.noRightForQueries : words.logInForQueries)));
@@ -244,5 +258,5 @@ export function open(main, place) {
     const name = place.params.get("why");
     if (name) askAll(name, "A", "");
   } else if (place.params.get("why")) askAll(String(place.params.get("why")), "A", "");
-  return { close: () => void (isClosed = true), title };
+  return { reload, close: () => void (isClosed = true), title };
 }

@@ -1,8 +1,8 @@
 /** Says what was saved, and takes it back until the next change. */
 
-import { get, live, now } from "./api.js";
+import { get, live } from "./api.js";
 import { byId, make, renew } from "./dom.js";
-import { undoChange } from "./diary.js";
+import { isPolicy, undoChange } from "./diary.js";
 import { act, refuse } from "./login.js";
 import { words } from "./words.js";
 
@@ -10,6 +10,9 @@ import { words } from "./words.js";
 let undoLast = null;
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let hiding;
+
+/** Makes the open view load its data again, after a change or an undo. */
+export const reloadView = () => void dispatchEvent(new Event("saved"));
 
 /** Takes back the last change that was made here. */
 export const undo = () => undoLast?.();
@@ -37,10 +40,13 @@ export const hide = () => renew(byId("tray"));
  * @returns {Promise<T | undefined>}
  */
 export async function save(job, describe) {
-  const began = now() - 3000;
+  let before = Infinity;
   let done;
   try {
-    done = await act(job);
+    done = await act(async isAccepted => {
+      before = await get("/v1/changes?limit=1").then(changes => changes[0]?.number ?? -1, () => Infinity);
+      return job(isAccepted);
+    });
   } catch (error) {
     refuse(error);
     return undefined;
@@ -48,12 +54,15 @@ export async function save(job, describe) {
   if (done === undefined) return undefined;
   const said = [describe(done), " ", spread(/** @type {any} */ (done))];
   say(said);
+  reloadView();
   try {
-    // The newest change of this person is the one that was just made.
-    const changes = await get("/v1/changes?limit=5");
-    const own = changes.find((/** @type {import("./types").ZoneChange} */ change) =>
-      change.at_ms >= began && change.via !== "system" && (change.who ?? "") === (live.session?.who ?? ""));
-    if (own) say(said, () => undoChange(own));
+    // A request that changed nothing must not offer to undo an earlier change.
+    const changes = /** @type {import("./types").ZoneChange[]} */ (await get("/v1/changes?limit=10"));
+    const [own, earlier] = changes.filter(change => change.number > before && change.via !== "system" && (change.who ?? "") === (live.session?.who ?? ""));
+    // The removal of a list or a group is an edit, followed by the deletion of its zone. A list's zone is downloaded again.
+    const isRemoval = earlier && own.what === "deleted" && isPolicy(own.origin);
+    if (isRemoval) say(said, () => undoChange(earlier, own.origin.endsWith(".group.") ? own.origin : undefined));
+    else if (own) say(said, () => undoChange(own));
   } catch {
     /* It is saved all the same, and the history has it. */
   }

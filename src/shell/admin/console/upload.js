@@ -5,7 +5,7 @@ import { bold, make, prose } from "./dom.js";
 import { difference } from "./diary.js";
 import { path, plain } from "./format.js";
 import { act, ask, close, refuse } from "./login.js";
-import { say } from "./tray.js";
+import { reloadView, say } from "./tray.js";
 import { words } from "./words.js";
 
 /** The zone that a file is about: the name in `$ORIGIN` or before the SOA record, or else the file's own name. @param {string} name @param {string} content */
@@ -71,6 +71,7 @@ async function offer(file, content, known) {
         if (!made) return;
         close();
         say(isKnown ? words.deployed(plain(zone())) : words.created(plain(zone())));
+        reloadView();
         location.hash = `#zones/${path(zone())}`;
       } catch (error) {
         refuse(error);

@@ -1,6 +1,6 @@
 /** One zone: its records, changed in place, several as one edit. */
 
-import { Refused, get, live, now, post, query } from "./api.js";
+import { Refused, get, live, now, onChange, post, query } from "./api.js";
 import { bold, make, prose, renew } from "./dom.js";
 import { difference } from "./diary.js";
 import { ago, path, plain, within } from "./format.js";
@@ -46,17 +46,19 @@ export function open(main, place) {
   /** @type {string[]} */
   let doubts = [];
   let turn = 0;
+  let isClosed = false;
 
-  async function load(more = false) {
+  async function load(more = false, limit = 100) {
     const mine = ++turn;
     try {
-      const next = await get(`${url}/records${query({ ...wanted, after: more ? page?.after : undefined })}`);
+      const next = await get(`${url}/records${query({ ...wanted, limit, after: more ? page?.after : undefined })}`);
       if (mine !== turn) return;
       page = more && page ? { ...next, rows: [...page.rows, ...next.rows] } : next;
       problem = "";
       await findRivals();
     } catch (error) {
       problem = /** @type {Error} */ (error).message;
+      if (error instanceof Refused && error.status === 404) page = null;
     }
     show();
   }
@@ -76,6 +78,8 @@ export function open(main, place) {
     zone = found?.zones.find((/** @type {import("./types").ZoneRow} */ it) => it.origin === origin);
     show();
   };
+  /** Loads the zone again, with as many records as are shown. */
+  const reload = () => Promise.all([load(false, Math.max(100, page?.rows.length ?? 0)), about()]);
 
   /** The lines of the edit. */
   function lines() {
@@ -121,10 +125,10 @@ export function open(main, place) {
       drafts.clear();
       added = [];
       rivals = [];
-      await load();
+      await reload();
       const undo = () => act(() => post(`${url}/undo${query({ serial: done.serial, log_of: live.state?.node })}`)).then(undone => {
         if (undone) say(words.takenBack);
-        load();
+        reload();
       }, refuse);
       say([words.savedRecords(plain(origin), done.changes.length), " ", done.spread ? (done.spread.seen >= done.spread.live ? words.onAllNodes(done.spread.live) : words.onSomeNodes(done.spread.seen, done.spread.live)) : "",
         done.warnings?.map((/** @type {string} */ warning) => [" ", ...prose(warning)])], undo);
@@ -264,10 +268,10 @@ export function open(main, place) {
   };
   const adopt = async () => {
     if (await confirm(words.adopt(plain(origin)), words.takeOver)) await save(() => removeSignatures("adopt"), () => words.adopted(plain(origin)));
-    about();
   };
 
   function show() {
+    if (isClosed) return;
     const count = page?.records ?? 0;
     renew(main,
       make("div", { class: "head" }, make("h1", { class: "title" }, page ? words.hasRecords(plain(origin), count) : plain(origin)),
@@ -288,7 +292,7 @@ export function open(main, place) {
       make("section", {},
         !zone?.mirrored && !zone?.signed && make("form", { class: "new-record", onsubmit: add, autocomplete: "off" },
           make("label", { class: "field" }, words.newRecord, make("input", { id: "new-record", placeholder: "app 300 A 192.0.2.7", autocapitalize: "none", spellcheck: "false", "aria-invalid": mistake ? "true" : null }))),
-        !page ? waiting(6) : make("table", { class: "rows fold" },
+        !page ? !problem && waiting(6) : make("table", { class: "rows fold" },
           make("thead", {}, make("tr", {}, make("th", {}, words.name), make("th", {}, words.type), make("th", { class: "number" }, words.ttl), make("th", {}, words.data), make("th", {}, words.changedBy), make("td", {}))),
           make("tbody", {}, page.rows.map((row, index, rows) => line(row, rows[index - 1])))),
         page && page.found === 0 && make("p", { class: "more" }, words.nothingFound),
@@ -296,17 +300,11 @@ export function open(main, place) {
       make("div", { id: "pending", "data-key": "pending" }, pending()));
   }
   show();
-  load();
-  about();
-  const newest = (/** @type {import("./api.js").State | null} */ state) => state?.changes.find(it => it.origin === origin)?.number;
-  let seen = newest(live.state);
+  reload();
   return {
-    /** @param {import("./api.js").State} state */
-    update(state) {
-      const change = newest(state);
-      if (change !== seen && (page?.rows.length ?? 0) <= 100) load();
-      seen = change;
-    },
+    reload,
+    update: onChange(reload, change => change.origin === origin),
+    close: () => void (isClosed = true),
     create: () => /** @type {HTMLElement | null} */ (main.querySelector("#new-record"))?.focus(),
     hasDrafts: () => drafts.size + added.length > 0,
     title: () => (page ? words.hasRecords(plain(origin), page.records) : plain(origin)),

@@ -1,6 +1,6 @@
 /** Which names do we serve, and who wrote them? */
 
-import { get, live, now, post, query } from "./api.js";
+import { get, live, now, onChange, post, query } from "./api.js";
 import { bold, make, prose, renew } from "./dom.js";
 import { ago, count, path, plain } from "./format.js";
 import { ask, close } from "./login.js";
@@ -52,12 +52,11 @@ export function open(main, place) {
   /** @type {import("./types").ZonesPage | null} */
   let page = null;
   let turn = 0;
-  let seen = live.state?.changes[0]?.number;
 
-  async function load(more = false) {
+  async function load(more = false, limit = 100) {
     const mine = ++turn;
     const skip = more && page ? page.zones.length : 0;
-    const next = await get(`/v1/find/zones${query({ ...wanted, skip })}`);
+    const next = await get(`/v1/find/zones${query({ ...wanted, skip, limit })}`);
     if (mine !== turn) return;
     page = more && page ? { ...next, zones: [...page.zones, ...next.zones] } : next;
     show();
@@ -105,13 +104,11 @@ export function open(main, place) {
   show();
   load();
   if (place.params.has("new")) newZone();
+  const reload = () => load(false, Math.max(100, page?.zones.length ?? 0));
   return {
-    /** @param {import("./api.js").State} state */
-    update(state) {
-      const newest = state.changes[0]?.number;
-      if (newest !== seen && (page?.zones.length ?? 0) <= 100) load();
-      seen = newest;
-    },
+    reload,
+    update: onChange(reload),
+    close: () => void turn++,
     create: newZone,
     title: () => (page ? words.zonesTitle(page.total) : words.zones),
   };
