@@ -2,8 +2,8 @@
 
 import { get, live, now, onChange, post } from "./api.js";
 import { bold, make, prose, renew, text } from "./dom.js";
-import { ago, count, plain } from "./format.js";
-import { ask, close, refuse } from "./login.js";
+import { ago, count, freeName, plain, shortClient } from "./format.js";
+import { ask, close, confirm, refuse } from "./login.js";
 import { save } from "./tray.js";
 import { waiting } from "./vine.js";
 import { CATALOG, grape, isPolicy } from "./diary.js";
@@ -23,10 +23,37 @@ const zoneOf = group => (group ? `${encodeURIComponent(group)}.group` : "rpz");
 /** @returns {Promise<Report>} */
 const blockingReport = () => get("/v1/blocking");
 
-/** A short name for a list, from its address. @param {string} source */
-function nameOf(source) {
-  const file = source.split(/[?#]/)[0].split("/").filter(Boolean).pop() ?? "list";
-  return file.toLowerCase().replace(/\.[a-z0-9]+$/, "").replace(/[^a-z0-9-]+/g, "-").replace(/^-+|-+$/g, "").slice(0, 40) || "list";
+/** The file name in the address of a list, without its extension. @param {string} source */
+const fileOf = source => (source.split(/[?#]/)[0].split("/").filter(Boolean).pop() ?? "").replace(/\.[a-z0-9]+$/i, "");
+
+/** Whether a list counts for a group: set there, because everybody has it, or not. @param {Report} report @param {List} it @param {string} group */
+function has(report, it, group) {
+  if (!group) return it.groups.length === 0 ? "own" : "no";
+  if (it.groups.includes(group)) return "own";
+  return it.groups.length === 0 && !report.groups.find(one => one.name === group)?.exempt ? "common" : "no";
+}
+
+/**
+ * Gives a list to a group, or takes it away. This edits only the record with the list's groups: `/v1/blocklists` replaces the
+ * whole list, and needs its source, which may be a secret URL or a file that only an administrator may name.
+ * @param {string} name @param {string} group @param {boolean} isWanted
+ */
+async function assignList(name, group, isWanted) {
+  const before = (await blockingReport()).lists.find(it => it.name === name)?.groups;
+  if (!before) throw new Error(words.listIsGone(name));
+  if (group && before.length === 0) throw new Error(words.listOfAllButExempt(name, group));
+  const groups = group ? [...before.filter(one => one !== group), ...(isWanted ? [group] : [])] : [];
+  if (!isWanted && groups.length === 0) throw new Error(words.listNeedsSomebody(name));
+  const edit = groups.length ? `replace ${name}.rpz-scope TXT ${groups.join(" ")}` : `delete ${name}.rpz-scope TXT`;
+  return post("/v1/zones/rpz/records", { lines: edit, note: `blocklist ${name}`, wait: "all" });
+}
+
+/** Adds a list under a name that no other list has. @param {string} source @param {string} group */
+async function subscribe(source, group) {
+  const report = await blockingReport();
+  const same = report.lists.find(it => it.source === source && !it.hours && has(report, it, group) !== "no");
+  if (same) throw new Error(words.listExists(same.name));
+  return post("/v1/blocklists?wait=all", { name: freeName(fileOf(source), report.lists, "list"), source, groups: group ? [group] : [] });
 }
 
 /** @param {HTMLElement} main @param {import("./main.js").Place} place */
@@ -57,10 +84,18 @@ export function open(main, place) {
       const seen = live.session?.sees_queries ? (await get("/v1/devices")).devices : [];
       if (mine !== turn) return;
       [report, names, devices, problem] = [next, found.flat(), seen, ""];
+      // The selected group may have been removed.
+      for (const values of [form, pause, list]) if (!zones.includes(values.group)) values.group = "";
     } catch (error) {
       problem = /** @type {Error} */ (error).message;
     }
     show();
+  }
+  /** Empties a field after its value was saved. @param {Record<string, string>} values @param {string} key @param {string} id */
+  function clear(values, key, id) {
+    values[key] = "";
+    const field = /** @type {HTMLInputElement | null} */ (document.getElementById(id));
+    if (field) field.value = "";
   }
   const said = (/** @type {string} */ usual) => (/** @type {{ message?: string }} */ done) => done?.message?.trim() || usual;
 
@@ -71,38 +106,22 @@ export function open(main, place) {
     if (!wanted.length) return;
     const hours = form.from && form.to ? { from: form.from, to: form.to } : undefined;
     const done = await save(() => post(`/v1/zones/${zoneOf(form.group)}/${form.action}?wait=all`, { names: wanted, hours }), said(words.done));
-    if (done) form.name = "";
-    show();
+    if (done) clear(form, "name", "block-name");
   }
 
-  /** Whether a list counts for a group: set there, because everybody has it, or not. @param {List} it @param {string} group */
-  function has(it, group) {
-    if (!group) return it.groups.length === 0 ? "own" : "no";
-    if (it.groups.includes(group)) return "own";
-    return it.groups.length === 0 && !report?.groups.find(one => one.name === group)?.exempt ? "common" : "no";
-  }
-  /** Gives a list to a group, or takes it away. @param {List} it @param {string} group */
-  const toggle = (it, group) => {
-    const present = has(it, group);
-    const others = it.groups.filter(one => one !== group);
-    if (group && present === "common") return refuse(words.listOfAll(it.name, group));
-    if (!group && present === "own") return refuse(words.listNeedsSomebody(it.name));
-    if (group && present === "own" && others.length === 0) return refuse(words.listNeedsSomebody(it.name));
-    const groups = !group ? [] : present === "own" ? others : [...others, group];
-    // A password in the address is not shown to everybody.
-    const source = async () => (it.source.includes("...") ? get(`/v1/blocklists/${encodeURIComponent(it.name)}/url`) : it.source);
-    return save(async () => post("/v1/blocklists?wait=all", { name: it.name, source: await source(), groups }), said(words.done));
-  };
-  /** @param {List} it */
-  const listRow = it => {
-    const groups = ["", ...(report?.groups ?? []).map(group => group.name)];
+  /** @param {List} it @param {string} group @param {ReturnType<typeof has>} state */
+  const toggle = (it, group, state) =>
+    state === "common" ? refuse(words.listOfAll(it.name, group)) : save(() => assignList(it.name, group, state === "no"), () => words.done);
+  /** @param {Report} all @param {List} it */
+  const listRow = (all, it) => {
+    const groups = ["", ...all.groups.map(group => group.name)];
     return make("tr", { "data-key": it.name },
       make("th", { scope: "row" }, make("span", { class: "name" }, it.name), it.hours && [" ", make("span", { class: "tag" }, it.hours)], " ", make("span", { class: "soft small wide-only" }, it.source),
         it.problem && make("p", { class: "soft small" }, prose(it.problem))),
       groups.map(group => {
-        const state = has(it, group);
+        const state = has(all, it, group);
         const whom = group || words.everybody;
-        return make("td", {}, make("button", { class: "tick", type: "button", "aria-pressed": String(state !== "no"), "aria-label": state === "common" ? words.listAsAll(it.name, whom) : words.listFor(it.name, whom), onclick: () => toggle(it, group) },
+        return make("td", {}, make("button", { class: "tick", type: "button", "aria-pressed": String(state !== "no"), "aria-label": state === "common" ? words.listAsAll(it.name, whom) : words.listFor(it.name, whom), onclick: () => toggle(it, group, state) },
           state === "own" ? grape(true) : make("span", { class: "soft", "aria-hidden": "true" }, state === "common" ? "✓" : "·")));
       }),
       make("td", { class: "number wide-only" }, it.rules === null ? "–" : count(it.rules)), make("td", { class: "number soft wide-only" }, it.read_ms ? ago(it.read_ms, now()) : "–"),
@@ -114,23 +133,26 @@ export function open(main, place) {
     event.preventDefault();
     const source = list.source.trim();
     if (!source) return;
-    const done = await save(() => post("/v1/blocklists?wait=all", { name: nameOf(source), source, groups: list.group ? [list.group] : [] }), said(words.done));
-    if (done) list.source = "";
-    show();
+    if (await save(() => subscribe(source, list.group), said(words.done))) clear(list, "source", "list-source");
   }
 
   /** Makes a group, or changes it. @param {import("./types").GroupReport} [group] */
   function editGroup(group) {
     const name = make("input", { class: "plain-input", required: true, value: group?.name ?? "", disabled: Boolean(group), autocapitalize: "none", spellcheck: "false" });
     const clients = make("textarea", { class: "plain-input", rows: 5, spellcheck: "false", placeholder: "kitchen-tablet\n192.0.2.0/24" });
-    clients.value = [...(group?.devices ?? []), ...(group?.clients ?? []).map(client => client.replace(/\/(32|128)$/, ""))].join("\n");
+    clients.value = [...(group?.devices ?? []), ...(group?.clients ?? []).map(shortClient)].join("\n");
     const exempt = make("input", { type: "checkbox" });
     exempt.checked = group?.exempt ?? false;
     /** @param {Event} event */
     const submit = async event => {
       event.preventDefault();
       const request = { name: name.value.trim(), clients: clients.value.split(/[\s,]+/).filter(Boolean), exempt: exempt.checked };
-      if (await save(() => post("/v1/groups?wait=all", request), said(words.done))) close();
+      const store = async () => {
+        const isTaken = !group && (await blockingReport()).groups.some(it => it.name === request.name.toLowerCase());
+        if (isTaken) throw new Error(words.groupExists(request.name));
+        return post("/v1/groups?wait=all", request);
+      };
+      if (await save(store, said(words.done))) close();
     };
     const remove = async () => {
       close();
@@ -150,7 +172,10 @@ export function open(main, place) {
     /** @param {Event} event */
     const submit = async event => {
       event.preventDefault();
-      if (await save(() => post("/v1/devices?wait=all", { device: mark, name: name.value.trim() }), said(words.done))) close();
+      const wanted = name.value.trim().toLowerCase();
+      const isTaken = !device.is_named && devices.some(it => it.is_named && it.name === wanted);
+      if (isTaken && !(await confirm(words.deviceExists(wanted)))) return;
+      if (await save(() => post("/v1/devices?wait=all", { device: mark, name: wanted }), said(words.done))) close();
     };
     ask(words.nameOfDevice(mark), make("form", { onsubmit: submit }, make("label", { class: "field more" }, words.name, name),
       make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt))));
@@ -186,7 +211,7 @@ export function open(main, place) {
       make("section", {}, make("h2", {}, words.whoHasWhich),
         !report ? (problem ? null : waiting(4)) : report.lists.length > 0 && make("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": words.whoHasWhich }, make("table", { class: "rows matrix" },
           make("thead", {}, make("tr", {}, make("th", {}, words.list), Object.values(whom).map(one => make("th", {}, one)), make("th", { class: "number wide-only" }, words.names), make("th", { class: "number wide-only" }, words.read), make("td", {}))),
-          make("tbody", {}, report.lists.map(listRow)))),
+          make("tbody", {}, report.lists.map(listRow.bind(null, report))))),
         report && report.lists.length > 0 && make("p", { class: "more soft" }, grape(true), ` ${words.setHere}`),
         make("form", { class: "say calm", "aria-label": words.addList, onsubmit: addList }, `${words.addTheList} `,
           make("input", { id: "list-source", "aria-label": words.address, placeholder: "https://…", size: 28, value: list.source, autocapitalize: "none", spellcheck: "false", oninput: take(list, "source") }), ` ${words.for} `,

@@ -21,6 +21,18 @@ export function within(name, zone) {
   return name.endsWith(above) && name !== above ? name.slice(0, -above.length) : name;
 }
 
+/** A valid name for a list or a group that is derived from a text and is not taken yet. @param {string} source @param {{ name: string }[]} taken @param {string} fallback */
+export function freeName(source, taken, fallback) {
+  const stem = source.toLowerCase().replace(/[^a-z0-9-]+/g, "-").slice(0, 40).replace(/^-+|-+$/g, "") || fallback;
+  const names = new Set(taken.map(it => it.name));
+  let name = stem;
+  for (let number = 2; names.has(name); number++) name = `${stem}-${number}`;
+  return name;
+}
+
+/** A client of a group. A single address has no prefix length, but an IPv6 /32 is a network. @param {string} network */
+export const shortClient = network => network.replace(network.includes(":") ? /\/128$/ : /\/32$/, "");
+
 /** A part of a path. Browsers drop a dot that stands alone. @param {string} name */
 export const path = name => (name === "." ? "@" : encodeURIComponent(name).replace(/\./g, "%2E"));
 

@@ -2,7 +2,7 @@
 
 import { get, live, now, post, query } from "./api.js";
 import { bold, make, prose, renew } from "./dom.js";
-import { count, path, plain, second, took } from "./format.js";
+import { count, freeName, path, plain, second, shortClient, took } from "./format.js";
 import { refuse } from "./login.js";
 import { save } from "./tray.js";
 import { bars, waiting } from "./vine.js";
@@ -21,6 +21,14 @@ const cell = value => {
   const written = String(value ?? "");
   return `"${(/^[=+\-@\t\r]/.test(written) ? `'${written}` : written).replace(/"/g, '""')}"`;
 };
+
+/** Allows a name for one client, through a group that has no other client. @param {string} name @param {string} client */
+async function allowForClient(name, client) {
+  const { groups } = /** @type {import("./types").BlockingReport} */ (await get("/v1/blocking"));
+  const own = groups.find(it => [...it.devices, ...it.clients.map(shortClient)].join() === client);
+  const group = own?.name ?? freeName(client, groups, "client");
+  return post("/v1/changes", { wait: "all", changes: [{ group: { name: group, add: [client] } }, { allow: { names: [name], group } }] });
+}
 
 /** @param {HTMLElement} main @param {import("./main.js").Place} place */
 export function open(main, place) {
@@ -93,8 +101,7 @@ export function open(main, place) {
     const client = line.device ?? line.client;
     /** @param {string} zone @param {string} whom */
     const allow = (zone, whom) => () => save(() => post(`/v1/zones/${zone}/allow?wait=all`, { names: [name] }), done => done.message || words.allowed(name, whom));
-    const forClient = () => save(() => post("/v1/changes", { wait: "all", changes: [
-      { group: { name: groupOf(String(client)), add: [client] } }, { allow: { names: [name], group: groupOf(String(client)) } }] }), () => words.allowed(name, String(client)));
+    const forClient = () => save(() => allowForClient(name, String(client)), () => words.allowed(name, String(client)));
     const above = name.split(".").slice(1).join(".");
     return make("div", { class: "actions" }, make("span", {}, words.allowFor(name)),
       group ? make("button", { class: "main", type: "button", onclick: allow(`${encodeURIComponent(group)}.group`, group) }, group)
@@ -103,9 +110,6 @@ export function open(main, place) {
       above.includes(".") && make("button", { type: "button", onclick: () => save(() => post("/v1/zones/rpz/allow?wait=all", { names: [above] }), done => done.message || words.allowed(above, words.everybody)) }, words.allOf(above)),
       make("button", { type: "button", onclick: () => askAll(name, line.rtype, line.client ?? "") }, words.askAll));
   }
-
-  /** A group for one client, named after it. @param {string} client */
-  const groupOf = client => client.toLowerCase().replace(/[^a-z0-9-]+/g, "-").replace(/^-+|-+$/g, "").slice(0, 40) || "client";
 
   /** @param {Line} line */
   async function explain(line) {

@@ -13,6 +13,14 @@ import { words } from "./words.js";
 /** The timers of a new zone, as RIPE-203 recommends for small ones. */
 const TIMERS = "1 86400 7200 3600000 3600";
 
+/** Creates a secondary zone. For an existing one, the request would replace its primaries and drop its TSIG key. @param {string} zone @param {string} primary */
+async function newSecondary(zone, primary) {
+  const known = /** @type {import("./types").MirrorReport[]} */ (await get("/v1/mirrors"));
+  if (known.some(it => it.origin === zone.toLowerCase())) throw new Error(words.zoneExists(plain(zone)));
+  await post(`/v1/zones/${path(zone)}/mirror`, { primaries: [primary] });
+  return true;
+}
+
 /** Creates a zone, or lets one follow another server. */
 export function newZone() {
   const name = make("input", { class: "plain-input", id: "new-zone", required: true, placeholder: "corp.example", autocapitalize: "none", spellcheck: "false" });
@@ -31,7 +39,7 @@ export function newZone() {
     const content = `$ORIGIN ${zone}\n$TTL 3600\n@ SOA ${host} hostmaster ${TIMERS}\n@ NS ${host}\n`;
     const done = await save(
       () => (primary.value.trim()
-        ? post(`/v1/zones/${path(zone)}/mirror`, { primaries: [primary.value.trim()] }).then(() => true)
+        ? newSecondary(zone, primary.value.trim())
         : post(`/v1/zones/${path(zone)}/declare`, { content, only_create: true, wait: "all" })),
       () => (primary.value.trim() ? words.follows(plain(zone), primary.value.trim()) : words.created(plain(zone))));
     if (!done) return;
