@@ -33,6 +33,9 @@ impl Hours {
     /// Reads the hours as people write them: `20:00`, `7:00`, and `weekdays`, `weekends`, `mon,wed` or `sun-thu`. Without days,
     /// all are meant. An error says what to write instead.
     pub fn read(from: &str, to: &str, days: Option<&str>) -> Result<Hours, String> {
+        if from.is_empty() || to.is_empty() {
+            return Err("a schedule needs a start and an end, such as from 20:00 to 07:00".to_owned());
+        }
         let hours = Hours {
             from: read_time(from)? % DAY,
             to: read_time(to)? % DAY,

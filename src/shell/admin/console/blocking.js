@@ -4,6 +4,7 @@ import { get, live, now, onChange, post } from "./api.js";
 import { bold, make, prose, renew, text } from "./dom.js";
 import { ago, count, freeName, plain, shortClient } from "./format.js";
 import { ask, close, confirm, refuse } from "./login.js";
+import { clusterTimeZone, reportedHours, timeZoneNote, typedHours } from "./schedule.js";
 import { save } from "./tray.js";
 import { waiting } from "./vine.js";
 import { CATALOG, grape, isPolicy } from "./diary.js";
@@ -19,6 +20,9 @@ const SHOWN = 100;
 
 /** The zone with the names of a group, or of all clients. @param {string} group */
 const zoneOf = group => (group ? `${encodeURIComponent(group)}.group` : "rpz");
+
+/** What a rule does, from the API's description of the answer. @param {string} action */
+const effect = action => (action === "the real answer" ? bold(words.allowedWord) : action.endsWith("blocked") ? words.blocked : words.clientsGet(action));
 
 /** @returns {Promise<Report>} */
 const blockingReport = () => get("/v1/blocking");
@@ -65,6 +69,7 @@ export function open(main, place) {
   /** @type {import("./types").DeviceReport[]} */
   let devices = [];
   let problem = "";
+  let timeZone = "";
   let filter = "";
   let shown = SHOWN;
   let turn = 0;
@@ -77,13 +82,13 @@ export function open(main, place) {
     if (!live.session?.who) return;
     const mine = ++turn;
     try {
-      const next = await blockingReport();
+      const [next, zone] = await Promise.all([blockingReport(), clusterTimeZone()]);
       const zones = ["", ...next.groups.map(group => group.name)];
       const found = await Promise.all(zones.map(group => get(`/v1/zones/${zoneOf(group)}/names`).then(
         (/** @type {Named[]} */ all) => all.map(it => ({ ...it, group })), () => /** @type {Named[]} */ ([]))));
       const seen = live.session?.sees_queries ? (await get("/v1/devices")).devices : [];
       if (mine !== turn) return;
-      [report, names, devices, problem] = [next, found.flat(), seen, ""];
+      [report, names, devices, timeZone, problem] = [next, found.flat(), seen, zone, ""];
       // The selected group may have been removed.
       for (const values of [form, pause, list]) if (!zones.includes(values.group)) values.group = "";
     } catch (error) {
@@ -104,10 +109,19 @@ export function open(main, place) {
     event.preventDefault();
     const wanted = form.name.split(/[\s,]+/).filter(Boolean);
     if (!wanted.length) return;
-    const hours = form.from && form.to ? { from: form.from, to: form.to } : undefined;
-    const done = await save(() => post(`/v1/zones/${zoneOf(form.group)}/${form.action}?wait=all`, { names: wanted, hours }), said(words.done));
+    const done = await save(() => post(`/v1/zones/${zoneOf(form.group)}/${form.action}?wait=all`, { names: wanted, hours: typedHours(form.from, form.to) }), said(words.done));
     if (done) clear(form, "name", "block-name");
   }
+
+  /** Removes one rule. Other rules for the same name, with other schedules, stay. @param {Named} rule */
+  function removeRule(rule) {
+    const url = `/v1/zones/${zoneOf(rule.group)}`;
+    // Without a schedule, `unblock` removes all rules for the name.
+    const hasOthers = names.some(it => it.name === rule.name && it.group === rule.group && it.hours);
+    if (!rule.hours && hasOthers) return post(`${url}/records`, { verb: "delete", lines: `${rule.name}\n*.${rule.name}`, wait: "all" });
+    return post(`${url}/unblock?wait=all`, { names: [rule.name], hours: rule.hours ? reportedHours(rule.hours) : undefined });
+  }
+  const withZone = (/** @type {string} */ hours) => (timeZone ? `${hours} (${timeZone})` : hours);
 
   /** @param {List} it @param {string} group @param {ReturnType<typeof has>} state */
   const toggle = (it, group, state) =>
@@ -116,7 +130,7 @@ export function open(main, place) {
   const listRow = (all, it) => {
     const groups = ["", ...all.groups.map(group => group.name)];
     return make("tr", { "data-key": it.name },
-      make("th", { scope: "row" }, make("span", { class: "name" }, it.name), it.hours && [" ", make("span", { class: "tag" }, it.hours)], " ", make("span", { class: "soft small wide-only" }, it.source),
+      make("th", { scope: "row" }, make("span", { class: "name" }, it.name), it.hours && [" ", make("span", { class: "tag" }, withZone(it.hours))], " ", make("span", { class: "soft small wide-only" }, it.source),
         it.problem && make("p", { class: "soft small" }, prose(it.problem))),
       groups.map(group => {
         const state = has(all, it, group);
@@ -204,6 +218,7 @@ export function open(main, place) {
         make("input", { "aria-label": words.fromTime, placeholder: words.always, size: 5, value: form.from, oninput: take(form, "from") }), ` ${words.to} `,
         make("input", { "aria-label": words.toTime, placeholder: words.always, size: 5, value: form.to, oninput: take(form, "to") }), " ",
         make("button", { class: "main" }, words.doIt, " ", make("kbd", {}, "Enter"))),
+      timeZoneNote(timeZone),
       make("form", { class: "say calm", "aria-label": words.pause, onsubmit: (/** @type {Event} */ event) => {
         event.preventDefault();
         save(() => post("/v1/pause?wait=all", { time: pause.time, group: pause.group || null }), said(words.paused));
@@ -221,8 +236,8 @@ export function open(main, place) {
           names.length > 10 && make("input", { class: "plain-input more", "aria-label": words.filter, placeholder: words.anyName, value: filter, oninput: (/** @type {Event} */ event) => { filter = /** @type {HTMLInputElement} */ (event.target).value; show(); } }),
           found.length === 0 ? make("p", { class: "more soft" }, words.nothingYet) : make("table", { class: "rows fold" }, make("tbody", {}, found.slice(0, shown).map(it =>
             make("tr", { "data-key": `${it.group} ${it.name} ${it.hours}` }, make("th", { scope: "row", class: "name" }, plain(it.name)),
-              make("td", { class: "break" }, it.action === "allow" ? bold(words.allowedWord) : words.blocked, ` ${words.for} ${it.group || words.everybody}`, it.hours && `, ${it.hours}`),
-              make("td", { class: "number" }, make("button", { type: "button", onclick: () => save(() => post(`/v1/zones/${zoneOf(it.group)}/unblock?wait=all`, { names: [it.name] }), said(words.done)) }, words.remove, make("span", { class: "unseen" }, ` ${it.name}`))))))),
+              make("td", { class: "break" }, effect(it.action), ` ${words.for} ${it.group || words.everybody}`, it.hours && `, ${withZone(it.hours)}`),
+              make("td", { class: "number" }, make("button", { type: "button", onclick: () => save(() => removeRule(it), said(words.done)) }, words.remove, make("span", { class: "unseen" }, ` ${it.name}`))))))),
           found.length > shown && make("p", { class: "more soft" }, words.shownOf(shown, found.length), " ", make("button", { type: "button", onclick: () => { shown += SHOWN; show(); } }, words.more100))),
         make("section", {}, make("h2", {}, words.groups),
           make("table", { class: "rows" }, make("tbody", {}, (report?.groups ?? []).map(group => make("tr", { "data-key": group.name },

@@ -29,7 +29,7 @@ const FIRST: &[(&str, &str)] = files! {
 
 /// The other views.
 const LATER: &[(&str, &str)] = files! {
-    "zones.js" "zone.js" "upload.js" "queries.js" "blocking.js" "changes.js" "cluster.js" "access.js"
+    "zones.js" "zone.js" "upload.js" "queries.js" "blocking.js" "schedule.js" "changes.js" "cluster.js" "access.js"
 };
 
 fn files() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
