@@ -4,6 +4,7 @@ import { get, live, now, onChange, post } from "./api.js";
 import { bold, make, prose, renew, text } from "./dom.js";
 import { ago, count, freeName, plain, shortClient } from "./format.js";
 import { ask, close, confirm, refuse } from "./login.js";
+import { pauseNote, pausesIn } from "./pauses.js";
 import { clusterTimeZone, reportedHours, timeZoneNote, typedHours } from "./schedule.js";
 import { save } from "./tray.js";
 import { waiting } from "./vine.js";
@@ -206,11 +207,12 @@ export function open(main, place) {
       return;
     }
     const whom = Object.fromEntries([["", words.everybody], ...(report?.groups ?? []).map(group => [group.name, group.name])]);
-    const isPaused = report && !/^nothing is paused|^no pause/i.test(report.pauses) && /until|for/i.test(report.pauses);
+    const pauses = pausesIn(report?.pauses ?? "");
+    const title = !report ? words.blocking : pauses.length === 0 ? words.blockingIsOnTitle : pauses.every(it => it.group) ? words.isPausedFor(pauses.map(it => it.group)) : words.isPaused;
     const found = names.filter(it => it.name.includes(filter.toLowerCase()));
-    renew(main, make("h1", { class: "title" }, isPaused ? words.isPaused : words.blockingIsOnTitle),
-      isPaused && make("p", { class: "lead" }, report?.pauses, " ", make("button", { type: "button", onclick: () => save(() => post("/v1/pause?wait=all", {}), said(words.done)) }, words.endPause)),
-      problem && make("div", { class: "note bad" }, prose(problem)),
+    // The notes keep their places, so that the forms below keep the focus when a note comes or goes.
+    renew(main, make("h1", { class: "title" }, title),
+      make("div", {}, pauses.map(it => make("p", { class: "lead" }, pauseNote(it, true))), problem && make("div", { class: "note bad" }, prose(problem))),
       make("form", { class: "say", "aria-label": words.blockOrAllow, onsubmit: decide },
         select(words.what, words.actions, form.action, take(form, "action")), " ",
         make("input", { id: "block-name", "aria-label": words.name, placeholder: words.nameAndBelow, size: 20, value: form.name, autocapitalize: "none", spellcheck: "false", oninput: take(form, "name") }), ` ${words.for} `,
@@ -257,7 +259,12 @@ export function open(main, place) {
   const follow = onChange(load, change => isPolicy(change.origin) || change.origin === CATALOG);
   return {
     reload: load,
-    update: follow,
+    /** @param {import("./api.js").State} state */
+    update(state) {
+      follow(state);
+      // A pause that expires is not in the history.
+      if (pausesIn(report?.pauses ?? "").some(it => it.until_ms <= now())) load();
+    },
     close: () => void (isClosed = true),
     create: () => editGroup(),
     title: () => words.blocking,

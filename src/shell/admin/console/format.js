@@ -51,11 +51,16 @@ export function clock(ms) {
 /** @param {number} ms */
 export const second = ms => `${clock(ms)}:${two(new Date(ms).getSeconds())}`;
 
+/** @param {number} ms */
+export function dateOf(ms) {
+  const date = new Date(ms);
+  return `${date.getDate()} ${MONTHS[date.getMonth()]}`;
+}
+
 /** @param {number} ms @param {number} now */
 export function dayOf(ms, now) {
   const days = Math.round((new Date(now).setHours(0, 0, 0, 0) - new Date(ms).setHours(0, 0, 0, 0)) / 86400000);
-  const date = new Date(ms);
-  return days <= 0 ? "Today" : days === 1 ? "Yesterday" : `${date.getDate()} ${MONTHS[date.getMonth()]}`;
+  return days <= 0 ? "Today" : days === 1 ? "Yesterday" : dateOf(ms);
 }
 
 /** @param {number} ms @param {number} now */

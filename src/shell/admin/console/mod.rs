@@ -24,7 +24,8 @@ macro_rules! files {
 /// What the first view needs. The scripts are modules, which import each other.
 const FIRST: &[(&str, &str)] = files! {
     "tokens.css" "parts.css"
-    "main.js" "words.js" "dom.js" "format.js" "api.js" "login.js" "tray.js" "find.js" "vine.js" "diary.js" "settle.js" "now.js"
+    "main.js" "words.js" "dom.js" "format.js" "api.js" "login.js" "tray.js" "find.js" "vine.js" "diary.js" "settle.js"
+    "pauses.js" "now.js"
 };
 
 /// The other views.

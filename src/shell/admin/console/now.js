@@ -4,6 +4,7 @@ import { get, live, now, onChange, post, query } from "./api.js";
 import { byId, make, prose, renew, text, bold } from "./dom.js";
 import { diary, isByPerson, sentence } from "./diary.js";
 import { count, took } from "./format.js";
+import { pauseNote, pausesIn } from "./pauses.js";
 import { conflicts, heldFile, settle } from "./settle.js";
 import { save } from "./tray.js";
 import { leaf, share, vine } from "./vine.js";
@@ -92,6 +93,15 @@ export function open(main) {
 
   const pause = () => save(() => post("/v1/pause?wait=all", { time: "10m" }), done => done.message || words.paused);
 
+  /** Whether blocking is on, and for whom it is paused. @param {string} summary */
+  function blocking(summary) {
+    const pauses = pausesIn(summary);
+    const mayEdit = live.session?.edits || !live.session?.who;
+    const offersPause = mayEdit && pauses.every(it => it.group);
+    return [pauses.map(it => pauseNote(it, mayEdit)),
+      offersPause && [`${pauses.length ? words.blockingIsOnForOthers : words.blockingIsOn} `, make("button", { type: "button", onclick: pause }, words.pause10)]];
+  }
+
   function legend() {
     const rate = [...rates.values()].reduce((sum, node) => sum + node.rate, 0);
     const events = live.state?.changes.filter(change => change.at_ms > now() - DAY).length ?? 0;
@@ -115,7 +125,7 @@ export function open(main) {
     const isKept = hour?.nodes.some(node => node.since_ms !== null);
     renew(main,
       make("div", { class: "head" }, make("h1", { class: "title" }, overview.is_well && leaf(), words.capital(overview.summary))),
-      make("p", { class: "lead" }, service, (live.session?.edits || !live.session?.who) && [`${words.blockingIsOn} `, make("button", { type: "button", onclick: pause }, words.pause10)]),
+      make("p", { class: "lead" }, service, blocking(overview.summary)),
       overview.notices.map(notice => make("div", { class: "note", "data-key": notice }, make("span", {}, prose(notice)))),
       state.held.map(heldFile), settle(toDecide),
       state.zone_count === 0 && make("div", { class: "empty" }, make("p", { class: "lead" }, bold(words.noZones), " ", words.dropOrName),
