@@ -26,6 +26,8 @@ function elements(value) {
 }
 /** A single value without its quotes. @param {string | null | undefined} value */
 const bare = value => elements(value).join(", ");
+/** The elements of a typed list. A comma without a space belongs to its element, as in a route with two servers. @param {string} typed */
+const split = typed => typed.replace(/,$/, "").split(/,?\s+/).filter(Boolean);
 
 /** @param {HTMLElement} main */
 export function open(main) {
@@ -51,7 +53,7 @@ export function open(main) {
 
   /** Changes a setting after its effect is known. @param {Record<string, unknown>} request */
   async function change(request) {
-    const planned = await act(() => post("/v1/settings", { ...request, dry_run: true }));
+    const planned = await act(() => post("/v1/settings", { ...request, dry_run: true })).catch(refuse);
     if (!planned) return false;
     if (planned.warnings?.length && !(await confirm(planned.warnings.join("; "), words.allTheSame))) return false;
     const done = await save(() => post("/v1/settings", { ...request, accept_loss: true }), (/** @type {import("./types").ChangedSetting} */ changed) => [
@@ -60,15 +62,19 @@ export function open(main) {
     return Boolean(done);
   }
 
-  /** Asks for a value. @param {string} title @param {string} placeholder @param {(value: string) => Promise<boolean>} use @param {string} [value] @param {string} [help] */
-  function type(title, placeholder, use, value = "", help = "") {
+  /**
+   * Asks for a value.
+   * @param {string} title @param {string} placeholder @param {(value: string) => Promise<boolean>} use @param {string} [value] @param {string} [help]
+   * @param {import("./dom.js").Child} [further] another button
+   */
+  function type(title, placeholder, use, value = "", help = "", further = null) {
     const input = make("input", { class: "plain-input", id: "value", placeholder, value, autocapitalize: "none", spellcheck: "false" });
     ask(title, make("form", { onsubmit: async (/** @type {Event} */ event) => {
       event.preventDefault();
       close();
       if (!(await use(input.value.trim()))) input.select();
     } }, help && make("p", { class: "soft" }, prose(help)), make("label", { class: "field more" }, words.value, input),
-      make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt))));
+      make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt), further)));
     input.focus();
   }
 
@@ -79,13 +85,20 @@ export function open(main) {
       found.map(element => [make("button", { class: "word", type: "button", "data-key": element, onclick: async () => {
         if (await confirm(words.removeElement(element), words.remove)) change({ key, remove: [element] });
       } }, element, more(element), unseen(words.removeIt)), " "]),
-      make("button", { class: "word", type: "button", id: `add-${key.replace(".", "-")}`, "aria-label": words.addTo(key), onclick: () => type(words.addTo(key), example, value => change({ key, add: value.split(/\s+/) }), "", setting(key)?.help) }, "+"),
+      make("button", { class: "word", type: "button", id: `add-${key.replace(".", "-")}`, "aria-label": words.addTo(key), onclick: () => type(words.addTo(key), example, async value => split(value).length > 0 && change({ key, add: split(value) }), "", setting(key)?.help) }, "+"),
     ];
   }
-  /** A single value that one can change. @param {string} key @param {string} [usual] */
-  const word = (key, usual = words.asUsual) => {
+  /** Asks for the whole value of a setting. An empty list is a value, and need not be the default. @param {string} key */
+  function edit(key) {
     const found = setting(key);
-    return make("button", { class: "word", type: "button", onclick: () => type(key, bare(found?.value), value => change({ key, value: value ? [value] : null }), bare(found?.value), found?.help) }, bare(found?.value) || usual, unseen(words.changeSetting(key)));
+    const isList = found?.value?.startsWith("[");
+    const reset = found?.change && make("button", { type: "button", onclick: () => { close(); change({ key, value: null }); } }, words.useDefault);
+    type(key, "", typed => change({ key, value: isList ? split(typed) : typed ? [typed] : null }), bare(found?.value), isList ? `${found?.help} ${words.listHelp}` : found?.help, reset);
+  }
+  /** A value that one can change. @param {string} key @param {string} [usual] */
+  const word = (key, usual = words.asUsual) => {
+    const value = setting(key)?.value;
+    return make("button", { class: "word", type: "button", onclick: () => edit(key) }, bare(value) || (value === "[]" ? words.emptyList : usual), unseen(words.changeSetting(key)));
   };
   /** A value that is one of a few. @param {string} key @param {Record<string, string>} values */
   const choice = (key, values) => select(words.changeSetting(key), values, bare(setting(key)?.value) || Object.keys(values)[0], async event => {
