@@ -4,7 +4,7 @@ import { get, live, now, post, query } from "./api.js";
 import { bold, make, prose, renew } from "./dom.js";
 import { count, freeName, path, plain, second, shortClient, took } from "./format.js";
 import { refuse } from "./login.js";
-import { save } from "./tray.js";
+import { save, say } from "./tray.js";
 import { bars, waiting } from "./vine.js";
 import { words } from "./words.js";
 import { saveFile } from "./zone.js";
@@ -15,12 +15,17 @@ import { select } from "./zones.js";
 const SPANS = { hour: 3600000, day: 86400000, week: 7 * 86400000, month: 30 * 86400000 };
 /** How often the page looks for later queries. */
 const PERIOD = 3000;
+/** The most queries that the API returns at once. */
+const DOWNLOAD_PAGE = 1000;
 
 /** A cell that no spreadsheet takes for a formula. @param {unknown} value */
 const cell = value => {
   const written = String(value ?? "");
   return `"${(/^[=+\-@\t\r]/.test(written) ? `'${written}` : written).replace(/"/g, '""')}"`;
 };
+
+/** @param {Line} line */
+const csvRow = line => [new Date(line.at_ms).toISOString(), line.count, line.device ?? line.client, line.name, line.rtype, line.rcode, line.source, line.node].map(cell).join(",");
 
 /** Allows a name for one client, through a group that has no other client. @param {string} name @param {string} client */
 async function allowForClient(name, client) {
@@ -49,6 +54,8 @@ export function open(main, place) {
   let why = () => null;
   let problem = "";
   let isClosed = false;
+  /** The number of queries so far, while a download runs. @type {number | null} */
+  let downloaded = null;
   /** @type {import("./types").ExplainReport | null} */
   let asked = null;
 
@@ -184,9 +191,30 @@ export function open(main, place) {
     ];
   }
 
-  function csv() {
-    const rows = (report?.queries ?? []).map(line => [new Date(line.at_ms).toISOString(), line.count, line.device ?? line.client, line.name, line.rtype, line.rcode, line.source, line.node].map(cell).join(","));
-    saveFile("queries.csv", ["time,count,client,name,type,answer,source,node", ...rows].join("\r\n"));
+  /** Downloads all queries that match the filter, not only those that are shown. */
+  async function download() {
+    // The filter and the period stay the same for all pages.
+    const filter = { ...search(), from: Math.round(now() - SPANS[wanted.span]), limit: DOWNLOAD_PAGE };
+    const parts = ["time,count,client,name,type,answer,source,node"];
+    /** @type {Set<string>} */
+    const problems = new Set();
+    downloaded = 0;
+    try {
+      for (let until = /** @type {number | null | undefined} */ (undefined); until !== null; ) {
+        show();
+        const page = /** @type {import("./types").QueriesReport} */ (await get(`/v1/queries${query({ ...filter, until })}`));
+        parts.push(page.queries.map(line => `\r\n${csvRow(line)}`).join(""));
+        for (const node of page.nodes) if (node.problem) problems.add(`${node.node}: ${node.problem}`);
+        downloaded += page.queries.reduce((sum, line) => sum + line.count, 0);
+        until = page.older;
+      }
+      saveFile("queries.csv", new Blob(parts));
+      if (problems.size) say(words.mayLackQueries([...problems].join("; ")));
+    } catch (error) {
+      refuse(error);
+    }
+    downloaded = null;
+    show();
   }
 
   /** @param {"answers" | "client" | "name" | "span" | "form"} key */
@@ -253,7 +281,7 @@ export function open(main, place) {
           : make("table", { class: "rows fold" }, make("thead", {}, make("tr", {}, make("th", {}, words.time), make("th", {}, words.name), make("th", {}, words.type), make("th", {}, words.answer), make("td", {}), make("th", { class: "number" }, words.nodeTitle))),
             make("tbody", {}, report.queries.map(row))),
         report && make("div", { class: "head more soft" }, make("span", {}, report.nodes.filter(node => node.problem || node.missing.length).map(node => `${node.node}: ${node.problem ?? node.missing[0].reason}. `)),
-          make("span", { class: "actions" }, report.older !== null && make("button", { type: "button", onclick: older }, words.older), report.queries.length > 0 && make("button", { type: "button", onclick: csv }, words.download)))));
+          make("span", { class: "actions" }, report.older !== null && make("button", { type: "button", onclick: older }, words.older), report.queries.length > 0 && make("button", { type: "button", disabled: downloaded !== null, onclick: download }, downloaded === null ? words.download : words.downloading(downloaded))))));
   }
   show();
   if (live.session?.sees_queries) {

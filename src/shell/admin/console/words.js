@@ -267,6 +267,8 @@ export const words = {
   noQuery: "No query was found.",
   lookFurther: "Look at the last month",
   older: "Older",
+  downloading: (/** @type {number} */ queries) => `Downloading: ${plural(queries, "query", "queries")}`,
+  mayLackQueries: (/** @type {string} */ problems) => `The download may be incomplete. ${problems}.`,
   askAll: "Ask all nodes now",
   notAsked: (/** @type {string} */ nodes) => `Not asked, because they are away: ${nodes}.`,
   nameFor: (/** @type {Part} */ name, /** @type {string} */ rtype, /** @type {string} */ client) => text`${name} ${rtype}${client && ` for ${client}`}`,
