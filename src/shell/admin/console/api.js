@@ -103,18 +103,21 @@ let listening = null;
  * Follows the state of the cluster. The events are read with `fetch`, because `EventSource` cannot send a token.
  * @param {(state: State) => void} onState
  * @param {() => void} onLost
+ * @param {() => void} onRefused called at the end, if the node does not accept the token or the session
  */
-export async function follow(onState, onLost) {
+export async function follow(onState, onLost, onRefused) {
   listening?.abort();
   const mine = (listening = new AbortController());
   while (!mine.signal.aborted) {
     try {
       const response = await fetch("/v1/events", { signal: mine.signal, headers: headers() });
       if (response.status === 401 || response.status === 403) {
-        if (token.get()) token.set(null);
-        return void onLost();
+        live.lostSince = null;
+        return void onRefused();
       }
       if (!response.ok || !response.body) throw new Error(response.statusText);
+      // A node closes the stream of a revoked session, and may accept the next one as anonymous.
+      if (live.lostSince !== null) dispatchEvent(new Event("reconnected"));
       const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
       for (let text = ""; ; ) {
         // The node says something at least every 15 seconds.

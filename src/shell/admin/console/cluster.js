@@ -35,6 +35,7 @@ export function open(main) {
   let settings = [];
   /** @type {import("./types").UpstreamReport[]} */
   let upstreams = [];
+  let isRefused = false;
   let isAll = false;
   let isClosed = false;
   let turn = 0;
@@ -43,9 +44,10 @@ export function open(main) {
   async function load() {
     const mine = ++turn;
     const [all, resolver] = await Promise.all([
-      get("/v1/settings").catch(() => ({ settings: [] })), get("/v1/resolver").catch(() => ({ upstreams: [] }))]);
+      get("/v1/settings").catch(error => ({ settings: [], status: error.status })), get("/v1/resolver").catch(() => ({ upstreams: [] }))]);
     if (mine !== turn) return;
     settings = all.settings;
+    isRefused = all.status === 401 || all.status === 403;
     upstreams = resolver.upstreams;
     show();
   }
@@ -108,9 +110,11 @@ export function open(main) {
   /** @param {string} title @param {string} key @param {...import("./dom.js").Child} said */
   const row = (title, key, ...said) => {
     const found = setting(key);
-    const by = found?.change;
+    // Without its value, the sentence would show defaults that may not apply.
+    if (!found) return null;
+    const by = found.change;
     return make("div", { class: "setting", "data-key": title }, make("h3", {}, title), make("div", {}, make("p", { class: "say calm" }, said),
-      found?.others.map(other => make("p", { class: "soft small" }, `${other.node}: ${other.problem ?? words.usesOther(other.value)}`))),
+      found.others.map(other => make("p", { class: "soft small" }, `${other.node}: ${other.problem ?? words.usesOther(other.value)}`))),
       make("p", { class: "by" }, by && `${by.who.replace(/^token /, "") || words.somebody}, ${ago(by.changed_ms, now())}`));
   };
   const latency = (/** @type {string} */ element) => {
@@ -178,6 +182,7 @@ export function open(main) {
         make("thead", {}, make("tr", {}, make("th", {}, words.name), make("th", {}, words.address), make("th", { class: "number" }, words.perSecond), make("th", { class: "number wide-only" }, words.version), make("td", {}))),
         make("tbody", {}, members.map(node))), make("p", { class: "more" }, make("button", { type: "button", id: "new", onclick: invite }, words.inviteAnother))),
       make("section", {}, make("h2", {}, words.answers),
+        isRefused && make("p", { class: "more soft" }, prose(words.logInForSettings)),
         row(words.addressForClients, "dns.service", `${words.clientsReach} `, list("dns.service", "192.0.2.53", holder)),
         routers.length > 0 && make("div", { class: "setting", id: "routers" }, make("h3", {}, words.routers), make("div", {}, routers.map(session))),
         row(words.otherNames, "resolver.upstreams", `${words.nodesAsk} `, list("resolver.upstreams", "192.0.2.153", latency), ` ${words.aboutOthers}, `, choice("resolver.order", words.orders), "."),
@@ -185,10 +190,10 @@ export function open(main) {
         row(words.whoMayAsk, "resolver.allow", `${words.clientsIn} `, list("resolver.allow", "192.0.2.0/24"), ` ${words.getAnswers}`),
         row(words.checks, "resolver.validate", `${words.signatures} `, choice("resolver.validate", words.checkedBy), ".")),
       access.show(),
-      make("section", { id: "kept" }, make("h2", {}, words.whatIsKept),
+      settings.length > 0 && make("section", { id: "kept", "data-key": "kept" }, make("h2", {}, words.whatIsKept),
         row(words.queries, "queries.keep", `${words.eachNodeKeeps} `, word("queries.keep", words.notAtAll), `, ${words.with} `, word("queries.addresses", words.wholeAddresses), `, ${words.inAtMost} `, word("queries.size"), ".")),
       make("section", {}, make("h2", {}, words.more),
-        make("p", { class: "actions more" }, make("button", { type: "button", onclick: () => { isAll = !isAll; show(); }, "aria-expanded": String(isAll) }, words.allSettings(settings.length)),
+        make("p", { class: "actions more" }, make("button", { type: "button", disabled: settings.length === 0, onclick: () => { isAll = !isAll; show(); }, "aria-expanded": String(isAll) }, words.allSettings(settings.length)),
           make("button", { type: "button", onclick: backup }, words.downloadBackup), make("button", { type: "button", onclick: access.keys }, words.keysForServers),
           make("label", {}, make("input", { type: "checkbox", checked: localStorage.getItem("keys") !== "off", onchange: (/** @type {Event} */ event) => localStorage.setItem("keys", /** @type {HTMLInputElement} */ (event.target).checked ? "on" : "off") }), " ", words.singleKeys)),
         isAll && settings.map(it => make("div", { class: "setting", "data-key": it.key }, make("h3", {}, it.key),

@@ -34,12 +34,21 @@ export function refuse(error) {
     make("p", { class: "actions more" }, make("button", { class: "main", type: "button", onclick: close }, words.close)));
 }
 
+/** The result of the last login dialog. Several refused requests can wait for the same one. */
+let loggingIn = Promise.resolve(false);
+
 /**
  * Asks for a name and a password, or a token. The promise is true once there is one.
  * @param {string} [reason]
  * @returns {Promise<boolean>}
  */
 export function logIn(reason) {
+  if (!document.querySelector("dialog[open] #login-secret")) loggingIn = askForLogin(reason);
+  return loggingIn;
+}
+
+/** @param {string} [reason] @returns {Promise<boolean>} */
+function askForLogin(reason) {
   return new Promise(settle => {
     const problem = make("p", { class: "more", role: "alert" });
     const name = make("input", { id: "login-name", autocomplete: "username", autocapitalize: "none", spellcheck: "false" });

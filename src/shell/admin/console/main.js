@@ -95,31 +95,52 @@ function arrived(state) {
   live.state = state;
   live.offset = state.at_ms - Date.now();
   now.noteRates(state);
-  if (before && before !== state.node) {
-    isMoved = words.moved(before, state.node);
-    checkSession();
-  }
+  if (before && before !== state.node) isMoved = words.moved(before, state.node);
   if (!view) route();
   view?.update?.(state);
   frame();
   news();
 }
 
-/** After a move or an upgrade, the node may have another page than this one. */
+/** After a move or an upgrade, the node may have another page than this one. The session may have been revoked. */
 async function checkSession() {
-  const page = live.session?.page;
+  const before = live.session;
   await refreshSession().catch(() => {});
-  if (page && live.session?.page !== page) isOldPage = true;
+  if (before?.page && live.session?.page !== before.page) isOldPage = true;
   news();
+  if (before?.who && !live.session?.who) {
+    sessionChanged();
+    logIn(words.sessionEnded);
+  }
 }
 
-const listen = () => follow(arrived, async () => {
-  news();
-  if (live.lostSince === null && !live.state) {
-    await refreshSession().catch(() => {});
-    if (!live.session?.reads && (await logIn(words.onlyWithName))) listen();
+const listen = () => follow(arrived, news, refused);
+
+/** The node does not show its state to this client. What a revoked token or session could see leaves the page. */
+async function refused() {
+  const [hadToken, who] = [Boolean(token.get()), live.session?.who];
+  token.set(null);
+  await refreshSession().catch(() => {});
+  const isRevoked = hadToken || who !== live.session?.who;
+  if (live.session?.reads && isRevoked) sessionChanged();
+  else if (!view?.hasDrafts?.()) {
+    turn++;
+    view?.close?.();
+    [view, live.state] = [null, null];
+    byId("main").replaceChildren();
   }
-});
+  frame();
+  news();
+  if (!live.session?.who) logIn(isRevoked ? words.sessionEnded : words.onlyWithName);
+}
+
+function sessionChanged() {
+  // Somebody else may see more of the same state.
+  if (live.state) live.state = { ...live.state, at_ms: 0 };
+  listen();
+  if (!view?.hasDrafts?.()) route();
+  frame();
+}
 
 /** Single keys do nothing while somebody types, and can be turned off. @param {KeyboardEvent} event */
 function key(event) {
@@ -157,13 +178,8 @@ addEventListener("keydown", key);
 addEventListener("beforeunload", event => {
   if (view?.hasDrafts?.()) event.preventDefault();
 });
-whenSessionChanges(() => {
-  // Somebody else may see more of the same state.
-  if (live.state) live.state = { ...live.state, at_ms: 0 };
-  listen();
-  if (!view?.hasDrafts?.()) route();
-  frame();
-});
+addEventListener("reconnected", checkSession);
+whenSessionChanges(sessionChanged);
 /** Zone files can be dropped on any view. @param {DragEvent} event */
 const hasFiles = event => [...(event.dataTransfer?.types ?? [])].includes("Files");
 addEventListener("dragover", event => {

@@ -31,6 +31,7 @@ export const words = {
   newRelease: "This node has another release of the page.",
   reload: "Load it",
   onlyWithName: "This cluster shows its state only to people with a name and a password, or a token.",
+  sessionEnded: "Your session has ended, or your token was revoked. Log in again.",
 
   // Saving, undoing, and refusals
   undo: "Undo",
@@ -348,6 +349,7 @@ export const words = {
   clusterTitle: (/** @type {number} */ nodes, /** @type {string[]} */ addresses) =>
     `${nodes === 1 ? "One node" : `${nodes} equal nodes`}${addresses.length === 1 ? `, one address: ${addresses[0]}` : addresses.length ? `, ${addresses.length} addresses for clients` : ""}`,
   underlined: "What is underlined can be changed here, for all nodes at once. You see the effect first, and can take it back.",
+  logInForSettings: "Log in with at least the permission `read` to see the settings.",
   version: "Version",
   awaySince: (/** @type {string} */ ago) => `away since ${ago}`,
   forget: "Forget",
@@ -424,7 +426,7 @@ export const words = {
   notAtAll: "no time",
   wholeAddresses: "whole addresses",
   inAtMost: "in at most",
-  allSettings: (/** @type {number} */ all) => `All ${all} settings`,
+  allSettings: (/** @type {number} */ all) => (all ? `All ${all} settings` : "All settings"),
   downloadBackup: "Download a backup",
   backupHelp: "The backup has everything but the cluster's key. `grapevine restore` makes a node of it.",
   singleKeys: "Single keys: 1 to 6, n, u and /",
