@@ -95,7 +95,13 @@ export function open(main) {
     const found = setting(key);
     const isList = found?.value?.startsWith("[");
     const reset = found?.change && make("button", { type: "button", onclick: () => { close(); change({ key, value: null }); } }, words.useDefault);
-    type(key, "", typed => change({ key, value: isList ? split(typed) : typed ? [typed] : null }), bare(found?.value), isList ? `${found?.help} ${words.listHelp}` : found?.help, reset);
+    const store = async (/** @type {string} */ typed) => {
+      // A stored default is not always the same as none: an explicit `dns.rrl.rate = 0` also turns off `dns.rrl.large-rate`.
+      const isDefault = !found?.change && !found?.others.length && typed === bare(found?.value);
+      if (isDefault) say(words.keepsDefault(key));
+      return isDefault || change({ key, value: isList ? split(typed) : typed ? [typed] : null });
+    };
+    type(key, "", store, bare(found?.value), isList ? `${found?.help} ${words.listHelp}` : found?.help, reset);
   }
   /** A value that one can change. @param {string} key @param {string} [usual] */
   const word = (key, usual = words.asUsual) => {

@@ -388,6 +388,7 @@ export const words = {
   emptyList: "none",
   listHelp: "Separate the entries with spaces.",
   useDefault: "Use the default",
+  keepsDefault: (/** @type {string} */ key) => `${key} keeps its default value.`,
   noAnswer: "no answer",
   value: "Value",
   addTo: (/** @type {string} */ key) => `Add to ${key}`,
