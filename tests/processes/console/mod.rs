@@ -1,7 +1,10 @@
 //! The console in a real browser: the tasks that people have, who may do them, and the page itself.
 
+mod blocking;
+mod controls;
 mod page;
 mod pictures;
+mod revocation;
 mod sessions;
 mod tasks;
 
@@ -9,6 +12,7 @@ use std::io::Write;
 use std::process::Stdio;
 
 use crate::support::browser::{Browser, ENTER};
+use crate::support::client::dig;
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 
@@ -35,6 +39,24 @@ fn cluster_with_pages(count: usize) -> Cluster {
         let flags = ["--http", &free_address().to_string(), "--upstream", &free_address().to_string()];
         flags.map(str::to_owned).to_vec()
     })
+}
+
+/// A browser in which a new user with these rights has opened a view.
+fn logged_in(node: &Node, rights: &str, view: &str) -> Browser {
+    add_person(node, "ops", rights);
+    let browser = Browser::start(false);
+    browser.resize(1280, 900);
+    browser.open(&format!("{}#{view}", page_of(node)));
+    browser.click("#log-in");
+    type_password(&browser, "ops");
+    browser
+}
+
+/// Whether a DNS query from this address is blocked. No upstream answers, so other queries fail with SERVFAIL.
+fn is_blocked(node: &Node, client: &str, name: &str) -> bool {
+    let answer = dig(node.dns, &["+rec", "-b", client, "-q", name]);
+    assert!(answer.contains("status: "), "{answer}");
+    answer.contains("NXDOMAIN")
 }
 
 /// Logs in with the keyboard, once somebody is asked.

@@ -1,7 +1,7 @@
 //! A real browser: headless Chromium, controlled over WebDriver (W3C) by its own driver. It clicks and types like a person, so what
 //! lies under something else cannot be reached.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use data_encoding::BASE64;
 use serde_json::{Value, json};
@@ -12,6 +12,7 @@ use crate::support::stock::StockProgram;
 /// Keys without a letter, as WebDriver names them.
 pub(crate) const ENTER: &str = "\u{e007}";
 pub(crate) const ESCAPE: &str = "\u{e00c}";
+const BACKSPACE: &str = "\u{e003}";
 const TAB: &str = "\u{e004}";
 /// How often Tab is pressed until the wanted place must have come.
 const MAX_TABS: usize = 150;
@@ -65,6 +66,18 @@ impl Browser {
         self.call("goog/cdp/execute", &body);
     }
 
+    /// Puts the browser into a time zone, such as `Asia/Tokyo`.
+    pub(crate) fn set_time_zone(&self, zone: &str) {
+        let body = json!({ "cmd": "Emulation.setTimezoneOverride", "params": { "timezoneId": zone } });
+        self.call("goog/cdp/execute", &body);
+    }
+
+    /// Saves downloads in this directory.
+    pub(crate) fn download_to(&self, directory: &Path) {
+        let params = json!({ "behavior": "allow", "downloadPath": text(directory) });
+        self.call("goog/cdp/execute", &json!({ "cmd": "Browser.setDownloadBehavior", "params": params }));
+    }
+
     /// Runs the body of a function in the page, and returns its result. It may be a promise.
     pub(crate) fn script(&self, body: &str) -> Value {
         self.call("execute/sync", &json!({ "script": body, "args": [] }))
@@ -74,6 +87,21 @@ impl Browser {
     pub(crate) fn shows(&self, selector: &str, words: &str) -> bool {
         let found = self.script(&format!("return document.querySelector({selector:?})?.innerText ?? ''"));
         found.as_str().is_some_and(|found| found.contains(words))
+    }
+
+    /// Waits until a part of the page has this text.
+    pub(crate) fn await_text(&self, selector: &str, words: &str) {
+        wait_for(&format!("{words:?} in {selector}"), || match self.shows(selector, words) {
+            true => Ok(()),
+            false => Err(self.script("return document.body.innerText")),
+        });
+    }
+
+    /// Replaces the text of a field by typing these keys.
+    pub(crate) fn fill(&self, selector: &str, keys: &str) {
+        self.click(selector);
+        self.script("document.activeElement.select()");
+        self.keys(&format!("{BACKSPACE}{keys}"));
     }
 
     /// Clicks what this selects, as soon as nothing covers it. `SELECTOR >> TEXT` selects the first one with this text.

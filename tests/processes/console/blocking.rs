@@ -1,0 +1,203 @@
+//! The controls for lists, groups, schedules and pauses do what they say, as DNS queries show.
+
+use std::time::UNIX_EPOCH;
+
+use crate::operation::http::curl;
+use crate::support::browser::ENTER;
+use crate::support::harness::*;
+
+use super::{cluster_with_pages, is_blocked, logged_in, page_of};
+
+/// Clients in the groups `kids` and `teens`, and in none.
+const KID: &str = "127.0.0.17";
+const TEEN: &str = "127.0.0.18";
+const OTHER: &str = "127.0.0.19";
+
+/// Writes a list with one name, and returns its path.
+fn list_file(scene: &Scene, directory: &str, name: &str) -> String {
+    std::fs::create_dir_all(scene.path(directory)).expect("the directory is ours");
+    let path = scene.path(directory).join("hosts.txt");
+    std::fs::write(&path, format!("0.0.0.0 {name}\n")).expect("the directory is ours");
+    text(&path).to_owned()
+}
+
+/// The start of the hour that is this many hours from now, in UTC.
+fn hour_in(hours: u64) -> String {
+    format!("{:02}:00", (UNIX_EPOCH.elapsed().expect("it is after 1970").as_secs() / 3600 + hours) % 24)
+}
+
+#[test]
+fn a_list_keeps_its_purpose_and_its_schedule_when_it_gets_another_group() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    node.told(&["group", "add", "kids", KID]);
+    node.told(&["group", "add", "teens", TEEN]);
+    let [school, game] = ["school.example", "game.example"].map(|name| list_file(&cluster.scene, name, name));
+    node.told(&["blocklist", "add", "ads", &school]);
+    node.told(&["blocklist", "add", "good", &school, "--allow", "--group", "kids"]);
+    let (later, end) = (hour_in(6), hour_in(8));
+    node.told(&["blocklist", "add", "games", &game, "--group", "kids", "--from", &later, "--to", &end]);
+    until("the lists", || is_blocked(node, TEEN, "school.example") && !is_blocked(node, KID, "school.example"));
+    until("the list with the schedule", || node.zone("games.list").is_some());
+
+    // An editor may not name a local file, but may say whom an existing list is for.
+    let browser = logged_in(node, "edit", "blocking");
+    for list in ["games", "good"] {
+        browser.click(&format!("[aria-label='{list} for teens'][aria-pressed=false]"));
+        let is_set = format!("return !!document.querySelector(\"[aria-label='{list} for teens'][aria-pressed=true]\")");
+        until("the group in the table", || browser.script(&is_set) == true);
+    }
+    until("the allow list to count for teens", || !is_blocked(node, TEEN, "school.example"));
+    assert!(!is_blocked(node, KID, "school.example") && is_blocked(node, OTHER, "school.example"));
+    assert!(!is_blocked(node, TEEN, "game.example") && !is_blocked(node, KID, "game.example"), "it is not time yet");
+    // Six hours east of UTC, the schedule has begun.
+    node.told(&["settings", "set", "resolver.time-zone", "Etc/GMT-6"]);
+    until("the schedule to count", || is_blocked(node, TEEN, "game.example") && is_blocked(node, KID, "game.example"));
+
+    browser.click("[aria-label='games for kids']");
+    until("the list to leave the group", || !is_blocked(node, KID, "game.example"));
+    browser.click("[aria-label='games for everybody']");
+    until("the list to count for everybody", || is_blocked(node, OTHER, "game.example"));
+}
+
+#[test]
+fn a_new_list_or_group_does_not_replace_one_with_the_same_name() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    node.told(&["group", "add", "kids", KID]);
+    node.told(&["block", "game.example", "--group", "kids"]);
+    let browser = logged_in(node, "admin", "blocking");
+    browser.await_text("main", "game.example");
+    for name in ["one.example", "two.example"] {
+        until("an empty field", || browser.script("return document.querySelector('#list-source').value") == "");
+        browser.fill("#list-source", &format!("file://{}{}{ENTER}", node.name, list_file(&cluster.scene, name, name)));
+        until("the list", || is_blocked(node, OTHER, name));
+    }
+    assert!(is_blocked(node, OTHER, "one.example"), "the first list stays");
+
+    browser.click("#new");
+    browser.keys("Kids");
+    browser.fill("dialog textarea", TEEN);
+    browser.click("dialog button.main");
+    browser.await_text("dialog[open]", "already exists");
+    assert!(is_blocked(node, KID, "game.example") && !is_blocked(node, TEEN, "game.example"));
+}
+
+#[test]
+fn allowing_a_name_for_a_device_does_not_put_it_into_a_group_of_the_same_name() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    node.told(&["settings", "set", "queries.keep", "1d"]);
+    node.told(&["group", "add", "kids", KID]);
+    node.told(&["device", "name", OTHER, "kids"]);
+    node.told(&["block", "ads.example"]);
+    assert!(is_blocked(node, OTHER, "ads.example"));
+    let browser = logged_in(node, "admin", &format!("queries?client={OTHER}"));
+    browser.click(".why button.main >> kids");
+    until("the name to be allowed", || !is_blocked(node, OTHER, "ads.example"));
+    assert!(is_blocked(node, KID, "ads.example"));
+}
+
+#[test]
+fn a_schedule_shows_its_time_zone_and_needs_a_start_and_an_end() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    let browser = logged_in(node, "admin", "now");
+    browser.set_time_zone("Asia/Tokyo");
+    browser.click(".views a >> Blocking");
+    browser.await_text("main", "Schedules use the time zone UTC. This browser uses Asia/Tokyo.");
+
+    // These hours include the present time in Tokyo, which is at UTC+9.
+    let (from, to) = (hour_in(8), hour_in(11));
+    browser.fill("#block-name", "game.example");
+    browser.fill("[aria-label=from]", &format!("{from}{ENTER}"));
+    browser.await_text("dialog[open]", "needs a start and an end");
+    assert!(!is_blocked(node, OTHER, "game.example"));
+    browser.click("dialog button.main");
+    browser.fill("[aria-label=To]", &format!("{to}{ENTER}"));
+    browser.await_text("main", &format!("from {from} to {to} (UTC)"));
+    assert!(!is_blocked(node, OTHER, "game.example"));
+    browser.click("#time-zone button");
+    browser.await_text("main", &format!("from {from} to {to} (Asia/Tokyo)"));
+    until("the schedule to count", || is_blocked(node, OTHER, "game.example"));
+
+    let token = format!("Authorization: Bearer {}", node.told(&["token", "add", "ci", "--scope", "edit"]).trim());
+    for (hours, reason) in [(r#"{"from": "20:00"}"#, "`to`"), (r#"{"from": "", "to": "7:00"}"#, "a start and an end")] {
+        let body = format!(r#"{{"names": ["api.example"], "hours": {hours}}}"#);
+        let (status, answer) = curl(&page_of(node), "v1/zones/rpz/block", &["-H", &token, "-d", &body]);
+        assert!(status == "400" && answer.contains(reason), "{status} {answer}");
+    }
+}
+
+#[test]
+fn removing_a_rule_keeps_the_other_schedules_of_its_name() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    let [start, end, later] = [23, 2, 4].map(hour_in);
+    node.told(&["block", "game.example"]);
+    node.told(&["block", "game.example", "--from", &start, "--to", &end]);
+    node.told(&["block", "game.example", "--from", &end, "--to", &later, "--days", "mon,wed"]);
+    node.told(&["allow", "school.example"]);
+    let browser = logged_in(node, "edit", "blocking");
+    browser.await_text("tr[data-key*='school.example']", "allowed for everybody");
+    let remove = |hours: &str| {
+        let row = format!("tr[data-key=' game.example {hours}']");
+        browser.click(&format!("{row} button"));
+        until("the rule to go", || !browser.shows(&row, "game.example"));
+        is_blocked(node, OTHER, "www.game.example")
+    };
+    assert!(remove(&format!("from {end} to {later} on mon, wed")));
+    assert!(remove("null"));
+    assert!(!remove(&format!("from {start} to {end}")));
+}
+
+#[test]
+fn each_pause_is_shown_and_can_be_ended() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    node.told(&["group", "add", "kids", KID]);
+    node.told(&["block", "ads.example"]);
+    let browser = logged_in(node, "edit", "now");
+    let blocked = || [KID, OTHER].map(|client| is_blocked(node, client, "ads.example"));
+    for view in ["Now", "Blocking"] {
+        browser.click(&format!(".views a >> {view}"));
+        browser.await_text("main", "Blocking is on");
+        node.told(&["pause", "1h", "--group", "kids"]);
+        node.told(&["pause", "10m"]);
+        browser.await_text("main", "Blocking is paused for everybody until");
+        browser.await_text("main", "Blocking is paused for kids until");
+        assert!(!browser.shows("main", "is on"), "{view}");
+        assert_eq!(blocked(), [false, false]);
+
+        browser.click("[data-key='pause '] button");
+        until("the end of the pause for everybody", || !browser.shows("main", "paused for everybody"));
+        assert_eq!(blocked(), [false, true]);
+        assert!(!browser.shows("main", "Blocking is on"), "{view}");
+        browser.click("[data-key='pause kids'] button");
+        browser.await_text("main", "Blocking is on");
+        assert_eq!(blocked(), [true, true]);
+    }
+}
+
+#[test]
+fn undo_restores_a_removed_list_and_a_removed_group_in_the_view_and_in_the_answers() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    node.told(&["group", "add", "kids", KID]);
+    node.told(&["block", "game.example", "--group", "kids"]);
+    node.told(&["blocklist", "add", "ads", &list_file(&cluster.scene, "ads", "ads.example")]);
+    until("the list", || is_blocked(node, KID, "ads.example"));
+    let browser = logged_in(node, "admin", "blocking");
+    let undo = |row: &str, name: &str| {
+        until("the row to go", || !browser.shows(row, "Remove"));
+        assert!(!is_blocked(node, KID, name));
+        browser.click("#tray button >> Undo");
+        browser.await_text(row, "Remove");
+        until("the name to be blocked again", || is_blocked(node, KID, name));
+    };
+    browser.click("[aria-label='Remove the list ads']");
+    undo("tr[data-key=ads]", "ads.example");
+    browser.click("tr[data-key=kids] button");
+    browser.click("dialog button >> Remove the group");
+    undo("tr[data-key^='kids game.example']", "game.example");
+}
