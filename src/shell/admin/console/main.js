@@ -120,7 +120,10 @@ const listen = () => follow(arrived, news, refused);
 async function refused() {
   const [hadToken, who] = [Boolean(token.get()), live.session?.who];
   token.set(null);
-  await refreshSession().catch(() => {});
+  if (!(await refreshSession().catch(() => null))) {
+    live.lostSince = Date.now();
+    return void setTimeout(listen, 1000);
+  }
   const isRevoked = hadToken || who !== live.session?.who;
   if (live.session?.reads && isRevoked) sessionChanged();
   else if (!view?.hasDrafts?.()) {
