@@ -17,5 +17,5 @@ export function pauseNote({ group, until_ms }, mayEnd) {
   const until = dateOf(until_ms) === dateOf(now()) ? clock(until_ms) : `${dateOf(until_ms)}, ${clock(until_ms)}`;
   const end = () => save(() => post("/v1/pause?wait=all", { group: group || null }), () => words.pauseEnded(group || words.everybody));
   return make("span", { "data-key": `pause ${group}` }, words.pausedUntil(group || words.everybody, until), " ",
-    mayEnd && make("button", { type: "button", onclick: end }, words.endPause, unseen(`${words.for} ${group || words.everybody}`)), " ");
+    mayEnd && [make("button", { type: "button", onclick: end }, words.endPause, unseen(`${words.for} ${group || words.everybody}`)), ". "]);
 }
