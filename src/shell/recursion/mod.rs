@@ -15,6 +15,7 @@
 
 mod confinement;
 mod engine_error;
+mod forbidden_servers;
 mod key_file;
 mod libunbound;
 mod link;

@@ -14,6 +14,7 @@ use rustix::io::Errno;
 use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlags, recv, recvmsg, send};
 
 use super::confinement::{Files, confine};
+use super::forbidden_servers::forbidden_networks;
 use super::key_file;
 use super::libunbound::{Resolved, Unbound, Watched};
 use super::settings::{EngineSettings, LONGEST};
@@ -66,6 +67,9 @@ fn start(settings: &EngineSettings) -> Result<Unbound, String> {
     let unbound = Unbound::load()?;
     for (option, value) in OPTIONS {
         unbound.set(option, value)?;
+    }
+    for network in forbidden_networks(&settings.root_servers) {
+        unbound.set(c"do-not-query-address:", network)?;
     }
     for server in &settings.root_servers {
         unbound.add_root_server(&server.to_string())?;

@@ -6,6 +6,7 @@ pub(crate) mod blocklists;
 pub(crate) mod devices;
 pub(crate) mod encrypted;
 pub(crate) mod importing;
+pub(crate) mod loopback_delegations;
 pub(crate) mod one_resolver;
 pub(crate) mod queries;
 pub(crate) mod resolving;
