@@ -16,6 +16,7 @@ use crate::vocabulary::{WaitFor, text_of};
 use self::imported::Imported;
 
 mod adguard;
+mod archive;
 mod dnsmasq;
 mod imported;
 mod pihole;

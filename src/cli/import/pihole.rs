@@ -4,21 +4,23 @@
 //! become a group of their own.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{Cursor, Read};
 
-use flate2::read::GzDecoder;
+use rusqlite::config::DbConfig;
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, MAIN_DB};
 use serde_json::{Map, Value};
 
+use super::archive::{FileUse, Files, unpack_tar, unpack_zip};
 use super::dnsmasq;
 use super::imported::{BLOCKED, Imported, PRIVATE_NETWORKS, REAL_ANSWER, server, short_name};
 use crate::admin::GroupRequest;
 use crate::vocabulary::{HardwareAddress, network, text_of};
 use crate::zone::Name;
 
-/// The most bytes of a file in a backup.
-const MAX_FILE: u64 = 256 << 20;
+/// The database of version 6. The other one, `pihole-FTL.db`, has the history of clients and is not needed.
+const DATABASE: &str = "gravity.db";
+/// Files by which a backup of Technitium is recognised.
+const OF_TECHNITIUM: [&str; 3] = ["dns.config", "auth.config", "webservice.config"];
 const TABLES: [&str; 7] =
     ["group", "adlist", "adlist_by_group", "domainlist", "domainlist_by_group", "client", "client_by_group"];
 /// The files of version 5 with names, and their types.
@@ -37,22 +39,14 @@ type Row = Map<String, Value>;
 #[derive(Default)]
 pub(super) struct Backup {
     /// The texts by their names without directories.
-    files: BTreeMap<String, Vec<u8>>,
+    files: Files,
     tables: BTreeMap<String, Vec<Row>>,
 }
 
 impl Backup {
     /// Unpacks an archive of version 5.
     pub(super) fn of_tar(bytes: &[u8]) -> Result<Backup, String> {
-        let wrong = |error: std::io::Error| format!("the archive is damaged or cut off: {error}");
-        let mut backup = Backup::default();
-        for entry in tar::Archive::new(GzDecoder::new(bytes)).entries().map_err(wrong)? {
-            let mut entry = entry.map_err(wrong)?;
-            let path = entry.path().map_err(wrong)?.to_string_lossy().into_owned();
-            let mut content = Vec::new();
-            (&mut entry).take(MAX_FILE).read_to_end(&mut content).map_err(wrong)?;
-            backup.files.insert(base(&path), content);
-        }
+        let mut backup = Backup { files: unpack_tar(bytes, use_of)?, ..Backup::default() };
         for table in TABLES {
             if let Some(file) = backup.files.get(&format!("{table}.json")) {
                 backup.tables.insert(table.to_owned(), rows(file, &format!("{table}.json"))?);
@@ -72,21 +66,9 @@ impl Backup {
 
     /// Unpacks an archive of version 6.
     pub(super) fn of_zip(bytes: &[u8]) -> Result<Backup, String> {
-        let wrong = |error: &dyn std::fmt::Display| format!("the archive is damaged or cut off: {error}");
-        let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(|error| wrong(&error))?;
-        let mut backup = Backup::default();
-        for index in 0..archive.len() {
-            let mut file = archive.by_index(index).map_err(|error| wrong(&error))?;
-            let name = file.name().map(|name| base(&name)).map_err(|error| wrong(&error))?;
-            let mut content = Vec::new();
-            // The history of clients can be long, and is not needed.
-            if name != "pihole-FTL.db" {
-                (&mut file).take(MAX_FILE).read_to_end(&mut content).map_err(|error| wrong(&error))?;
-                backup.files.insert(name, content);
-            }
-        }
-        if let Some(database) = backup.files.remove("gravity.db") {
-            backup.tables = tables(&database).map_err(|error| format!("its gravity.db cannot be read: {error}"))?;
+        let mut backup = Backup { files: unpack_zip(bytes, use_of)?, ..Backup::default() };
+        if let Some(database) = backup.files.remove(DATABASE) {
+            backup.tables = tables(database).map_err(|error| format!("its gravity.db cannot be read: {error}"))?;
         }
         backup.checked()
     }
@@ -94,7 +76,7 @@ impl Backup {
     /// Refuses what is no backup of Pi-hole.
     fn checked(self) -> Result<Backup, String> {
         let has = |name: &str| self.files.contains_key(name);
-        if has("dns.config") || has("auth.config") || has("webservice.config") {
+        if OF_TECHNITIUM.into_iter().any(has) {
             return Err("it is a backup of Technitium, which only Technitium can read: save the answer of its /api/settings/get, \
                         and export zones and names on its pages; `grapevine import` takes these"
                 .to_owned());
@@ -414,8 +396,17 @@ fn dhcp(is_on: bool, imported: &mut Imported) {
     }
 }
 
-fn base(path: &str) -> String {
-    path.rsplit('/').next().unwrap_or(path).to_owned()
+/// What the import needs of the file with this name.
+fn use_of(name: &str) -> FileUse {
+    let is_table = name.strip_suffix(".json").is_some_and(|table| TABLES.contains(&table))
+        || NAMES.iter().any(|(file, _)| *file == name);
+    match name {
+        DATABASE => FileUse::Database,
+        "pihole.toml" | "hosts" | "custom.list" => FileUse::Text,
+        _ if is_table || name.ends_with(".conf") => FileUse::Text,
+        _ if OF_TECHNITIUM.contains(&name) => FileUse::Listed,
+        _ => FileUse::Skipped,
+    }
 }
 
 fn rows(file: &[u8], name: &str) -> Result<Vec<Row>, String> {
@@ -425,15 +416,17 @@ fn rows(file: &[u8], name: &str) -> Result<Vec<Row>, String> {
 }
 
 /// The tables of a database.
-fn tables(database: &[u8]) -> rusqlite::Result<BTreeMap<String, Vec<Row>>> {
+fn tables(mut database: Vec<u8>) -> rusqlite::Result<BTreeMap<String, Vec<Row>>> {
     let mut connection = Connection::open_in_memory()?;
-    let mut database = database.to_vec();
+    // A view can generate rows without end.
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_VIEW, false)?;
     // A database with a write-ahead log beside it says so here (SQLite's file format, 1.3.3), and is not opened in memory. In a
     // backup it is whole without one.
     if let Some(versions) = database.get_mut(18..20) {
         versions.fill(1);
     }
     connection.deserialize_read_exact(MAIN_DB, &database[..], database.len(), true)?;
+    drop(database);
     let mut tables = BTreeMap::new();
     for table in TABLES {
         let mut statement = connection.prepare(&format!("SELECT * FROM \"{table}\""))?;

@@ -1,6 +1,6 @@
 //! Backups of both kinds, made by the same means as Pi-hole's: archives, JSON, and SQLite.
 
-use std::io::Write;
+use std::io::{Cursor, Write};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -78,7 +78,7 @@ fn archive_of_5() -> Vec<u8> {
         header.set_mode(0o644);
         archive.append_data(&mut header, name, content).expect("memory");
     };
-    for (table, rows) in tables(&database()).expect("it is right") {
+    for (table, rows) in tables(database()).expect("it is right") {
         let texts = |rows: Vec<Row>| serde_json::to_vec(&rows).expect("JSON").into_iter().collect::<Vec<u8>>();
         if table == "domainlist" {
             for (name, kind) in NAMES {
@@ -183,4 +183,12 @@ fn lists_and_names_without_a_table_of_groups_are_for_all_clients() {
     let imported = backup.imported().expect("it is right");
     assert_eq!((imported.lists.len(), imported.names.len(), imported.left_out.len()), (1, 1, 0));
     assert!(imported.lists[0].groups.is_empty());
+}
+
+#[test]
+fn a_database_that_generates_its_rows_is_refused() {
+    let mut connection = Connection::open_in_memory().expect("memory");
+    connection.execute_batch(SCHEMA).expect("it is right");
+    connection.execute_batch("DROP TABLE adlist; CREATE VIEW adlist AS SELECT 1 AS id").expect("it is right");
+    assert!(tables(connection.serialize(MAIN_DB).expect("it is small").to_vec()).is_err());
 }

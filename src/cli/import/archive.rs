@@ -1,0 +1,186 @@
+//! Unpacks the files of a backup that an import needs. A small archive can expand a thousandfold, so everything has a limit.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::io::{Cursor, Read};
+
+use flate2::read::GzDecoder;
+
+/// The most entries of an archive. A Pi-hole backup has a few dozen.
+const MAX_ENTRIES: usize = 10_000;
+/// The most bytes of all text files together: tables with some 300,000 rules.
+const MAX_TEXTS: u64 = 64 << 20;
+/// The most bytes of all databases together. Teleporter leaves out the downloaded lists, so its database has a few MiB.
+const MAX_DATABASES: u64 = 256 << 20;
+/// The most bytes of a tar archive after decompression. It has no index, so skipped files are decompressed too.
+const MAX_TAR: u64 = 256 << 20;
+
+/// What an import needs of a file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum FileUse {
+    /// Nothing.
+    Skipped,
+    /// Only that it exists.
+    Listed,
+    /// Its content, as text.
+    Text,
+    /// Its content, as a database.
+    Database,
+}
+
+/// The unpacked files by their names without directories.
+pub(super) type Files = BTreeMap<String, Vec<u8>>;
+
+/// Unpacks a tar archive that is compressed with gzip.
+pub(super) fn unpack_tar(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Files, String> {
+    let mut archive = tar::Archive::new(GzDecoder::new(bytes).take(MAX_TAR + 1));
+    let mut unpacker = Unpacker::new(use_of);
+    let result = archive.entries().map_err(damaged)?.enumerate().try_for_each(|(index, entry)| {
+        check_entries(index + 1)?;
+        let entry = entry.map_err(damaged)?;
+        if entry.raw_file_position().saturating_add(entry.size()) > MAX_TAR {
+            return Err(too_large("the archive", MAX_TAR));
+        }
+        let path = entry.path().map_err(damaged)?.to_string_lossy().into_owned();
+        unpacker.add(&path, entry.size(), entry)
+    });
+    // At the limit the archive looks complete or cut off, and is neither.
+    if archive.into_inner().limit() == 0 {
+        return Err(too_large("the archive", MAX_TAR));
+    }
+    result.map(|()| unpacker.files)
+}
+
+/// Unpacks a zip archive. Skipped files are not decompressed, so their size does not count.
+pub(super) fn unpack_zip(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Files, String> {
+    let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
+    check_entries(archive.len())?;
+    let mut unpacker = Unpacker::new(use_of);
+    for index in 0..archive.len() {
+        let file = archive.by_index(index).map_err(damaged)?;
+        let path = file.name().map_err(damaged)?.to_string();
+        unpacker.add(&path, file.size(), file)?;
+    }
+    Ok(unpacker.files)
+}
+
+/// The files so far, and the bytes that are left for others.
+struct Unpacker {
+    use_of: fn(&str) -> FileUse,
+    files: Files,
+    texts_left: u64,
+    databases_left: u64,
+}
+
+impl Unpacker {
+    fn new(use_of: fn(&str) -> FileUse) -> Unpacker {
+        Unpacker { use_of, files: Files::new(), texts_left: MAX_TEXTS, databases_left: MAX_DATABASES }
+    }
+
+    fn add(&mut self, path: &str, stated_size: u64, file: impl Read) -> Result<(), String> {
+        let name = path.rsplit('/').next().unwrap_or(path);
+        let (left, what, limit) = match (self.use_of)(name) {
+            FileUse::Skipped => return Ok(()),
+            FileUse::Listed => {
+                self.files.insert(name.to_owned(), Vec::new());
+                return Ok(());
+            }
+            FileUse::Text => (&mut self.texts_left, "its configuration", MAX_TEXTS),
+            FileUse::Database => (&mut self.databases_left, "its database", MAX_DATABASES),
+        };
+        let refusal = || too_large(&format!("with {}, {what}", name.escape_debug()), limit);
+        if stated_size > *left {
+            return Err(refusal());
+        }
+        // The stated size can be wrong.
+        let mut content = Vec::new();
+        file.take(*left + 1).read_to_end(&mut content).map_err(damaged)?;
+        *left = left.checked_sub(content.len() as u64).ok_or_else(refusal)?;
+        self.files.insert(name.to_owned(), content);
+        Ok(())
+    }
+}
+
+fn check_entries(count: usize) -> Result<(), String> {
+    if count > MAX_ENTRIES {
+        return Err(format!("the archive has more than {MAX_ENTRIES} entries; {REMEDY}"));
+    }
+    Ok(())
+}
+
+const REMEDY: &str = "nothing was imported. Use a backup as Pi-hole creates it under Settings, Teleporter";
+
+fn too_large(what: &str, limit: u64) -> String {
+    format!("{what} unpacks to more than {} MiB; {REMEDY}", limit >> 20)
+}
+
+fn damaged(error: impl Display) -> String {
+    format!("the archive is damaged or cut off: {error}")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use flate2::Compression;
+    use flate2::write::GzEncoder;
+
+    use super::*;
+
+    fn use_of(name: &str) -> FileUse {
+        if name.ends_with(".conf") { FileUse::Text } else { FileUse::Skipped }
+    }
+
+    fn zip_of(files: &[(String, &[u8])]) -> Vec<u8> {
+        let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
+        let options = zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored);
+        for (name, content) in files {
+            archive.start_file(name.as_str(), options).expect("a file");
+            archive.write_all(content).expect("memory");
+        }
+        archive.finish().expect("an archive").into_inner()
+    }
+
+    /// An archive with headers that state these sizes, and without any content.
+    fn tar_of(files: impl IntoIterator<Item = (&'static str, u64)>) -> Vec<u8> {
+        let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
+        for (name, size) in files {
+            let mut header = tar::Header::new_gnu();
+            header.set_size(size);
+            archive.append_data(&mut header, name, std::io::empty()).expect("memory");
+        }
+        archive.into_inner().and_then(GzEncoder::finish).expect("memory")
+    }
+
+    #[test]
+    fn the_limit_is_for_all_needed_files_together_and_not_for_the_others() {
+        let part = vec![0; MAX_TEXTS as usize / 2 + 1];
+        let archive = |names: [&str; 2]| zip_of(&names.map(|name| (name.to_owned(), &part[..])));
+        let refusal = unpack_zip(&archive(["a.conf", "etc/a.conf"]), use_of).map(drop).expect_err("it is too large");
+        assert!(refusal.starts_with("with a.conf, its configuration unpacks to more than 64 MiB"), "{refusal}");
+        let files = unpack_zip(&archive(["unused.db", "etc/a.conf"]), use_of).expect("it fits");
+        assert_eq!(files.keys().collect::<Vec<_>>(), ["a.conf"]);
+    }
+
+    #[test]
+    fn a_file_that_is_larger_than_it_states_is_refused() {
+        let mut unpacker = Unpacker { texts_left: 100, ..Unpacker::new(use_of) };
+        assert!(unpacker.add("a.conf", 1, std::io::repeat(0)).is_err_and(|why| why.contains("unpacks to more")));
+    }
+
+    #[test]
+    fn a_large_tar_archive_is_refused_before_it_is_decompressed() {
+        let refusal =
+            unpack_tar(&tar_of([("a.conf", 0), ("unused.db", MAX_TAR)]), use_of).expect_err("it is too large");
+        assert!(refusal.starts_with("the archive unpacks to more than 256 MiB"), "{refusal}");
+    }
+
+    #[test]
+    fn archives_with_too_many_entries_are_refused() {
+        let files: Vec<(String, &[u8])> = (0..=MAX_ENTRIES).map(|number| (number.to_string(), &b""[..])).collect();
+        let tar = tar_of(std::iter::repeat_n(("unused", 0), MAX_ENTRIES + 1));
+        for result in [unpack_zip(&zip_of(&files), use_of), unpack_tar(&tar, use_of)] {
+            assert!(result.is_err_and(|why| why.contains("more than 10000 entries")));
+        }
+    }
+}
