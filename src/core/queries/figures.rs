@@ -226,10 +226,18 @@ impl Figures {
         }
     }
 
+    /// Removes the sums that begin after this time. They were made with a wrong clock.
+    pub fn forget_after(&mut self, newest_ms: u64) {
+        self.sums.iter_mut().for_each(|sums| sums.retain(|(from, _)| *from <= newest_ms));
+    }
+
+    /// The clients in all sums, with repetitions.
+    pub fn clients(&self) -> impl Iterator<Item = &AskingClient> {
+        self.sums.iter().flatten().flat_map(|(_, sum)| sum.clients.iter().map(|(client, _)| client))
+    }
+
     /// Adds old minutes to their hours, and old hours to their days. Names and clients are kept for `details_ms`.
     pub fn tidy(&mut self, now_ms: u64, details_ms: u64) {
-        // The clock may have been wrong.
-        self.sums.iter_mut().for_each(|sums| sums.retain(|(from, _)| *from <= now_ms + DAY_MS));
         for (index, (_, keep_ms)) in LENGTHS.into_iter().enumerate() {
             let next = LENGTHS.get(index + 1).map(|(length, _)| *length);
             // Whole sums of the next length only, so that no two sums are about the same time.

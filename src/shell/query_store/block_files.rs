@@ -16,6 +16,8 @@ const UNFINISHED: &str = "new";
 const OPEN: &str = "open";
 /// The figures.
 const FIGURES: &str = "figures";
+/// The time of the expiry clock, as a decimal number.
+const CLOCK: &str = "clock";
 
 /// A directory with blocks.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -73,6 +75,16 @@ impl BlockFiles {
     /// The figures as they were written, if there are any.
     pub(super) fn figures(&self) -> Option<Vec<u8>> {
         fs::read(self.path(FIGURES)).ok()
+    }
+
+    /// Writes the time of the expiry clock.
+    pub(super) fn keep_clock(&self, trusted_ms: u64) -> io::Result<()> {
+        self.write(CLOCK, trusted_ms.to_string().as_bytes()).map(drop)
+    }
+
+    /// The time of the expiry clock. Earlier releases did not write it.
+    pub(super) fn clock(&self) -> Option<u64> {
+        fs::read_to_string(self.path(CLOCK)).ok()?.parse().ok()
     }
 
     /// The stored blocks, the oldest first. The one that still grew becomes a whole one. Files that were cut off are removed.

@@ -5,13 +5,15 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Instant;
 
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
 use super::block_files::{BlockFiles, remove};
+use super::expiry_clock::ExpiryClock;
 use super::kept_block::KeptBlock;
-use super::settings::QuerySettings;
+use super::settings::{KeptAddresses, QuerySettings};
 use super::tap::NotedAnswer;
 use crate::codec;
 use crate::device_watch::KnownDevices;
@@ -63,6 +65,7 @@ pub(super) struct Journal {
     pub(super) spare: Vec<NotedAnswer>,
     /// What is kept of the clients that have asked lately.
     clients: HashMap<IpAddr, AskingClient>,
+    clock: ExpiryClock,
 }
 
 /// What waits for the disk.
@@ -73,12 +76,27 @@ pub(super) struct Unwritten {
     pub(super) open: Option<Vec<u8>>,
     /// The figures, if it is time to write them.
     pub(super) figures: Option<Vec<u8>>,
+    /// The time of the expiry clock.
+    pub(super) trusted_ms: u64,
 }
 
 impl Journal {
-    /// With what is stored in the directory of the settings. Without anything there, it begins now.
+    /// Opens the log in the directory of the settings. A log with more detail than they permit is removed.
     pub(super) fn open(settings: QuerySettings, now_ms: u64) -> Journal {
-        let mut journal = Journal { settings, since_ms: now_ms, ..Journal::default() };
+        let journal = Journal::read(settings, now_ms);
+        let Some(files) = journal.files().filter(|_| journal.has_too_much_detail()) else { return journal };
+        tracing::info!("the stored query log has more detail than queries.addresses permits, and is removed");
+        files.wipe();
+        Journal::empty(journal.settings, now_ms)
+    }
+
+    fn empty(settings: QuerySettings, now_ms: u64) -> Journal {
+        let clock = ExpiryClock::new(now_ms, now_ms, Instant::now());
+        Journal { settings, since_ms: now_ms, clock, ..Journal::default() }
+    }
+
+    fn read(settings: QuerySettings, now_ms: u64) -> Journal {
+        let mut journal = Journal::empty(settings, now_ms);
         let Some(files) = journal.files() else { return journal };
         let stored = files.figures().and_then(|bytes| codec::decode_own(&bytes).ok());
         let StoredFigures { since_ms, figures, counted, gaps } = stored.unwrap_or_default();
@@ -86,7 +104,16 @@ impl Journal {
         if since_ms > 0 {
             journal.since_ms = since_ms;
         }
-        for stored in files.read() {
+        let blocks = files.read();
+        let trusted_ms = files.clock().or(blocks.last().map(|block| block.head.span.last_ms)).unwrap_or(now_ms);
+        journal.clock = ExpiryClock::new(trusted_ms, now_ms, Instant::now());
+        if trusted_ms > now_ms + DAY_MS && !blocks.is_empty() {
+            tracing::warn!(
+                "the clock is more than a day behind the stored query log; searches omit the newer queries until it is \
+                 corrected. Check the system time"
+            );
+        }
+        for stored in blocks {
             let block = KeptBlock::of_file(stored);
             let rows = match block.number.cmp(&counted.0) {
                 Ordering::Less => usize::MAX,
@@ -94,7 +121,7 @@ impl Journal {
                 Ordering::Greater => 0,
             };
             block.content().and_then(|content| journal.figures.add(&content, rows..usize::MAX));
-            journal.figures.tidy(block.head.span.last_ms, journal.keep_ms());
+            journal.figures.tidy(journal.expiry_ms(block.head.span.last_ms.min(now_ms)), journal.keep_ms());
             if since_ms == 0 {
                 // The figures were lost.
                 journal.since_ms = journal.since_ms.min(block.head.span.first_ms);
@@ -103,6 +130,21 @@ impl Journal {
             journal.sealed.push_back(Arc::new(block));
         }
         journal
+    }
+
+    /// Whether a block, a figure or a gap has more detail about a client than the settings permit.
+    fn has_too_much_detail(&self) -> bool {
+        let permitted = self.settings.addresses;
+        if permitted == KeptAddresses::Whole {
+            return false;
+        }
+        let is_too_detailed = |client: &AskingClient| !permitted.permits(client);
+        let in_block = |block: &Arc<KeptBlock>| {
+            block.content().is_some_and(|content| content.clients().is_some_and(|all| all.iter().any(is_too_detailed)))
+        };
+        self.figures.clients().any(is_too_detailed)
+            || self.gaps.iter().any(|gap| matches!(&gap.cause, GapCause::Flood(client) if is_too_detailed(client)))
+            || self.sealed.iter().any(in_block)
     }
 
     fn files(&self) -> Option<BlockFiles> {
@@ -172,7 +214,6 @@ impl Journal {
         self.counted = (number + 1, 0);
         self.sealed.push_back(Arc::new(KeptBlock::new(&open, number)));
         self.trim(open.span().last_ms);
-        self.figures.tidy(open.span().last_ms, self.keep_ms());
     }
 
     /// Whether a whole block waits for the disk.
@@ -189,11 +230,19 @@ impl Journal {
         u64::try_from(self.settings.keep.as_millis()).unwrap_or(u64::MAX)
     }
 
+    /// The time from which the age of stored queries is measured before they are deleted.
+    fn expiry_ms(&self, now_ms: u64) -> u64 {
+        now_ms.min(self.clock.trusted_ms())
+    }
+
     /// Removes what is too old or too much.
     fn trim(&mut self, now_ms: u64) {
-        let oldest = self.oldest_ms(now_ms);
-        // The clock may have been wrong.
-        let newest = now_ms.saturating_add(DAY_MS);
+        let oldest = self.oldest_ms(self.expiry_ms(now_ms));
+        // Either clock may be the wrong one, so queries from the future stay until they have certainly expired.
+        let has_outlasted = self.clock.steady_for() >= self.settings.keep;
+        let newest = if has_outlasted { now_ms.max(self.clock.trusted_ms()).saturating_add(DAY_MS) } else { u64::MAX };
+        self.figures.forget_after(newest);
+        self.figures.tidy(self.expiry_ms(now_ms), self.keep_ms());
         let is_over = |block: &Arc<KeptBlock>| block.head.span.last_ms < oldest || block.head.span.first_ms > newest;
         while let Some(index) = self.sealed.iter().position(is_over) {
             self.remove(index);
@@ -239,15 +288,15 @@ impl Journal {
 
     /// Does what is due now and then, and returns what the disk should have. The figures can be made again from the blocks, so they are
     /// written less often.
-    pub(super) fn tidy(&mut self, now_ms: u64, with_figures: bool) -> Option<Unwritten> {
+    pub(super) fn tidy(&mut self, now_ms: u64, now: Instant, with_figures: bool) -> Option<Unwritten> {
+        self.clock.observe(now_ms, now, self.settings.keep);
         self.clients.clear();
         let longest = (self.keep_ms() / PARTS_OF_TIME).max(MIN_BLOCK_MS);
         if self.open.span().rows > 0 && self.open.span().first_ms + longest < now_ms {
             self.seal();
         }
-        self.trim(now_ms);
         self.count(now_ms);
-        self.figures.tidy(now_ms, self.keep_ms());
+        self.trim(now_ms);
         let stored = || {
             let (figures, counted, gaps) = (self.figures.clone(), self.counted, self.gaps.clone());
             codec::encode(&StoredFigures { since_ms: self.since_ms, figures, counted, gaps })
@@ -257,6 +306,7 @@ impl Journal {
             blocks: self.sealed.iter().filter(|block| block.is_in_memory()).cloned().collect(),
             open: if self.open.is_empty() { None } else { seal(&self.open) },
             figures: with_figures.then(stored),
+            trusted_ms: self.clock.trusted_ms(),
         })
     }
 

@@ -45,6 +45,12 @@ pub enum KeptAddresses {
 }
 
 impl KeptAddresses {
+    /// Whether a stored client has no more detail than this permits.
+    pub(super) fn permits(self, client: &AskingClient) -> bool {
+        let reduced = || client.address.map_or_else(AskingClient::default, |address| self.of(address, None));
+        self == KeptAddresses::Whole || *client == reduced()
+    }
+
     /// What is kept of a client.
     pub(super) fn of(self, address: IpAddr, device: Option<&ClientDevice>) -> AskingClient {
         let network = || match address {

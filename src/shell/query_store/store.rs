@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, Weak};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
@@ -58,10 +58,12 @@ impl QueryStore {
 
     /// Keeps queries by these settings from now on. What they do not permit any more is removed.
     pub fn configure(&self, settings: QuerySettings) {
-        let mut journal = lock(&self.journal);
-        if journal.settings == settings {
+        if lock(&self.journal).settings == settings {
             return;
         }
+        // A write that is under way would bring back what is removed here.
+        let _writing = lock(&self.writing);
+        let mut journal = lock(&self.journal);
         let (before, is_on) = (&journal.settings, settings.is_on());
         self.taker.is_on.store(is_on, Ordering::Relaxed);
         self.metrics.upstream_times.want(is_on);
@@ -162,7 +164,7 @@ impl QueryStore {
         let unwritten = {
             let mut journal = lock(&self.journal);
             self.collect(&mut journal);
-            journal.tidy(wall_ms(), with_figures)
+            journal.tidy(wall_ms(), Instant::now(), with_figures)
         };
         let Some(unwritten) = unwritten else { return };
         let (written, result) = unwritten.write();
@@ -229,7 +231,7 @@ impl Drop for QueryStore {
 
 impl Unwritten {
     /// Writes everything, the oldest first. Returns the blocks that are on the disk.
-    fn write(self) -> (Vec<(Arc<KeptBlock>, PathBuf)>, io::Result<()>) {
+    pub(super) fn write(self) -> (Vec<(Arc<KeptBlock>, PathBuf)>, io::Result<()>) {
         let mut written = Vec::new();
         for block in &self.blocks {
             match block.write(&self.files) {
@@ -245,6 +247,6 @@ impl Unwritten {
             |open| self.files.keep_open(&open),
         );
         let figures = || self.figures.map_or(Ok(()), |figures| self.files.keep_figures(&figures));
-        (written, open.and_then(|()| figures()))
+        (written, open.and_then(|()| figures()).and_then(|()| self.files.keep_clock(self.trusted_ms)))
     }
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::journal::{Journal, find};
 use super::*;
 use crate::metrics::{Metrics, UpstreamTime};
 use crate::vocabulary::{AnswerSource, FoundQueries, GapCause, QuerySearch, WantedClients};
@@ -110,7 +111,7 @@ fn files_that_were_cut_off_cost_only_their_own_queries() {
     first.write();
     end(first);
     let files = || std::fs::read_dir(&wanted.directory).expect("it is there").map(|file| file.expect("a file").path());
-    assert_eq!(files().count(), 3, "a whole block, the one that grows, and the figures");
+    assert_eq!(files().count(), 4, "a whole block, the one that grows, the figures and the clock");
     let open = wanted.directory.join("open.queries");
     let bytes = std::fs::read(&open).expect("the block that grows");
     std::fs::write(&open, &bytes[..bytes.len() / 2]).expect("it can be written");
@@ -194,4 +195,82 @@ fn figures_have_what_upstreams_took() {
     metrics.upstream_times.note(|| time(None));
     let upstreams = store.figures(&search_all()).sum.upstreams;
     assert_eq!(upstreams.values().map(|upstream| (upstream.asked, upstream.failed)).collect::<Vec<_>>(), [(2, 1)]);
+}
+
+const DAY_MS: u64 = 86_400_000;
+/// The right time in tests with a simulated clock.
+const TODAY_MS: u64 = 20_000 * DAY_MS;
+
+/// One run of a node that keeps queries for a week. It answers one query at the start. Returns the number of stored queries and
+/// the number in the figures at its end.
+fn run(directory: &Path, start_ms: u64, length: Duration) -> (usize, u64) {
+    let mut journal = Journal::open(QuerySettings { keep: 7 * DAY, ..settings(directory) }, start_ms);
+    journal.add(&mut vec![answer("www.example", 17, start_ms)], None);
+    let end_ms = start_ms + length.as_millis() as u64;
+    let (written, result) = journal.tidy(end_ms, Instant::now() + length, true).expect("it is on disk").write();
+    result.expect("the disk takes it");
+    journal.written(written);
+    let found = find(journal.begin_search(&search_all()), &search_all(), journal.span(end_ms));
+    (found.queries.len(), journal.figures(end_ms).between(0, u64::MAX).0.queries)
+}
+
+#[test]
+fn starts_with_a_wrong_clock_delete_no_queries_and_no_figures() {
+    let minute = Duration::from_secs(60);
+    for wrong_ms in [TODAY_MS - 2 * DAY_MS, 1000, TODAY_MS + 10 * DAY_MS, 2 * TODAY_MS] {
+        let directory = tempfile::tempdir().expect("a directory");
+        run(directory.path(), TODAY_MS, minute);
+        assert_eq!(run(directory.path(), wrong_ms, minute), (2, 2), "{wrong_ms}");
+        assert_eq!(run(directory.path(), wrong_ms + 120_000, minute), (3, 3), "{wrong_ms}");
+        // Queries with a time in 1970 have expired.
+        let left = if wrong_ms == 1000 { 2 } else { 4 };
+        assert_eq!(run(directory.path(), TODAY_MS + 600_000, minute), (left, left as u64), "{wrong_ms}");
+    }
+}
+
+#[test]
+fn queries_expire_once_the_clock_has_run_steadily() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let hour = Duration::from_secs(3600);
+    run(directory.path(), TODAY_MS, hour);
+    assert_eq!(run(directory.path(), TODAY_MS + 10 * DAY_MS, DAY + hour).0, 1, "after a long downtime");
+    run(directory.path(), 2 * TODAY_MS, hour);
+    assert_eq!(run(directory.path(), TODAY_MS + 12 * DAY_MS, 8 * DAY).0, 0, "also those with a time in the future");
+}
+
+#[test]
+fn queries_expire_on_a_node_that_never_runs_for_long() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let stored = (0..20).map(|number| run(directory.path(), TODAY_MS + number * DAY_MS / 2, DAY / 2).0);
+    assert!(stored.last() < Some(16));
+}
+
+#[test]
+fn a_restart_removes_the_log_only_if_it_has_more_detail_than_permitted() {
+    use KeptAddresses::{Networks, None, Whole};
+    for (before, after) in [Whole, Networks, None].into_iter().flat_map(|a| [Whole, Networks, None].map(|b| (a, b))) {
+        let directory = tempfile::tempdir().expect("a directory");
+        let wanted = |addresses| QuerySettings { addresses, ..settings(directory.path()) };
+        let first = store(wanted(before));
+        note(&first, std::iter::once(answer("www.example", 17, wall_ms() - 4000)));
+        first.write();
+        end(first);
+        let second = store(wanted(after));
+        let left = u64::from(after <= before);
+        let found = (all(&second).queries.len() as u64, second.figures(&search_all()).sum.queries);
+        assert_eq!(found, (left, left), "{before:?} to {after:?}");
+        assert_eq!(wanted(after).directory.join("000000000000.queries").exists(), left == 1);
+    }
+}
+
+#[test]
+fn a_restart_without_a_log_on_disk_removes_the_files() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let on = settings(directory.path());
+    for off in [QuerySettings { keep: Duration::ZERO, ..on.clone() }, QuerySettings { is_on_disk: false, ..on.clone() }]
+    {
+        run(directory.path(), wall_ms(), Duration::ZERO);
+        end(store(off));
+        assert!(!on.directory.exists());
+    }
 }
