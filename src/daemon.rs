@@ -241,7 +241,8 @@ impl Daemon {
         let keys =
             Arc::new(NodeKeys::new(&config, secrets.clone(), self.sealer.clone(), zones.clone(), self.cookies.clone()));
         let logins = Arc::new(Logins::new(self.sealer.clone()));
-        let certificates = Arc::new(WebCertificates::new(self.sealer.clone(), config.cluster.clone()));
+        let certificates =
+            Arc::new(WebCertificates::new(self.sealer.clone(), config.cluster.clone(), config.http.hosts.clone()));
         let admin = Admin {
             logins,
             certificates,

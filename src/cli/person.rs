@@ -26,9 +26,10 @@ pub(super) enum PersonCommand {
     List(PersonListArgs),
     /// Lets somebody not log in any more
     Remove(PersonArgs),
-    /// Prints the certificate with which browsers trust the page at all nodes
+    /// Prints the certificate authority with which browsers trust the console on all nodes
     ///
-    /// Import it into a browser as an authority, and it does not warn any more. Nodes with a certificate of their own do not need it.
+    /// It is constrained to the consoles' current names and addresses. Export it again after you add one, and after `keys rotate`.
+    /// Nodes with a certificate of their own do not need it.
     Certificate(PersonListArgs),
 }
 
@@ -99,7 +100,19 @@ pub(super) fn run(command: &PersonCommand) -> Result<Exit, CommandFailure> {
         }
         PersonCommand::Certificate(args) => {
             let certificate = args.control.ask(requests::CERTIFICATE)?;
-            if args.json.json { print_json(&certificate)? } else { print(&certificate)? }
+            if args.json.json {
+                print_json(&certificate)?
+            } else {
+                print(&certificate)?
+            }
+            let status = args.control.ask(requests::STATUS)?;
+            let members = status.view.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
+            for member in members.filter(|member| !status.overview.health.contains_key(&member.name)) {
+                eprintln!(
+                    "warning: {} does not answer, so only its name and gossip address are covered; export again when it is back",
+                    member.name
+                );
+            }
         }
     }
     Ok(Exit::Ok)

@@ -277,6 +277,7 @@ pub(crate) fn admin(zones: Vec<ZoneView>) -> (Admin, Ends) {
         certificates: Arc::new(WebCertificates::new(
             Arc::new(grapevine::update::KeySealer::new(Vec::new())),
             String::new(),
+            Vec::new(),
         )),
         queries: QueryStore::start(None, metrics.clone()).expect("a thread"),
         metrics,

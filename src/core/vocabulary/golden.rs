@@ -124,6 +124,7 @@ fn the_golden_questions_between_members() {
         Drain(true),
         Routers,
         Stay(vec![[192, 0, 2, 53].into()]),
+        ConsoleHosts,
         Revoke(revocations.clone()),
         Remove { removal: Removal::Token("ci".to_owned()), who: "ann".to_owned() },
     });
@@ -283,6 +284,7 @@ fn the_golden_answers_between_members() {
         Drained(Err("a reason".to_owned())),
         Routers(vec![session.clone()]),
         Stays(true),
+        ConsoleHosts(vec!["ns1".to_owned()]),
         Revoked,
         Removed(Ok(())),
     });

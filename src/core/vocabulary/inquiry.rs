@@ -101,6 +101,8 @@ pub enum Inquiry {
     Routers,
     /// Whether the member goes on announcing these service addresses for ten seconds, whatever happens to it.
     Stay(Vec<IpAddr>),
+    /// The host names and addresses of the member's console.
+    ConsoleHosts,
     /// Refuse these credentials and sessions from now on, even if that cannot be stored.
     Revoke(Revocations),
     /// Store a revocation that the disk of the requesting member refuses.
@@ -185,6 +187,8 @@ pub enum Reply {
     Routers(Vec<RouterSession>),
     /// Whether it promises that.
     Stays(bool),
+    /// The host names and addresses of its console.
+    ConsoleHosts(Vec<String>),
     /// The member refuses the credentials and sessions.
     Revoked,
     /// Whether the revocation is stored, or why not.

@@ -121,7 +121,7 @@ pub(super) fn routes() -> Vec<ApiRoute> {
         on(LOG_IN, Nobody, session::log_in),
         on(LOG_OUT, Nobody, session::log_out),
         on(CHANGE_PASSWORD, Nobody, session::change_password),
-        on(CERTIFICATE, Nobody, session::certificate),
+        on(CERTIFICATE, Nobody, crate::admin::api::certificate::authority),
         on(CREDENTIALS, Admin, credentials::credentials),
         on(REFUSED, Admin, credentials::refused),
         on(INVITE, Admin, cluster_keys::invite),

@@ -1,6 +1,7 @@
 //! The console in a real browser: the tasks that people have, who may do them, and the page itself.
 
 mod blocking;
+mod certificates;
 mod controls;
 mod page;
 mod pictures;

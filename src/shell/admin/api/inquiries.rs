@@ -56,6 +56,7 @@ impl Admin {
             Inquiry::Service => Reply::Service(self.service.report()),
             Inquiry::OtherMachines => Reply::OtherMachines(self.service.others.borrow().clone()),
             Inquiry::Abilities => Reply::Abilities([SEALED_URLS, SEVERAL_RECORDS, ALIASES].map(str::to_owned).to_vec()),
+            Inquiry::ConsoleHosts => Reply::ConsoleHosts(self.console_hosts()),
             Inquiry::Clock => Reply::Clock(wall_ms()),
             Inquiry::Settings => Reply::Settings(self.chosen_settings()),
             Inquiry::Health => Reply::Health(self.health().await),

@@ -8,6 +8,7 @@ mod authorship;
 pub(super) mod backup;
 pub(super) mod block;
 pub(super) mod blocking;
+pub(super) mod certificate;
 pub(super) mod change_set;
 pub(super) mod client_name;
 pub(super) mod clocks;

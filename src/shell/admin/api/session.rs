@@ -211,9 +211,3 @@ pub(in crate::admin) async fn change_password(
     let confirmation = shared.revoke(EntryChange::SetPerson { person: person.clone(), is_new: false }, &caller).await?;
     Ok((confirmation, shared.begin_session(&person, &caller, None)).into_response())
 }
-
-/// The authority that signs the certificates of nodes without their own.
-pub(in crate::admin) async fn certificate(State(shared): Ctx) -> Result<Json<String>, ApiError> {
-    let none = || ApiError::new(StatusCode::NOT_FOUND, "the cluster has no key; `grapevine keygen` makes one");
-    shared.admin.certificates.authority().map(Json).ok_or_else(none)
-}

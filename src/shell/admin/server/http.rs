@@ -157,13 +157,11 @@ impl HttpListener {
     }
 
     async fn serve(self, stream: TcpStream, client: IpAddr, admitted: Admitted) {
+        let Ok(address) = stream.local_addr().map(|address| address.ip().to_canonical()) else { return };
         let tls = match &self.tls {
             Some(tls) => Some(tls.clone()),
             None => match admitted.stop().run_until_cancelled(timeout(HEAD_TIME, begins_with_tls(&stream))).await {
-                Some(Ok(true)) => {
-                    let address = stream.local_addr().map_or(client, |address| address.ip().to_canonical());
-                    Some(self.certificates.acceptor(address))
-                }
+                Some(Ok(true)) => Some(self.certificates.acceptor(address)),
                 Some(Ok(false)) => None,
                 _ => return,
             },
@@ -173,8 +171,12 @@ impl HttpListener {
             return converse(stream, self.router, Some(caller), admitted, Some(HEAD_TIME), self.stop).await;
         };
         let greeted = admitted.stop().run_until_cancelled(timeout(HEAD_TIME, tls.accept(stream))).await;
-        if let Some(Ok(Ok(stream))) = greeted {
-            converse(stream, self.router, Some(caller), admitted, Some(HEAD_TIME), self.stop).await;
+        match greeted {
+            Some(Ok(Ok(stream))) => {
+                converse(stream, self.router, Some(caller), admitted, Some(HEAD_TIME), self.stop).await
+            }
+            Some(Ok(Err(error))) if self.tls.is_none() => self.certificates.note_failure(address, &error),
+            _ => {}
         }
     }
 }

@@ -4,6 +4,7 @@ pub(super) mod connections;
 pub(super) mod control;
 pub(super) mod gate;
 pub(super) mod http;
+mod name_constraints;
 mod revocable;
 pub(super) mod socket;
 pub(super) mod web_certificate;
