@@ -150,6 +150,9 @@ impl Daemon {
         let keep_ms = u64::try_from(history.keep.as_millis()).unwrap_or(u64::MAX / 2);
         store.retain(Retention { keep_ms, edits: history.edits.into(), bytes: history.bytes });
         let (is_offer_wanted, notes) = (!saved.facts.initialised, saved.file_notes.clone());
+        if is_offer_wanted {
+            saved.former_peers = store::peer_record(&config).read();
+        }
         let endpoint = Endpoint::bind(config.gossip.listen, secrets.clone(), metrics.clone()).await?;
         let control = ControlSocket::bind(&config.control).await?;
         let http = admin::bind_http(&config.http.listen)?;
@@ -273,6 +276,8 @@ impl Daemon {
             process: process(&config, &dns),
         };
 
+        let peers = store::record_peers(store::peer_record(&config), store.facts(), tasks.stop());
+        tasks.spawn_named("the record of the peers", peers);
         let writer = Writer::start(store, ports.writes, ports.written)?;
         let (snapshots_in, snapshots) = mpsc::channel(1);
         tasks.spawn(store::keep(writer, history, snapshots));

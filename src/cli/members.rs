@@ -25,6 +25,11 @@ pub(super) struct MembersArgs {
 enum MembersCommand {
     /// Removes a member that is down or was stopped, and will not return
     Forget(ForgetArgs),
+    /// Starts a new cluster from the zone files of a node that waits for its cluster
+    ///
+    /// Use it only if no node with the cluster's data is left. If such a node returns later, zones that were deleted after these
+    /// files were written come back.
+    NewCluster(NewClusterArgs),
 }
 
 #[derive(clap::Args, Debug)]
@@ -43,10 +48,21 @@ struct ForgetArgs {
     control: ControlArgs,
 }
 
+#[derive(clap::Args, Debug)]
+struct NewClusterArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
 pub(super) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
     if let Some(MembersCommand::Forget(args)) = &args.command {
         args.control.ask(requests::FORGET_MEMBER.of(&args.name))?;
         print(&format!("{} is forgotten on all nodes; if it starts again, it joins again\n", args.name))?;
+        return Ok(Exit::Ok);
+    }
+    if let Some(MembersCommand::NewCluster(args)) = &args.command {
+        args.control.ask(requests::NEW_CLUSTER)?;
+        print("this node has started a new cluster and imports its zone files; `grapevine status` shows the result\n")?;
         return Ok(Exit::Ok);
     }
     let client = args.list.control.client()?;

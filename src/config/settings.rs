@@ -118,7 +118,7 @@ settings! {
     METRICS_ANSWERS "metrics.answers" live []: "Whether the metrics count answers by type, response code and zone, and measure their time. It costs a few percent of the answers per second.";
     GOSSIP_LISTEN "gossip.listen" ("--gossip" "ADDR:PORT") ["it is an address of this machine"]: "The address on which nodes reach this one, over UDP and TCP.";
     GOSSIP_ADVERTISE "gossip.advertise" ("--advertise" "ADDR:PORT") ["it is an address of this machine"]: "The address by which other nodes reach this one, if it differs from the one it listens on.";
-    GOSSIP_JOIN "gossip.join" ("--join" "HOST:PORT" list) live ["a node finds its cluster by it"]: "Members through which the node finds its cluster. Without any it starts a cluster of its own.";
+    GOSSIP_JOIN "gossip.join" ("--join" "HOST:PORT" list) live ["a node finds its cluster by it"]: "Members through which the node finds its cluster. Without any it starts a cluster of its own, unless it has been in one.";
     GOSSIP_KEY_FILE "gossip.key-file" ("--key-file" "FILE") live ["a node finds its cluster by it"]: "The file with the cluster's keys. `grapevine keygen` makes one.";
     GOSSIP_INSECURE "gossip.insecure" ("--insecure") ["a node finds its cluster by it"]: "Allow gossip beyond this machine without a key. Everybody who reaches the port can then edit every zone.";
     HISTORY_KEEP "history.keep" ["it depends on the machine's disk"]: "How long the history of zones is kept.";

@@ -1,17 +1,56 @@
-//! The tasks around the store: questions about the history, and backups.
+//! The tasks around the store: questions about the history, backups, and the record of the peers.
 
 use std::io::{self, BufWriter};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::supervisor::Ended;
+use crate::config::Config;
 use crate::ports::{BackupRequest, HistoryRequest};
-use crate::store::{BackupHead, SnapshotReply, Writer};
+use crate::replica::Facts;
+use crate::store::{BackupHead, PeerRecord, SnapshotReply, Writer};
 
 /// The size of the pieces in which a backup is sent.
 const BACKUP_PIECE: usize = 256 << 10;
+
+/// How soon a record of the peers that could not be written is tried again.
+const RECORD_AGAIN: Duration = Duration::from_secs(10);
+
+/// The record of this node's peers outside the store.
+pub(super) fn peer_record(config: &Config) -> PeerRecord {
+    PeerRecord::new(&config.cluster, &config.name, &config.data, &config.zones)
+}
+
+/// Keeps the record equal to the peers in the store, once the node is in a cluster.
+pub(super) async fn record_peers(record: PeerRecord, mut facts: watch::Receiver<Facts>, stop: CancellationToken) {
+    let follow = async {
+        let (mut recorded, mut has_warned) = (None, false);
+        loop {
+            let is_new = |facts: &Facts| facts.initialised && recorded.as_ref() != Some(&facts.peers);
+            let Ok(peers) = facts.wait_for(is_new).await.map(|facts| facts.peers.clone()) else { return };
+            let record = record.clone();
+            let Ok(written) = tokio::task::spawn_blocking(move || record.write(&peers).map(|()| peers)).await else {
+                return;
+            };
+            match written {
+                Ok(peers) => (recorded, has_warned) = (Some(peers), false),
+                Err(error) => {
+                    if !std::mem::replace(&mut has_warned, true) {
+                        tracing::warn!(
+                            %error,
+                            "cannot record that this node is in a cluster; if it loses its data directory, start it with --join"
+                        );
+                    }
+                    tokio::time::sleep(RECORD_AGAIN).await;
+                }
+            }
+        }
+    };
+    stop.run_until_cancelled(follow).await;
+    stop.cancelled().await;
+}
 
 /// Passes questions to the store's thread, and waits until it ends.
 pub(super) async fn keep(

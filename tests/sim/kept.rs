@@ -95,6 +95,7 @@ impl Kept {
         let notes = self.file_notes.iter();
         let file_notes = notes.map(|(zone, note)| FileNote { zone: zone.clone(), note: Some(note.clone()) });
         StoredState {
+            former_peers: Vec::new(),
             facts: self.facts.clone(),
             zones: zones.collect(),
             histories: histories.collect(),

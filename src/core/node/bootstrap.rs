@@ -4,15 +4,20 @@
 //! then starts a cluster and imports them. A node that joins waits until it has compared its zones with a member's: the
 //! cluster's zones win, and files of zones that the cluster never had are imported. If several joining nodes find only
 //! each other, the one with the lowest address starts the cluster.
+//!
+//! A node that has been in a cluster and has lost its store is *returning*. Its files may be outdated, and a new cluster made from
+//! them would bring deleted zones back. So it waits for a member of its cluster, and starts a new one only on a command. It does
+//! not report its zones either, so that new nodes do not count it as one of them and start a cluster around it.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Severity;
 use super::outbox::Timer;
 use super::state::NodeState;
 use super::sync::peers::Peers;
+use super::{CommandError, Severity};
 use crate::replica::{Catalog, check_content, check_receivable};
 use crate::zone::{Name, Zone, ZoneSet};
 
@@ -23,10 +28,15 @@ const GRACE: Duration = Duration::from_secs(3);
 /// The time without any member after which a joining node warns. It warns again after twice that time, and so on.
 const WARN_ALONE: Duration = Duration::from_secs(5);
 
+/// The most former peers that a message lists.
+const MAX_NAMED: usize = 3;
+
 /// A node's progress into a cluster.
 #[derive(Debug)]
 pub(super) struct Bootstrap {
     joins: bool,
+    /// The members of the cluster that the node was in before it lost its store.
+    former_peers: Vec<SocketAddr>,
     is_done: bool,
     /// The zones in the files, from the first reading until they are imported or lose to the cluster's zones.
     files: Option<Vec<Zone>>,
@@ -36,14 +46,32 @@ pub(super) struct Bootstrap {
 }
 
 impl Bootstrap {
-    pub(super) fn new(joins: bool, is_done: bool) -> Bootstrap {
+    pub(super) fn new(joins: bool, former_peers: Vec<SocketAddr>, is_done: bool) -> Bootstrap {
         let (provisional, waited) = (Arc::default(), Duration::ZERO);
-        Bootstrap { joins, is_done, files: None, provisional, waited, warn_at: WARN_ALONE }
+        Bootstrap { joins, former_peers, is_done, files: None, provisional, waited, warn_at: WARN_ALONE }
     }
 
     /// Whether the replica's zones are right, not the files.
     pub(super) fn is_done(&self) -> bool {
         self.is_done
+    }
+
+    /// Whether the node has lost its store and waits for the cluster that it was in.
+    pub(super) fn is_returning(&self) -> bool {
+        !self.is_done && !self.former_peers.is_empty()
+    }
+
+    /// What a returning node waits for, with the remedies.
+    pub(super) fn problem(&self) -> Option<String> {
+        self.is_returning().then(|| {
+            let named: Vec<String> = self.former_peers.iter().take(MAX_NAMED).map(ToString::to_string).collect();
+            format!(
+                "this node was in a cluster and has lost its store. It answers from its zone files, which may be outdated, and \
+                 accepts no edits until it reaches a member that has the cluster's zones (last known: {}). Start one, or name one \
+                 with --join. If no such member is left, `grapevine members new-cluster` starts a new cluster from these files",
+                named.join(", ")
+            )
+        })
     }
 
     /// Whether a command that comes now is made or can wait: most nodes have reached their cluster in a moment.
@@ -97,7 +125,19 @@ impl NodeState {
         self.bootstrap.provisional = Arc::new(ZoneSet::new(files.iter().map(|zone| Arc::new(zone.as_written()))));
         self.bootstrap.files = Some(files);
         self.publish();
-        !self.bootstrap.joins
+        if let Some(problem) = self.bootstrap.problem() {
+            self.out.report(Severity::Warn, problem);
+        }
+        !self.bootstrap.joins && !self.bootstrap.is_returning()
+    }
+
+    /// Checks an operator's command to start a cluster from the zone files.
+    pub(super) fn check_new_cluster(&self, peers: &Peers) -> Result<(), CommandError> {
+        let has_zones = |addr: &SocketAddr| peers.get(*addr).is_some_and(|peer| peer.initialised);
+        if self.bootstrap.is_done || self.alive().iter().any(has_zones) {
+            return Err(CommandError::HasCluster);
+        }
+        if self.bootstrap.files.is_none() { Err(CommandError::NotInitialised) } else { Ok(()) }
     }
 
     /// Ends the bootstrap, once the files are read: from now on the replica's zones are right. Returns the zones to
@@ -133,6 +173,13 @@ impl NodeState {
     pub(super) fn may_start_cluster(&mut self, peers: &Peers) -> bool {
         self.bootstrap.waited += CHECK_PERIOD;
         self.out.arm(CHECK_PERIOD, Timer::Bootstrap);
+        if let Some(problem) = self.bootstrap.problem() {
+            if self.bootstrap.waited >= self.bootstrap.warn_at {
+                self.bootstrap.warn_at *= 2;
+                self.out.report(Severity::Warn, problem);
+            }
+            return false;
+        }
         let alive = self.alive();
         if alive.is_empty()
             && self.membership.duplicate().is_none()

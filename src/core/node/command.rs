@@ -83,6 +83,8 @@ pub enum Command {
         /// The member's name.
         member: String,
     },
+    /// Stop waiting for a cluster, and start one from this node's zone files.
+    NewCluster,
     /// Turn a whole zone into a merged one: its signatures go, its serial continues.
     Adopt {
         /// The zone's origin.
@@ -196,7 +198,9 @@ impl Command {
             Command::Declare(Declare { content, .. }) | Command::Replace { content, .. } => content.origin().clone(),
             Command::FromFile { command, .. } => command.zone(),
             Command::Note(note) => note.zone.clone(),
-            Command::Configure(_) | Command::Annotate(_) | Command::Forget { .. } => catalog_name(),
+            Command::Configure(_) | Command::Annotate(_) | Command::Forget { .. } | Command::NewCluster => {
+                catalog_name()
+            }
             Command::Delete { zone, .. }
             | Command::Drop { zone, .. }
             | Command::Remember { zone, .. }
@@ -333,6 +337,9 @@ pub enum CommandError {
     /// The node has not read its zone files or not reached its cluster yet.
     #[error("this node is still reading its zone files or looking for its cluster, and takes no edits until then")]
     NotInitialised,
+    /// The node was told to start a cluster, and has one. Nothing was changed.
+    #[error("this node is in a cluster or is joining one, so it starts no new one; see `grapevine status`")]
+    HasCluster,
     /// The edit could not be made durable.
     #[error("the edit was not stored and is refused: {0}")]
     NotStored(String),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
-use super::bootstrap::CHECK_PERIOD;
+use super::bootstrap::{Bootstrap, CHECK_PERIOD};
 use super::edits::Edits;
 use super::inquiries::Inquiries;
 use super::outbox::Timer;
@@ -15,7 +15,9 @@ use super::state::NodeState;
 use super::sync::Synchronisation;
 use super::versions::Versions;
 use super::wire::{self, Datagram, Request, Response};
-use super::{Command, Effect, Event, InboundId, NodeConfig, PersistId, RequestId, Severity, SharedMembership};
+use super::{
+    Applied, Command, Effect, Event, InboundId, NodeConfig, PersistId, RequestId, Severity, SharedMembership, Ticket,
+};
 use crate::membership::{Identity, Membership, Output, next_generation};
 use crate::replica::{Changed, Facts, Replica, StoredState, VersionName, Write};
 use crate::vocabulary::Now;
@@ -44,13 +46,14 @@ impl Node {
         let facts = Facts { generation: next_generation(saved.facts.generation, now.wall_ms), ..saved.facts.clone() };
         let me =
             Identity { addr: config.gossip, generation: facts.generation, name: config.name.clone(), id: config.id };
-        let (seeds, peers) = (config.seeds.clone(), facts.peers.clone());
+        let (seeds, peers) = (config.seeds.clone(), [&facts.peers[..], &saved.former_peers].concat());
+        let bootstrap = Bootstrap::new(config.joins, saved.former_peers.clone(), facts.initialised);
         let membership_rng = StdRng::seed_from_u64(rng.next_u64());
         let membership = Membership::new(me, config.settings.clone(), seeds, peers, membership_rng);
         let edits = Edits::new(&saved.file_notes);
         let (mut replica, alarms) = Replica::load(saved);
         replica.set_history_bytes(config.history_bytes);
-        let mut state = NodeState::new(config, facts, membership, replica, rng, now);
+        let mut state = NodeState::new(config, facts, bootstrap, membership, replica, rng, now);
         alarms.into_iter().for_each(|alarm| state.out.report(Severity::Error, alarm));
         Node {
             state,
@@ -151,6 +154,7 @@ impl Node {
             Event::Inquire { ticket, to, inquiry } => self.inquiries.ask(state, ticket, to, inquiry),
             Event::Reply { inbound, reply } => self.inquiries.reply(state, inbound, reply),
             Event::Command { ticket, command: Command::Forget { member } } => state.forget(ticket, &member),
+            Event::Command { ticket, command: Command::NewCluster } => self.start_new_cluster(ticket),
             Event::Command { ticket, command } => self.edits.enqueue(state, Some(ticket), command),
             Event::Persisted { id, result } => self.on_persisted(id, result),
             Event::FindVersion { ticket, zone, serial, version } => {
@@ -284,6 +288,7 @@ impl Node {
                 membership.import(records, now, out);
                 membership.export()
             })),
+            Ok(Request::Summaries { .. }) if state.bootstrap.is_returning() => Response::Gone,
             Ok(Request::Summaries { root }) => state.summaries(root),
             Ok(Request::Pull(wants)) => self.sync.pulled(state, &wants),
             Ok(Request::State { incarnation }) => self.sync.whole_state(state, incarnation),
@@ -348,6 +353,16 @@ impl Node {
         if self.state.serve_files(files) {
             self.end_bootstrap();
         }
+    }
+
+    /// Starts a cluster from the zone files because an operator says so.
+    fn start_new_cluster(&mut self, ticket: Ticket) {
+        let result = self.state.check_new_cluster(self.sync.peers()).map(|()| {
+            self.state.out.report(Severity::Info, "this node starts a new cluster from its zone files".to_owned());
+            self.end_bootstrap();
+            Applied { serial: 0, version: [0; 8], changed: true, is_served: true, detail: None }
+        });
+        self.state.out.push(Effect::Done { ticket, result });
     }
 
     /// Ends the bootstrap if the zone files are read, and imports the zones that the cluster lacks.

@@ -66,7 +66,7 @@ impl Node {
                  it: `grapevine zone delete {zone}`, and create it again"
             )
         });
-        duplicate.into_iter().chain(disk).chain(unreadable).collect()
+        duplicate.into_iter().chain(self.state.bootstrap.problem()).chain(disk).chain(unreadable).collect()
     }
 
     fn member(&self, member: &Member) -> MemberView {

@@ -57,6 +57,7 @@ impl NodeState {
     pub(super) fn new(
         config: NodeConfig,
         facts: Facts,
+        bootstrap: Bootstrap,
         membership: Membership,
         replica: Replica,
         rng: StdRng,
@@ -66,7 +67,7 @@ impl NodeState {
         let (swim, membership) = SharedMembership::new(membership, now);
         NodeState {
             swim,
-            bootstrap: Bootstrap::new(config.joins, facts.initialised),
+            bootstrap,
             durability: Durability::new(config.waiting_bytes),
             recent_roots: RecentRoots::default(),
             config,

@@ -137,6 +137,9 @@ pub struct StoredState {
     pub histories: Vec<(Name, HistoryHead)>,
     /// The notes about zone files.
     pub file_notes: Vec<FileNote>,
+    /// For a store without a cluster's zones: the members that the node had before it lost its previous store. They are
+    /// recorded outside the store.
+    pub former_peers: Vec<SocketAddr>,
 }
 
 /// One incarnation in the store.

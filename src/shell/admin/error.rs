@@ -63,6 +63,7 @@ fn status_of(error: &CommandError) -> StatusCode {
     match error {
         CommandError::NoSuchZone(_) | CommandError::NoSuchMember(_) => StatusCode::NOT_FOUND,
         CommandError::ZoneExists(_)
+        | CommandError::HasCluster
         | CommandError::Replaced(_)
         | CommandError::RequestReused { .. }
         | CommandError::Shrinks { .. }

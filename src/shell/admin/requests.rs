@@ -46,6 +46,8 @@ pub const STATUS: ApiRequest<(), Status> = get("/v1/status", "The node, the clus
 pub const MEMBERS: ApiRequest<(), Vec<MemberView>> = get("/v1/members", "The members");
 pub const FORGET_MEMBER: ApiRequest<(), ()> =
     post("/v1/members/{name}/forget", "Forget a member that is down and will not return");
+pub const NEW_CLUSTER: ApiRequest<(), ()> =
+    post("/v1/members/new-cluster", "Start a new cluster from the zone files of a node that waits for its cluster");
 pub const ASK: ApiRequest<(), AskReport> = get("/v1/ask/{name}", "The answers of all members to one question");
 pub const EXPLAIN: ApiRequest<(), ExplainReport> = get("/v1/explain/{name}", "Why a name has its answer");
 pub const ZONES: ApiRequest<(), Vec<ZoneView>> = get("/v1/zones", "The zones");

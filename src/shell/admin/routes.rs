@@ -42,6 +42,7 @@ pub(super) fn routes() -> Vec<ApiRoute> {
         on(STATUS, Reader, status::status),
         on(MEMBERS, Reader, status::members),
         on(FORGET_MEMBER, Admin, status::forget),
+        on(NEW_CLUSTER, Admin, status::new_cluster),
         on(ASK, Reader, answers::ask).query::<answers::AskQuery>(),
         on(EXPLAIN, Reader, explain::explain).query::<answers::AskQuery>(),
         on(ZONES, Reader, zones::zones),

@@ -10,11 +10,12 @@ use redb::{
     TableDefinition, TableError, TableHandle, Value, WriteTransaction,
 };
 use rustix::io::Errno;
+use tokio::sync::watch;
 
 use super::room::{self, Refusal};
 use super::rows::{CHUNKS, ForEachTable, HEADS, JOURNAL, META, META_FORMAT, for_each_table};
 use super::{BackupError, Retention, StoreError, StoreSnapshot, commit, history, home, load, migrate};
-use crate::replica::{HistoryPage, HistoryQuery, StoredState, Write};
+use crate::replica::{Facts, HistoryPage, HistoryQuery, StoredState, Write};
 
 pub use crate::replica::STORE_FORMAT as FORMAT;
 
@@ -48,6 +49,8 @@ pub struct Store {
     database: Option<Database>,
     opener: Box<Opener>,
     retention: Retention,
+    /// The facts that are on disk.
+    facts: watch::Sender<Facts>,
     /// Kept open for its lock.
     _claim: File,
 }
@@ -87,7 +90,8 @@ impl Store {
         home::remember(&path, &database, Some(&saved.facts))?;
         let file_id = home::file_id(&path).map_err(StoreError::directory("read", &path))?;
         let (database, retention) = (Some(database), Retention::default());
-        Ok((Store { path, file_id, refusal: None, database, opener, retention, _claim: claim }, saved))
+        let facts = watch::Sender::new(saved.facts.clone());
+        Ok((Store { path, file_id, refusal: None, database, opener, retention, facts, _claim: claim }, saved))
     }
 
     /// Writes all groups, in order, in one transaction. After `Ok` all of them are on disk, after an error none is.
@@ -108,6 +112,11 @@ impl Store {
             Ok(()) => {
                 self.database = Some(database);
                 self.refusal = self.refusal.and_then(|refusal| refusal.after_success(bytes));
+                for write in groups.iter().copied().flatten() {
+                    if let Write::Facts(facts) = write {
+                        self.facts.send_replace(facts.clone());
+                    }
+                }
                 return Ok(());
             }
             Err(failure) => failure,
@@ -123,6 +132,11 @@ impl Store {
                 Err(StoreError::Write { path, source })
             }
         }
+    }
+
+    /// The node's facts, each time that they are stored.
+    pub fn facts(&self) -> watch::Receiver<Facts> {
+        self.facts.subscribe()
     }
 
     /// Changes the limits of the history, from the next write on.

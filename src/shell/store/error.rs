@@ -3,6 +3,10 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+/// How a node continues without its store.
+const START_AGAIN: &str = "start again. If the cluster has other nodes, name one with --join (gossip.join); this node then gets \
+    every zone from it. A node that never had peers imports its zone files";
+
 /// The reason why the store could not be opened or written. Earlier writes are always kept.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
@@ -27,8 +31,7 @@ pub enum StoreError {
         holder: String,
     },
     /// The file is not a redb database, or belongs to another program. Nothing was changed.
-    #[error("{} is not a grapevine store: move it away and start again; the node then gets every zone from its \
-        peers", path.display())]
+    #[error("{} is not a grapevine store: move it away and {START_AGAIN}", path.display())]
     Foreign {
         /// The file.
         path: PathBuf,
@@ -46,7 +49,7 @@ pub enum StoreError {
     },
     /// The file was written before the first release. Nothing was changed.
     #[error("{} was written by a grapevine from before its first release (format {found}), which no release can read: \
-        move the file away and start again; the node then gets every zone from its peers", path.display())]
+        move the file away and {START_AGAIN}", path.display())]
     Older {
         /// The file.
         path: PathBuf,
@@ -65,8 +68,7 @@ pub enum StoreError {
     },
     /// The content of the file has changed since it was written, by a failing disk or by another program. Nothing was
     /// changed.
-    #[error("{} is damaged ({what}): check the disk, move the file away and start again; the node then gets every zone \
-        from its peers", path.display())]
+    #[error("{} is damaged ({what}): check the disk, move the file away and {START_AGAIN}", path.display())]
     Damaged {
         /// The file.
         path: PathBuf,

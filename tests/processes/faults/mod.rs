@@ -8,6 +8,7 @@ pub(crate) mod backups;
 pub(crate) mod chaos;
 pub(crate) mod clocks;
 pub(crate) mod crashes;
+pub(crate) mod lost_stores;
 pub(crate) mod read_only;
 pub(crate) mod releases;
 pub(crate) mod small_disks;

@@ -239,7 +239,7 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
             sorted.creations.len() < MAX_GROUP && !is_created && !is_edited && is_catalog_free
         }
         Command::Note(_) => !is_edited && !is_created && sorted.catalog.is_none(),
-        Command::FromFile { .. } | Command::Forget { .. } => true,
+        Command::FromFile { .. } | Command::Forget { .. } | Command::NewCluster => true,
         Command::Adopt { .. } | Command::Withdraw { .. } => !is_edited && is_zone_free,
         Command::Decide(Decide { change: ClusterChange::Blocking(_), .. }) => !is_edited && !is_created && is_zone_free,
         Command::Together(together) => {

@@ -140,6 +140,7 @@ impl Edits {
             | Command::Adopt { .. }
             | Command::Withdraw { .. }
             | Command::Forget { .. }
+            | Command::NewCluster
             | Command::Declare(_)
             | Command::FromFile { .. }
             | Command::Note(_) => return,

@@ -85,6 +85,9 @@ impl Synchronisation {
     /// Tells members which version this node serves.
     pub(super) fn announce(&mut self, state: &mut NodeState) {
         self.announced = state.durability.publications();
+        if state.bootstrap.is_returning() {
+            return;
+        }
         let payload = state.gossip(Vec::new(), std::mem::take(&mut self.points), false);
         for to in self.next_to_announce(state) {
             state.out.send(to, payload.clone());

@@ -38,6 +38,13 @@ pub(in crate::admin) async fn forget(State(shared): Ctx, Path(member): Path<Stri
     Ok(Json(()))
 }
 
+/// Starts a cluster from the zone files of a node that waits for one.
+pub(in crate::admin) async fn new_cluster(State(shared): Ctx) -> Result<Json<()>, ApiError> {
+    let (reply, result) = oneshot::channel();
+    ask(shared.admin.commands.send((Command::NewCluster, reply)), result).await??;
+    Ok(Json(()))
+}
+
 pub(in crate::admin) async fn metrics(State(shared): Ctx) -> Response {
     let resolver = shared.admin.resolver.get().map(|resolver| resolver.report());
     let page = exposition::render(

@@ -1,0 +1,109 @@
+//! The record that a node is in a cluster, kept where it survives the loss of the store.
+//!
+//! One copy is a file in the data directory. The other belongs to the zone directory, because that has the files that must not
+//! start a new cluster. There it is an extended attribute, which Git, `cp -r` and directory listings do not see, or a hidden file
+//! if the file system has no such attributes.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{XattrFlags, getxattr, removexattr, setxattr};
+
+const IN_DATA: &str = "peers";
+const ATTRIBUTE: &str = "user.grapevine.peers";
+const IN_ZONES: &str = ".grapevine-peers";
+/// The most addresses. One live member is enough, and ext4 has 4 KiB for all attributes of a directory.
+const MAX_PEERS: usize = 32;
+const MAX_BYTES: usize = 4096;
+
+/// The record of one node: a line with the names of the cluster and the node, then a line for each peer's gossip address.
+#[derive(Clone, Debug)]
+pub struct PeerRecord {
+    data: PathBuf,
+    zones: PathBuf,
+    /// The first line. A record that was copied from another node does not count.
+    owner: String,
+}
+
+impl PeerRecord {
+    /// The record of a node with these directories.
+    pub fn new(cluster: &str, node: &str, data: &Path, zones: &Path) -> PeerRecord {
+        PeerRecord { data: data.to_owned(), zones: zones.to_owned(), owner: format!("{cluster} {node}") }
+    }
+
+    /// The recorded peers. Empty if the node had none.
+    pub fn read(&self) -> Vec<SocketAddr> {
+        let copies =
+            [fs::read(self.data.join(IN_DATA)).ok(), self.attribute(), fs::read(self.zones.join(IN_ZONES)).ok()];
+        copies.iter().flatten().find_map(|bytes| self.parse(bytes)).unwrap_or_default()
+    }
+
+    fn attribute(&self) -> Option<Vec<u8>> {
+        let mut bytes = [0; MAX_BYTES];
+        let length = getxattr(&self.zones, ATTRIBUTE, &mut bytes[..]).ok()?;
+        Some(bytes[..length].to_vec())
+    }
+
+    fn parse(&self, bytes: &[u8]) -> Option<Vec<SocketAddr>> {
+        let mut lines = std::str::from_utf8(bytes).ok()?.lines();
+        lines.next().filter(|owner| *owner == self.owner)?;
+        let peers: Vec<SocketAddr> = lines.filter_map(|line| line.parse().ok()).take(MAX_PEERS).collect();
+        (!peers.is_empty()).then_some(peers)
+    }
+
+    /// Records the peers, or removes the record if there are none. If one copy fails, the other is still written.
+    pub fn write(&self, peers: &[SocketAddr]) -> io::Result<()> {
+        if peers.is_empty() {
+            // Most nodes without peers never had a record.
+            let _ = (fs::remove_file(self.data.join(IN_DATA)), fs::remove_file(self.zones.join(IN_ZONES)));
+            let _ = removexattr(&self.zones, ATTRIBUTE);
+            return Ok(());
+        }
+        let lines: Vec<String> = peers.iter().take(MAX_PEERS).map(ToString::to_string).collect();
+        let text = format!("{}\n{}\n", self.owner, lines.join("\n"));
+        let in_data = replace(&self.data, IN_DATA, &text);
+        let in_zones = match setxattr(&self.zones, ATTRIBUTE, text.as_bytes(), XattrFlags::empty()) {
+            Ok(()) => Ok(()),
+            Err(_) => replace(&self.zones, IN_ZONES, &text),
+        };
+        in_data.and(in_zones)
+    }
+}
+
+/// Replaces a file as a whole, unless it has this text.
+fn replace(directory: &Path, name: &str, text: &str) -> io::Result<()> {
+    let (path, unfinished) = (directory.join(name), directory.join(format!("{name}.new")));
+    if fs::read(&path).is_ok_and(|old| old == text.as_bytes()) {
+        return Ok(());
+    }
+    let write = || {
+        // Others may write to the zone directory, so a link there must not be followed.
+        let _ = fs::remove_file(&unfinished);
+        let mut file = File::create_new(&unfinished)?;
+        file.write_all(text.as_bytes())?;
+        file.sync_data()?;
+        fs::rename(&unfinished, &path)
+    };
+    write().map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_record_survives_the_loss_of_either_directory_and_counts_only_for_its_node() {
+        let peers: Vec<SocketAddr> = vec![([192, 0, 2, 2], 7946).into()];
+        for lost in 0..2 {
+            let directories = [0, 1].map(|_| tempfile::tempdir().expect("a directory"));
+            let record = |node| PeerRecord::new("home", node, directories[0].path(), directories[1].path());
+            record("ns1").write(&peers).expect("it can be written");
+            fs::remove_dir_all(directories[lost].path()).expect("it is ours");
+            assert_eq!((record("ns1").read(), record("ns9").read()), (peers.clone(), Vec::new()));
+            record("ns1").write(&[]).expect("it can be removed");
+            assert_eq!(record("ns1").read(), []);
+        }
+    }
+}
