@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 
+use super::setting_change::SERVICE;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, Ctx};
 use crate::netlink;
@@ -44,11 +45,19 @@ impl Admin {
             let shared = self.process.dns.iter().chain(&self.process.service).map(|socket| socket.ip());
             addresses.extend(own.chain(shared).filter(|address| address.is_ipv4() || has_ipv6));
         }
-        addresses.extend(self.service.report().addresses.iter().map(|service| service.address));
+        addresses.extend(self.service_addresses_in_use());
         // URLs cannot have link-local IPv6 addresses.
         let is_link_local =
             |address: &IpAddr| matches!(address, IpAddr::V6(address) if address.is_unicast_link_local());
         addresses.retain(|address| !address.is_unspecified() && !is_link_local(address));
         self.certificates.hosts().iter().cloned().chain(addresses.iter().map(ToString::to_string)).collect()
+    }
+
+    /// The service addresses in this node's settings, also those that no node holds yet.
+    fn service_addresses_in_use(&self) -> Vec<IpAddr> {
+        let settings = self.settings.own();
+        let value = settings.iter().find(|setting| setting.key == SERVICE).and_then(|setting| setting.value.as_deref());
+        let list = value.and_then(|value| value.parse::<toml::Value>().ok()?.try_into().ok());
+        list.unwrap_or_default()
     }
 }
