@@ -65,4 +65,6 @@ pub use subject::Subject;
 pub use zone_rules::{answers_owner, disabled_owner};
 
 #[cfg(test)]
+mod draft_tests;
+#[cfg(test)]
 mod tests;

@@ -9,7 +9,7 @@ use crate::vocabulary::{GroupMember, Hours, POLICY_ZONE};
 use crate::zone::{Change, Name, Zone, ZoneContent, ZoneSet};
 
 /// 2026-01-31T18:00:00Z
-const NOW_MS: u64 = 1_769_882_400_000;
+pub(super) const NOW_MS: u64 = 1_769_882_400_000;
 
 fn name(text: &str) -> Name {
     text.parse().expect("a name")
@@ -17,29 +17,29 @@ fn name(text: &str) -> Name {
 
 /// The zones of a cluster, without its nodes.
 #[derive(Clone, Default)]
-struct Decisions(BTreeMap<Name, ZoneContent>);
+pub(super) struct Decisions(BTreeMap<Name, ZoneContent>);
 
 impl Decisions {
     /// With these records in the policy zone, as an earlier release or a person wrote them.
-    fn with(records: &str) -> Decisions {
+    pub(super) fn with(records: &str) -> Decisions {
         let text = format!("$TTL 60\n@ SOA a. b. 1 2 3 4 5\n NS a.\n{records}");
         let mut include = |_: &str| Err(String::new());
         let file = ZoneFile::parse("rpz", text.as_bytes(), &name(POLICY_ZONE), &mut include).expect("a zone");
         Decisions(BTreeMap::from([(name(POLICY_ZONE), file.zone().to_content())]))
     }
 
-    fn snapshot(&self) -> ClusterSnapshot {
+    pub(super) fn snapshot(&self) -> ClusterSnapshot {
         ZoneSet::new(self.0.values().map(|zone| Arc::new(Zone::from_content(zone)))).into()
     }
 
-    fn check(&self, change: &BlockingChange) -> Result<CheckedChange, ChangeRefused> {
+    pub(super) fn check(&self, change: &BlockingChange) -> Result<CheckedChange, ChangeRefused> {
         let zones = self.snapshot();
         let mut draft = BlockingDraft::new(zones.state().blocking().clone(), zones.zones().clone(), NOW_MS);
         draft.apply(change, zones.get(&change.zone()))?;
         Ok(draft.finish().into_values().next().expect("the edit of its zone"))
     }
 
-    fn apply(&mut self, zone: Name, changes: &[Change]) {
+    pub(super) fn apply(&mut self, zone: Name, changes: &[Change]) {
         let content = self.0.entry(zone.clone()).or_insert_with(|| new_policy_zone(&zone).to_content());
         for change in changes {
             match change {
@@ -234,7 +234,7 @@ fn a_policy_zone_can_have_any_name() {
 
         let zones = ClusterSnapshot::from(ZoneSet::new([Arc::clone(&empty)]));
         let blocking = zones.state().blocking();
-        let basis = || Basis { blocking, zone: Some(&empty), zones: &zones, now_ms: NOW_MS };
+        let draft = || BlockingDraft::new(blocking.clone(), zones.zones().clone(), NOW_MS);
         let change = |subject: &str, hours| BlockingChange::Names {
             place: ForWhom::Zone(zone.clone()),
             names: vec![Subject::read(subject).expect("a name")],
@@ -242,7 +242,7 @@ fn a_policy_zone_can_have_any_name() {
             hours,
         };
         for change in [change("a.example", None), change("/^ads/", None), change("a.example", Some(hours))] {
-            let refused = change.check(basis()).err().map(|refused| refused.to_string());
+            let refused = draft().apply(&change, Some(&empty)).err().map(|refused| refused.to_string());
             assert!(refused.is_none_or(|why| why.contains("policy zone")
                 || why.contains("can have hours")
                 || why.contains("only names")));

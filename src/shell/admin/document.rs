@@ -124,8 +124,11 @@ fn operation(
         "responses": responses
     });
     if let Some(body) = description.body {
-        let content = json!({ "application/json": { "schema": body(taken) } });
-        operation["requestBody"] = json!({ "required": true, "content": content });
+        let schema = body(taken);
+        let forms = schema.get("anyOf").and_then(Value::as_array);
+        let is_optional = forms.is_some_and(|forms| forms.iter().any(|form| form["type"] == "null"));
+        operation["requestBody"] =
+            json!({ "required": !is_optional, "content": { "application/json": { "schema": schema } } });
     }
     if route.needs == Needs::Nobody {
         operation["security"] = json!([]);

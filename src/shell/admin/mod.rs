@@ -71,6 +71,7 @@ pub use report::{
     AbsentNode, AddressHolder, DecisionReport, Deleted, HealthReport, LagReport, NodeSession, Overview, Process,
     ServiceAddress, SoaReport, Status, WaitReport, ZoneReport,
 };
+pub use routes::route_table;
 pub use server::control::serve;
 pub use server::http::{HttpOptions, bind_http, serve_http};
 pub use server::socket::{ControlSocket, ControlSocketError};

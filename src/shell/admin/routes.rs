@@ -160,6 +160,11 @@ pub(super) fn routes() -> Vec<ApiRoute> {
     ]
 }
 
+/// The method and the path of every request. Tests use it to try them all.
+pub fn route_table() -> Vec<(String, &'static str)> {
+    routes().into_iter().map(|route| (route.method.to_string(), route.path)).collect()
+}
+
 fn route<T: 'static>(
     method: Method,
     path: &'static str,

@@ -54,8 +54,8 @@ fn only_list(archive: &[u8]) -> Result<Vec<u8>, String> {
         let named: Vec<&str> = files.iter().take(MAX_NAMED).map(|(path, _)| path.as_str()).collect();
         let more = if files.len() > MAX_NAMED { ", …" } else { "" };
         return Err(format!(
-            "it is an archive with several files ({}{more}): unpack it, and add those that you want with `grapevine blocklist add \
-             NAME FILE`",
+            "it is an archive with several files: unpack it, and add those that you want with `grapevine blocklist add NAME FILE`; \
+             details: it has {}{more}",
             named.join(", ")
         ));
     }
@@ -63,7 +63,7 @@ fn only_list(archive: &[u8]) -> Result<Vec<u8>, String> {
 }
 
 fn cannot_be_unpacked(error: io::Error) -> String {
-    format!("it cannot be unpacked: {error}")
+    format!("it cannot be unpacked; details: {error}")
 }
 
 #[cfg(test)]
@@ -108,7 +108,7 @@ mod tests {
         }
         let several = archive(&[("BL/ads/domains", text), ("BL/games/domains", text), ("BL/COPYRIGHT", "")]);
         for (list, reason) in [
-            (&several[..], "several files (BL/ads/domains, BL/games/domains)"),
+            (&several[..], "it has BL/ads/domains, BL/games/domains"),
             (b"PK\x03\x04\x14\0", "packed with zip"),
             (&compressed(b"\xfd7zXZ\0\0"), "packed with xz"),
         ] {

@@ -5,6 +5,7 @@ pub(crate) mod apply;
 pub(crate) mod at_once;
 pub(crate) mod changes;
 pub(crate) mod history;
+pub(crate) mod large_sets;
 pub(crate) mod powerdns;
 pub(crate) mod records;
 pub(crate) mod update_clients;

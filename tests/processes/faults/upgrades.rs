@@ -186,3 +186,25 @@ fn a_cluster_is_upgraded_node_by_node_under_edits_and_queries_without_a_loss() {
     assert_eq!(lookup(restored.dns, "www.example.test.", RecordType::A), ["192.0.2.81"]);
     assert_eq!(history(PROGRAM, &restored).len(), 3, "created, and edited twice");
 }
+
+#[test]
+fn lists_of_local_files_and_revocations_work_across_an_upgrade() {
+    let mut cluster = Cluster::start_program(2, &previous(), &[]);
+    let list = cluster.scene.path("ads");
+    fs::write(&list, "before.example\n").expect("the directory is ours");
+    cluster.nodes[0].told(&["blocklist", "add", "ads", text(&list)]);
+    cluster.nodes[0].told(&["token", "add", "ci"]);
+    let has_rule = |node: &Node, name: &str| said(&node.ctl(&["zone", "show", "ads.list"])).contains(name);
+    until("the list to be read", || has_rule(&cluster.nodes[1], "before.example"));
+    for name in ["upgraded.example", "restarted.example"] {
+        cluster.nodes[0].terminate();
+        cluster.nodes[0].wrapper = vec![PROGRAM.to_owned()];
+        cluster.nodes[0].start();
+        fs::write(&list, format!("before.example\n{name}\n")).expect("the directory is ours");
+        until("the list to be read again", || has_rule(&cluster.nodes[1], name));
+    }
+    assert_eq!(cluster.nodes[0].log().matches("remove the list if no administrator added it").count(), 1);
+    cluster.await_equal();
+    assert_eq!(cluster.nodes[0].told(&["token", "remove", "ci"]), "token ci removed on all nodes\n");
+    assert!(cluster.nodes[1].told(&["token", "list"]).starts_with("no tokens"));
+}

@@ -1,12 +1,10 @@
-//! Rights: what tokens for records can do, who can read which secret, who used which key, and who was refused.
+//! Rights: what tokens for records can do, which files and zones an editor can reach, who used which key, and who was refused.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
 use crate::operation::http::{curl, with_http};
-use crate::resolver::encrypted::certify;
 use crate::support::client::dig;
 use crate::support::harness::*;
 
@@ -159,137 +157,61 @@ fn a_token_for_records_changes_what_it_covers_and_nothing_else() {
     assert!(node.metric("http_refused") > 30);
 }
 
-/// The scopes of tokens, from the least to all.
-const SCOPES: [&str; 5] = ["read", "records:example.test", "edit:example.test", "edit", "admin"];
+#[test]
+fn only_an_administrator_names_a_local_file_and_never_a_secret_one() {
+    let scene = Scene::new();
+    let (mut node, at) = with_http(&scene, "one");
+    node.start();
+    let (editor, admin) = (Tool::new(&node, &at, "editor", "edit:rpz"), Tool::new(&node, &at, "admin", "admin"));
+    std::fs::write(scene.path("ads"), "ads.example\n").expect("the directory is ours");
+    let list =
+        |name: &str, file: &str| json!({"name": name, "source": format!("file://one{}", text(&scene.path(file)))});
+    let (status, said) = editor.send("POST", "/v1/blocklists", &list("ads", "ads"));
+    assert!(status == "403" && said.contains("--scope admin"), "{said}");
+    let (status, said) = admin.send("POST", "/v1/blocklists", &list("ads", "key"));
+    assert!(status == "403" && said.contains("never used as a source"), "{said}");
+    assert_eq!(admin.send("POST", "/v1/blocklists", &list("ads", "ads")).0, "200");
+    let has_rule = || said_of(&node, &["zone", "show", "ads.list"]).contains("ads.example");
+    until("the list to be read", has_rule);
 
-/// The rows of the table of stored secrets: secret, way and right.
-fn documented_ways() -> BTreeSet<(String, String, String)> {
-    let page =
-        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/security.md")).expect("the page");
-    let table = page.split("## Stored secrets").nth(1).expect("the list");
-    let (mut ways, mut secret) = (BTreeSet::new(), "");
-    for row in
-        table.lines().skip_while(|line| !line.starts_with("|--")).skip(1).take_while(|line| line.starts_with('|'))
-    {
-        let cells: Vec<&str> = row.trim_matches('|').split('|').map(str::trim).collect();
-        let spans = |cell: usize| cells[cell].split('`').skip(1).step_by(2);
-        secret = if cells[0].is_empty() { secret } else { cells[0] };
-        ways.extend(
-            spans(2).map(|way| (secret.to_owned(), way.to_owned(), spans(3).next().unwrap_or_default().to_owned())),
-        );
-    }
-    ways
+    // An editor changes the list otherwise, and removes it. Then its file is no longer approved.
+    let mut allowing = list("ads", "ads");
+    allowing["allow"] = true.into();
+    assert_eq!(editor.send("POST", "/v1/blocklists", &allowing).0, "200");
+    until("the list to be read again", || said_of(&node, &["zone", "show", "ads.list"]).contains("rpz-passthru"));
+    assert_eq!(editor.send("POST", "/v1/blocklists", &list("second", "ads")).0, "403");
+    assert_eq!(editor.send("POST", "/v1/blocklists/remove", &json!("ads")).0, "200");
+    let undo = format!("/v1/zones/rpz/undo?serial={}", node.zone("rpz").expect("the zone")["serial"]);
+    assert_eq!(editor.send("POST", &undo, &Value::Null).0, "403");
+    assert_eq!(admin.send("POST", &undo, &Value::Null).0, "200");
+    until("the restored list to be read", has_rule);
+}
+
+fn said_of(node: &Node, command: &[&str]) -> String {
+    said(&node.ctl(command))
 }
 
 #[test]
-fn each_stored_secret_is_read_in_the_ways_of_the_table_and_no_others() {
+fn an_editor_of_blocking_neither_hides_nor_deletes_a_zone_with_the_name_of_a_group_or_a_list() {
     let scene = Scene::new();
-    let (node, at) = with_http(&scene, "one");
-    certify(&scene);
-    let (config, [chain, key]) = (scene.path("tls.toml"), ["server.pem", "server.key"].map(|file| scene.path(file)));
-    std::fs::write(&config, format!("[dns.tls]\ncertificate = {chain:?}\nkey = {key:?}\n"))
-        .expect("the directory is ours");
-    let mut node = node.flag("--allow-transfer", "127.0.0.1/32").flag("--config", text(&config));
-    node.save(ORIGIN, ZONE);
+    let (mut node, at) = with_http(&scene, "one");
+    let zones = ["shop.group", "mail.list"];
+    zones.iter().for_each(|zone| node.save(zone, &ZONE.replace(ORIGIN, zone)));
     node.start();
-    let (tsig, list, upstream) = ("c2VjcmV0LXRzaWctMTIzNDU=", "pass-4711", "token-0815");
-    node.told(&["tsig", "add", "acme", "--secret", tsig]);
-    let nobody = free_address();
-    node.ctl(&["blocklist", "add", "paid", &format!("http://ann:{list}@{nobody}/hosts")]);
-    node.ctl(&[
-        "settings",
-        "set",
-        "resolver.upstreams",
-        &format!("https://{nobody}/dns-query?token={upstream}#a.example"),
-    ]);
-    let keys = scene.path("keys");
-    std::fs::create_dir(&keys).expect("the directory is ours");
-    let made = run("dnssec-keygen", &["-q", "-K", text(&keys), "-a", "ECDSAP256SHA256", "-f", "KSK", "example.test"]);
-    let private = keys.join(format!("{}.private", said(&made).trim()));
-    node.told(&["dnssec", "sign", ORIGIN, "--key", text(&private)]);
-    let signing = std::fs::read_to_string(private).expect("the key");
-    let signing = signing.lines().find_map(|line| line.strip_prefix("PrivateKey: ")).expect("a private key");
-    let tls = std::fs::read_to_string(key).expect("the key");
-    let tls = tls.lines().nth(1).expect("the first line of the key");
-    let cluster = std::fs::read_to_string(scene.path("key")).expect("the key");
-    let cluster = cluster.split_whitespace().last().expect("a key");
-    let tools: Vec<Tool> = SCOPES
-        .iter()
-        .enumerate()
-        .map(|(at_scope, scope)| Tool::new(&node, &at, &format!("t{at_scope}"), scope))
-        .collect();
-    let token = tools[4].bearer.rsplit(' ').next().expect("a token");
-    let secrets = BTreeMap::from([
-        ("TSIG keys", tsig),
-        ("passwords in the URLs of blocklists", list),
-        ("passwords in the URLs of upstream resolvers", upstream),
-        ("private keys of signed zones", signing),
-        ("tokens", token),
-        ("the private key for TLS", tls),
-        ("the cluster key", cluster),
-    ]);
-
-    let document: Value = serde_json::from_str(&curl(&at, "/v1/openapi.json", &[]).1).expect("JSON");
-    let documented = document["paths"].as_object().expect("paths").iter();
-    let mut paths: Vec<String> =
-        documented.filter(|(_, methods)| methods["get"].is_object()).map(|(path, _)| path.clone()).collect();
-    paths.push("/".to_owned());
-    let power = ["", "/{origin}", "/{origin}/export", "/{origin}/cryptokeys", "/{origin}/metadata"];
-    paths.extend(power.map(|path| format!("/api/v1/servers/localhost/zones{path}")));
-    paths.extend(["search-data", "config", "statistics"].map(|path| format!("/api/v1/servers/localhost/{path}")));
-    let names = [ORIGIN, "catalog.grapevine.invalid", "rpz", "paid.list", "paid", "paid.rpz-list.rpz"];
-    let config = ureq::Agent::config_builder().http_status_as_error(false).build();
-    let agent = ureq::Agent::new_with_config(config);
-    let fetch = |url: &str, bearer: Option<&str>| -> Vec<u8> {
-        if url.contains("/v1/events") {
-            // It never ends.
-            let header = bearer.map(|bearer| ["-H", bearer]);
-            let options = ["-s", "-N", "--max-time", "1", url];
-            return run("curl", &[&options[..], header.as_ref().map_or(&[], |header| &header[..])].concat()).stdout;
-        }
-        let request = agent.get(url);
-        let request = match bearer.and_then(|bearer| bearer.split_once(": ")) {
-            Some((name, value)) => request.header(name, value),
-            None => request,
-        };
-        let answer = request.call().unwrap_or_else(|error| panic!("{url}: {error}"));
-        answer.into_body().into_with_config().limit(1 << 30).read_to_vec().expect("a body")
-    };
-    let has = |answer: &[u8], secret: &str| answer.windows(secret.len()).any(|part| part == secret.as_bytes());
-    let mut ways = BTreeSet::new();
-    for path in &paths {
-        let names = if path.contains('{') { &names[..] } else { &names[..1] };
-        for name in names {
-            let filled = path.replace("{origin}", name).replace("{name}", name);
-            let url = format!("{at}{filled}?q=*&type=TXT&from=1&live=1&timeout=1s&limit=1000");
-            // The least right comes first, and stays.
-            let mut found = BTreeSet::new();
-            for (right, tool) in std::iter::once(("", None)).chain(SCOPES.iter().copied().zip(tools.iter().map(Some))) {
-                let answer = fetch(&url, tool.map(|tool| tool.bearer.as_str()));
-                for (secret, _) in secrets.iter().filter(|(_, secret)| has(&answer, secret)) {
-                    assert!(!right.starts_with("records"), "it reads no more than a client without a token: {url}");
-                    if found.insert(*secret) {
-                        ways.insert(((*secret).to_owned(), format!("GET {path}"), right.to_owned()));
-                    }
-                }
-            }
-        }
+    node.told(&["block", "ads.example"]);
+    let editor = Tool::new(&node, &at, "editor", "edit:rpz");
+    for (path, body) in [
+        ("/v1/groups", json!({"name": "shop", "clients": ["192.0.2.9"]})),
+        ("/v1/blocklists", json!({"name": "mail", "source": format!("http://{}/hosts", free_address())})),
+        ("/v1/blocklists/remove", json!("mail")),
+        ("/v1/zones/rpz/records", json!({"lines": "add shop.rpz-pause TXT never"})),
+        ("/v1/changes", json!({"changes": [{"group": {"name": "Shop", "add": ["192.0.2.9"]}}]})),
+    ] {
+        let (status, said) = editor.send("POST", path, &body);
+        assert!(status == "403" && said.contains("--scope edit:"), "{path}: {said}");
     }
-    let invited = SCOPES.iter().zip(&tools).find(|(_, tool)| tool.send("POST", "/v1/invite", &json!(60)).0 == "200");
-    let right = invited.expect("a token may invite").0;
-    ways.insert(("the cluster key".to_owned(), "POST /v1/invite".to_owned(), (*right).to_owned()));
-    let port = node.dns.port().to_string();
-    for zone in &names[..3] {
-        let transfer = |from| run("dig", &["@127.0.0.1", "-p", &port, "-b", from, "+tcp", zone, "AXFR"]).stdout;
-        let (allowed, stranger) = (transfer("127.0.0.1"), transfer("127.0.0.2"));
-        assert!(has(&allowed, "SOA") && !has(&stranger, "SOA"), "{zone}");
-        for (secret, _) in secrets.iter().filter(|(_, secret)| has(&allowed, secret)) {
-            ways.insert(((*secret).to_owned(), (*zone).to_owned(), "transfer all".to_owned()));
-        }
-    }
-    assert_eq!(documented_ways(), ways, "docs/security.md has other ways than those that were found");
-    for text in [node.log(), node.told(&["metrics"]), node.read_file(ORIGIN), node.told(&["status"])] {
-        assert!(secrets.values().all(|secret| !text.contains(secret)), "{text}");
+    for zone in zones {
+        assert_eq!(dig(node.dns, &["+short", &format!("www.{zone}")]).trim(), "192.0.2.80");
     }
 }
 

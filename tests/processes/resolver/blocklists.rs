@@ -7,7 +7,7 @@ use crate::operation::http::{curl, with_http};
 use crate::support::harness::*;
 
 /// Serves the files of a scene.
-fn web_server(scene: &Scene, at: SocketAddr) -> Ending {
+pub(crate) fn web_server(scene: &Scene, at: SocketAddr) -> Ending {
     let mut server = Command::new("python3");
     server.args(["-m", "http.server", &at.port().to_string(), "--bind", "127.0.0.1", "--directory"]);
     let server = server.arg(scene.path("")).stdout(Stdio::null()).stderr(Stdio::null()).spawn();

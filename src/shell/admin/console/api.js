@@ -61,7 +61,8 @@ export async function request(method, url, body) {
   } catch {
     answer = { error: text };
   }
-  if (response.ok) return answer;
+  const unconfirmed = ["pending", "down"].map(state => response.headers.get(`x-grapevine-${state}`)).filter(Boolean).join(", ");
+  if (response.ok) return unconfirmed && typeof answer === "object" ? { ...answer, unconfirmed } : answer;
   throw new Refused(answer?.error || response.statusText, response.status);
 }
 

@@ -69,8 +69,9 @@ export async function save(job, describe) {
   return done;
 }
 
-/** How far a change has spread, if the node says so. @param {{ spread?: import("./types").Spread | null } | null} done */
+/** How far a change has spread, if the node says so. @param {{ spread?: import("./types").Spread | null, unconfirmed?: string } | null} done */
 function spread(done) {
+  if (done?.unconfirmed) return words.notConfirmed(done.unconfirmed);
   const found = done?.spread;
   if (!found) return "";
   return found.seen >= found.live ? words.onAllNodes(found.live) : words.onSomeNodes(found.seen, found.live);

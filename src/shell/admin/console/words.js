@@ -411,6 +411,7 @@ export const words = {
   newPasswordOrNone: "New password, or none to keep the present one",
   changeRights: (/** @type {string} */ name) => `What ${name} may do`,
   removePerson: (/** @type {string} */ name) => `${name} cannot log in any more after that.`,
+  notConfirmed: (/** @type {string} */ nodes) => `Not confirmed by ${nodes}: the old access works there until contact is restored.`,
   removed: (/** @type {string} */ name) => `${name} is removed.`,
   neverHere: "has not logged in yet",
   neverUsed: "not used yet",

@@ -3,6 +3,7 @@
 mod datagrams;
 mod driver;
 mod golden;
+mod long_steps;
 mod streams;
 mod versions;
 

@@ -1,0 +1,113 @@
+//! SWIM goes on while the driver is in a long step.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::mpsc as std_mpsc;
+use std::time::Duration;
+
+use tokio::sync::{mpsc, watch};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::{DEADLINE, any_port, secrets};
+use crate::gossip::{Core, Driver, DriverOptions, Endpoint, Ports, SystemClock};
+use crate::node::{Effect, Event, Node, NodeConfig, SharedMembership, View, WAITING_BYTES};
+use crate::replica::StoredState;
+use crate::update::KeySealer;
+use crate::vocabulary::{MemberState, Now};
+
+/// A node whose step with the zone files lasts until the test ends it.
+struct Slow {
+    node: Node,
+    began: mpsc::UnboundedSender<()>,
+    end: std_mpsc::Receiver<()>,
+}
+
+impl Core for Slow {
+    fn handle(&mut self, event: Event, now: Now) -> Vec<Effect> {
+        if matches!(event, Event::Files(_)) {
+            self.began.send(()).expect("the test waits");
+            let _ = self.end.recv();
+        }
+        self.node.handle(event, now)
+    }
+
+    fn next_deadline(&self) -> Option<Duration> {
+        self.node.next_deadline()
+    }
+
+    fn view(&self, now: Now) -> View {
+        self.node.view(now)
+    }
+
+    fn membership(&self) -> Option<SharedMembership> {
+        Some(self.node.membership())
+    }
+}
+
+/// A driver with a thread and a runtime of its own, which its core can block.
+fn start<C: Core + 'static>(
+    name: &str,
+    seeds: Vec<SocketAddr>,
+    shutdown: &CancellationToken,
+    core: impl FnOnce(Node) -> C + Send + 'static,
+) -> (SocketAddr, Ports) {
+    let (name, shutdown, (started, ports)) = (name.to_owned(), shutdown.clone(), std_mpsc::channel());
+    let run = async move {
+        let endpoint = Endpoint::bind(any_port(), secrets("home", &[1]), Arc::default()).await.expect("a free port");
+        let (gossip, clock) = (endpoint.local_addr(), SystemClock::start());
+        let names = watch::channel(seeds.iter().map(ToString::to_string).collect());
+        let config = NodeConfig {
+            name,
+            cluster: "home".to_owned(),
+            gossip,
+            id: gossip.port().into(),
+            joins: !seeds.is_empty(),
+            seeds,
+            settings: Default::default(),
+            seed: 1,
+            waiting_bytes: WAITING_BYTES,
+            history_bytes: 1 << 20,
+            sealer: Arc::new(KeySealer::new(Vec::new())),
+        };
+        let node = Node::new(config, StoredState::default(), clock.now());
+        let options =
+            DriverOptions { clock, seeds: names.1, zones: Arc::default(), history: mpsc::channel(1).0, shutdown };
+        let (driver, ports) = Driver::new(core(node), endpoint, options);
+        started.send((gossip, ports)).expect("the test waits");
+        // It ends with an error when the test drops its ports.
+        let _ = driver.run().await;
+    };
+    std::thread::spawn(|| {
+        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime").block_on(run)
+    });
+    ports.recv().expect("the driver starts")
+}
+
+#[tokio::test]
+async fn a_node_in_a_long_step_answers_probes_and_detects_a_failure() {
+    let (stop, (began, mut has_begun), (end, ends)) =
+        (CancellationToken::new(), mpsc::unbounded_channel(), std_mpsc::channel());
+    let (seed, busy) = start("busy", Vec::new(), &stop, |node| Slow { node, began, end: ends });
+    busy.files.send(Vec::new()).await.expect("the driver runs");
+    has_begun.recv().await.expect("the step begins");
+
+    // Only the busy node can tell these two of each other.
+    let [(_, watcher), (_, failing)] = ["watcher", "failing"].map(|name| start(name, vec![seed], &stop, |node| node));
+    let state =
+        |view: &View, name: &str| view.members.iter().find(|member| member.name == name).map(|member| member.state);
+    let sees = async |node: &Ports, name: &str, wanted: MemberState| {
+        let seen = timeout(DEADLINE, node.views.wait_for(|view| state(view, name) == Some(wanted))).await;
+        seen.unwrap_or_else(|_| panic!("{name} is not {wanted:?}"));
+    };
+    sees(&watcher, "failing", MemberState::Alive).await;
+    drop(failing);
+    // That takes as long as it would take to declare the busy node down.
+    sees(&watcher, "failing", MemberState::Down).await;
+    assert_ne!(state(&watcher.views.last(), "busy"), Some(MemberState::Down));
+
+    end.send(()).expect("the step waits");
+    sees(&busy, "failing", MemberState::Down).await;
+    sees(&busy, "watcher", MemberState::Alive).await;
+    stop.cancel();
+}

@@ -1,0 +1,51 @@
+//! The CPU time for a set of changes grows like its size.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::operation::http::{curl, with_http};
+use crate::support::harness::*;
+
+/// The CPU time of a node so far, in clock ticks.
+fn cpu_ticks(node: &Node) -> u64 {
+    let stat = fs::read_to_string(format!("/proc/{}/stat", node.id())).expect("the process");
+    let fields = stat.rsplit_once(')').expect("its name").1.split_whitespace().skip(11).take(2);
+    fields.map(|ticks| ticks.parse::<u64>().expect("a number")).sum()
+}
+
+fn address(number: usize) -> String {
+    format!("2001:db8::{number:x}")
+}
+
+#[test]
+fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
+    let scene = Scene::new();
+    let (mut node, at) = with_http(&scene, "one");
+    node.start();
+    let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "kid", "--scope", "edit:rpz"]).trim());
+    node.told(&["block", "ads.example"]);
+    let kinds: [(&str, fn(usize) -> Value); 5] = [
+        ("blocks", |n| json!({"block": {"names": [format!("b{n}.example")]}})),
+        ("groups", |n| json!({"group": {"name": format!("g{n}"), "clients": [address(n)]}})),
+        ("clients of one group", |n| json!({"group": {"name": "kids", "add": [address(n)]}})),
+        (
+            "devices",
+            |n| json!({"device": {"device": format!("02:00:00:00:{:02x}:{:02x}", n / 256, n % 256), "name": format!("d{n}")}}),
+        ),
+        ("lists", |n| json!({"list": {"name": format!("l{n}"), "source": "https://lists.example/hosts"}})),
+    ];
+    for (kind, change) in kinds {
+        let [small, large] = [1_000, 10_000].map(|count| {
+            let (body, changes) = (scene.path("body"), (1..=count).map(change).collect::<Vec<_>>());
+            fs::write(&body, json!({"changes": changes, "dry_run": true}).to_string()).expect("the directory is ours");
+            let before = cpu_ticks(&node);
+            let options = ["--max-time", "120", "-H", &bearer, "--data-binary", &format!("@{}", text(&body))];
+            let (status, answer) = curl(&at, "/v1/changes", &options);
+            assert_eq!(status, "200", "{kind}: {answer:.300}");
+            cpu_ticks(&node) - before
+        });
+        // Quadratic work takes a hundred times as long. The margin is for coarse ticks and busy machines.
+        assert!(large < 30 * small.max(5), "{kind}: {small} ticks for 1,000 changes, and {large} for 10,000");
+    }
+}
