@@ -177,6 +177,9 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
             Inquiry::Figures(_) => Reply::Figures(NodeFigures::default().encode()),
             Inquiry::FailedLogins { .. } => Reply::FailedLogins(FailedLogins::default()),
             Inquiry::Drain(_) => Reply::Drained(Ok(())),
+            Inquiry::ConsoleHosts => Reply::ConsoleHosts(Default::default()),
+            Inquiry::Revoke(_) => Reply::Revoked,
+            Inquiry::Remove { .. } => panic!("the node under test has room for its own edits"),
             Inquiry::Routers => Reply::Routers(Vec::new()),
             Inquiry::Stay(_) => Reply::Stays(false),
             Inquiry::Service => Reply::Service(Default::default()),
@@ -252,6 +255,7 @@ pub(crate) fn admin(zones: Vec<ZoneView>) -> (Admin, Ends) {
     let admin = Admin {
         answers: servers.expect("it listens on nothing").client_answers(),
         parents: Arc::default(),
+        secret_files: Default::default(),
         signing: Arc::default(),
         mirrors: tokio::sync::watch::channel(Arc::default()).1,
         lists: tokio::sync::watch::channel(Vec::new()).1,

@@ -154,11 +154,17 @@ impl DeclarationDraft<'_> {
         let rrset = live.get(rtype).unwrap_or(&none);
         let is_reset =
             self.prune || live.lost().any(|(_, lost, _)| lost == rtype) || self.leaves_no_room(owner, rtype, declared);
+        let marks = live.marks().filter(|(_, marked, _)| *marked == rtype);
+        let marked: BTreeSet<&[u8]> = marks.map(|(_, _, rdata)| rdata).collect();
+        // Of records that differ only in letter case (RFC 4343), only one is served.
+        let spelled = wanted.filter(|_| may_spell_differently(rtype)).into_iter().flat_map(Rrset::rdatas);
+        let spelled: BTreeSet<Vec<u8>> = spelled.map(|rdata| canonical(rtype, rdata)).collect();
+        let is_respelled = |rdata| !spelled.is_empty() && spelled.contains(&canonical(rtype, rdata));
         let (mut gone, mut written) = (0, false);
         for record in &rrset.records {
             let (rdata, key) = (record.rdata.as_wire(), key(record.rdata.clone()));
             let is_stamped = record.stamps.iter().any(|stamp| stamp.is_declared(self.state.genesis));
-            let is_marked = live.marks().any(|(_, marked, of)| marked == rtype && of == rdata);
+            let is_marked = marked.contains(rdata);
             if missing.remove(rdata) {
                 if !is_stamped {
                     // The record is declared from now on, and its stamp shows that.
@@ -167,7 +173,7 @@ impl DeclarationDraft<'_> {
                     self.batch.adds.push(key);
                     written = true;
                 }
-            } else if is_reset || is_stamped || is_marked || is_respelled(rdata, wanted) {
+            } else if is_reset || is_stamped || is_marked || is_respelled(rdata) {
                 self.removed.push(Change::Remove(key.clone()));
                 self.batch.removes.push((key, record.dots()));
                 gone += 1;
@@ -231,13 +237,6 @@ impl DeclarationDraft<'_> {
         }
         Ok(Declared { batch: self.state.finish_batch(self.batch, serial)?, changes })
     }
-}
-
-/// Whether a record differs from a declared one only in letter case (RFC 4343), so that only one of them is served.
-fn is_respelled(rdata: &[u8], wanted: Option<Rrset<'_>>) -> bool {
-    let Some(wanted) = wanted.filter(|wanted| may_spell_differently(wanted.rtype)) else { return false };
-    let spelled = canonical(wanted.rtype, rdata);
-    wanted.rdatas().any(|other| canonical(wanted.rtype, other) == spelled)
 }
 
 #[cfg(test)]

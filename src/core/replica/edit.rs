@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use super::edit_error::{EditError, refuse_reserved};
-use super::owner_state::RrsetState;
+use super::owner_cache::OwnerCache;
+use super::owner_state::{OwnerState, RrsetState};
 use super::state::ZoneState;
 use super::{Batch, Dot, EditSource, Hlc, SoaChange, TtlWrite};
 use crate::zone::{Change, Name, Prerequisite, RecordKey, RecordType, receivable, serial_gt, served_serial};
@@ -65,8 +66,9 @@ impl ZoneState {
             EditMode::InOrder | EditMode::OnTerms(_) => Some(self.resolve(edit.changes)?),
             EditMode::Update(prerequisites) => Some(self.resolve_update(prerequisites, edit.changes)?),
         };
+        let owners = OwnerCache::new(self);
         for change in resolved.as_deref().unwrap_or(edit.changes) {
-            self.prepare_change(change, &mut batch, &mut requested);
+            self.prepare_change(change, &owners, &mut batch, &mut requested);
         }
         for change in edit.changes {
             if let Change::SignBy(plan) = change {
@@ -91,7 +93,8 @@ impl ZoneState {
 
     /// Refuses the edit of a client if somebody has changed what it is about.
     fn check_seen(&self, seen: &[RecordKey]) -> Result<(), EditError> {
-        match seen.iter().find(|key| self.stamps(key).is_empty()) {
+        let owners = OwnerCache::new(self);
+        match seen.iter().find(|key| owners.stamps(key).is_empty()) {
             Some(gone) => Err(EditError::Changed(gone.clone())),
             None => Ok(()),
         }
@@ -128,18 +131,25 @@ impl ZoneState {
         }
         batch.check().map_err(EditError::Invalid)?;
         // What is in the zone already stays.
-        let mut new = batch.adds.iter().filter(|key| self.stamps(key).is_empty());
+        let owners = OwnerCache::new(self);
+        let mut new = batch.adds.iter().filter(|key| owners.stamps(key).is_empty());
         match new.find_map(|key| Some((key, receivable::refusal(key.rtype, key.rdata.as_wire())?))) {
             Some((key, why)) => Err(unreceivable(&key.owner, key.rtype, &why)),
             None => Ok(Some(batch)),
         }
     }
 
-    pub(super) fn prepare_change(&self, change: &Change, batch: &mut Batch, requested: &mut RequestedRrsets) {
+    pub(super) fn prepare_change(
+        &self,
+        change: &Change,
+        owners: &OwnerCache<'_>,
+        batch: &mut Batch,
+        requested: &mut RequestedRrsets,
+    ) {
         match change {
             Change::Add(record) => {
-                let key = record.key();
-                if self.stamps(&key).is_empty() {
+                let (key, live) = (record.key(), owners.live(&record.owner));
+                if live.stamps_of(&key).is_empty() {
                     if requested.added.insert(key.clone()) {
                         // Every added record comes with the TTL of its RRset, so that the TTL survives any concurrent
                         // edit.
@@ -148,21 +158,22 @@ impl ZoneState {
                         rrset.gained += 1;
                         batch.adds.push(key);
                     }
-                } else if self.ttl_differs(&record.owner, record.rtype, record.ttl) {
+                } else if ttl_differs(&live, record.rtype, record.ttl) {
                     requested.rrset(&record.owner, record.rtype).ttl = Some(record.ttl);
                 }
             }
             Change::Remove(key) => {
-                let stamps = self.stamps(key);
+                let live = owners.live(&key.owner);
+                let stamps = live.stamps_of(key);
                 if !stamps.is_empty() && requested.removed.insert(key.clone()) {
                     let dots = stamps.iter().map(|stamp| stamp.dot).collect();
-                    batch.adds.extend(self.mark_of_removal(key, &stamps));
+                    batch.adds.extend(self.mark_of_removal(key, &live));
                     batch.removes.push((key.clone(), dots));
                     requested.rrset(&key.owner, key.rtype).lost += 1;
                 }
             }
             Change::Ttl { owner, rtype, ttl } => {
-                if self.ttl_differs(owner, *rtype, *ttl) {
+                if ttl_differs(&owners.live(owner), *rtype, *ttl) {
                     requested.rrset(owner, *rtype).ttl = Some(*ttl);
                 }
             }
@@ -170,10 +181,6 @@ impl ZoneState {
             // [`ZoneState::resolve`] has replaced these changes.
             Change::AddDefault(_) | Change::RemoveRrset { .. } | Change::RemoveOwner { .. } | Change::SignBy(_) => {}
         }
-    }
-
-    fn ttl_differs(&self, owner: &Name, rtype: RecordType, ttl: u32) -> bool {
-        self.rrset(owner, rtype).is_some_and(|rrset| !rrset.records.is_empty() && rrset.ttl() != Some(ttl))
     }
 
     /// Adds the writes for the requested TTLs. The TTL of an RRset is removed with its last record.
@@ -208,6 +215,10 @@ impl ZoneState {
         }
         Ok(())
     }
+}
+
+fn ttl_differs(live: &OwnerState, rtype: RecordType, ttl: u32) -> bool {
+    live.get(rtype).is_some_and(|rrset| !rrset.records.is_empty() && rrset.ttl() != Some(ttl))
 }
 
 /// The refusal of a record with which a secondary would refuse the whole zone.

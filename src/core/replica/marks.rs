@@ -11,7 +11,7 @@
 
 use super::owner_state::{LiveRecord, OwnerState};
 use super::state::ZoneState;
-use super::{Batch, Replica, Stamp, packed};
+use super::{Batch, Replica, packed};
 use crate::zone::{Name, Rdata, RecordKey, RecordType, Zone};
 
 /// The longest rdata of any record.
@@ -112,9 +112,9 @@ impl ZoneState {
     }
 
     /// The mark that removing a record leaves; `None` if the record was never declared or is marked already. The
-    /// catalog is never declared.
-    pub(super) fn mark_of_removal(&self, key: &RecordKey, stamps: &[Stamp]) -> Option<RecordKey> {
-        let declared = stamps.iter().any(|stamp| stamp.is_declared(self.genesis));
-        mark(key).filter(|mark| declared && !self.served().is_hidden() && self.stamps(mark).is_empty())
+    /// catalog is never declared. `live` is the content of the record's owner.
+    pub(super) fn mark_of_removal(&self, key: &RecordKey, live: &OwnerState) -> Option<RecordKey> {
+        let declared = live.stamps_of(key).iter().any(|stamp| stamp.is_declared(self.genesis));
+        mark(key).filter(|mark| declared && !self.served().is_hidden() && live.stamps_of(mark).is_empty())
     }
 }

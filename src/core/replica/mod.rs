@@ -26,6 +26,7 @@ mod log;
 mod marks;
 mod member_zones;
 mod notes;
+mod owner_cache;
 mod owner_state;
 mod packed;
 mod persist;

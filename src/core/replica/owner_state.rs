@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::{Dot, Hlc, Stamp, VersionVector};
-use crate::zone::{Rdata, RecordType};
+use crate::zone::{Rdata, RecordKey, RecordType};
 
 /// The stamps of the writes that keep an entry live, sorted. Nearly always there is one.
 pub(super) type Stamps = SmallVec<[Stamp; 1]>;
@@ -87,6 +87,12 @@ impl OwnerState {
         })
     }
 
+    /// The stamps of a record of this owner; empty if it is not live.
+    pub(super) fn stamps_of(&self, key: &RecordKey) -> Stamps {
+        let record = self.get(key.rtype).and_then(|rrset| rrset.record(&key.rdata));
+        record.map(|record| record.stamps.clone()).unwrap_or_default()
+    }
+
     /// Gives every write another time.
     pub(super) fn convert(&mut self, time: fn(Hlc) -> Hlc) {
         for (_, rrset) in &mut self.0 {
@@ -124,6 +130,10 @@ impl RrsetState {
         self.ttls.last().map(|(_, ttl)| *ttl)
     }
 
+    fn record(&self, rdata: &Rdata) -> Option<&LiveRecord> {
+        self.records.binary_search_by(|record| record.rdata.cmp(rdata)).ok().map(|at| &self.records[at])
+    }
+
     pub(super) fn add(&mut self, rdata: &Rdata, stamp: Stamp) {
         match self.records.binary_search_by(|record| record.rdata.cmp(rdata)) {
             Ok(at) => {
@@ -151,7 +161,7 @@ impl RrsetState {
     fn merge(&mut self, mine: &VersionVector, other: &RrsetState, theirs: &VersionVector) {
         let mut merged: BTreeMap<Rdata, Stamps> = BTreeMap::new();
         for record in &self.records {
-            let there = other.records.iter().find(|o| o.rdata == record.rdata);
+            let there = other.record(&record.rdata);
             let kept = record
                 .stamps
                 .iter()

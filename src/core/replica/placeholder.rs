@@ -4,6 +4,7 @@
 //! an invented server until an edit, made in any way, brings a real one.
 
 use super::edit::RequestedRrsets;
+use super::owner_cache::OwnerCache;
 use super::state::ZoneState;
 use super::{Batch, SoaChange};
 use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Soa};
@@ -27,7 +28,7 @@ impl ZoneState {
             batch.soa = self.soa.difference(&Soa { mname, ..self.soa() });
         }
         let key = RecordKey { owner: self.zone.clone(), rtype: RecordType::NS, rdata: invented };
-        self.prepare_change(&Change::Remove(key), batch, requested);
+        self.prepare_change(&Change::Remove(key), &OwnerCache::new(self), batch, requested);
     }
 }
 

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeSet;
 
+use super::owner_cache::OwnerCache;
 use super::{Replica, ZoneReplica};
 use crate::zone::{Change, Name, RecordKey, RecordType};
 
@@ -15,14 +16,16 @@ impl ZoneReplica {
     /// Records that were added twice by one request, and of which only one addition was removed since.
     fn half_removed(&self) -> BTreeSet<RecordKey> {
         let (state, mut half_removed) = (self.state(), BTreeSet::new());
+        let owners = OwnerCache::new(state);
         for [one, other] in self.repeated() {
-            let has_one_left = |key: &&RecordKey| match state.stamps(key)[..] {
+            let has_one_left = |key: &&RecordKey| match owners.stamps(key)[..] {
                 [left] => left.dot == one.dot || left.dot == other.dot,
                 _ => false,
             };
             // Marks are not served, and the next declaration removes them.
             let is_record = |key: &&RecordKey| key.rtype != RecordType::RESERVED;
-            let added_twice = one.adds.iter().filter(is_record).filter(|key| other.adds.contains(key));
+            let others: BTreeSet<&RecordKey> = other.adds.iter().collect();
+            let added_twice = one.adds.iter().filter(is_record).filter(|key| others.contains(key));
             half_removed.extend(added_twice.filter(has_one_left).cloned());
         }
         let is_apex_ns = |key: &RecordKey| key.rtype == RecordType::NS && key.owner == *state.zone();

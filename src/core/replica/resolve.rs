@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::EditError;
+use super::owner_cache::OwnerCache;
 use super::state::ZoneState;
 use crate::zone::rdata::canonical;
 use crate::zone::{
@@ -15,21 +16,53 @@ use crate::zone::{
 /// The RRsets that an edit changes, after the changes so far.
 struct EditDraft<'s> {
     state: &'s ZoneState,
+    owners: OwnerCache<'s>,
     rrsets: BTreeMap<(Name, RecordType), DraftRrset>,
     soa: Option<Change>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct DraftRrset {
-    rdatas: Vec<Rdata>,
+    /// The records by their canonical form, each with the number of its addition. Concurrent edits can leave several
+    /// spellings of one record.
+    records: BTreeMap<Vec<u8>, Vec<(usize, Rdata)>>,
+    /// The number of records.
+    count: usize,
+    /// The number of additions so far.
+    additions: usize,
     /// The TTL set by the edit, or the present one.
     ttl: Option<u32>,
+}
+
+impl DraftRrset {
+    fn insert(&mut self, canonical: Vec<u8>, rdata: Rdata) {
+        self.records.entry(canonical).or_default().push((self.additions, rdata));
+        self.additions += 1;
+        self.count += 1;
+    }
+
+    /// Removes all spellings of a record.
+    fn remove(&mut self, canonical: &[u8]) {
+        self.count -= self.records.remove(canonical).map_or(0, |spellings| spellings.len());
+    }
+
+    fn clear(&mut self) {
+        self.records.clear();
+        self.count = 0;
+    }
+
+    /// The records in the order of their addition.
+    fn rdatas(&self) -> Vec<&Rdata> {
+        let mut records: Vec<_> = self.records.values().flatten().collect();
+        records.sort_unstable_by_key(|(addition, _)| addition);
+        records.into_iter().map(|(_, rdata)| rdata).collect()
+    }
 }
 
 impl ZoneState {
     /// The records to add and remove, and the TTLs to set. Refuses records that a zone file could not have together.
     pub(super) fn resolve(&self, steps: &[Change]) -> Result<Vec<Change>, EditError> {
-        let mut draft = EditDraft { state: self, rrsets: BTreeMap::new(), soa: None };
+        let mut draft = EditDraft::new(self);
         for step in steps {
             draft.take(step)?;
         }
@@ -47,7 +80,7 @@ impl ZoneState {
         if let Some(unmet) = prerequisites.iter().find(|prerequisite| !self.meets(prerequisite)) {
             return Err(EditError::Unmet(unmet.clone()));
         }
-        let mut draft = EditDraft { state: self, rrsets: BTreeMap::new(), soa: None };
+        let mut draft = EditDraft::new(self);
         for step in steps {
             if draft.can_have(step) {
                 draft.take(step)?;
@@ -88,7 +121,11 @@ impl ZoneState {
     }
 }
 
-impl EditDraft<'_> {
+impl<'s> EditDraft<'s> {
+    fn new(state: &'s ZoneState) -> Self {
+        EditDraft { state, owners: OwnerCache::new(state), rrsets: BTreeMap::new(), soa: None }
+    }
+
     /// Whether a step of a dynamic update is carried out. Others are ignored without an error.
     fn can_have(&mut self, step: &Change) -> bool {
         let zone = &self.state.zone;
@@ -101,7 +138,7 @@ impl EditDraft<'_> {
                 let is_alone = others.into_iter().all(|rtype| self.count(owner, rtype) == 0);
                 if is_alone {
                     // A name has one alias, so the new one replaces it.
-                    self.rrset(owner, RecordType::CNAME).rdatas.clear();
+                    self.rrset(owner, RecordType::CNAME).clear();
                 }
                 is_alone
             }
@@ -110,8 +147,7 @@ impl EditDraft<'_> {
             // The last name server stays.
             Change::Remove(RecordKey { owner, rtype: RecordType::NS, rdata }) if owner == zone => {
                 let gone = canonical(RecordType::NS, rdata.as_wire());
-                let rest = &self.rrset(owner, RecordType::NS).rdatas;
-                rest.iter().any(|rdata| canonical(RecordType::NS, rdata.as_wire()) != gone)
+                self.rrset(owner, RecordType::NS).records.keys().any(|other| *other != gone)
             }
             Change::RemoveRrset { owner, rtype } => {
                 !(owner == zone && matches!(*rtype, RecordType::NS | RecordType::SOA))
@@ -125,21 +161,19 @@ impl EditDraft<'_> {
             Change::Add(record) => self.add(&record.key(), Some(record.ttl))?,
             Change::AddDefault(key) => self.add(key, None)?,
             Change::Remove(key) => {
-                let gone = canonical(key.rtype, key.rdata.as_wire());
-                let rrset = self.rrset(&key.owner, key.rtype);
-                rrset.rdatas.retain(|rdata| canonical(key.rtype, rdata.as_wire()) != gone);
+                self.rrset(&key.owner, key.rtype).remove(&canonical(key.rtype, key.rdata.as_wire()));
             }
             Change::Ttl { owner, rtype, ttl } => {
                 let rrset = self.rrset(owner, *rtype);
-                if !rrset.rdatas.is_empty() {
+                if rrset.count > 0 {
                     rrset.ttl = Some(*ttl);
                 }
             }
-            Change::RemoveRrset { owner, rtype } => self.rrset(owner, *rtype).rdatas.clear(),
+            Change::RemoveRrset { owner, rtype } => self.rrset(owner, *rtype).clear(),
             Change::RemoveOwner { owner } => {
                 let apex = *owner == self.state.zone;
                 for rtype in self.types(owner).into_iter().filter(|rtype| !(apex && *rtype == RecordType::NS)) {
-                    self.rrset(owner, rtype).rdatas.clear();
+                    self.rrset(owner, rtype).clear();
                 }
             }
             Change::Soa(_) => self.soa = Some(step.clone()),
@@ -156,18 +190,23 @@ impl EditDraft<'_> {
         let new = canonical(key.rtype, key.rdata.as_wire());
         let rrset = self.rrset(&key.owner, key.rtype);
         rrset.ttl = ttl.or(rrset.ttl);
-        if rrset.rdatas.iter().all(|rdata| canonical(key.rtype, rdata.as_wire()) != new) {
-            rrset.rdatas.push(key.rdata.clone());
+        if !rrset.records.contains_key(&new) {
+            rrset.insert(new, key.rdata.clone());
         }
         Ok(())
     }
 
     /// The RRset after the changes so far.
     fn rrset(&mut self, owner: &Name, rtype: RecordType) -> &mut DraftRrset {
-        let state = self.state;
-        self.rrsets.entry((owner.clone(), rtype)).or_insert_with(|| DraftRrset {
-            rdatas: state.rdatas(owner, rtype).into_iter().collect(),
-            ttl: state.rrset(owner, rtype).filter(|rrset| !rrset.records.is_empty()).and_then(|rrset| rrset.ttl()),
+        self.rrsets.entry((owner.clone(), rtype)).or_insert_with(|| {
+            let (live, mut draft) = (self.owners.live(owner), DraftRrset::default());
+            if let Some(rrset) = live.get(rtype).filter(|rrset| !rrset.records.is_empty()) {
+                draft.ttl = rrset.ttl();
+                for record in &rrset.records {
+                    draft.insert(canonical(rtype, record.rdata.as_wire()), record.rdata.clone());
+                }
+            }
+            draft
         })
     }
 
@@ -175,14 +214,14 @@ impl EditDraft<'_> {
     fn types(&self, owner: &Name) -> BTreeSet<RecordType> {
         let all = (owner.clone(), RecordType(0))..=(owner.clone(), RecordType(u16::MAX));
         let drafted = self.rrsets.range(all).map(|(key, _)| key.1);
-        self.state.live(owner).iter().map(|(rtype, _)| rtype).chain(drafted).collect()
+        self.owners.live(owner).iter().map(|(rtype, _)| rtype).chain(drafted).collect()
     }
 
     /// The number of records of a type after the edit.
     fn count(&self, owner: &Name, rtype: RecordType) -> usize {
         match self.rrsets.get(&(owner.clone(), rtype)) {
-            Some(rrset) => rrset.rdatas.len(),
-            None => self.state.rdatas(owner, rtype).len(),
+            Some(rrset) => rrset.count,
+            None => self.owners.live(owner).get(rtype).map_or(0, |rrset| rrset.records.len()),
         }
     }
 
@@ -196,13 +235,13 @@ impl EditDraft<'_> {
         let mut owners = BTreeSet::new();
         for ((owner, rtype), rrset) in &self.rrsets {
             let before = self.state.rdatas(owner, *rtype);
-            if rrset.rdatas.iter().all(|rdata| before.contains(rdata)) {
+            if rrset.rdatas().into_iter().all(|rdata| before.contains(rdata)) {
                 continue;
             }
             if !owner.is_at_or_below(&self.state.zone) {
                 return Err(format!("{owner} is not in zone {}", self.state.zone));
             }
-            coexistence::too_many(owner, *rtype, rrset.rdatas.len()).map_or(Ok(()), Err)?;
+            coexistence::too_many(owner, *rtype, rrset.count).map_or(Ok(()), Err)?;
             if *rtype == RecordType::DNAME {
                 self.check_below(owner)?;
             }
@@ -246,13 +285,15 @@ impl EditDraft<'_> {
         for ((owner, rtype), rrset) in self.rrsets {
             let before = self.state.rdatas(&owner, rtype);
             let key = |rdata: &Rdata| RecordKey { owner: owner.clone(), rtype, rdata: rdata.clone() };
-            let gone = before.iter().filter(|rdata| !rrset.rdatas.contains(rdata));
+            let rdatas = rrset.rdatas();
+            let after: BTreeSet<&Rdata> = rdatas.iter().copied().collect();
+            let gone = before.iter().filter(|rdata| !after.contains(rdata));
             changes.extend(gone.map(|rdata| Change::Remove(key(rdata))));
             let ttl = rrset.ttl.unwrap_or(default_ttl);
-            if rrset.rdatas.iter().any(|rdata| before.contains(rdata)) {
+            if rdatas.iter().any(|rdata| before.contains(rdata)) {
                 changes.push(Change::Ttl { owner: owner.clone(), rtype, ttl });
             }
-            let new = rrset.rdatas.iter().filter(|rdata| !before.contains(rdata));
+            let new = rdatas.into_iter().filter(|rdata| !before.contains(rdata));
             changes.extend(
                 new.map(|rdata| Change::Add(Record { owner: owner.clone(), rtype, ttl, rdata: rdata.clone() })),
             );

@@ -239,9 +239,7 @@ impl ZoneState {
 
     /// The stamps of a record; empty if it is not live.
     pub(super) fn stamps(&self, key: &RecordKey) -> Stamps {
-        let rrset = self.rrset(&key.owner, key.rtype);
-        let record = rrset.iter().flat_map(|rrset| &rrset.records).find(|record| record.rdata == key.rdata);
-        record.map(|record| record.stamps.clone()).unwrap_or_default()
+        self.live(&key.owner).stamps_of(key)
     }
 
     pub(super) fn rrset(&self, owner: &Name, rtype: RecordType) -> Option<RrsetState> {

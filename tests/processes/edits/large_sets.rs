@@ -7,6 +7,9 @@ use serde_json::{Value, json};
 use crate::operation::http::{curl, with_http};
 use crate::support::harness::*;
 
+/// Creates the change with a number.
+type NthChange = fn(usize) -> Value;
+
 /// The CPU time of a node so far, in clock ticks.
 fn cpu_ticks(node: &Node) -> u64 {
     let stat = fs::read_to_string(format!("/proc/{}/stat", node.id())).expect("the process");
@@ -25,7 +28,7 @@ fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
     node.start();
     let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "kid", "--scope", "edit:rpz"]).trim());
     node.told(&["block", "ads.example"]);
-    let kinds: [(&str, fn(usize) -> Value); 5] = [
+    let kinds: [(&str, NthChange); 5] = [
         ("blocks", |n| json!({"block": {"names": [format!("b{n}.example")]}})),
         ("groups", |n| json!({"group": {"name": format!("g{n}"), "clients": [address(n)]}})),
         ("clients of one group", |n| json!({"group": {"name": "kids", "add": [address(n)]}})),
