@@ -241,8 +241,9 @@ fn queries_expire_once_the_clock_has_run_steadily() {
 #[test]
 fn queries_expire_on_a_node_that_never_runs_for_long() {
     let directory = tempfile::tempdir().expect("a directory");
-    let stored = (0..20).map(|number| run(directory.path(), TODAY_MS + number * DAY_MS / 2, DAY / 2).0);
-    assert!(stored.last() < Some(16));
+    let stored: Vec<_> =
+        (0..20).map(|number| run(directory.path(), TODAY_MS + number * DAY_MS / 2, DAY / 2).0).collect();
+    assert!(stored[19] < 16);
 }
 
 #[test]
