@@ -3,13 +3,13 @@
 //! There, a client can be in several groups, and gets what each of them has. Here it is in one. So all clients with the same groups
 //! become a group of their own.
 
+mod rows;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use rusqlite::config::DbConfig;
-use rusqlite::types::ValueRef;
-use rusqlite::{Connection, MAIN_DB};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
+use self::rows::{Row, RowReader};
 use super::archive::{FileUse, Files, unpack_tar, unpack_zip};
 use super::dnsmasq;
 use super::imported::{BLOCKED, Imported, PRIVATE_NETWORKS, REAL_ANSWER, server, short_name};
@@ -32,8 +32,10 @@ const NAMES: [(&str, i64); 4] = [
 ];
 /// The group of all clients that are in no other one.
 const DEFAULT_GROUP: i64 = 0;
-
-type Row = Map<String, Value>;
+/// The most bytes of `pihole.toml`, which has some 60 KiB. Parsed, it takes up to a hundred times its size.
+const MAX_SETTINGS: usize = 2 << 20;
+/// The most words of all hosts files and dnsmasq files. Each can become a record or a rule.
+const MAX_WORDS: usize = 1_000_000;
 
 /// The files and tables of a backup.
 #[derive(Default)]
@@ -47,15 +49,16 @@ impl Backup {
     /// Unpacks an archive of version 5.
     pub(super) fn of_tar(bytes: &[u8]) -> Result<Backup, String> {
         let mut backup = Backup { files: unpack_tar(bytes, use_of)?, ..Backup::default() };
+        let mut reader = RowReader::default();
         for table in TABLES {
-            if let Some(file) = backup.files.get(&format!("{table}.json")) {
-                backup.tables.insert(table.to_owned(), rows(file, &format!("{table}.json"))?);
+            if let Some(file) = backup.files.remove(&format!("{table}.json")) {
+                backup.tables.insert(table.to_owned(), reader.rows(&file, &format!("{table}.json"))?);
             }
         }
         for (name, kind) in NAMES {
-            let Some(file) = backup.files.get(name) else { continue };
-            let new = rows(file, name)?.into_iter().map(|mut row| {
-                row.insert("type".to_owned(), kind.into());
+            let Some(file) = backup.files.remove(name) else { continue };
+            let new = reader.rows(&file, name)?.into_iter().map(|mut row| {
+                row.set("type", kind.into());
                 row
             });
             let new: Vec<Row> = new.collect();
@@ -68,7 +71,9 @@ impl Backup {
     pub(super) fn of_zip(bytes: &[u8]) -> Result<Backup, String> {
         let mut backup = Backup { files: unpack_zip(bytes, use_of)?, ..Backup::default() };
         if let Some(database) = backup.files.remove(DATABASE) {
-            backup.tables = tables(database).map_err(|error| format!("its gravity.db cannot be read: {error}"))?;
+            backup.tables = RowReader::default()
+                .tables(database)
+                .map_err(|error| format!("its gravity.db cannot be read: {error}"))?;
         }
         backup.checked()
     }
@@ -80,6 +85,16 @@ impl Backup {
             return Err("it is a backup of Technitium, which only Technitium can read: save the answer of its /api/settings/get, \
                         and export zones and names on its pages; `grapevine import` takes these"
                 .to_owned());
+        }
+        if self.files.get("pihole.toml").is_some_and(|file| file.len() > MAX_SETTINGS) {
+            return Err(format!("its pihole.toml has more than {} MiB; nothing was imported", MAX_SETTINGS >> 20));
+        }
+        let words =
+            self.files.values().flat_map(|file| file.split(|byte| byte.is_ascii_whitespace() || b"/,".contains(byte)));
+        if words.filter(|word| !word.is_empty()).nth(MAX_WORDS).is_some() {
+            return Err(format!(
+                "its configuration has more than {MAX_WORDS} words; nothing was imported. Publish so many names as a blocklist instead"
+            ));
         }
         match self.tables.contains_key("adlist") || has("setupVars.conf") || has("pihole.toml") {
             true => Ok(self),
@@ -199,7 +214,9 @@ impl Backup {
 
     /// The groups of each entry of a table.
     fn groups_of(&self, table: &str) -> BTreeMap<i64, BTreeSet<i64>> {
-        let is_on = |id: &i64| self.rows("group").iter().any(|row| number(row, "id") == Some(*id) && is_enabled(row));
+        let enabled = self.rows("group").iter().filter(|row| is_enabled(row));
+        let enabled: BTreeSet<i64> = enabled.filter_map(|row| number(row, "id")).collect();
+        let is_on = |id: &i64| enabled.contains(id);
         let mut found = BTreeMap::<i64, BTreeSet<i64>>::new();
         let by_group = format!("{table}_by_group");
         // Half a backup. There, what nobody has assigned is in the default group.
@@ -407,47 +424,6 @@ fn use_of(name: &str) -> FileUse {
         _ if OF_TECHNITIUM.contains(&name) => FileUse::Listed,
         _ => FileUse::Skipped,
     }
-}
-
-fn rows(file: &[u8], name: &str) -> Result<Vec<Row>, String> {
-    let value: Value = serde_json::from_slice(file).map_err(|error| format!("its {name} cannot be read: {error}"))?;
-    let Value::Array(rows) = value else { return Err(format!("its {name} has no rows")) };
-    Ok(rows.into_iter().filter_map(|row| if let Value::Object(row) = row { Some(row) } else { None }).collect())
-}
-
-/// The tables of a database.
-fn tables(mut database: Vec<u8>) -> rusqlite::Result<BTreeMap<String, Vec<Row>>> {
-    let mut connection = Connection::open_in_memory()?;
-    // A view can generate rows without end.
-    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_VIEW, false)?;
-    // A database with a write-ahead log beside it says so here (SQLite's file format, 1.3.3), and is not opened in memory. In a
-    // backup it is whole without one.
-    if let Some(versions) = database.get_mut(18..20) {
-        versions.fill(1);
-    }
-    connection.deserialize_read_exact(MAIN_DB, &database[..], database.len(), true)?;
-    drop(database);
-    let mut tables = BTreeMap::new();
-    for table in TABLES {
-        let mut statement = connection.prepare(&format!("SELECT * FROM \"{table}\""))?;
-        let columns: Vec<String> = statement.column_names().map(str::to_owned).collect();
-        let rows = statement.query_map([], |row| {
-            let value = |at: usize| -> rusqlite::Result<Value> {
-                Ok(match row.get_ref(at)? {
-                    ValueRef::Integer(number) => number.into(),
-                    ValueRef::Text(text) => String::from_utf8_lossy(text).into_owned().into(),
-                    _ => Value::Null,
-                })
-            };
-            columns
-                .iter()
-                .enumerate()
-                .map(|(at, column)| Ok((column.clone(), value(at)?)))
-                .collect::<rusqlite::Result<Row>>()
-        })?;
-        tables.insert(table.to_owned(), rows.collect::<rusqlite::Result<Vec<Row>>>()?);
-    }
-    Ok(tables)
 }
 
 fn number(row: &Row, column: &str) -> Option<i64> {

@@ -4,6 +4,7 @@ use std::io::{Cursor, Write};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use rusqlite::{Connection, MAIN_DB};
 
 use super::*;
 
@@ -78,8 +79,11 @@ fn archive_of_5() -> Vec<u8> {
         header.set_mode(0o644);
         archive.append_data(&mut header, name, content).expect("memory");
     };
-    for (table, rows) in tables(database()).expect("it is right") {
-        let texts = |rows: Vec<Row>| serde_json::to_vec(&rows).expect("JSON").into_iter().collect::<Vec<u8>>();
+    for (table, rows) in RowReader::default().tables(database()).expect("it is right") {
+        let texts = |rows: Vec<Row>| {
+            serde_json::to_vec(&rows.into_iter().map(|row| BTreeMap::from_iter(row.0)).collect::<Vec<_>>())
+                .expect("JSON")
+        };
         if table == "domainlist" {
             for (name, kind) in NAMES {
                 add(name, &texts(rows.iter().filter(|row| number(row, "type") == Some(kind)).cloned().collect()));
@@ -175,7 +179,7 @@ fn half_a_backup_and_other_archives_are_refused() {
 
 #[test]
 fn lists_and_names_without_a_table_of_groups_are_for_all_clients() {
-    let rows = |text: &str| rows(text.as_bytes(), "it").expect("rows");
+    let rows = |text: &str| RowReader::default().rows(text.as_bytes(), "it").expect("rows");
     let list = r#"[{"id": 1, "address": "https://lists.example/ads.txt", "enabled": 1}]"#;
     let name = r#"[{"id": 1, "type": 1, "domain": "bad.example", "enabled": 1}]"#;
     let tables = [("adlist", list), ("domainlist", name)].map(|(table, text)| (table.to_owned(), rows(text)));
@@ -190,5 +194,23 @@ fn a_database_that_generates_its_rows_is_refused() {
     let mut connection = Connection::open_in_memory().expect("memory");
     connection.execute_batch(SCHEMA).expect("it is right");
     connection.execute_batch("DROP TABLE adlist; CREATE VIEW adlist AS SELECT 1 AS id").expect("it is right");
-    assert!(tables(connection.serialize(MAIN_DB).expect("it is small").to_vec()).is_err());
+    assert!(RowReader::default().tables(connection.serialize(MAIN_DB).expect("it is small").to_vec()).is_err());
+}
+
+#[test]
+fn files_that_take_far_more_memory_than_bytes_are_refused() {
+    for (name, content, refusal) in [
+        ("adlist.json", format!("[{}{{}}]", "{},".repeat(600_000)), "more than 600000 rows"),
+        ("adlist.json", r#"[{"id": [[], []]}]"#.to_owned(), "an array or an object"),
+        ("pihole.toml", "#".repeat(3 << 20), "more than 2 MiB"),
+        ("custom.list", "a ".repeat(1_000_001), "more than 1000000 words"),
+    ] {
+        let (mut archive, mut header) =
+            (tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast())), tar::Header::new_gnu());
+        header.set_size(content.len() as u64);
+        archive.append_data(&mut header, name, content.as_bytes()).expect("memory");
+        let bytes = archive.into_inner().and_then(GzEncoder::finish).expect("memory");
+        let error = Backup::of_tar(&bytes).err().expect(name);
+        assert!(error.contains(refusal), "{error}");
+    }
 }
