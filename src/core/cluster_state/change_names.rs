@@ -6,14 +6,14 @@ use super::change::{ChangeRefused, ForWhom, unfitting, wrong};
 use super::expressions::{expression_owner, expression_strings, rules_for};
 use super::records::{policy_zone, txt};
 use super::subject::Subject;
-use super::zone_rules::{hours_in, hours_owner};
+use super::zone_rules::hours_owner;
 use crate::vocabulary::{Hours, NamePattern, PatternAction, group_origin, plural};
 use crate::zone::{Name, Rdata, RecordType};
 
 /// The target of an alias that stands for no name, and the one for the real answer.
 const NO_NAME: &[u8] = b"\0";
 const REAL_ANSWER: &[u8] = b"\x0crpz-passthru\0";
-/// The most different schedules in one zone. Each costs every query and every `unblock` a lookup.
+/// The most different schedules in one zone. Each costs every query a lookup.
 const MAX_SCHEDULES: usize = 1000;
 
 impl BlockingDraft {
@@ -115,21 +115,17 @@ impl BlockingDraft {
             Subject::Matching(expression) => return self.expression(origin, expression, action),
         };
         let (records, timed) = (self.records_of(origin), hours_owner(origin));
-        let part = |hours: &Hours| timed.as_ref().map(|timed| format!("{}.{timed}", hours.to_label()));
+        let Some(timed) = timed else { return wrong(format!("the name {origin} is too long for a policy zone")) };
+        let part = hours.map_or_else(|| origin.to_string(), |hours| format!("{}.{timed}", hours.to_label()));
         // A removal without hours applies to all hours.
-        let parts: Vec<String> = match (hours, action, &timed) {
-            (Some(hours), ..) => part(&hours).into_iter().collect(),
-            (None, None, Some(timed)) => {
-                let all = hours_in(records.texts(timed).iter().map(Rdata::as_wire));
-                all.iter().filter_map(part).chain([origin.to_string()]).collect()
-            }
-            (None, ..) => vec![origin.to_string()],
-        };
-        let mut had_rule = false;
-        for owner in parts.iter().flat_map(|part| [format!("{name}{part}"), format!("*.{name}{part}")]) {
+        let mut had_rule = hours.is_none() && action.is_none() && records.clear_timed(name, &timed);
+        for owner in [format!("{name}{part}"), format!("*.{name}{part}")] {
             let Ok(owner) = owner.parse::<Name>() else {
                 return wrong(format!("{subject} is too long for a policy zone"));
             };
+            if hours.is_some() {
+                records.note_timed(&owner, &timed);
+            }
             match action {
                 Some(ListPurpose::Block) => records.set(&owner, RecordType::CNAME, Rdata::new(NO_NAME)),
                 Some(ListPurpose::Allow) => records.set(&owner, RecordType::CNAME, Rdata::new(REAL_ANSWER)),

@@ -43,6 +43,7 @@ mod settings;
 mod snapshot;
 mod state;
 mod subject;
+mod timed_rules;
 mod zone_rules;
 
 pub use blocking::{Blocking, BlockingReader, Blocklist, ClientGroup, IgnoredRecord, ListPurpose, NamedDevice};

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::timed_rules::TimedRules;
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone};
 
 /// The TTL of new records in seconds: how long clients cache that a name is blocked.
@@ -18,6 +19,7 @@ pub(super) struct RecordDraft {
     /// The names that were accessed, in that order, with all their RRsets.
     owners: Vec<(Name, Rrsets)>,
     positions: BTreeMap<Name, usize>,
+    timed: TimedRules,
 }
 
 impl RecordDraft {
@@ -49,6 +51,17 @@ impl RecordDraft {
         let is_stored = self.base.as_ref().is_some_and(|zone| zone.get(owner.as_wire()).is_some());
         (is_stored || self.positions.contains_key(owner))
             && std::mem::take(self.at(owner)).values().any(|rdatas| !rdatas.is_empty())
+    }
+
+    /// Notes that this owner has a rule with a schedule. `timed` is the name above all schedules.
+    pub(super) fn note_timed(&mut self, owner: &Name, timed: &Name) {
+        self.timed.add(owner, timed);
+    }
+
+    /// Removes the rules for a name in all schedules. Returns whether there were any.
+    pub(super) fn clear_timed(&mut self, name: &Name, timed: &Name) -> bool {
+        let owners = self.timed.take(name, timed, self.base.as_deref());
+        owners.iter().filter(|owner| self.clear(owner)).count() > 0
     }
 
     /// Removes the TXT records of a name. Returns whether it had any.

@@ -81,7 +81,7 @@ pub(super) fn hours_of(zone: &Zone) -> Vec<Hours> {
 }
 
 /// The hours in the TXT records at [`hours_owner`].
-pub(super) fn hours_in<'t>(texts: impl Iterator<Item = &'t [u8]>) -> Vec<Hours> {
+fn hours_in<'t>(texts: impl Iterator<Item = &'t [u8]>) -> Vec<Hours> {
     let words = texts.flat_map(rdata::strings).filter_map(|word| std::str::from_utf8(word).ok());
     let mut hours: Vec<Hours> = words.filter_map(Hours::of_label).collect();
     hours.sort_unstable();

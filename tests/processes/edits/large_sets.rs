@@ -52,3 +52,32 @@ fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
         assert!(large < 30 * small.max(5), "{kind}: {small} ticks for 1,000 changes, and {large} for 10,000");
     }
 }
+
+#[test]
+fn the_cpu_time_of_unblocking_does_not_depend_on_the_number_of_schedules() {
+    let scene = Scene::new();
+    let (mut node, at) = with_http(&scene, "one");
+    node.start();
+    let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "kid", "--scope", "edit:rpz"]).trim());
+    let ticks_for = |changes: Vec<Value>| {
+        let body = scene.path("body");
+        fs::write(&body, json!({"changes": changes}).to_string()).expect("the directory is ours");
+        let before = cpu_ticks(&node);
+        let (status, answer) =
+            curl(&at, "/v1/changes", &["-H", &bearer, "--data-binary", &format!("@{}", text(&body))]);
+        assert_eq!(status, "200", "{answer:.300}");
+        cpu_ticks(&node) - before
+    };
+    let [one, many] = [1, 1000].map(|schedules| {
+        let hours = |n: usize| json!({"from": format!("{:02}:{:02}", n / 60, n % 60), "to": "23:00"});
+        ticks_for(
+            (0..1000)
+                .map(|n| json!({"block": {"names": [format!("b{n}.example")], "hours": hours(n % schedules)}}))
+                .collect(),
+        );
+        let ticks = ticks_for((0..1000).map(|n| json!({"unblock": {"names": [format!("b{n}.example")]}})).collect());
+        assert!(!node.told(&["zone", "show", "rpz"]).contains(".example"));
+        ticks
+    });
+    assert!(many < 5 * one.max(10), "{one} ticks with one schedule, and {many} with 1,000");
+}
