@@ -200,9 +200,26 @@ impl Includable {
         let own = main.parent().map(Path::to_owned);
         let is_below = |allowed: &PathBuf| allowed.canonicalize().is_ok_and(|allowed| directory.starts_with(allowed));
         if own.iter().chain(self.directories.iter()).any(is_below) {
-            return Ok(());
+            return self.check_link(main, included);
         }
         let reason = "it is outside the directory of the zone files: move it there, or allow its directory (--include)";
+        Err(io::Error::new(io::ErrorKind::PermissionDenied, reason))
+    }
+
+    /// Refuses a symbolic link that leads out of these directories, unless its owner could read the target anyway: root, the
+    /// node's user, or the target's owner.
+    fn check_link(&self, main: &Path, path: &Path) -> io::Result<()> {
+        let (Ok(link), Ok(target)) = (path.symlink_metadata(), path.metadata()) else { return Ok(()) };
+        if !link.is_symlink() || [0, rustix::process::geteuid().as_raw(), target.uid()].contains(&link.uid()) {
+            return Ok(());
+        }
+        let target = path.canonicalize()?;
+        let mut allowed = main.parent().into_iter().chain(self.directories.iter().map(PathBuf::as_path));
+        if allowed.any(|allowed| allowed.canonicalize().is_ok_and(|allowed| target.starts_with(allowed))) {
+            return Ok(());
+        }
+        let reason = "it is a link to another user's file outside the directory of the zone files: copy the file, or allow its \
+                      directory (--include)";
         Err(io::Error::new(io::ErrorKind::PermissionDenied, reason))
     }
 }
@@ -288,7 +305,10 @@ pub(super) fn assemble(
     }
     let Some(parsed) = parsed.filter(|_| effort.allows_bytes(length)) else { return Err(Unread::TooLong) };
     if parsed.is_err() {
-        includable.check_read(path, signature).map_err(Unread::Failed)?;
+        includable
+            .check_read(path, signature)
+            .and_then(|()| includable.check_link(path, path))
+            .map_err(Unread::Failed)?;
     }
     Ok(Reading { sources: sources.into(), hash: *hasher.finalize().as_bytes(), text, parsed })
 }

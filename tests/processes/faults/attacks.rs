@@ -338,6 +338,24 @@ fn only_zones_and_files_of_one_s_own_are_published() {
     until("the zone to be served", || lookup(node.dns, "secret.example.test.", RecordType::A) == ["192.0.2.99"]);
 }
 
+#[test]
+#[ignore = "needs root: gives a link to another user"]
+fn a_link_does_not_publish_a_file_that_its_owner_could_not_read() {
+    let scene = Scene::new();
+    let (private, mut node) = (scene.path("private"), scene.node("node"));
+    fs::write(&private, "secret A 192.0.2.99\n").expect("the directory is ours");
+    node.save(ORIGIN, &format!("{ZONE}$INCLUDE more\n"));
+    let link = node.zones.join("more");
+    std::os::unix::fs::symlink(&private, &link).expect("the directory is ours");
+    std::os::unix::fs::lchown(&link, Some(65534), None).expect("root may do that");
+    node.start();
+    until("the file to be held", || node.status()["held"].to_string().contains("a link to another user's file"));
+    node.terminate();
+    std::os::unix::fs::lchown(&link, Some(0), None).expect("root may do that");
+    node.start();
+    until("the zone to be served", || lookup(node.dns, "secret.example.test.", RecordType::A) == ["192.0.2.99"]);
+}
+
 /// The number of queries in a flood.
 const QUERIES: u32 = 1000;
 
