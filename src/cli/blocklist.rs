@@ -221,6 +221,7 @@ mod tests {
         let list = |name: &str, rules, groups: &[&str], read_ms, problem: Option<&str>| ListReport {
             name: name.to_owned(),
             source: format!("https://{name}.example/"),
+            allow: false,
             rules,
             read: rules.map(|_| "names".to_owned()),
             groups: groups.iter().map(|group| (*group).to_owned()).collect(),

@@ -42,6 +42,7 @@ fn a_list_keeps_its_purpose_and_its_schedule_when_it_gets_another_group() {
 
     // An editor may not name a local file, but may say whom an existing list is for.
     let browser = logged_in(node, "edit", "blocking");
+    browser.await_text("tr[data-key=good]", "allow list");
     for list in ["games", "good"] {
         browser.click(&format!("[aria-label='{list} for teens'][aria-pressed=false]"));
         let is_set = format!("return !!document.querySelector(\"[aria-label='{list} for teens'][aria-pressed=true]\")");

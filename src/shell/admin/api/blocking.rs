@@ -12,7 +12,7 @@ use super::versions;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, parse_origin};
-use crate::cluster_state::{IgnoredRecord, ListedName, listed_names};
+use crate::cluster_state::{IgnoredRecord, ListPurpose, ListedName, listed_names};
 use crate::vocabulary::GroupMember;
 use crate::zone::Name;
 
@@ -66,6 +66,9 @@ pub struct ListReport {
     /// When it counts, such as `from 20:00 to 07:00 on weekdays`. `null` if always.
     #[serde(default)]
     pub hours: Option<String>,
+    /// Whether its names are allowed, and not blocked.
+    #[serde(default)]
+    pub allow: bool,
     /// When its source was last read, in milliseconds since 1970.
     pub read_ms: Option<u64>,
     /// Why the last attempt failed.
@@ -99,6 +102,7 @@ pub(in crate::admin) async fn blocking(State(shared): Ctx, caller: Caller) -> Js
         ListReport {
             name: list.name.clone(),
             source: list.shown_source(),
+            allow: list.purpose == ListPurpose::Allow,
             // Most lists have two records for each rule.
             rules: state.and_then(|state| state.rules).or_else(|| records(&list.zone)),
             read: state.and_then(|state| state.read.clone()),

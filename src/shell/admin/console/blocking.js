@@ -131,7 +131,7 @@ export function open(main, place) {
   const listRow = (all, it) => {
     const groups = ["", ...all.groups.map(group => group.name)];
     return make("tr", { "data-key": it.name },
-      make("th", { scope: "row" }, make("span", { class: "name" }, it.name), it.hours && [" ", make("span", { class: "tag" }, withZone(it.hours))], " ", make("span", { class: "soft small wide-only" }, it.source),
+      make("th", { scope: "row" }, make("span", { class: "name" }, it.name), it.allow && [" ", make("span", { class: "tag" }, words.allowList)], it.hours && [" ", make("span", { class: "tag" }, withZone(it.hours))], " ", make("span", { class: "soft small wide-only" }, it.source),
         it.problem && make("p", { class: "soft small" }, prose(it.problem))),
       groups.map(group => {
         const state = has(all, it, group);

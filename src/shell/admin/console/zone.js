@@ -34,6 +34,8 @@ export function open(main, place) {
   let page = null;
   /** @type {import("./types").ZoneRow | undefined} */
   let zone;
+  /** The state of its signing, if the cluster signs it. @type {import("./types").SignedZone | undefined} */
+  let signing;
   /** What is not saved yet, by the record. @type {Map<string, Draft>} */
   const drafts = new Map();
   /** New records, a line each. @type {string[]} */
@@ -76,6 +78,9 @@ export function open(main, place) {
   const about = async () => {
     const found = await get(`/v1/find/zones${query({ text: plain(origin), order: "name", limit: 1000 })}`).catch(() => null);
     zone = found?.zones.find((/** @type {import("./types").ZoneRow} */ it) => it.origin === origin);
+    show();
+    const signed = zone?.has_signatures ? await get("/v1/signed").catch(() => []) : [];
+    signing = signed.find((/** @type {import("./types").SignedZone} */ it) => it.zone === origin);
     show();
   };
   /** Loads the zone again, with as many records as are shown. */
@@ -260,7 +265,8 @@ export function open(main, place) {
     if (!(error instanceof Refused) || error.status !== 409) throw error;
     return (await confirm(error.message)) ? post(`${url}/${verb}`, { only_if_safe: false }) : undefined;
   });
-  const sign = () => save(() => post(`${url}/sign`, {}), done => [words.isSigned(plain(origin)), " ", done.next]);
+  const dsRecords = (/** @type {import("./types").SignedZone} */ it) => make("pre", {}, it.ds.map(data => `${origin} DS ${data}`).join("\n"));
+  const sign = () => save(() => post(`${url}/sign`, {}), done => [words.isSigned(plain(origin)), " ", done.next, dsRecords(done)]);
   const unsign = () => save(() => removeSignatures("unsign"), done => [words.unsigned(plain(origin)), " ", done?.next ?? ""]);
   const remove = async () => {
     if (!(await confirm(words.deleteEverywhere(plain(origin)), words.deleteIt))) return;
@@ -282,6 +288,7 @@ export function open(main, place) {
           make("button", { type: "button", class: "bad", onclick: remove }, words.deleteZone))),
       make("p", { class: "lead" }, zone && (zone.same_on >= zone.live ? words.sameEverywhere(zone.live) : words.sameOn(zone.same_on, zone.live)), " ",
         zone?.last && words.changedIt(bold(zone.last.who.replace(/^token /, "") || words.theNodes), ago(zone.last.at_ms, now()))),
+      signing && signing.ds.length > 0 && make("details", { "data-key": "ds" }, make("summary", {}, words.dsRecords), dsRecords(signing)),
       make("form", { class: "say", "aria-label": words.filter, onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
         words.show, " ", select(words.type, words.recordKinds, wanted.types, event => { wanted.types = /** @type {HTMLSelectElement} */ (event.target).value; load(); }), ` ${words.with} `,
         make("input", { "aria-label": words.textInRecord, placeholder: words.anyRecord, size: 15, value: wanted.text, oninput: (/** @type {Event} */ event) => { wanted.text = /** @type {HTMLInputElement} */ (event.target).value; load(); } }),
