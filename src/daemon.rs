@@ -214,7 +214,7 @@ impl Daemon {
     }
 
     async fn run(self, overrides: Overrides, log: LogLevel, permission: AddressPermission) -> anyhow::Result<()> {
-        let Daemon { config, clock, metrics, secrets, store, node, endpoint, zones, is_offer_wanted, .. } = self;
+        let Daemon { config, clock, metrics, secrets, mut store, node, endpoint, zones, is_offer_wanted, .. } = self;
         let mut tasks = Supervisor::default();
         let (dns, gossip) = (self.servers.addresses(), endpoint.local_addr());
         let (history_in, history) = self.history;
@@ -222,7 +222,7 @@ impl Daemon {
         let options =
             DriverOptions { clock, seeds, zones: zones.clone(), history: history_in.clone(), shutdown: tasks.stop() };
         // Before the driver runs, these are the stored zones.
-        let inherited = inherited_files(&config.data, &config.name, zones.load().state().blocking());
+        let inherited = inherited_files(&config.data, &mut store, &config.name, &zones.load());
         let secret_files = SecretFiles::default();
         secret_files.add(config.secret_files());
         let (driver, ports) = Driver::new(node, endpoint, options);

@@ -18,6 +18,7 @@ pub mod blocklists;
 pub mod certificate;
 pub mod device_watch;
 pub mod exchange;
+mod expiry_clock;
 pub mod files;
 pub mod gossip;
 pub mod late_address;

@@ -1,6 +1,6 @@
 //! Gets the text of a list over HTTP or HTTPS.
 
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -67,10 +67,13 @@ impl Resolver for NoMetadata {
 }
 
 fn is_metadata(address: IpAddr) -> bool {
-    const AMAZON: Ipv6Addr = Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254);
+    // Alibaba and Azure; Amazon and Google.
+    const IPV4: [Ipv4Addr; 2] = [Ipv4Addr::new(100, 100, 100, 200), Ipv4Addr::new(168, 63, 129, 16)];
+    const IPV6: [Ipv6Addr; 2] =
+        [Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254), Ipv6Addr::new(0xfd20, 0xce, 0, 0, 0, 0, 0, 0x254)];
     match address.to_canonical() {
-        IpAddr::V4(address) => address.is_link_local(),
-        IpAddr::V6(address) => address.is_unicast_link_local() || address == AMAZON,
+        IpAddr::V4(address) => address.is_link_local() || IPV4.contains(&address),
+        IpAddr::V6(address) => address.is_unicast_link_local() || IPV6.contains(&address),
     }
 }
 

@@ -1,43 +1,59 @@
 //! Local files that were blocklists before this node first ran a release that requires an administrator's approval.
 //!
-//! Earlier releases did not record who named a file. So that an upgrade does not stop these lists, the node notes them once
-//! in its data directory, before it receives any edit. A new node notes none.
+//! Earlier releases did not record who named a file. So that an upgrade does not stop these lists, the node notes them once,
+//! before it receives any edit. A new node notes none. The note is in a file, which outlasts a lost store, and in the store,
+//! whose backups carry it along.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use crate::cluster_state::Blocking;
+use crate::cluster_state::ClusterSnapshot;
+use crate::store::Store;
 
 const FILE: &str = "list-files.json";
 
-/// The inherited `file://` sources that still are lists. `stored` is the configuration in the node's store.
-pub fn inherited_files(data: &Path, node: &str, stored: &Blocking) -> BTreeSet<String> {
-    let (path, here) = (data.join(FILE), format!("file://{node}/"));
-    let sources = stored.lists.iter().map(|list| list.source.clone()).filter(|source| source.starts_with(&here));
-    let mut sources: BTreeSet<String> = sources.collect();
-    let noted = fs::read(&path).and_then(|text| Ok(serde_json::from_slice::<BTreeSet<String>>(&text)?));
-    match &noted {
-        Ok(noted) => sources.retain(|source| noted.contains(source)),
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            for source in &sources {
+/// The inherited `file://` sources that still are lists. `stored` are the zones in the store.
+pub fn inherited_files(data: &Path, store: &mut Store, node: &str, stored: &ClusterSnapshot) -> BTreeSet<String> {
+    let (path, here, in_store) = (data.join(FILE), format!("file://{node}/"), store.list_files());
+    let in_file = fs::read(&path);
+    let note = match &in_file {
+        Ok(note) => Some(&note[..]),
+        Err(error) if error.kind() == ErrorKind::NotFound => in_store.as_deref(),
+        Err(_) => in_store.as_deref().or(Some(b"")),
+    };
+    let lists = stored.state().blocking().lists.iter().map(|list| list.source.clone());
+    let lists: BTreeSet<String> = lists.filter(|source| source.starts_with(&here)).collect();
+    let sources = match note.map(serde_json::from_slice::<BTreeSet<String>>) {
+        // After the loss of its store, the node gets the lists from its peers.
+        Some(Ok(noted)) if stored.get(&stored.state().policy_zone().name).is_none() => noted,
+        Some(Ok(noted)) => &noted & &lists,
+        Some(Err(error)) => {
+            tracing::warn!(file = %path.display(), %error, "lists of local files may need `grapevine blocklist add` again");
+            BTreeSet::new()
+        }
+        None => {
+            for source in &lists {
                 tracing::warn!(
                     source,
                     "an earlier release let editors name this local file as a blocklist; remove the list if no administrator \
                      added it"
                 );
             }
+            lists
         }
-        Err(error) => {
-            tracing::warn!(file = %path.display(), %error, "lists of local files may need `grapevine blocklist add` again");
-            sources.clear();
-        }
-    }
-    if !noted.is_ok_and(|noted| noted == sources)
+    };
+    let note = serde_json::to_vec(&sources).expect("strings are JSON");
+    if !in_file.is_ok_and(|known| known == note)
         && let Err(error) = write(&path, &sources)
     {
         tracing::warn!(file = %path.display(), %error, "the file is not written; the next start tries again");
+    }
+    if in_store.as_ref() != Some(&note)
+        && let Err(error) = store.set_list_files(&note)
+    {
+        tracing::warn!(%error, "the note about the files of blocklists is not stored; the next start tries again");
     }
     sources
 }

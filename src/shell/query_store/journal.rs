@@ -11,12 +11,12 @@ use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
 use super::block_files::{BlockFiles, remove};
-use super::expiry_clock::ExpiryClock;
 use super::kept_block::KeptBlock;
 use super::settings::{KeptAddresses, QuerySettings};
 use super::tap::NotedAnswer;
 use crate::codec;
 use crate::device_watch::KnownDevices;
+use crate::expiry_clock::ExpiryClock;
 use crate::metrics::UpstreamTime;
 use crate::queries::{BlockContent, Figures, NewQuery, OpenBlock, rows_before, seal, search};
 use crate::vocabulary::{

@@ -8,7 +8,6 @@
 //! No answer waits for the store: if it is too slow, queries are left out and counted.
 
 mod block_files;
-mod expiry_clock;
 mod journal;
 mod kept_block;
 mod settings;

@@ -4,6 +4,7 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use redb::{
     Builder, Database, DatabaseError, Key, ReadTransaction, ReadableDatabase, ReadableTable, StorageError,
@@ -13,9 +14,11 @@ use rustix::io::Errno;
 use tokio::sync::watch;
 
 use super::room::{self, Refusal};
-use super::rows::{CHUNKS, ForEachTable, HEADS, JOURNAL, META, META_FORMAT, for_each_table};
+use super::rows::{CHUNKS, ForEachTable, HEADS, JOURNAL, META, META_FORMAT, META_LIST_FILES, for_each_table};
 use super::{BackupError, Retention, StoreError, StoreSnapshot, commit, history, home, load, migrate};
+use crate::expiry_clock::ExpiryClock;
 use crate::replica::{Facts, HistoryPage, HistoryQuery, StoredState, Write};
+use crate::wall_clock::wall_ms;
 
 pub use crate::replica::STORE_FORMAT as FORMAT;
 
@@ -49,6 +52,7 @@ pub struct Store {
     database: Option<Database>,
     opener: Box<Opener>,
     retention: Retention,
+    clock: ExpiryClock,
     /// The facts that are on disk.
     facts: watch::Sender<Facts>,
     /// Kept open for its lock.
@@ -91,7 +95,8 @@ impl Store {
         let file_id = home::file_id(&path).map_err(StoreError::directory("read", &path))?;
         let (database, retention) = (Some(database), Retention::default());
         let facts = watch::Sender::new(saved.facts.clone());
-        Ok((Store { path, file_id, refusal: None, database, opener, retention, facts, _claim: claim }, saved))
+        let clock = ExpiryClock::new(0, wall_ms(), Instant::now());
+        Ok((Store { path, file_id, refusal: None, database, opener, retention, clock, facts, _claim: claim }, saved))
     }
 
     /// Writes all groups, in order, in one transaction. After `Ok` all of them are on disk, after an error none is.
@@ -108,7 +113,8 @@ impl Store {
             None => self.reopen()?,
         };
         let length = self.file_length();
-        let failure = match commit::commit(&database, groups, room::limit(self.retention, self.data_dir())) {
+        let retention = self.present_retention();
+        let failure = match commit::commit(&database, groups, retention) {
             Ok(()) => {
                 self.database = Some(database);
                 self.refusal = self.refusal.and_then(|refusal| refusal.after_success(bytes));
@@ -132,6 +138,33 @@ impl Store {
                 Err(StoreError::Write { path, source })
             }
         }
+    }
+
+    /// The limits of the history for the next write. Entries expire by age only while the wall clock is trusted.
+    fn present_retention(&mut self) -> Retention {
+        let keep = Duration::from_millis(self.retention.keep_ms);
+        self.clock.observe(wall_ms(), Instant::now(), keep);
+        let keep_ms = if self.clock.is_settled(keep) { self.retention.keep_ms } else { u64::MAX };
+        room::limit(Retention { keep_ms, ..self.retention }, self.data_dir())
+    }
+
+    /// The note about local files of blocklists, which backups carry along. `None` in the store of an earlier release.
+    pub fn list_files(&self) -> Option<Vec<u8>> {
+        let meta = self.database.as_ref()?.begin_read().ok()?.open_table(META).ok()?;
+        Some(meta.get(META_LIST_FILES).ok()??.value().to_vec())
+    }
+
+    /// Replaces that note.
+    pub fn set_list_files(&mut self, note: &[u8]) -> Result<(), StoreError> {
+        let database = self.database.take().map_or_else(|| self.reopen(), Ok)?;
+        let write = || -> Result<(), redb::Error> {
+            let transaction = database.begin_write()?;
+            transaction.open_table(META)?.insert(META_LIST_FILES, note)?;
+            Ok(transaction.commit()?)
+        };
+        write().map_err(|error| StoreError::Write { path: self.path.clone(), source: Box::new(error) })?;
+        self.database = Some(database);
+        Ok(())
     }
 
     /// The node's facts, each time that they are stored.
@@ -260,6 +293,7 @@ fn create(
 /// The tables of an empty store.
 fn make_tables(transaction: &WriteTransaction) -> Result<(), redb::Error> {
     transaction.open_table(META)?.insert(META_FORMAT, FORMAT.to_be_bytes().as_slice())?;
+    transaction.open_table(META)?.insert(META_LIST_FILES, b"[]".as_slice())?;
     transaction.open_table(JOURNAL)?;
     transaction.open_table(HEADS)?;
     transaction.open_table(CHUNKS)?;

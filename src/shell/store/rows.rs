@@ -14,6 +14,8 @@ pub(super) const META_FACTS: &str = "facts";
 
 /// Row of [`META`]: the fingerprint of this file, which distinguishes a copy from the original.
 pub(super) const META_HOME: &str = "home";
+/// Row of [`META`]: the `file://` sources of blocklists from before the upgrade that need no approval, as a JSON array.
+pub(super) const META_LIST_FILES: &str = "list files";
 
 /// Batches by incarnation and position.
 pub(super) const JOURNAL: TableDefinition<'static, (&'static [u8; 16], u64), &'static [u8]> =

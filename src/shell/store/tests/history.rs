@@ -54,6 +54,16 @@ fn entries_come_back_by_zone_the_newest_first_and_page_by_page() {
 }
 
 #[test]
+fn a_start_with_the_clock_far_ahead_deletes_no_history() {
+    let directory = directory();
+    for (serial, at_ms) in [(1, 1000), (2, 1000 + 2 * Retention::default().keep_ms)] {
+        let (mut store, _) = Store::open(directory.path()).expect("a store");
+        store.commit(&[&[entry("a.", serial, at_ms)]]).expect("a commit");
+        assert_eq!(serials(&store.history(&query("a.", 100)).expect("a page")).len() as u64, serial);
+    }
+}
+
+#[test]
 fn old_entries_go_by_number_by_age_and_by_room() {
     let directory = directory();
     let (mut store, _) = Store::open(directory.path()).expect("a new store");
@@ -64,7 +74,7 @@ fn old_entries_go_by_number_by_age_and_by_room() {
     assert_eq!(serials(&store.history(&query("a.", 100)).expect("a page")), [9, 8, 7, 6]);
 
     // An entry of another zone also removes old ones.
-    store.retain(Retention { keep_ms: 500, ..Retention::default() });
+    store.retain(Retention { keep_ms: 0, ..Retention::default() });
     store.commit(&[&[entry("b.", 1, 1501)]]).expect("a commit");
     assert_eq!(serials(&store.history(&query("a.", 100)).expect("a page")), [0u64; 0]);
     assert_eq!(serials(&store.history(&query("b.", 100)).expect("a page")), [1]);
