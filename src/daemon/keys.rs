@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use crate::admin::ClusterKeys;
 use crate::config::Config;
 use crate::gossip::{ClusterKey, KeyError, Keyring, Secrets};
+use crate::ports::CredentialCheck;
 use crate::ports::Published;
 use crate::serve::CookieRoots;
 use crate::update::KeySealer;
@@ -88,12 +89,18 @@ impl ClusterKeys for NodeKeys {
         self.state().file.is_some()
     }
 
-    fn invite(&self, valid: Duration, names: &[String], service: &[String]) -> Result<String, String> {
+    fn invite(
+        &self,
+        valid: Duration,
+        names: &[String],
+        service: &[String],
+        inviter: CredentialCheck,
+    ) -> Result<String, String> {
         let state = self.state();
         let file = state.file.as_ref().ok_or_else(without_key)?;
         // The key file may have been replaced since it was last read.
         let loaded = Keyring::load(file).map_err(text)?;
-        self.secrets.invite(&loaded.keyring, valid, names, service, self.has_page).map_err(text)
+        self.secrets.invite(&loaded.keyring, valid, names, service, self.has_page, inviter).map_err(text)
     }
 
     fn generate(&self) -> Result<KeyText, String> {

@@ -250,7 +250,7 @@ impl OwnAnswers {
             let held = held.into_iter().map(|ip| SocketAddr::new(ip, self.dns_port));
             let zone = {
                 let zones = self.zones.load();
-                let answers_all = |zone: &&Arc<Zone>| !zone.is_hidden() && !zones.state().is_private(zone.origin());
+                let answers_all = |zone: &&Arc<Zone>| !zone.is_hidden() && !zones.state().is_restricted(zone);
                 zones.iter().find(answers_all).map(|zone| zone.origin().clone())
             };
             let mut result = Ok(());

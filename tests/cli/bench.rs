@@ -9,8 +9,8 @@ use grapevine::admin::{Admin, ClusterKeys, ControlSocket, Logins, Process, Share
 use grapevine::metrics::Metrics;
 use grapevine::node::{self, Applied, CommandError, MemberView, View, ZoneView};
 use grapevine::ports::{
-    CommandRequest, DecisionRequest, FilesHandle, HistoryRequest, InspectionRequest, OutgoingInquiry, Published,
-    SettleRequest, Views,
+    CommandRequest, CredentialCheck, DecisionRequest, FilesHandle, HistoryRequest, InspectionRequest, OutgoingInquiry,
+    Published, SettleRequest, Views,
 };
 use grapevine::queries::NodeFigures;
 use grapevine::query_store::QueryStore;
@@ -225,7 +225,7 @@ impl ClusterKeys for WithoutKeys {
         false
     }
 
-    fn invite(&self, _: Duration, _: &[String], _: &[String]) -> Result<String, String> {
+    fn invite(&self, _: Duration, _: &[String], _: &[String], _: CredentialCheck) -> Result<String, String> {
         Err("this cluster has no key".to_owned())
     }
 

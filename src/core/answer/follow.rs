@@ -36,7 +36,7 @@ pub struct OwnPart {
 /// Answers a question from the node's zones at the target of an alias. `None` if the target is not in them, or is
 /// delegated to other servers. `target` is in wire form and lower case.
 pub fn follow(zones: &ClusterSnapshot, server: &Server, question: &Deferred, target: &[u8]) -> Option<OwnPart> {
-    zones.find(target).filter(|zone| !zone.is_hidden() && !zones.state().is_private(zone.origin()))?;
+    zones.find(target).filter(|zone| !zone.is_hidden() && !zones.state().is_restricted(zone))?;
     let part = data_for(zones, server, question, target, None);
     (part.outside.as_deref() != Some(target)).then_some(part)
 }

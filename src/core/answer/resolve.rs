@@ -181,7 +181,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     fn private_zone(&self, name: &NameBuf<'q>) -> Option<&'z Zone> {
         let zone = self.zones.find_by(name.lower(), name.labels())?;
-        self.state.is_private(zone.origin()).then_some(&**zone)
+        self.state.is_restricted(zone).then_some(&**zone)
     }
 
     /// The names in the node's zones that have the address of the question.

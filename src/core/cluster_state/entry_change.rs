@@ -82,7 +82,7 @@ pub enum EntryChange {
 }
 
 impl EntryChange {
-    /// The change that a member makes for another one. `None` for a rule that this release cannot read.
+    /// The change that a member makes for another one. `None` for an entry that this release cannot read.
     pub fn of_removal(removal: Removal, now_s: u64) -> Option<EntryChange> {
         Some(match removal {
             Removal::Token(name) => EntryChange::RemoveToken(name),
@@ -90,10 +90,11 @@ impl EntryChange {
             Removal::Key(name) => EntryChange::RemoveKey(name),
             Removal::Rule(rule) => EntryChange::RemoveRule(rule.parse().ok()?),
             Removal::Sessions(ended) => EntryChange::EndSessions { ended, now_s },
+            Removal::UserEntry(text) => EntryChange::SetPerson { person: StoredPerson::read(&text)?, is_new: false },
         })
     }
 
-    /// The same change for another member to make, if it only revokes something.
+    /// The same change for another member to make, if it revokes something.
     pub fn as_removal(&self) -> Option<Removal> {
         Some(match self {
             EntryChange::RemoveToken(name) => Removal::Token(name.clone()),
@@ -101,6 +102,7 @@ impl EntryChange {
             EntryChange::RemoveKey(name) => Removal::Key(name.clone()),
             EntryChange::RemoveRule(rule) => Removal::Rule(rule.to_string()),
             EntryChange::EndSessions { ended, .. } => Removal::Sessions(ended.clone()),
+            EntryChange::SetPerson { person, is_new: false } => Removal::UserEntry(person.text.clone()),
             _ => return None,
         })
     }

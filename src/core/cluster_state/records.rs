@@ -12,7 +12,7 @@
 //! kids.rpz-pause   TXT "2026-01-31T18:00:00Z"            the same for a group
 //! ```
 
-use crate::vocabulary::{POLICY_ZONE, group_origin, is_short_name, list_origin};
+use crate::vocabulary::{POLICY_ZONE, group_of, group_origin, is_short_name, list_of, list_origin};
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Soa, Zone, ZoneContent, rdata};
 
 /// What the labels of all such records begin with.
@@ -132,6 +132,12 @@ pub fn new_policy_zone(origin: &Name) -> Zone {
     let mut content = ZoneContent::new(origin.clone(), soa);
     content.add(Record { owner: origin.clone(), rtype: RecordType::NS, ttl: 300, rdata: mname });
     Zone::from_content(&content)
+}
+
+/// Whether the cluster has created a zone for a list or a group, which may not exist any more.
+pub(super) fn is_generated(zone: &Zone) -> bool {
+    zone.soa().rname.as_wire() == b"\x06nobody\x07invalid\0"
+        && (list_of(zone.origin()).is_some() || group_of(zone.origin()).is_some())
 }
 
 /// Splits the owner of a record that is no rule about a name: the part before the special label, and that label. Both are in wire

@@ -70,7 +70,7 @@ impl Revocations {
     }
 
     /// Adds others.
-    pub(super) fn extend(&mut self, others: Revocations) {
+    pub fn extend(&mut self, others: Revocations) {
         self.credentials.extend(others.credentials);
         self.sessions.extend(others.sessions);
         self.sessions = bounded(std::mem::take(&mut self.sessions), 0);

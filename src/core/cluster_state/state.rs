@@ -6,12 +6,12 @@ use std::sync::{Arc, LazyLock};
 use super::blocking::{Blocking, BlockingReader, IgnoredRecord};
 use super::client_rules::{ClientRules, PolicyZone};
 use super::decisions::Decisions;
-use super::records::policy_zone;
+use super::records::{is_generated, policy_zone};
 use super::zone_rules::ZoneRules;
 use crate::replica::{catalog_name, following_zones};
 use crate::update::KeySealer;
 use crate::vocabulary::{GroupMember, HardwareAddress, POLICY_ZONE, Revocations};
-use crate::zone::{Name, NameMap, ZoneSet};
+use crate::zone::{Name, NameMap, Zone, ZoneSet};
 
 /// Everything that people have decided for all nodes.
 #[derive(Clone, Debug)]
@@ -187,6 +187,11 @@ impl ClusterState {
     /// clients and of private lists.
     pub fn is_private(&self, origin: &Name) -> bool {
         *origin == self.policy_zone().name || self.blocking.has_zone(origin)
+    }
+
+    /// Whether a zone is private, or was left behind by a list or a group, for example after an undo.
+    pub fn is_restricted(&self, zone: &Zone) -> bool {
+        self.is_private(zone.origin()) || is_generated(zone)
     }
 
     /// The lines of lists for all clients that disable rules, also those of other lists. They are sorted.

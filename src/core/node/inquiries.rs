@@ -2,7 +2,8 @@
 //! answers.
 //!
 //! Most questions go over a stream. Clients wait for names of other zones, so these questions go in one datagram, and so
-//! does the answer if it fits.
+//! does the answer if it fits. A revocation goes both ways, and the first answer counts: a member in a long step reads only
+//! datagrams.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -41,8 +42,10 @@ struct AskedByDatagram {
 impl Inquiries {
     /// Asks another member.
     pub(super) fn ask(&mut self, state: &mut NodeState, ticket: Ticket, to: SocketAddr, inquiry: Inquiry) {
-        if !matches!(inquiry, Inquiry::Resolve(_)) {
-            return self.ask_by_stream(state, ticket, to, inquiry);
+        match inquiry {
+            Inquiry::Resolve(_) => {}
+            Inquiry::Revoke(_) => self.ask_by_stream(state, ticket, to, inquiry.clone()),
+            _ => return self.ask_by_stream(state, ticket, to, inquiry),
         }
         let now = state.out.now().mono;
         while let Some(lost) = self.by_datagram.first_entry().filter(|first| first.get().deadline <= now) {
@@ -52,7 +55,11 @@ impl Inquiries {
         }
         let RequestId(id) = state.next_request();
         let question = MemberQuestion::Ask { from: state.config.gossip, id, inquiry: inquiry.clone() };
-        state.out.send(to, wire::question_datagram(&question));
+        let datagram = wire::question_datagram(&question);
+        if matches!(inquiry, Inquiry::Revoke(_)) && datagram.len() > MAX_RUMOUR {
+            return;
+        }
+        state.out.send(to, datagram);
         self.by_datagram.insert(id, AskedByDatagram { to, ticket, inquiry, deadline: now + DATAGRAM_TIME });
     }
 

@@ -11,9 +11,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::Effect;
-use super::wire::{self, Datagram};
+use super::wire::{self, Datagram, MemberQuestion};
 use crate::membership::{Identity, Membership, Output, ProtocolTimer, Roster};
-use crate::vocabulary::Now;
+use crate::vocabulary::{Inquiry, Now, Reply, Revocations};
 
 /// A handle of a node's membership. The lock is held for one datagram or timer at a time.
 #[derive(Clone)]
@@ -54,6 +54,15 @@ impl SharedMembership {
             self.lock().call(now, &mut effects, |membership, now, out| membership.receive(from, payload, now, out));
         effects.extend(received.err().map(|_| Effect::Malformed));
         Some(effects)
+    }
+
+    /// The revocations in a datagram, and the effect that confirms them. They must not wait for a long step either.
+    pub fn revocations_in(&self, datagram: &[u8]) -> Option<(Revocations, Effect)> {
+        let Ok(Datagram::Question(question)) = wire::parse_datagram(datagram) else { return None };
+        let MemberQuestion::Ask { from: to, id, inquiry: Inquiry::Revoke(revocations) } = question else { return None };
+        let from = MembersSnapshot::of(&self.lock().membership).me.addr;
+        let payload = wire::question_datagram(&MemberQuestion::Answer { from, id, reply: Some(Reply::Revoked) });
+        Some((revocations, Effect::SendDatagram { to, payload }))
     }
 
     /// Handles the timers that are due.

@@ -138,6 +138,7 @@ fn the_golden_questions_between_members() {
         Key(zone()),
         Rule("acme. update all".to_owned()),
         Sessions(ended.clone()),
+        UserEntry("ann read $argon2id$x".to_owned()),
     });
     golden.value("QuerySearch", &query_search());
     golden.value("WantedClients", &query_search().clients);
@@ -286,7 +287,7 @@ fn the_golden_answers_between_members() {
         Stays(true),
         ConsoleHosts(vec!["ns1".to_owned()]),
         Revoked,
-        Removed(Ok(())),
+        Removed(Ok(Revocations::default())),
     });
     golden.value("RouterSession", &session);
     let found = found_queries();

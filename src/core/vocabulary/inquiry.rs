@@ -191,8 +191,8 @@ pub enum Reply {
     ConsoleHosts(Vec<String>),
     /// The member refuses the credentials and sessions.
     Revoked,
-    /// Whether the revocation is stored, or why not.
-    Removed(Result<(), String>),
+    /// What the stored change has revoked in the member's catalog, or why it is not stored.
+    Removed(Result<Revocations, String>),
 }
 
 /// The outcome of a decision about a held file.

@@ -46,6 +46,8 @@ pub enum Removal {
     Rule(String),
     /// These sessions.
     Sessions(EndedSessions),
+    /// The password or the rights of a user. This stored text replaces the user's entry.
+    UserEntry(String),
 }
 
 impl Revocations {

@@ -14,6 +14,7 @@ use super::history_report::LogEntry;
 use super::needs::Needs;
 use crate::account;
 use crate::cluster_state::ClusterSnapshot;
+use crate::ports::CredentialCheck;
 use crate::update::{NotCovered, PersonRights, RecordsScope, StoredPerson, TokenScope};
 use crate::vocabulary::{group_of, list_of};
 use crate::zone::{Change, Name, RecordType, Zone};
@@ -43,6 +44,7 @@ pub(super) struct Caller {
     has_old_session: bool,
     /// The login time of its session, in milliseconds since 1970.
     login_ms: Option<u64>,
+    credential: CredentialCheck,
 }
 
 /// The right to change some records.
@@ -112,6 +114,16 @@ impl Caller {
     /// The same client with its session.
     pub(super) fn with_session(self, login_ms: u64, has_old_session: bool) -> Caller {
         Caller { has_old_session, login_ms: Some(login_ms), ..self }
+    }
+
+    /// The same client with the check of its token or session.
+    pub(super) fn with_credential(self, credential: CredentialCheck) -> Caller {
+        Caller { credential, ..self }
+    }
+
+    /// The check of its token or session, for rights that outlast the request.
+    pub(super) fn credential(&self) -> CredentialCheck {
+        self.credential.clone()
     }
 
     /// The login time of its session, which identifies the session among those of the user.
@@ -206,12 +218,11 @@ impl Caller {
 
     /// Whether the client may read the records of a zone, also earlier ones.
     pub(super) fn may_read(&self, zones: &ClusterSnapshot, zone: &Name) -> bool {
-        // Without its record, the zone of a former group cannot be told from another one. If it is gone too, only its
-        // history is left.
+        // The history of a deleted zone does not say whether it was that of a group.
         let was_of_group = || group_of(zone).is_some() && zones.get(zone).is_none();
         let is_about_blocking = list_of(zone).is_some() || zones.state().is_private(zone);
         // The history of the catalog describes the settings and the rules.
-        let is_hidden = || zones.get(zone).is_some_and(|zone| zone.is_hidden());
+        let is_hidden = || zones.get(zone).is_some_and(|zone| zone.is_hidden() || zones.state().is_restricted(zone));
         !self.is_stranger || !(is_about_blocking || is_hidden() || was_of_group())
     }
 

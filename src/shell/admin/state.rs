@@ -21,7 +21,8 @@ use crate::device_watch::KnownDevices;
 use crate::metrics::Metrics;
 use crate::node::View;
 use crate::ports::{
-    BackupRequest, CommandRequest, FilesHandle, HistoryRequest, InspectionRequest, OutgoingInquiry, Published, Views,
+    BackupRequest, CommandRequest, CredentialCheck, FilesHandle, HistoryRequest, InspectionRequest, OutgoingInquiry,
+    Published, Views,
 };
 use crate::query_store::QueryStore;
 use crate::resolver::ResolverSlot;
@@ -115,7 +116,13 @@ pub trait ClusterKeys: std::fmt::Debug + Send + Sync {
     fn is_secret(&self) -> bool;
     /// Makes an invitation that is valid for some time. New machines need other names than these, and the permission to hold
     /// service addresses if there are any.
-    fn invite(&self, valid: Duration, names: &[String], service: &[String]) -> Result<String, String>;
+    fn invite(
+        &self,
+        valid: Duration,
+        names: &[String],
+        service: &[String],
+        inviter: CredentialCheck,
+    ) -> Result<String, String>;
     /// Makes a new key, which no member uses yet.
     fn generate(&self) -> Result<KeyText, String>;
     /// Changes this node's key file, and uses the result at once.

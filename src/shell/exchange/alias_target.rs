@@ -65,7 +65,7 @@ fn end_of(zones: &ClusterSnapshot, alias: &Alias) -> AliasEnd {
         let is_own = |zone: &&std::sync::Arc<Zone>| !zone.is_hidden() && !is_wire_occluded(zone, name.as_wire());
         let Some(zone) = zones.find(name.as_wire()).filter(is_own) else { return AliasEnd::Outside(name) };
         // Editors of other zones may not read the policy zones.
-        let is_readable = !zones.state().is_private(zone.origin()) || zone.get(alias.owner.as_wire()).is_some();
+        let is_readable = !zones.state().is_restricted(zone) || zone.get(alias.owner.as_wire()).is_some();
         let Some(node) = entry(zone, &name).filter(|_| is_readable) else { return AliasEnd::Missing };
         let cname = || Name::from_wire(node.get(RecordType::CNAME)?.rdatas().next()?).ok();
         match node.alias().map(|alias| alias.target).or_else(cname) {

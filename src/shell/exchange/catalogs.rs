@@ -76,7 +76,8 @@ fn command_for(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZones)
         .is_for_one_key(origin)
         .then(|| Requester { key: Some(origin.clone()), address: Ipv4Addr::UNSPECIFIED.into() });
     let is_for_reader = |reader: &Requester, zone: &Name| {
-        access.allows(reader, ClientAction::Transfer, zone) && !zones.state().is_private(zone)
+        let is_restricted = zones.get(zone).is_some_and(|zone| zones.state().is_restricted(zone));
+        access.allows(reader, ClientAction::Transfer, zone) && !is_restricted
     };
     let is_listed = |zone: &&Arc<Zone>| {
         let zone = (!zone.is_hidden()).then(|| zone.origin()).filter(|zone| !catalogs.contains(zone));

@@ -382,7 +382,13 @@ impl<C: Core> Driver<C> {
         let Some(membership) = self.core.membership() else { return Ok(None) };
         let (events, clock);
         ((events, self.passed_on), clock) = (mpsc::channel(MAX_DATAGRAMS), self.clock);
-        let thread = MembershipThread::start(membership, self.datagrams.clone(), move || clock.now(), events);
+        let thread = MembershipThread::start(
+            membership,
+            self.datagrams.clone(),
+            self.zones.clone(),
+            move || clock.now(),
+            events,
+        );
         thread.map(Some).map_err(DriverError::NoThread)
     }
 

@@ -14,6 +14,7 @@ use tokio::time::timeout;
 use super::key::{ClusterKey, KeyError, Keyring, MAX_INVITATIONS};
 use super::noise::{NoiseStream, StreamError};
 use super::secrets::{Derived, Secrets};
+use crate::ports::CredentialCheck;
 
 /// How long the whole exchange may take.
 const EXCHANGE_TIME: Duration = Duration::from_secs(10);
@@ -22,6 +23,7 @@ const EXCHANGE_TIME: Duration = Duration::from_secs(10);
 pub(super) struct Invitation {
     pub(super) key: Arc<Derived>,
     pub(super) until: Instant,
+    pub(super) inviter: CredentialCheck,
     /// The answer: the keys in the format of the key file.
     pub(super) keys: String,
     /// The names of the nodes, one on each line.
@@ -63,7 +65,9 @@ pub enum InvitationError {
         source: std::io::Error,
     },
     /// The node does not accept it.
-    #[error("{host} does not accept this invitation: it has expired, or another node has made it ({source})")]
+    #[error(
+        "{host} does not accept this invitation: it has expired or was revoked, or another node has made it ({source})"
+    )]
     Refused {
         /// Its address.
         host: String,
@@ -77,7 +81,7 @@ pub enum InvitationError {
 
 impl Secrets {
     /// Opens an invitation for this time, and returns its token. Earlier ones stay valid, but a time of zero withdraws
-    /// them. The new machine needs a name that none of these nodes has.
+    /// them. It also ends with the credential of the inviter. The new machine needs a name that none of these nodes has.
     pub fn invite(
         &self,
         keyring: &Keyring,
@@ -85,6 +89,7 @@ impl Secrets {
         names: &[String],
         service: &[String],
         has_page: bool,
+        inviter: CredentialCheck,
     ) -> Result<String, KeyError> {
         if valid.is_zero() {
             self.withdraw_invitations();
@@ -98,6 +103,7 @@ impl Secrets {
         self.open_invitation(Invitation {
             key: self.derived(&key),
             until: Instant::now() + valid,
+            inviter,
             keys: keyring.to_text(),
             names: names.join("\n"),
             service: service.join("\n"),

@@ -1,8 +1,8 @@
 //! Keeps SWIM running while the driver is busy with a long step, or waits for a thread.
 //!
 //! Normally the driver reads all datagrams itself, which saves a thread switch for each. When it has not waited for events
-//! for a whole period, this thread reads them: it handles those about membership and the timers of membership, and queues
-//! the others for the driver.
+//! for a whole period, this thread reads them: it handles membership with its timers, applies revocations, and queues the
+//! other datagrams for the driver.
 
 use std::io;
 use std::sync::Arc;
@@ -15,7 +15,8 @@ use tokio::sync::mpsc;
 
 use super::datagram::Datagrams;
 use crate::node::{Effect, Event, SharedMembership};
-use crate::vocabulary::Now;
+use crate::ports::Published;
+use crate::vocabulary::{Now, Revocations};
 
 /// A probe waits for two periods at most, which is less than its timeout.
 const PERIOD: Duration = Duration::from_millis(100);
@@ -35,15 +36,21 @@ impl MembershipThread {
     pub(super) fn start(
         membership: SharedMembership,
         mut datagrams: Datagrams,
+        zones: Arc<Published>,
         clock: impl Fn() -> Now + Send + 'static,
         driver: mpsc::Sender<Event>,
     ) -> io::Result<MembershipThread> {
         let (keeps_up, (stop, stopped)) = (Arc::new(AtomicBool::new(true)), std_mpsc::channel());
         let driver_keeps_up = Arc::clone(&keeps_up);
         let thread = thread::Builder::new().name("membership".to_owned()).spawn(move || {
+            let mut revocations = Vec::new();
             while stopped.recv_timeout(PERIOD) == Err(RecvTimeoutError::Timeout) {
                 if !driver_keeps_up.swap(false, Ordering::Relaxed) {
-                    take_turn(&membership, &mut datagrams, &clock, &driver);
+                    take_turn(&membership, &mut datagrams, &clock, &driver, &mut revocations);
+                }
+                // The driver can be publishing for a long time, and probes must not wait for that.
+                for (_, confirmation) in revocations.extract_if(.., |(revoked, _)| zones.try_revoke(revoked)) {
+                    send(&mut datagrams, confirmation);
                 }
             }
         })?;
@@ -71,6 +78,7 @@ fn take_turn(
     datagrams: &mut Datagrams,
     clock: impl Fn() -> Now,
     driver: &mpsc::Sender<Event>,
+    revocations: &mut Vec<(Revocations, Effect)>,
 ) {
     let (mut effects, mut has_handled) = (Vec::new(), false);
     for _ in 0..MAX_DATAGRAMS {
@@ -81,7 +89,10 @@ fn take_turn(
                 effects.extend(more);
                 has_handled = true;
             }
-            None => drop(driver.try_send(Event::Datagram { from, payload })),
+            None => match membership.revocations_in(&payload).filter(|_| revocations.len() < MAX_DATAGRAMS) {
+                Some(revoked) => revocations.push(revoked),
+                None => drop(driver.try_send(Event::Datagram { from, payload })),
+            },
         }
     }
     effects.extend(membership.tick(clock()));
@@ -89,10 +100,12 @@ fn take_turn(
         // The core learns of changed members and timers in its next step. A full queue causes steps too.
         let _ = driver.try_send(Event::Tick);
     }
-    for effect in effects {
-        match effect {
-            Effect::SendDatagram { to, payload } => datagrams.send(to, &payload),
-            _ => datagrams.count_malformed(),
-        }
+    effects.into_iter().for_each(|effect| send(datagrams, effect));
+}
+
+fn send(datagrams: &mut Datagrams, effect: Effect) {
+    match effect {
+        Effect::SendDatagram { to, payload } => datagrams.send(to, &payload),
+        _ => datagrams.count_malformed(),
     }
 }

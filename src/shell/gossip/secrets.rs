@@ -84,10 +84,15 @@ impl Secrets {
         self.invitations.store(Arc::default());
     }
 
-    /// The invitations that have not expired.
+    /// The invitations that have neither expired nor been revoked.
     pub(super) fn open_invitations(&self) -> Vec<Arc<Invitation>> {
         let now = Instant::now();
-        self.invitations.load().iter().filter(|invitation| invitation.until > now).cloned().collect()
+        self.invitations
+            .load()
+            .iter()
+            .filter(|invitation| invitation.until > now && invitation.inviter.is_valid())
+            .cloned()
+            .collect()
     }
 
     /// The open invitation to which a stream with this key belongs.

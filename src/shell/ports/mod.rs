@@ -1,9 +1,11 @@
 //! How the tasks of the daemon reach each other: the newest zones, the node's status, and requests with their answers.
 
+mod credential_check;
 mod published;
 mod requests;
 mod views;
 
+pub use credential_check::CredentialCheck;
 pub use published::{Published, PublishedZones};
 pub use requests::{
     BackupRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, HistoryRequest, IncomingInquiry,

@@ -93,6 +93,15 @@ impl Published {
     /// Refuses these credentials and sessions from now on, although the zones still have them.
     pub fn revoke(&self, revocations: &Revocations) {
         let _next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
+        self.publish_revoking(revocations);
+    }
+
+    /// The same without waiting. Returns `false` if another thread is publishing.
+    pub fn try_revoke(&self, revocations: &Revocations) -> bool {
+        self.next.try_lock().map(|_next| self.publish_revoking(revocations)).is_ok()
+    }
+
+    fn publish_revoking(&self, revocations: &Revocations) {
         let snapshot = self.load().revoking(revocations);
         snapshot.into_iter().for_each(|snapshot| self.publish_snapshot(snapshot));
     }

@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
+use grapevine::gossip::accept_invitation;
 use serde_json::{Value, json};
 
 use crate::operation::http::{curl, with_http};
@@ -103,6 +104,24 @@ fn requests_that_are_under_way_end_with_their_token() {
 }
 
 #[test]
+fn an_invitation_ends_with_its_token_and_a_stream_with_the_key_of_its_session() {
+    let scene = Scene::new();
+    let ((), [(one, first), (two, second)]) = pair(&scene, |_| ());
+    let [kept, stolen] = ["kept", "stolen"].map(|name| token(&one, name, &second));
+    let invite = |bearer: &str| curl(&second, "/v1/invite", &["-H", bearer, "-d", "600"]).1.trim().replace('"', "");
+    let invitations = [invite(&kept), invite(&stolen)];
+    one.told(&["token", "remove", "stolen"]);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let gets_key = |token: String| runtime.block_on(accept_invitation(&two.gossip.to_string(), &token)).is_ok();
+    assert_eq!(invitations.map(gets_key), [true, false]);
+
+    add_user(&first, &kept);
+    let events = begin(&second, "GET /v1/events", &log_in(&second));
+    one.told(&["keys", "rotate"]);
+    rest(events);
+}
+
+#[test]
 fn the_output_lists_the_nodes_that_have_not_confirmed_a_revocation() {
     let scene = Scene::new();
     let ((), [(one, _), (mut two, second)]) = pair(&scene, |_| ());
@@ -165,6 +184,12 @@ fn a_node_with_a_full_disk_refuses_revoked_credentials_at_once() {
     assert_eq!(two.told(&["token", "remove", "own"]), "token own removed on all nodes\n", "the other node stores it");
     let tokens: Value = serde_json::from_str(&one.told(&["token", "list", "--json"])).expect("JSON");
     assert!(!is_accepted(&first, &own) && !is_accepted(&second, &own) && !tokens.to_string().contains("\"own\""));
+
+    let late = token(&one, "late", &first);
+    until("the node to know that it is behind", || two.ctl(&["token", "remove", "late"]).status.success());
+    assert!(!is_accepted(&first, &late), "the node had never stored this token");
+    two.told(&["person", "rights", "ann", "records"]);
+    assert!(!is_accepted(&first, &other_session) && !is_accepted(&second, &other_session));
 
     // An undo is no revoked credential, once it can be stored.
     two.signal("STOP");

@@ -187,6 +187,28 @@ fn only_an_administrator_names_a_local_file_and_never_a_secret_one() {
     until("the restored list to be read", has_rule);
 }
 
+#[test]
+fn a_restored_backup_approves_no_file_and_the_zone_of_a_former_list_stays_private() {
+    let scene = Scene::new();
+    let (node, at) = with_http(&scene, "one");
+    let mut node = node.flag("--allow-transfer", "192.0.2.53");
+    node.start();
+    std::fs::write(scene.path("ads"), "ads.example\n").expect("the directory is ours");
+    node.told(&["blocklist", "add", "ads", text(&scene.path("ads"))]);
+    until("the list to be read", || said_of(&node, &["zone", "show", "ads.list"]).contains("ads.example"));
+    node.told(&["record", "delete", "rpz", "ads.rpz-list TXT"]);
+    assert!(dig(node.dns, &["ads.example.ads.list", "CNAME"]).contains("REFUSED"));
+    assert_eq!(curl(&at, "/v1/zones/ads.list/show", &[]).0, "401");
+
+    node.told(&["record", "add", "rpz", &format!("other.rpz-list TXT file://one{}", text(&scene.path("other")))]);
+    node.told(&["backup", text(&scene.path("backup"))]);
+    node.terminate();
+    std::fs::remove_dir_all(&node.data).expect("the directory is ours");
+    assert!(run(PROGRAM, &["restore", text(&scene.path("backup")), "--data", text(&node.data)]).status.success());
+    node.start();
+    until("the file to be refused", || said_of(&node, &["blocklist", "list"]).contains("no administrator has named"));
+}
+
 fn said_of(node: &Node, command: &[&str]) -> String {
     said(&node.ctl(command))
 }

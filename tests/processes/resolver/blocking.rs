@@ -82,7 +82,7 @@ fn programs_block_names_and_keep_lists_groups_and_pauses() {
     let rules = scene.path("rules");
     std::fs::write(&rules, "||listed.example^\n").expect("it is ours");
     let list = json!({ "name": "own", "source": format!("file://one{}", text(&rules)) });
-    assert!(api.change("/v1/blocklists", &list).1.starts_with("list own added"));
+    assert!(Api::new(&two, &second, "files", "admin").change("/v1/blocklists", &list).1.starts_with("list own added"));
     until("the list", || is_blocked(&two, "listed.example"));
     let advice = api.change("/v1/zones/rpz/unblock", &names(&["listed.example"]));
     assert!(advice.0 == "409" && advice.1.contains("the blocklist own blocks it"), "{advice:?}");

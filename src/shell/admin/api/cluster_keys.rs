@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep};
 
 use super::access::read;
 use super::members::{MemberReply, others};
+use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, Ctx, HandlerState};
 use crate::replica::SettingKind;
@@ -40,7 +41,11 @@ pub struct KeyRotation {
 }
 
 /// Makes an invitation. The body is the number of seconds for which it is valid.
-pub(in crate::admin) async fn invite(State(shared): Ctx, body: Bytes) -> Result<Json<String>, ApiError> {
+pub(in crate::admin) async fn invite(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<Json<String>, ApiError> {
     let valid = Duration::from_secs(read(&body)?).min(MAX_VALID);
     let view = shared.view().await;
     let names: Vec<String> =
@@ -50,7 +55,7 @@ pub(in crate::admin) async fn invite(State(shared): Ctx, body: Bytes) -> Result<
     let service: BTreeSet<String> =
         shared.service_addresses_wanted().into_iter().chain(held).map(|address| address.to_string()).collect();
     let service: Vec<String> = service.into_iter().collect();
-    shared.admin.keys.invite(valid, &names, &service).map(Json).map_err(refused)
+    shared.admin.keys.invite(valid, &names, &service, caller.credential()).map(Json).map_err(refused)
 }
 
 /// Gives all members a new key, and removes the old ones. First all accept the new key, then all seal with it, and then

@@ -91,6 +91,10 @@ impl HandlerState {
             return Err(refuse(problem));
         }
         let known = self.admin.decisions().person(&name).cloned();
+        // A revoked entry can still be stored, and its user must not get the default rights.
+        if known.is_none() && !is_new {
+            return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is nobody named {name}")));
+        }
         let rights: PersonRights = match (rights, &known) {
             (Some(rights), _) => rights.parse().map_err(refuse)?,
             (None, Some(known)) => known.rights.clone(),

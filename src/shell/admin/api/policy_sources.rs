@@ -14,10 +14,10 @@ use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::needs::Needs;
 use crate::admin::state::HandlerState;
-use crate::cluster_state::{EntryChange, file_of, new_policy_zone};
+use crate::cluster_state::{EntryChange, file_of};
 use crate::node::{Applied, Command, CommandError, PolicyReach};
 use crate::secret_files::file_id;
-use crate::zone::{Name, Zone};
+use crate::zone::Name;
 
 impl HandlerState {
     /// Gives the node a client's command that can change the policy zone. It may take `patience` longer than usual.
@@ -62,11 +62,8 @@ impl HandlerState {
     /// have such a name too, and then that takes the right to edit it.
     fn check_takeover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
         let zones = self.admin.zones.load();
-        let is_generated = |zone: &Zone| zone.soa().rname == new_policy_zone(origin).soa().rname;
         match zones.get(origin) {
-            Some(zone) if !zones.state().is_private(origin) && !is_generated(zone) => {
-                self.check_right(caller, Needs::Editor, Some(origin))
-            }
+            Some(zone) if !zones.state().is_restricted(zone) => self.check_right(caller, Needs::Editor, Some(origin)),
             _ => Ok(()),
         }
     }

@@ -88,24 +88,34 @@ impl HandlerState {
         change: EntryChange,
         caller: &Caller,
     ) -> Result<Confirmation, ApiError> {
-        let revocations = change.revocations(&self.admin.zones.load(), &self.admin.sealer);
-        let removal = change.as_removal().filter(|_| !revocations.is_empty());
-        let Some(removal) = removal else {
+        let mut revocations = change.revocations(&self.admin.zones.load(), &self.admin.sealer);
+        let Some(removal) = change.as_removal() else {
             self.decide_for_all(change, caller).await?;
             return Ok(self.confirm(revocations).await);
         };
-        // This node's disk may be slow.
-        self.admin.zones.revoke(&revocations);
+        // This node's disk may be slow. But a user with a new entry should not lack one meanwhile.
+        if !matches!(removal, Removal::UserEntry(_)) {
+            self.admin.zones.revoke(&revocations);
+        }
         let refusal = match timeout(DISK_TIME, self.decide_for_all(change, caller)).await {
             Ok(Ok(())) => return Ok(self.confirm(revocations).await),
-            Ok(Err(refusal)) if refusal.status() == StatusCode::NOT_FOUND => return Err(refusal),
             Ok(Err(refusal)) => refusal,
             Err(_) => {
                 let message = format!("this node has not stored the revocation within {} s", DISK_TIME.as_secs());
                 ApiError::new(StatusCode::GATEWAY_TIMEOUT, message)
             }
         };
-        let is_stored = self.store_elsewhere(removal, caller).await;
+        // A node with a full disk does not know newer credentials.
+        let is_unknown = refusal.status() == StatusCode::NOT_FOUND;
+        if is_unknown && (!revocations.is_empty() || others(&*self.view().await).all(|member| member.in_sync)) {
+            return Err(refusal);
+        }
+        let stored = self.store_elsewhere(removal, caller).await;
+        let is_stored = stored.is_some();
+        revocations.extend(stored.unwrap_or_default());
+        if revocations.is_empty() {
+            return Err(refusal);
+        }
         let confirmation = self.confirm(revocations).await;
         if is_stored {
             return Ok(confirmation);
@@ -160,8 +170,8 @@ impl HandlerState {
         }
     }
 
-    /// Asks one member after another to store a revocation. Returns whether one did.
-    async fn store_elsewhere(&self, removal: Removal, caller: &Caller) -> bool {
+    /// Asks one member after another to store a revocation. Returns what it has revoked in that member's catalog.
+    async fn store_elsewhere(&self, removal: Removal, caller: &Caller) -> Option<Revocations> {
         /// Further members would take longer than a client waits.
         const MAX_TRIED: usize = 5;
         let view = self.view().await;
@@ -170,12 +180,14 @@ impl HandlerState {
         members.sort_by_key(|member| !member.in_sync);
         for member in members.into_iter().take(MAX_TRIED) {
             let reply = timeout(CONFIRM_TIME, inquire(&self.admin.members, member.gossip, inquiry.clone())).await;
-            if reply == Ok(Ok(Reply::Removed(Ok(())))) {
-                tracing::warn!(member = member.name, "this node cannot store a revocation, so another member has");
-                return true;
+            if let Ok(Ok(Reply::Removed(Ok(revocations)))) = reply {
+                if !revocations.is_empty() {
+                    tracing::warn!(member = member.name, "this node cannot store a revocation, so another member has");
+                }
+                return Some(revocations);
             }
         }
-        false
+        None
     }
 }
 
@@ -190,8 +202,9 @@ impl Admin {
     }
 
     /// Stores a revocation for another member.
-    pub(super) async fn store_removal(&self, removal: Removal, who: String) -> Result<(), String> {
+    pub(super) async fn store_removal(&self, removal: Removal, who: String) -> Result<Revocations, String> {
         let change = EntryChange::of_removal(removal, wall_ms() / 1000).ok_or(OTHER_VERSION)?;
+        let revocations = change.revocations(&self.zones.load(), &self.sealer);
         let source = EditSource { who, ..EditSource::new(EditOrigin::Api) };
         let (reply, result) = oneshot::channel();
         let stopping = "the node is stopping";
@@ -199,7 +212,7 @@ impl Admin {
         self.commands.send((command, reply)).await.map_err(|_| stopping)?;
         match result.await.map_err(|_| stopping)? {
             // It was removed earlier, which the other member could not store either.
-            Ok(_) | Err(CommandError::Decision(ChangeRefused::Unknown(_))) => Ok(()),
+            Ok(_) | Err(CommandError::Decision(ChangeRefused::Unknown(_))) => Ok(revocations),
             Err(error) => Err(error.to_string()),
         }
     }

@@ -17,7 +17,8 @@ use crate::admin::needs::Needs;
 use crate::admin::routes::routes;
 use crate::admin::state::{HandlerState, parse_origin, parse_question};
 use crate::audit::RefusedClient;
-use crate::cluster_state::{ClusterSnapshot, Decisions};
+use crate::cluster_state::ClusterSnapshot;
+use crate::ports::CredentialCheck;
 use crate::update::{StoredPerson, StoredToken, TokenScope};
 use crate::vocabulary::{CredentialKind, POLICY_ZONE, RefusalReason, shell_words};
 use crate::zone::Name;
@@ -54,20 +55,9 @@ enum Identity {
         person: StoredPerson,
         login_ms: u64,
         is_old: bool,
+        /// The `Cookie` header.
+        cookies: String,
     },
-}
-
-impl Identity {
-    /// Whether the credential is still valid, with the same rights.
-    fn is_valid(&self, decisions: &Decisions) -> bool {
-        match self {
-            Identity::Nobody | Identity::UnknownToken => true,
-            Identity::Token(token) => decisions.tokens().contains(token),
-            Identity::Person { person, login_ms, .. } => {
-                decisions.people().contains(person) && !decisions.has_ended(&person.name, *login_ms)
-            }
-        }
-    }
 }
 
 /// Why a request is not admitted.
@@ -93,15 +83,15 @@ pub(super) async fn admit(
         Identity::Nobody | Identity::UnknownToken => None,
     };
     let token = used.iter().find(|(kind, _)| *kind == CredentialKind::Token).map(|(_, name)| name.clone());
-    let mut response = match gate.check(&request, &peer, identity.clone()) {
+    let credential = gate.credential_check(&identity);
+    let mut response = match gate.check(&request, &peer, identity) {
         Ok(caller) => {
-            request.extensions_mut().insert(ConnectInfo(caller));
+            request.extensions_mut().insert(ConnectInfo(caller.with_credential(credential.clone())));
             match used {
                 Some((kind, name)) => {
                     peer.address().into_iter().for_each(|address| gate.shared.admin.audit.used(kind, &name, address));
-                    let is_valid = move || identity.is_valid(&gate.shared.admin.decisions());
                     let revoked = "the token or the session was revoked during this request";
-                    let response = run_while_valid(request, next, is_valid).await;
+                    let response = run_while_valid(request, next, credential).await;
                     response.unwrap_or_else(|| ApiError::new(StatusCode::UNAUTHORIZED, revoked).into_response())
                 }
                 None => next.run(request).await,
@@ -129,13 +119,37 @@ impl Gate {
         }
         let cookies = request.headers().get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
         let (admin, now_s) = (&self.shared.admin, wall_ms() / 1000);
-        let read = |header| admin.logins.sessions.read(header, &decisions, now_s, admin.keys.is_secret());
+        let read =
+            |header| Some((admin.logins.sessions.read(header, &decisions, now_s, admin.keys.is_secret())?, header));
         // A browser sends the cookie only where nobody reads along.
         match cookies.filter(|_| peer.is_protected()).find_map(read) {
-            Some(session) => {
-                Identity::Person { person: session.person.clone(), login_ms: session.login_ms, is_old: session.is_old }
-            }
+            Some((session, header)) => Identity::Person {
+                person: session.person.clone(),
+                login_ms: session.login_ms,
+                is_old: session.is_old,
+                cookies: header.to_owned(),
+            },
             None => Identity::Nobody,
+        }
+    }
+
+    /// Checks that the credential would still be admitted, with the same rights.
+    fn credential_check(&self, identity: &Identity) -> CredentialCheck {
+        let (admin, zones) = (&self.shared.admin, Arc::clone(&self.shared.admin.zones));
+        match identity.clone() {
+            Identity::Nobody | Identity::UnknownToken => CredentialCheck::default(),
+            Identity::Token(token) => {
+                CredentialCheck::new(move || zones.load().state().decisions().tokens().contains(&token))
+            }
+            Identity::Person { person, cookies, .. } => {
+                let (logins, is_secret) = (Arc::clone(&admin.logins), admin.keys.is_secret());
+                CredentialCheck::new(move || {
+                    let zones = zones.load();
+                    let session =
+                        logins.sessions.read(&cookies, zones.state().decisions(), wall_ms() / 1000, is_secret);
+                    session.is_some_and(|session| *session.person == person)
+                })
+            }
         }
     }
 
@@ -144,7 +158,7 @@ impl Gate {
         self.check_origin(request, has_token)?;
         let caller = match identity {
             Identity::Token(token) => peer.with_token(&token.name, &token.scope).reading(true),
-            Identity::Person { person, login_ms, is_old } => {
+            Identity::Person { person, login_ms, is_old, .. } => {
                 peer.with_person(&person).with_session(login_ms, is_old).reading(true)
             }
             Identity::UnknownToken => {

@@ -16,19 +16,17 @@ use axum::response::Response;
 use futures_util::{StreamExt, stream};
 use tokio::time::timeout;
 
+use crate::ports::CredentialCheck;
+
 /// How often the credential of an idle stream is checked.
 const CHECK_EVERY: Duration = Duration::from_millis(250);
 
-/// Runs a request while `is_valid` holds. `None` if the credential was revoked before the handler had the whole request.
-pub(super) async fn run_while_valid(
-    request: Request,
-    next: Next,
-    is_valid: impl Fn() -> bool + Send + Sync + 'static,
-) -> Option<Response> {
-    let (is_valid, was_cut) = (Arc::new(is_valid), Arc::new(AtomicBool::new(false)));
-    let (check, cut) = (Arc::clone(&is_valid), Arc::clone(&was_cut));
+/// Runs a request while its credential is valid. `None` if it was revoked before the handler had the whole request.
+pub(super) async fn run_while_valid(request: Request, next: Next, credential: CredentialCheck) -> Option<Response> {
+    let was_cut = Arc::new(AtomicBool::new(false));
+    let (check, cut) = (credential.clone(), Arc::clone(&was_cut));
     let at_end = stream::once(async move {
-        if check() {
+        if check.is_valid() {
             return Ok(Bytes::new());
         }
         cut.store(true, Ordering::Relaxed);
@@ -38,18 +36,18 @@ pub(super) async fn run_while_valid(
     if was_cut.load(Ordering::Relaxed) {
         return None;
     }
-    Some(response.map(|body| if body.size_hint().exact().is_some() { body } else { checked(body, is_valid) }))
+    Some(response.map(|body| if body.size_hint().exact().is_some() { body } else { checked(body, credential) }))
 }
 
 /// A streamed body that fails once the credential is revoked. So the client cannot take a part for the whole.
-fn checked(body: Body, is_valid: Arc<impl Fn() -> bool + Send + Sync + 'static>) -> Body {
+fn checked(body: Body, credential: CredentialCheck) -> Body {
     Body::from_stream(stream::unfold(Some(body.into_data_stream()), move |parts| {
-        let is_valid = Arc::clone(&is_valid);
+        let credential = credential.clone();
         async move {
             let mut parts = parts?;
             loop {
                 match timeout(CHECK_EVERY, parts.next()).await {
-                    _ if !is_valid() => return Some((Err(revoked()), None)),
+                    _ if !credential.is_valid() => return Some((Err(revoked()), None)),
                     Ok(part) => return Some((part?, Some(parts))),
                     Err(_) => {}
                 }

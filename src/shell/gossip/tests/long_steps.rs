@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::mpsc as std_mpsc;
 use std::time::Duration;
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -14,7 +14,7 @@ use crate::gossip::{Core, Driver, DriverOptions, Endpoint, Ports, SystemClock};
 use crate::node::{Effect, Event, Node, NodeConfig, SharedMembership, View, WAITING_BYTES};
 use crate::replica::StoredState;
 use crate::update::KeySealer;
-use crate::vocabulary::{MemberState, Now};
+use crate::vocabulary::{CredentialId, Inquiry, MemberState, Now, Reply, Revocations};
 
 /// A node whose step with the zone files lasts until the test ends it.
 struct Slow {
@@ -85,7 +85,7 @@ fn start<C: Core + 'static>(
 }
 
 #[tokio::test]
-async fn a_node_in_a_long_step_answers_probes_and_detects_a_failure() {
+async fn a_node_in_a_long_step_answers_probes_confirms_revocations_and_detects_a_failure() {
     let (stop, (began, mut has_begun), (end, ends)) =
         (CancellationToken::new(), mpsc::unbounded_channel(), std_mpsc::channel());
     let (seed, busy) = start("busy", Vec::new(), &stop, |node| Slow { node, began, end: ends });
@@ -105,6 +105,11 @@ async fn a_node_in_a_long_step_answers_probes_and_detects_a_failure() {
     // That takes as long as it would take to declare the busy node down.
     sees(&watcher, "failing", MemberState::Down).await;
     assert_ne!(state(&watcher.views.last(), "busy"), Some(MemberState::Down));
+
+    let revocations = Revocations { credentials: [CredentialId([7; 16])].into(), ..Revocations::default() };
+    let (reply, answer) = oneshot::channel();
+    watcher.inquiries.send((seed, Inquiry::Revoke(revocations), reply)).await.expect("the driver runs");
+    assert_eq!(timeout(DEADLINE, answer).await.expect("an answer in time"), Ok(Ok(Reply::Revoked)));
 
     end.send(()).expect("the step waits");
     sees(&busy, "failing", MemberState::Down).await;

@@ -215,7 +215,9 @@ async fn keys_rotate_without_a_gap_and_old_ones_lose_their_streams() {
 async fn an_invitation_is_valid_until_its_time_whatever_others_are_made() {
     let server = Server::start(secrets("home", &[1])).await;
     let host = server.addr.to_string();
-    let invite = |valid: u64| server.secrets.invite(&keyring(&[1]), Duration::from_secs(valid), &[], &[], true);
+    let invite = |valid: u64| {
+        server.secrets.invite(&keyring(&[1]), Duration::from_secs(valid), &[], &[], true, Default::default())
+    };
     let tokens = [invite(60).unwrap(), invite(60).unwrap()];
     for token in &tokens {
         let invited = accept_invitation(&host, token).await.unwrap();

@@ -66,7 +66,8 @@ impl Planted {
         let tokens = SCOPES.iter().enumerate().skip(1).map(|(at, (scope, _))| token(scope, at));
         let mut planted = Planted {
             at,
-            agent: ureq::Agent::new_with_config(ureq::Agent::config_builder().http_status_as_error(false).build()),
+            // The node closes a connection after refusing a request whose body it has not read.
+            agent: ureq::Agent::config_builder().http_status_as_error(false).max_idle_connections(0).build().into(),
             tokens: tokens.map(|(scope, token)| (scope, token.trim().to_owned())).collect(),
             markers: vec![("the configuration file", "marker-in-config".to_owned())],
             secret_files: vec![scene.path("key"), scene.path("link"), key, config, store, process],
