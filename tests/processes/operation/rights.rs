@@ -200,7 +200,13 @@ fn a_restored_backup_approves_no_file_and_the_zone_of_a_former_list_stays_privat
     assert!(dig(node.dns, &["ads.example.ads.list", "CNAME"]).contains("REFUSED"));
     assert_eq!(curl(&at, "/v1/zones/ads.list/show", &[]).0, "401");
 
-    node.told(&["record", "add", "rpz", &format!("other.rpz-list TXT file://one{}", text(&scene.path("other")))]);
+    // A dynamic update names a file without approving it.
+    node.told(&["access", "add", "127.0.0.0/8", "update", "rpz"]);
+    let (server, source) = (format!("{} {}", node.dns.ip(), node.dns.port()), scene.path("other"));
+    let update =
+        format!("server {server}\nzone rpz\nupdate add other.rpz-list.rpz 60 TXT file://one{}\nsend\n", text(&source));
+    std::fs::write(scene.path("update"), update).expect("the directory is ours");
+    assert!(run("nsupdate", &["-v", text(&scene.path("update"))]).status.success());
     node.told(&["backup", text(&scene.path("backup"))]);
     node.terminate();
     std::fs::remove_dir_all(&node.data).expect("the directory is ours");
