@@ -14,6 +14,8 @@ const MAX_TEXTS: u64 = 64 << 20;
 const MAX_DATABASES: u64 = 256 << 20;
 /// The most bytes of a tar archive after decompression. It has no index, so skipped files are decompressed too.
 const MAX_TAR: u64 = 256 << 20;
+/// The longest path in a tar archive: `PATH_MAX` of Linux.
+const MAX_PATH: u64 = 4096;
 
 /// What an import needs of a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -35,13 +37,28 @@ pub(super) type Files = BTreeMap<String, Vec<u8>>;
 pub(super) fn unpack_tar(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Files, String> {
     let mut archive = tar::Archive::new(GzDecoder::new(bytes).take(MAX_TAR + 1));
     let mut unpacker = Unpacker::new(use_of);
-    let result = archive.entries().map_err(damaged)?.enumerate().try_for_each(|(index, entry)| {
+    let mut long_path = None;
+    // Otherwise the library reads extension headers of any size into memory.
+    let result = archive.entries().map_err(damaged)?.raw(true).enumerate().try_for_each(|(index, entry)| {
         check_entries(index + 1)?;
         let entry = entry.map_err(damaged)?;
         if entry.raw_file_position().saturating_add(entry.size()) > MAX_TAR {
             return Err(too_large("the archive", MAX_TAR));
         }
-        let path = entry.path().map_err(damaged)?.to_string_lossy().into_owned();
+        let kind = entry.header().entry_type();
+        if kind.is_gnu_longname() {
+            if entry.size() > MAX_PATH {
+                return Err(format!("the archive has a file name of more than {MAX_PATH} bytes; {REMEDY}"));
+            }
+            let mut path = Vec::new();
+            entry.take(MAX_PATH).read_to_end(&mut path).map_err(damaged)?;
+            long_path = Some(String::from_utf8_lossy(&path).trim_end_matches('\0').to_owned());
+            return Ok(());
+        }
+        if kind.is_gnu_longlink() || kind.is_pax_local_extensions() || kind.is_pax_global_extensions() {
+            return Ok(());
+        }
+        let path = long_path.take().unwrap_or_else(|| String::from_utf8_lossy(&entry.path_bytes()).into_owned());
         unpacker.add(&path, entry.size(), entry)
     });
     // At the limit the archive looks complete or cut off, and is neither.
@@ -129,6 +146,19 @@ mod tests {
 
     fn use_of(name: &str) -> FileUse {
         if name.ends_with(".conf") { FileUse::Text } else { FileUse::Skipped }
+    }
+
+    #[test]
+    fn a_long_path_is_read_up_to_its_limit() {
+        let unpack = |directories: usize| {
+            let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
+            let (mut header, path) = (tar::Header::new_gnu(), format!("{}a.conf", "directory/".repeat(directories)));
+            header.set_size(4);
+            archive.append_data(&mut header, path, &b"text"[..]).expect("memory");
+            unpack_tar(&archive.into_inner().and_then(GzEncoder::finish).expect("memory"), use_of)
+        };
+        assert_eq!(unpack(100), Ok(Files::from([("a.conf".to_owned(), b"text".to_vec())])));
+        assert!(unpack(1000).is_err_and(|error| error.contains("a file name of more than")));
     }
 
     fn zip_of(files: &[(String, &[u8])]) -> Vec<u8> {
