@@ -248,7 +248,11 @@ impl Figures {
                 sum_of(&mut self.sums[index + 1], from / length * length).merge(&sum);
             }
         }
-        let oldest = now_ms.saturating_sub(details_ms);
+        self.forget_details(now_ms.saturating_sub(details_ms));
+    }
+
+    /// Removes the names and clients from the sums that end before this time.
+    pub fn forget_details(&mut self, oldest: u64) {
         for (sums, (length, _)) in self.sums.iter_mut().zip(LENGTHS) {
             sums.iter_mut().take_while(|(from, _)| from + length <= oldest).for_each(|(_, sum)| sum.forget_details());
         }

@@ -1,5 +1,6 @@
 //! The queries and figures of one node, within the limits that people set. Nothing here waits for the disk, except searches.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -320,9 +321,16 @@ impl Journal {
     }
 
     /// The figures up to now.
-    pub(super) fn figures(&mut self, now_ms: u64) -> &Figures {
+    pub(super) fn figures(&mut self, now_ms: u64) -> Cow<'_, Figures> {
+        /// The expiry clock advances only when the log is tidied.
+        const USUAL_LAG_MS: u64 = 300_000;
         self.count(now_ms);
-        &self.figures
+        let mut figures = Cow::Borrowed(&self.figures);
+        // Expired names and clients are not shown, even if they are not deleted yet.
+        if self.expiry_ms(now_ms) + USUAL_LAG_MS < now_ms {
+            figures.to_mut().forget_details(self.oldest_ms(now_ms));
+        }
+        figures
     }
 
     /// Notes that these blocks are in their files now.

@@ -239,6 +239,16 @@ fn queries_expire_once_the_clock_has_run_steadily() {
 }
 
 #[test]
+fn figures_have_no_expired_clients_after_a_long_downtime() {
+    let directory = tempfile::tempdir().expect("a directory");
+    run(directory.path(), TODAY_MS, Duration::from_secs(60));
+    for (now_ms, clients) in [(TODAY_MS + 60 * DAY_MS, 0), (TODAY_MS + DAY_MS, 1)] {
+        let mut journal = Journal::open(QuerySettings { keep: 7 * DAY, ..settings(directory.path()) }, now_ms);
+        assert_eq!(journal.figures(now_ms).clients().count(), clients);
+    }
+}
+
+#[test]
 fn queries_expire_on_a_node_that_never_runs_for_long() {
     let directory = tempfile::tempdir().expect("a directory");
     let stored: Vec<_> =
