@@ -64,7 +64,8 @@ pub(super) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
         args.control.ask(requests::NEW_CLUSTER)?;
         print("this node has started a new cluster and imports its zone files; `grapevine status` shows the result\n")?;
         print(
-            "zone files have no users, tokens, TSIG keys, rules, settings or DNSSEC keys: create them again. Zones that were signed \
+            "zone files have no users, tokens, TSIG keys, rules, settings, DNSSEC keys, secondary or catalog zones, or approvals of local \
+             blocklist files: create them again. Zones that were signed \
              are now unsigned, so remove their DS records from the parent zones\n",
         )?;
         return Ok(Exit::Ok);

@@ -106,6 +106,12 @@ pub enum BackupError {
         /// The directory.
         path: PathBuf,
     },
+    /// The node has not joined or started a cluster.
+    #[error("the node of {} has not received its cluster's zones yet, so the backup would be empty; use another node", path.display())]
+    NoZones {
+        /// The data directory.
+        path: PathBuf,
+    },
     /// The store could not be read.
     #[error("the store cannot be read: {0}")]
     Snapshot(Box<redb::Error>),
@@ -141,7 +147,10 @@ impl StoreSnapshot {
         fs::metadata(&path).map_err(missing)?;
         let claim = home::claim(data_dir)?;
         let (database, format) = database::open_existing(&path, &database::open_file)?;
-        load::load(&path, &database)?;
+        let saved = load::load(&path, &database)?;
+        if !saved.facts.initialised && saved.zones.is_empty() {
+            return Err(BackupError::NoZones { path: data_dir.to_owned() });
+        }
         let snapshot = StoreSnapshot::of(&database)?;
         Ok(StoreSnapshot { format, _store: Some((database, claim)), ..snapshot })
     }

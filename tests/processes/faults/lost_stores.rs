@@ -26,6 +26,7 @@ fn assert_waits(node: &Node) {
     // An edit is refused only after the time in which new nodes start a cluster.
     assert!(!node.ctl(&["record", "add", ORIGIN, "new", "A", "192.0.2.9"]).status.success());
     assert_eq!(node.status()["initialised"], false);
+    assert!(said(&node.ctl(&["backup", text(&node.home.join("backup"))])).contains("the backup would be empty"));
     let status = said(&node.ctl(&["status"]));
     assert!(status.contains("has lost its store") && status.contains("new-cluster"), "{status}");
     assert!(node.log().contains("grapevine members new-cluster"));

@@ -4,21 +4,33 @@ use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::State;
-use axum::http::header;
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hyper::body::{Bytes, Frame};
 use tokio::sync::mpsc;
+use tokio::time::timeout;
 
 use crate::admin::error::ApiError;
 use crate::admin::state::HandlerState;
 
 /// The most pieces of a backup that wait for a slow reader.
 const WAITING: usize = 4;
+/// How long a backup waits for a node that is starting.
+const START_TIME: Duration = Duration::from_secs(3);
 
 pub(in crate::admin) async fn backup(State(shared): State<Arc<HandlerState>>) -> Result<Response, ApiError> {
+    // An empty backup could replace the last good one.
+    if timeout(START_TIME, shared.admin.views.wait_for(|view| view.initialised)).await.is_err()
+        && !shared.view().await.initialised
+    {
+        let message =
+            "this node has not received its cluster's zones yet, so the backup would be empty; use another node";
+        return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message));
+    }
     let (pieces, body) = mpsc::channel(WAITING);
     shared.backups().send(pieces).await.map_err(|_| ApiError::stopping())?;
     let content_type = (header::CONTENT_TYPE, "application/octet-stream");
