@@ -58,7 +58,7 @@ pub use expressions::{
     read_expressions,
 };
 pub use listed_names::{ListedName, listed_names};
-pub use records::{PolicyRecord, new_policy_zone, txt};
+pub use records::{PolicyRecord, is_generated, new_policy_zone, txt};
 pub use settings::{RivalSettings, SettingLog, elements, sealed_setting};
 pub use snapshot::ClusterSnapshot;
 pub use state::ClusterState;

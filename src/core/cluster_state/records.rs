@@ -135,7 +135,7 @@ pub fn new_policy_zone(origin: &Name) -> Zone {
 }
 
 /// Whether the cluster has created a zone for a list or a group, which may not exist any more.
-pub(super) fn is_generated(zone: &Zone) -> bool {
+pub fn is_generated(zone: &Zone) -> bool {
     zone.soa().rname.as_wire() == b"\x06nobody\x07invalid\0"
         && (list_of(zone.origin()).is_some() || group_of(zone.origin()).is_some())
 }

@@ -12,6 +12,8 @@ use crate::zone::{Change, Name, RecordType, Zone, rdata};
 pub struct PolicyReach {
     /// The lists whose source it sets to a local file, each with that source.
     pub files: BTreeSet<(String, String)>,
+    /// The lists that it subscribes to by name, and not as some of many records.
+    pub subscribed: BTreeSet<String>,
     /// The zones of the groups and lists that it names.
     pub zones: BTreeSet<Name>,
     /// Whether the command only reports its changes.
@@ -62,7 +64,10 @@ impl PolicyReach {
         let ClusterChange::Blocking(change) = change else { return };
         self.zones.extend(zone_of_removed(change));
         match change {
-            BlockingChange::SetList { name, source, .. } => self.add_list(&name.to_ascii_lowercase(), source),
+            BlockingChange::SetList { name, source, .. } => {
+                self.subscribed.insert(name.to_ascii_lowercase());
+                self.add_list(&name.to_ascii_lowercase(), source);
+            }
             BlockingChange::SetGroup { name, .. } => self.zones.extend(group_origin(&name.to_ascii_lowercase())),
             _ => {}
         }

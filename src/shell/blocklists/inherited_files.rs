@@ -2,7 +2,7 @@
 //!
 //! Earlier releases did not record who named a file. So that an upgrade does not stop these lists, the node notes them once,
 //! before it receives any edit. A new node notes none. The note is in a file, which outlasts a lost store, and in the store,
-//! whose backups carry it along.
+//! whose backups carry it along. Once the node is in contact with its cluster, it also approves the files in the catalog.
 
 use std::collections::BTreeSet;
 use std::fs;

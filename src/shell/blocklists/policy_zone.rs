@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 use std::net::IpAddr;
 
-use super::convert::{ConvertedList, PASS, TTL};
+use super::convert::{ConvertedList, PASS, TTL, soa};
 use super::omitted::OmittedLines;
 use super::read::LOOKED_AT;
 use crate::master::{ZoneFile, soa_owner};
-use crate::zone::{Name, RecordType, WILDCARD, ZoneBuilder};
+use crate::zone::{Name, RecordType, Soa, WILDCARD, ZoneBuilder};
 
 /// Rules about addresses and name servers, which need more than the name that a client asks for.
 const OTHER_TRIGGERS: [&[u8]; 4] = [b"rpz-ip", b"rpz-client-ip", b"rpz-nsdname", b"rpz-nsip"];
@@ -101,7 +101,8 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
     if rules == 0 {
         return Err(format!("there is no rule for names in it{told}"));
     }
-    let zone = builder.finish(origin.clone(), zone.soa().clone());
+    // The contact marks the zone as that of a list.
+    let zone = builder.finish(origin.clone(), Soa { rname: soa().rname, ..zone.soa().clone() });
     Ok(ConvertedList { zone, rules, read: format!("a policy zone{told}"), left_out })
 }
 

@@ -6,16 +6,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 use ureq::http::HeaderValue;
 
 use super::reading::{ListReading, ReadList, ReadingLimits};
-use crate::cluster_state::{Blocklist, ClusterState, file_of};
+use crate::cluster_state::{Blocklist, ClusterState, EntryChange, file_of};
+use crate::node::{Command, Decide};
 use crate::ports::{CommandRequest, Published, RecentView, Views};
 use crate::rendezvous::choose_member;
+use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::SecretFiles;
 use crate::update::KeySealer;
 use crate::vocabulary::{ListState, without_quote};
@@ -27,6 +29,8 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 const REFRESH_EVERY: Duration = Duration::from_secs(24 * 3600);
 /// How long to wait after a failure.
 const RETRY_AFTER: Duration = Duration::from_secs(600);
+/// The time between attempts to approve inherited files.
+const APPROVE_EVERY: Duration = Duration::from_secs(60);
 
 /// The connections to the rest of the node.
 pub struct RefreshPorts {
@@ -63,6 +67,8 @@ pub struct ListRefresher {
     /// The lists that are being read. A slow server delays no other list.
     running: JoinSet<(Blocklist, Result<ReadList, String>)>,
     limits: ReadingLimits,
+    /// The earliest time for the next attempt to approve inherited files.
+    next_approval: Instant,
 }
 
 /// What is known about a list that this node refreshes.
@@ -106,6 +112,7 @@ impl ListRefresher {
             lists: HashMap::new(),
             running: JoinSet::new(),
             limits: ReadingLimits::default(),
+            next_approval: Instant::now(),
         }
     }
 
@@ -157,8 +164,35 @@ impl ListRefresher {
         }
     }
 
+    /// Records the inherited files in the catalog, so that their lists outlast this node's data directory.
+    fn approve_inherited(&mut self) {
+        let sources = self.subscribed.iter().map(|list| &list.source);
+        let is_missing = |source: &&String| {
+            self.ports.inherited.contains(*source) && !self.read_from.decisions().is_approved_file(source)
+        };
+        let add: Vec<String> = sources.filter(is_missing).cloned().collect();
+        if add.is_empty() || Instant::now() < self.next_approval {
+            return;
+        }
+        self.next_approval = Instant::now() + APPROVE_EVERY;
+        let change = EntryChange::ApproveFiles { add, remove: Vec::new() }.into();
+        let source = EditSource { who: "blocklist".to_owned(), ..EditSource::new(EditOrigin::System) };
+        // The catalog shows whether it has worked.
+        let _ = self
+            .ports
+            .commands
+            .try_send((Command::Decide(Decide { change, wait: None, source }), oneshot::channel().0));
+    }
+
     async fn refresh(&mut self) {
         let view = self.members.get().await;
+        if !view.initialised {
+            // The node would refuse the list.
+            return;
+        }
+        if view.synced {
+            self.approve_inherited();
+        }
         let (decisions, inherited) = (self.read_from.decisions(), &self.ports.inherited);
         let is_approved = |source: &str| decisions.is_approved_file(source) || inherited.contains(source);
         for list in &self.subscribed {

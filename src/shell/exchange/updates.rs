@@ -151,6 +151,13 @@ impl Updates {
             prerequisites: Some(prerequisites),
             terms: EditTerms::default(),
         });
+        let is_ordinary = |origin: &Name| {
+            let zones = self.zones.load();
+            zones.get(origin).is_some_and(|zone| !zones.state().is_restricted(zone))
+        };
+        if let Some(other) = command.policy_reach().into_iter().flat_map(|reach| reach.zones).find(is_ordinary) {
+            return Err((Rcode::REFUSED, format!("the zone {other} would become a policy zone; use another name")));
+        }
         let (reply, result) = oneshot::channel();
         let exchange = async {
             self.commands.send((command, reply)).await.ok()?;

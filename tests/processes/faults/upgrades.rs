@@ -207,4 +207,10 @@ fn lists_of_local_files_and_revocations_work_across_an_upgrade() {
     cluster.await_equal();
     assert_eq!(cluster.nodes[0].told(&["token", "remove", "ci"]), "token ci removed on all nodes\n");
     assert!(cluster.nodes[1].told(&["token", "list"]).starts_with("no tokens"));
+
+    cluster.nodes[0].terminate();
+    fs::remove_dir_all(&cluster.nodes[0].data).expect("the directory is ours");
+    cluster.nodes[0].start();
+    fs::write(&list, "before.example\nrebuilt.example\n").expect("the directory is ours");
+    until("the list to outlast the data directory", || has_rule(&cluster.nodes[1], "rebuilt.example"));
 }

@@ -202,17 +202,29 @@ fn a_restored_backup_approves_no_file_and_the_zone_of_a_former_list_stays_privat
 
     // A dynamic update names a file without approving it.
     node.told(&["access", "add", "127.0.0.0/8", "update", "rpz"]);
-    let (server, source) = (format!("{} {}", node.dns.ip(), node.dns.port()), scene.path("other"));
-    let update =
-        format!("server {server}\nzone rpz\nupdate add other.rpz-list.rpz 60 TXT file://one{}\nsend\n", text(&source));
-    std::fs::write(scene.path("update"), update).expect("the directory is ours");
-    assert!(run("nsupdate", &["-v", text(&scene.path("update"))]).status.success());
+    assert!(add_by_update(
+        &scene,
+        &node,
+        &format!("other.rpz-list.rpz 60 TXT file://one{}", text(&scene.path("other")))
+    ));
+    // Neither does an administrator who deploys the zone with that record.
+    let deployed = scene.path("rpz.zone");
+    std::fs::write(&deployed, node.told(&["zone", "show", "rpz"]) + "more.example CNAME .\n")
+        .expect("the directory is ours");
+    node.told(&["apply", text(&deployed)]);
     node.told(&["backup", text(&scene.path("backup"))]);
     node.terminate();
     std::fs::remove_dir_all(&node.data).expect("the directory is ours");
     assert!(run(PROGRAM, &["restore", text(&scene.path("backup")), "--data", text(&node.data)]).status.success());
     node.start();
     until("the file to be refused", || said_of(&node, &["blocklist", "list"]).contains("no administrator has named"));
+}
+
+/// Adds a record to the policy zone by a dynamic update. Returns whether that was accepted.
+fn add_by_update(scene: &Scene, node: &Node, record: &str) -> bool {
+    let update = format!("server {} {}\nzone rpz\nupdate add {record}\nsend\n", node.dns.ip(), node.dns.port());
+    std::fs::write(scene.path("update"), update).expect("the directory is ours");
+    run("nsupdate", &["-v", text(&scene.path("update"))]).status.success()
 }
 
 fn said_of(node: &Node, command: &[&str]) -> String {
@@ -238,6 +250,11 @@ fn an_editor_of_blocking_neither_hides_nor_deletes_a_zone_with_the_name_of_a_gro
         let (status, said) = editor.send("POST", path, &body);
         assert!(status == "403" && said.contains("--scope edit:"), "{path}: {said}");
     }
+    node.told(&["access", "add", "127.0.0.0/8", "update", "rpz"]);
+    assert!(!add_by_update(&scene, &node, "mail.rpz-list.rpz 60 TXT https://lists.example/hosts"));
+    assert_eq!(editor.send("POST", "/v1/groups", &json!({"name": "later", "clients": ["192.0.2.9"]})).0, "200");
+    node.told(&["zone", "create", "later.group", "--ns", "ns.example."]);
+    assert_eq!(editor.send("POST", "/v1/groups/remove", &json!("later")).0, "403");
     for zone in zones {
         assert_eq!(dig(node.dns, &["+short", &format!("www.{zone}")]).trim(), "192.0.2.80");
     }

@@ -368,6 +368,7 @@ impl HandlerState {
             ..EditSource::new(EditOrigin::Api)
         };
         let (zone, leftover) = (change.zone(), zone_of_removed(&change));
+        leftover.iter().try_for_each(|zone| self.check_leftover(caller, zone))?;
         let held = apply_saves(self, &zone, wait).await?;
         let command = || Command::Decide(Decide { change: change.clone().into(), wait, source: source.clone() });
         let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);

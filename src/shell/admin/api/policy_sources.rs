@@ -14,9 +14,10 @@ use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::needs::Needs;
 use crate::admin::state::HandlerState;
-use crate::cluster_state::{EntryChange, file_of};
+use crate::cluster_state::{EntryChange, file_of, is_generated};
 use crate::node::{Applied, Command, CommandError, PolicyReach};
 use crate::secret_files::file_id;
+use crate::vocabulary::group_of;
 use crate::zone::Name;
 
 impl HandlerState {
@@ -27,11 +28,11 @@ impl HandlerState {
         command: Command,
         patience: Duration,
     ) -> Result<Result<Applied, CommandError>, ApiError> {
-        let Some(PolicyReach { files, zones, is_dry_run }) = command.policy_reach() else {
+        let Some(PolicyReach { files, subscribed, zones, is_dry_run }) = command.policy_reach() else {
             return self.command(command, patience).await;
         };
         zones.iter().try_for_each(|zone| self.check_takeover(caller, zone))?;
-        let named = self.newly_approved(caller, files).await?;
+        let named = self.newly_approved(caller, files, &subscribed).await?;
         if is_dry_run {
             return self.command(command, patience).await;
         }
@@ -68,21 +69,34 @@ impl HandlerState {
         }
     }
 
+    /// The zone of a removed group is deleted. If a user has written it, that takes the right to delete it.
+    pub(super) fn check_leftover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
+        match self.admin.zones.load().get(origin) {
+            Some(zone) if group_of(origin).is_some() && !is_generated(zone) => {
+                self.check_right(caller, Needs::Editor, Some(origin))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// The sources that this client approves by naming them. Others than administrators may only keep the file of a list.
     async fn newly_approved(
         &self,
         caller: &Caller,
         files: BTreeSet<(String, String)>,
+        subscribed: &BTreeSet<String>,
     ) -> Result<Vec<String>, ApiError> {
         let mut approved = BTreeSet::new();
         for (list, source) in files {
+            let is_new =
+                self.admin.zones.load().state().blocking().list(&list).is_none_or(|known| known.source != source);
             if caller.may(Needs::Admin, None) {
-                if !self.admin.decisions().is_approved_file(&source) {
+                // A deployment repeats the records of others.
+                if (is_new || subscribed.contains(&list)) && !self.admin.decisions().is_approved_file(&source) {
                     self.refuse_secret_file(&source).await?;
                     approved.insert(source);
                 }
-            } else if self.admin.zones.load().state().blocking().list(&list).is_none_or(|known| known.source != source)
-            {
+            } else if is_new {
                 return Err(self.lacks(caller, &format!("a local file as the source of the list {list}"), "admin"));
             }
         }
