@@ -59,6 +59,10 @@ fn a_list_keeps_its_purpose_and_its_schedule_when_it_gets_another_group() {
     until("the list to leave the group", || !is_blocked(node, KID, "game.example"));
     browser.click("[aria-label='games for everybody']");
     until("the list to count for everybody", || is_blocked(node, OTHER, "game.example"));
+    browser.click("[aria-label='games for kids, as for everybody']");
+    browser.click("dialog button.main >> Only for kids");
+    until("the list to leave the others", || !is_blocked(node, OTHER, "game.example"));
+    assert!(is_blocked(node, KID, "game.example"));
 }
 
 #[test]

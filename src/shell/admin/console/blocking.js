@@ -49,6 +49,11 @@ async function assignList(name, group, isWanted) {
   if (group && before.length === 0) throw new Error(words.listOfAllButExempt(name, group));
   const groups = group ? [...before.filter(one => one !== group), ...(isWanted ? [group] : [])] : [];
   if (!isWanted && groups.length === 0) throw new Error(words.listNeedsSomebody(name));
+  return setScope(name, groups);
+}
+
+/** Sets the groups of a list. Without any, it is for all clients. @param {string} name @param {string[]} groups */
+function setScope(name, groups) {
   const edit = groups.length ? `replace ${name}.rpz-scope TXT ${groups.join(" ")}` : `delete ${name}.rpz-scope TXT`;
   return post("/v1/zones/rpz/records", { lines: edit, note: `blocklist ${name}`, wait: "all" });
 }
@@ -125,8 +130,10 @@ export function open(main, place) {
   const withZone = (/** @type {string} */ hours) => (timeZone ? `${hours} (${timeZone})` : hours);
 
   /** @param {List} it @param {string} group @param {ReturnType<typeof has>} state */
-  const toggle = (it, group, state) =>
-    state === "common" ? refuse(words.listOfAll(it.name, group)) : save(() => assignList(it.name, group, state === "no"), () => words.done);
+  async function toggle(it, group, state) {
+    if (state !== "common") await save(() => assignList(it.name, group, state === "no"), () => words.done);
+    else if (await confirm(words.listOfAll(it.name, group), words.onlyFor(group))) await save(() => setScope(it.name, [group]), () => words.done);
+  }
   /** @param {Report} all @param {List} it */
   const listRow = (all, it) => {
     const groups = ["", ...all.groups.map(group => group.name)];
