@@ -257,6 +257,7 @@ impl Daemon {
             backups,
             files: files_handle,
             members: ports.inquiries.clone(),
+            urgent_inquiries: ports.urgent_inquiries,
             answers: self.servers.client_answers(),
             signing: self.signed.clone(),
             parents: Arc::default(),

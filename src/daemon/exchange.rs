@@ -72,6 +72,7 @@ pub(super) fn start(
         .spawn_named("the sealing of keys", keep_sealed(zones.clone(), sealer.clone(), commands.clone(), tasks.stop()));
 
     tasks.spawn_named("the sealing of URLs", admin::keep_urls_sealed(admin.clone(), tasks.stop()));
+    tasks.spawn_named("the storing of logouts", admin::store_logouts(admin.clone(), tasks.stop()));
 
     let secrets = admin.secret_files.clone();
     let lists =

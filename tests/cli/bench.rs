@@ -276,6 +276,7 @@ pub(crate) fn admin(zones: Vec<ZoneView>) -> (Admin, Ends) {
             texts: mpsc::channel(64).0,
         },
         members,
+        urgent_inquiries: mpsc::channel(1).0,
         resolver: Arc::new(ResolverSlot::new(mpsc::channel(1).0, Arc::default())),
         logins: Arc::new(Logins::new(Arc::new(grapevine::update::KeySealer::new(Vec::new())))),
         certificates: Arc::new(WebCertificates::new(

@@ -132,6 +132,11 @@ impl ClusterState {
         })
     }
 
+    /// The revocations that apply although they are not stored.
+    pub fn revoked(&self) -> &Revocations {
+        &self.revoked
+    }
+
     pub(super) fn sealer(&self) -> &KeySealer {
         &self.sealer
     }

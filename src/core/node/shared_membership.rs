@@ -11,9 +11,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::Effect;
-use super::wire::{self, Datagram, MemberQuestion};
+use super::wire::{self, Datagram, MAX_RUMOUR, MemberQuestion};
 use crate::membership::{Identity, Membership, Output, ProtocolTimer, Roster};
 use crate::vocabulary::{Inquiry, Now, Reply, Revocations};
+
+/// Ids of inquiries with this bit are not the node's, which counts from 1.
+const WITHOUT_NODE: u64 = 1 << 63;
 
 /// A handle of a node's membership. The lock is held for one datagram or timer at a time.
 #[derive(Clone)]
@@ -60,9 +63,27 @@ impl SharedMembership {
     pub fn revocations_in(&self, datagram: &[u8]) -> Option<(Revocations, Effect)> {
         let Ok(Datagram::Question(question)) = wire::parse_datagram(datagram) else { return None };
         let MemberQuestion::Ask { from: to, id, inquiry: Inquiry::Revoke(revocations) } = question else { return None };
-        let from = MembersSnapshot::of(&self.lock().membership).me.addr;
-        let payload = wire::question_datagram(&MemberQuestion::Answer { from, id, reply: Some(Reply::Revoked) });
-        Some((revocations, Effect::SendDatagram { to, payload }))
+        let answer = MemberQuestion::Answer { from: self.address(), id, reply: Some(Reply::Revoked) };
+        Some((revocations, Effect::SendDatagram { to, payload: wire::question_datagram(&answer) }))
+    }
+
+    /// The effect that sends an inquiry without the node. `None` if it does not fit into a datagram.
+    pub fn ask(&self, to: SocketAddr, number: u32, inquiry: Inquiry) -> Option<Effect> {
+        let id = WITHOUT_NODE | u64::from(number);
+        let payload = wire::question_datagram(&MemberQuestion::Ask { from: self.address(), id, inquiry });
+        (payload.len() <= MAX_RUMOUR).then_some(Effect::SendDatagram { to, payload })
+    }
+
+    /// The answer to such an inquiry in a datagram, with its number.
+    pub fn answer_in(datagram: &[u8]) -> Option<(u32, Reply)> {
+        let Ok(Datagram::Question(MemberQuestion::Answer { id, reply, .. })) = wire::parse_datagram(datagram) else {
+            return None;
+        };
+        Some((u32::try_from(id ^ WITHOUT_NODE).ok()?, reply?))
+    }
+
+    fn address(&self) -> SocketAddr {
+        MembersSnapshot::of(&self.lock().membership).me.addr
     }
 
     /// Handles the timers that are due.

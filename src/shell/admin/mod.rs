@@ -51,7 +51,7 @@ pub use api::queries::{
     UpstreamCount,
 };
 pub use api::records::{Edited, RecordVerb, RecordsRequest};
-pub use api::revocation::Confirmation;
+pub use api::revocation::{Confirmation, store_logouts};
 pub use api::sealed_urls::keep_urls_sealed;
 pub use api::session::{LogIn, NewPassword, SessionReport};
 pub use api::setting_change::{ChangeSetting, ChangedSetting, UndoSetting, WOULD_LOSE};

@@ -86,6 +86,8 @@ pub struct Admin {
     pub routes: RouteState,
     /// Receives inquiries for other members.
     pub members: mpsc::Sender<OutgoingInquiry>,
+    /// Receives copies of those that cannot wait for a long step of the node.
+    pub urgent_inquiries: mpsc::Sender<OutgoingInquiry>,
     /// Receives requests for a backup.
     pub backups: mpsc::Sender<BackupRequest>,
     /// The counters.
@@ -242,7 +244,7 @@ pub(super) async fn ask_within<T, A>(
     tokio::time::timeout(COMMAND_TIMEOUT + longer, exchange).await.unwrap_or_else(|_| {
         let message = format!(
             "the edit is not stored yet after {} s, but may be soon: `grapevine zone log` then shows it; \
-             `grapevine status` says whether this node's disk fails",
+             a large edit can keep the node busy, and `grapevine status` says whether its disk fails",
             COMMAND_TIMEOUT.as_secs()
         );
         Err(ApiError::new(StatusCode::GATEWAY_TIMEOUT, message))

@@ -16,7 +16,7 @@ use super::datagram::Datagrams;
 use super::endpoint::Endpoint;
 use super::inbound::{InboundRequest, serve};
 use super::inquiries::InquiryChannels;
-use super::membership_thread::{MAX_DATAGRAMS, MembershipThread};
+use super::membership_thread::{MAX_DATAGRAMS, MembershipThread, UrgentWork};
 use super::outbound::ConnectionPool;
 use super::seeds;
 use crate::metrics::Metrics;
@@ -145,6 +145,8 @@ pub struct Ports {
     pub questions: mpsc::Sender<InspectionRequest>,
     /// Receives inquiries for members, with their gossip addresses.
     pub inquiries: mpsc::Sender<OutgoingInquiry>,
+    /// Receives copies of inquiries that cannot wait for a long step. It answers only during one.
+    pub urgent_inquiries: mpsc::Sender<OutgoingInquiry>,
     /// Inquiries from members. If the sender of one is dropped, that member gets no answer.
     pub asked: mpsc::Receiver<IncomingInquiry>,
     /// Receives the zone files that were read at start, once.
@@ -194,6 +196,8 @@ pub struct Driver<C> {
     commands: mpsc::Receiver<CommandRequest>,
     questions: mpsc::Receiver<InspectionRequest>,
     inquiries: InquiryChannels,
+    /// For the membership thread, until it starts.
+    urgent: Option<UrgentWork>,
     versions: mpsc::Receiver<VersionRequest>,
     history: mpsc::Sender<HistoryRequest>,
     views: mpsc::Receiver<ViewReply>,
@@ -254,6 +258,8 @@ impl<C: Core> Driver<C> {
         let (writes, writes_out) = mpsc::channel(MAX_WAITING_WRITES);
         let (written_in, written) = mpsc::channel(MAX_WAITING_WRITES);
         let zones = options.zones;
+        let (urgent_inquiries, urgent) = mpsc::channel(MAX_DATAGRAMS);
+        let urgent = Some(UrgentWork::new(zones.clone(), urgent));
         let (published, published_out) = watch::channel(zones.load().zones().clone());
         let view = watch::Sender::new(Arc::new(core.view(options.clock.now())));
         let (requests_in, inbound) = mpsc::channel(MAX_WAITING_REQUESTS);
@@ -275,6 +281,7 @@ impl<C: Core> Driver<C> {
             versions: versions_in,
             questions: questions_in,
             inquiries: inquiries_in,
+            urgent_inquiries,
             asked,
             files: files_in,
             writes: writes_out,
@@ -298,6 +305,7 @@ impl<C: Core> Driver<C> {
             commands,
             questions,
             inquiries,
+            urgent,
             versions,
             history: options.history,
             views,
@@ -379,16 +387,10 @@ impl<C: Core> Driver<C> {
     }
 
     fn start_membership_thread(&mut self) -> Result<Option<MembershipThread>, DriverError> {
-        let Some(membership) = self.core.membership() else { return Ok(None) };
+        let Some((membership, urgent)) = self.core.membership().zip(self.urgent.take()) else { return Ok(None) };
         let (events, clock);
         ((events, self.passed_on), clock) = (mpsc::channel(MAX_DATAGRAMS), self.clock);
-        let thread = MembershipThread::start(
-            membership,
-            self.datagrams.clone(),
-            self.zones.clone(),
-            move || clock.now(),
-            events,
-        );
+        let thread = MembershipThread::start(membership, self.datagrams.clone(), urgent, move || clock.now(), events);
         thread.map(Some).map_err(DriverError::NoThread)
     }
 

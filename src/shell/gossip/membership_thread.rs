@@ -1,9 +1,10 @@
 //! Keeps SWIM running while the driver is busy with a long step, or waits for a thread.
 //!
 //! Normally the driver reads all datagrams itself, which saves a thread switch for each. When it has not waited for events
-//! for a whole period, this thread reads them: it handles membership with its timers, applies revocations, and queues the
-//! other datagrams for the driver.
+//! for a whole period, this thread reads them: it handles membership with its timers, and queues the others for the
+//! driver. Revocations cannot wait either, so it also sends and applies those.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,12 +12,12 @@ use std::sync::mpsc::{self as std_mpsc, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 
 use super::datagram::Datagrams;
 use crate::node::{Effect, Event, SharedMembership};
-use crate::ports::Published;
-use crate::vocabulary::{Now, Revocations};
+use crate::ports::{OutgoingInquiry, Published};
+use crate::vocabulary::{Now, Reply, Revocations};
 
 /// A probe waits for two periods at most, which is less than its timeout.
 const PERIOD: Duration = Duration::from_millis(100);
@@ -31,27 +32,67 @@ pub(super) struct MembershipThread {
     running: Option<(std_mpsc::Sender<()>, JoinHandle<()>)>,
 }
 
+/// The revocations that pass through this thread.
+pub(super) struct UrgentWork {
+    zones: Arc<Published>,
+    /// Inquiries that the driver has got too. They are sent only while it is busy.
+    outgoing: mpsc::Receiver<OutgoingInquiry>,
+    asked: BTreeMap<u32, oneshot::Sender<Result<Reply, String>>>,
+    last_number: u32,
+    /// Revocations of members that are not applied yet, each with its confirmation.
+    received: Vec<(Revocations, Effect)>,
+}
+
+impl UrgentWork {
+    pub(super) fn new(zones: Arc<Published>, outgoing: mpsc::Receiver<OutgoingInquiry>) -> UrgentWork {
+        UrgentWork { zones, outgoing, asked: BTreeMap::new(), last_number: 0, received: Vec::new() }
+    }
+
+    /// Takes a datagram about a revocation. Returns `false` for any other.
+    fn receive(&mut self, membership: &SharedMembership, datagram: &[u8]) -> bool {
+        if let Some((number, reply)) = SharedMembership::answer_in(datagram) {
+            self.asked.remove(&number).map(|asked| asked.send(Ok(reply)));
+            return true;
+        }
+        let revocations = membership.revocations_in(datagram).filter(|_| self.received.len() < MAX_DATAGRAMS);
+        revocations.map(|revocations| self.received.push(revocations)).is_some()
+    }
+
+    /// Applies what was received, and returns the datagrams to send.
+    fn advance(&mut self, membership: &SharedMembership, is_driver_busy: bool) -> Vec<Effect> {
+        // The driver can be publishing for a long time, and probes must not wait for that.
+        let applied = self.received.extract_if(.., |(revocations, _)| self.zones.try_revoke(revocations));
+        let mut effects: Vec<Effect> = applied.map(|(_, confirmation)| confirmation).collect();
+        self.asked.retain(|_, asked| !asked.is_closed());
+        while let Ok((to, inquiry, reply)) = self.outgoing.try_recv() {
+            if is_driver_busy && !reply.is_closed() {
+                self.last_number = self.last_number.wrapping_add(1);
+                effects.extend(membership.ask(to, self.last_number, inquiry));
+                self.asked.insert(self.last_number, reply);
+            }
+        }
+        effects
+    }
+}
+
 impl MembershipThread {
     /// Starts the thread. `driver` receives the events for the core.
     pub(super) fn start(
         membership: SharedMembership,
         mut datagrams: Datagrams,
-        zones: Arc<Published>,
+        mut urgent: UrgentWork,
         clock: impl Fn() -> Now + Send + 'static,
         driver: mpsc::Sender<Event>,
     ) -> io::Result<MembershipThread> {
         let (keeps_up, (stop, stopped)) = (Arc::new(AtomicBool::new(true)), std_mpsc::channel());
         let driver_keeps_up = Arc::clone(&keeps_up);
         let thread = thread::Builder::new().name("membership".to_owned()).spawn(move || {
-            let mut revocations = Vec::new();
             while stopped.recv_timeout(PERIOD) == Err(RecvTimeoutError::Timeout) {
-                if !driver_keeps_up.swap(false, Ordering::Relaxed) {
-                    take_turn(&membership, &mut datagrams, &clock, &driver, &mut revocations);
+                let is_busy = !driver_keeps_up.swap(false, Ordering::Relaxed);
+                if is_busy {
+                    take_turn(&membership, &mut datagrams, &clock, &driver, &mut urgent);
                 }
-                // The driver can be publishing for a long time, and probes must not wait for that.
-                for (_, confirmation) in revocations.extract_if(.., |(revoked, _)| zones.try_revoke(revoked)) {
-                    send(&mut datagrams, confirmation);
-                }
+                urgent.advance(&membership, is_busy).into_iter().for_each(|effect| send(&mut datagrams, effect));
             }
         })?;
         Ok(MembershipThread { keeps_up, running: Some((stop, thread)) })
@@ -78,7 +119,7 @@ fn take_turn(
     datagrams: &mut Datagrams,
     clock: impl Fn() -> Now,
     driver: &mpsc::Sender<Event>,
-    revocations: &mut Vec<(Revocations, Effect)>,
+    urgent: &mut UrgentWork,
 ) {
     let (mut effects, mut has_handled) = (Vec::new(), false);
     for _ in 0..MAX_DATAGRAMS {
@@ -89,10 +130,8 @@ fn take_turn(
                 effects.extend(more);
                 has_handled = true;
             }
-            None => match membership.revocations_in(&payload).filter(|_| revocations.len() < MAX_DATAGRAMS) {
-                Some(revoked) => revocations.push(revoked),
-                None => drop(driver.try_send(Event::Datagram { from, payload })),
-            },
+            None if urgent.receive(membership, &payload) => {}
+            None => drop(driver.try_send(Event::Datagram { from, payload })),
         }
     }
     effects.extend(membership.tick(clock()));

@@ -203,3 +203,31 @@ fn a_node_with_a_full_disk_refuses_revoked_credentials_at_once() {
     assert!(!is_accepted(&second, &told));
     two.terminate();
 }
+
+#[test]
+#[ignore = "needs root: mounts a small disk"]
+fn a_logout_that_no_node_can_store_is_reported_and_stored_later() {
+    let scene = Scene::new();
+    let (mut node, at) = with_http(&scene, "one");
+    let data = node.data.clone();
+    let _disk = SmallDisk::mount(text(&data)).expect("a small disk");
+    node.start();
+    add_user(&at, &token(&node, "admin", &at));
+    let sessions: Vec<String> = (0..8).map(|_| log_in(&at)).collect();
+    fill(&node);
+    let mut names = 0..;
+    until("the catalog not to fit", || {
+        !node.ctl(&["token", "add", &format!("filler-{:056}", names.next().unwrap_or_default())]).status.success()
+    });
+    let log_out = |session: &&String| curl(&at, "/v1/session/end", &["-X", "POST", "-H", session]).0 == "507";
+    let session = sessions.iter().find(log_out).expect("a logout that does not fit");
+    assert!(!is_accepted(&at, session));
+    let serial = |node: &Node| dig(node.dns, &["+short", "catalog.grapevine.invalid", "SOA"]);
+    let before = serial(&node);
+    fs::remove_file(node.data.join("ballast")).expect("it is ours");
+    until("the logout to be stored", || serial(&node) != before);
+    node.terminate();
+    node.start();
+    assert!(!is_accepted(&at, session));
+    node.terminate();
+}

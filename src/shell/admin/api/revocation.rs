@@ -4,6 +4,8 @@
 //! told directly, and then refuses the credential from memory.
 
 use std::convert::Infallible;
+use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
@@ -11,6 +13,7 @@ use axum::response::{IntoResponseParts, ResponseParts};
 use futures_util::future::join_all;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
+use tokio_util::sync::CancellationToken;
 
 use super::clocks::wall_ms;
 use super::files::served;
@@ -19,7 +22,7 @@ use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, HandlerState};
 use crate::cluster_state::{ChangeRefused, EntryChange};
-use crate::node::{Command, CommandError, Decide, MemberView};
+use crate::node::{Command, CommandError, Decide, MemberView, View};
 use crate::replica::{EditOrigin, EditSource, catalog_name};
 use crate::vocabulary::{Inquiry, OTHER_VERSION, Removal, Reply, Revocations};
 
@@ -97,7 +100,13 @@ impl HandlerState {
         if !matches!(removal, Removal::UserEntry(_)) {
             self.admin.zones.revoke(&revocations);
         }
-        let refusal = match timeout(DISK_TIME, self.decide_for_all(change, caller)).await {
+        let mut storing = pin!(timeout(DISK_TIME, self.decide_for_all(change, caller)));
+        let stored = match timeout(STORE_TIME, &mut storing).await {
+            Ok(stored) => stored,
+            // The other members must not wait for a slow disk or a long edit either.
+            Err(_) => tokio::join!(storing, self.confirm(revocations.clone())).0,
+        };
+        let refusal = match stored {
             Ok(Ok(())) => return Ok(self.confirm(revocations).await),
             Ok(Err(refusal)) => refusal,
             Err(_) => {
@@ -107,9 +116,10 @@ impl HandlerState {
         };
         // A node with a full disk does not know newer credentials.
         let is_unknown = refusal.status() == StatusCode::NOT_FOUND;
-        if is_unknown && (!revocations.is_empty() || others(&*self.view().await).all(|member| member.in_sync)) {
+        if is_unknown && (!revocations.is_empty() || others(&*self.quick_view().await).all(|member| member.in_sync)) {
             return Err(refusal);
         }
+        let is_logout = matches!(removal, Removal::Sessions(_));
         let stored = self.store_elsewhere(removal, caller).await;
         let is_stored = stored.is_some();
         revocations.extend(stored.unwrap_or_default());
@@ -120,10 +130,11 @@ impl HandlerState {
         if is_stored {
             return Ok(confirmation);
         }
+        let remedy =
+            if is_logout { "they store it when they can" } else { "repeat the request when a node can store it" };
         let except = confirmation.unconfirmed().map(|names| format!(" except {names}")).unwrap_or_default();
         Err(refusal.and(&format!(
-            "no other node could store it either. All nodes{except} refuse the credential until they restart; repeat the \
-             request when a node can store it"
+            "no other node could store it either. All nodes{except} refuse the credential until they restart; {remedy}"
         )))
     }
 
@@ -133,8 +144,8 @@ impl HandlerState {
             return Confirmation::default();
         }
         self.admin.zones.revoke(&revocations);
-        let view = self.view().await;
-        let asked = others(&view).map(|member| timeout(CONFIRM_TIME, self.confirmed_by(member, &revocations)));
+        let view = self.quick_view().await;
+        let asked = others(&view).map(|member| timeout(CONFIRM_TIME, self.confirmed_in_time(member, &revocations)));
         let replies = others(&view).zip(join_all(asked).await);
         let pending: Vec<String> =
             replies.filter(|(_, reply)| *reply != Ok(true)).map(|(member, _)| member.name.clone()).collect();
@@ -149,9 +160,35 @@ impl HandlerState {
         confirmation
     }
 
+    /// The present view, or the last one if the node is in a long step.
+    async fn quick_view(&self) -> Arc<View> {
+        timeout(STORE_TIME, self.admin.views.now()).await.unwrap_or_else(|_| self.admin.views.last())
+    }
+
+    /// Sends an inquiry, also if the node is in a long step.
+    async fn ask_urgently(&self, member: &MemberView, inquiry: Inquiry) -> Result<Reply, String> {
+        tokio::select! {
+            reply = inquire(&self.admin.members, member.gossip, inquiry.clone()) => reply,
+            Ok(reply) = inquire(&self.admin.urgent_inquiries, member.gossip, inquiry) => Ok(reply),
+        }
+    }
+
+    /// Makes several attempts that overlap, because a long step can begin on either node while a request is under way.
+    async fn confirmed_in_time(&self, member: &MemberView, revocations: &Revocations) -> bool {
+        let attempt = |number: u32| async move {
+            sleep(CONFIRM_TIME / 3 * number).await;
+            self.confirmed_by(member, revocations).await
+        };
+        tokio::select! {
+            is_confirmed = attempt(0) => is_confirmed,
+            is_confirmed = attempt(1) => is_confirmed,
+            is_confirmed = attempt(2) => is_confirmed,
+        }
+    }
+
     /// Repeats the request until the member confirms. Returns `false` if it never will.
     async fn confirmed_by(&self, member: &MemberView, revocations: &Revocations) -> bool {
-        let ask = |inquiry| inquire(&self.admin.members, member.gossip, inquiry);
+        let ask = |inquiry| self.ask_urgently(member, inquiry);
         loop {
             match ask(Inquiry::Revoke(revocations.clone())).await {
                 Ok(Reply::Revoked) => return true,
@@ -174,12 +211,12 @@ impl HandlerState {
     async fn store_elsewhere(&self, removal: Removal, caller: &Caller) -> Option<Revocations> {
         /// Further members would take longer than a client waits.
         const MAX_TRIED: usize = 5;
-        let view = self.view().await;
+        let view = self.quick_view().await;
         let inquiry = Inquiry::Remove { removal, who: caller.who().to_owned() };
         let mut members: Vec<&MemberView> = others(&view).collect();
         members.sort_by_key(|member| !member.in_sync);
         for member in members.into_iter().take(MAX_TRIED) {
-            let reply = timeout(CONFIRM_TIME, inquire(&self.admin.members, member.gossip, inquiry.clone())).await;
+            let reply = timeout(CONFIRM_TIME, self.ask_urgently(member, inquiry.clone())).await;
             if let Ok(Ok(Reply::Removed(Ok(revocations)))) = reply {
                 if !revocations.is_empty() {
                     tracing::warn!(member = member.name, "this node cannot store a revocation, so another member has");
@@ -189,6 +226,26 @@ impl HandlerState {
         }
         None
     }
+}
+
+/// Stores the logouts that this node has only in memory, until `stop`. Unlike other revocations, nobody can repeat them.
+pub async fn store_logouts(admin: Admin, stop: CancellationToken) {
+    const EVERY: Duration = Duration::from_secs(5);
+    let work = async {
+        loop {
+            let before = admin.zones.load().state().revoked().sessions.clone();
+            // Usually they are on their way to the disk.
+            sleep(EVERY).await;
+            let waiting = &before & &admin.zones.load().state().revoked().sessions;
+            for ended in waiting {
+                let user = ended.user.clone();
+                if admin.store_removal(Removal::Sessions(ended), user).await.is_err() {
+                    break;
+                }
+            }
+        }
+    };
+    stop.run_until_cancelled(work).await;
 }
 
 impl Admin {

@@ -145,7 +145,7 @@ impl HandlerState {
     }
 }
 
-fn with_cookie(cookie: &str, answer: Json<SessionReport>) -> Response {
+fn with_cookie(cookie: &str, answer: impl IntoResponse) -> Response {
     let value = HeaderValue::try_from(cookie).expect("a cookie has no control characters");
     ([(header::SET_COOKIE, value), (header::CACHE_CONTROL, HeaderValue::from_static("no-store"))], answer)
         .into_response()
@@ -183,7 +183,10 @@ pub(in crate::admin) async fn log_out(State(shared): Ctx, caller: Caller) -> Res
         // The browser drops its cookie in any case, and reachable nodes refuse it.
         match shared.revoke(EntryChange::EndSessions { ended, now_s }, &caller).await {
             Ok(confirmed) => confirmation = confirmed,
-            Err(error) => tracing::warn!(user = caller.who(), error = error.message(), "a logout is not stored"),
+            Err(error) => {
+                tracing::warn!(user = caller.who(), error = error.message(), "a logout is not stored yet");
+                return with_cookie(&Sessions::end(), error);
+            }
         }
     }
     (confirmation, with_cookie(&Sessions::end(), Json(shared.session_of(&caller.anonymous())))).into_response()

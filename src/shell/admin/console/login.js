@@ -1,6 +1,6 @@
 /** Changes things, and asks who somebody is when that is needed. The change then goes on. */
 
-import { Refused, live, post, refreshSession, token } from "./api.js";
+import { Refused, get, live, post, refreshSession, token } from "./api.js";
 import { byId, make, prose } from "./dom.js";
 import { words } from "./words.js";
 
@@ -94,7 +94,11 @@ function askForLogin(reason) {
 
 export async function logOut() {
   token.set(null);
-  live.session = await post("/v1/session/end");
+  // The cookie is gone even if no node can store the logout.
+  live.session = await post("/v1/session/end").catch(error => {
+    refuse(error);
+    return get("/v1/session");
+  });
   onSession();
 }
 

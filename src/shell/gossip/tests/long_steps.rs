@@ -108,6 +108,13 @@ async fn a_node_in_a_long_step_answers_probes_confirms_revocations_and_detects_a
 
     let revocations = Revocations { credentials: [CredentialId([7; 16])].into(), ..Revocations::default() };
     let (reply, answer) = oneshot::channel();
+    let (other, mut members) = (watcher.views.last().gossip, watcher.asked);
+    busy.urgent_inquiries.send((other, Inquiry::Revoke(revocations.clone()), reply)).await.expect("the thread runs");
+    let (inquiry, confirmation) = timeout(DEADLINE, members.recv()).await.ok().flatten().expect("an inquiry in time");
+    assert_eq!(inquiry, Inquiry::Revoke(revocations.clone()));
+    confirmation.send(Reply::Revoked).expect("the driver waits");
+    assert_eq!(timeout(DEADLINE, answer).await.expect("an answer in time"), Ok(Ok(Reply::Revoked)));
+    let (reply, answer) = oneshot::channel();
     watcher.inquiries.send((seed, Inquiry::Revoke(revocations), reply)).await.expect("the driver runs");
     assert_eq!(timeout(DEADLINE, answer).await.expect("an answer in time"), Ok(Ok(Reply::Revoked)));
 
