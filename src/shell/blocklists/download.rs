@@ -85,6 +85,10 @@ fn explain(error: &ureq::Error) -> String {
         ureq::Error::Timeout(_) => {
             format!("the server did not send the whole list within {} seconds", TIMEOUT.as_secs())
         }
+        // An error of TLS can have the names in the server's certificate.
+        ureq::Error::Io(error) if error.kind() == std::io::ErrorKind::InvalidData => {
+            format!("the server's certificate or answer is invalid; details: {error}")
+        }
         ureq::Error::Io(error) => format!("the connection broke before the list was complete: {error}"),
         ureq::Error::BodyExceedsLimit(most) => format!("it has more than {} MB", most >> 20),
         ureq::Error::Other(error) if error.is::<MetadataAddress>() => error.to_string(),

@@ -95,7 +95,7 @@ impl FileWork {
     /// Copies the first save that was caught to a file that a person will find.
     fn keep_caught_aside(&self) {
         let Some(first) = self.entry.as_ref().and_then(|entry| entry.caught.first()) else { return };
-        let kept = fs::read(&first.kept).and_then(|text| write::copy_aside(&first.file, &text, "orig"));
+        let kept = write::read_own(&first.kept).and_then(|text| write::copy_aside(&first.file, &text, "orig"));
         let file = first.file.display();
         match kept {
             Ok(kept) => tracing::warn!(

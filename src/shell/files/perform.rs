@@ -102,7 +102,12 @@ impl FileWork {
     /// Moves the file of a deleted zone away, so that the zone does not come back.
     fn move_aside(&mut self) {
         let (origin, path) = (&self.origin, self.path());
-        match write::move_aside(&path, "deleted") {
+        let moved = match self.around.includable.check_replace(&path, &path) {
+            Ok(()) => write::move_aside(&path, "deleted"),
+            // Only the link is renamed, and its target is not copied.
+            Err(_) => write::rename_aside(&path, "deleted-link"),
+        };
+        match moved {
             Ok(aside) => {
                 tracing::info!(zone = %origin, kept = %aside.display(), "the zone was deleted, and its file was \
                     renamed")

@@ -200,17 +200,33 @@ impl Includable {
         let own = main.parent().map(Path::to_owned);
         let is_below = |allowed: &PathBuf| allowed.canonicalize().is_ok_and(|allowed| directory.starts_with(allowed));
         if own.iter().chain(self.directories.iter()).any(is_below) {
-            return self.check_link(main, included);
+            return self.check_link_to_read(main, included);
         }
         let reason = "it is outside the directory of the zone files: move it there, or allow its directory (--include)";
         Err(io::Error::new(io::ErrorKind::PermissionDenied, reason))
     }
 
-    /// Refuses a symbolic link that leads out of these directories, unless its owner could read the target anyway: root, the
+    /// Refuses to copy or to overwrite a file that was not accepted as a zone file, if it may be somebody else's.
+    pub(super) fn check_replace(&self, main: &Path, path: &Path) -> io::Result<()> {
+        self.check_read(path, FileStamp::now(path)).and_then(|()| self.check_link(main, path))
+    }
+
+    /// Like [`Includable::check_link`], but any link may lead to a file that all users can read.
+    fn check_link_to_read(&self, main: &Path, path: &Path) -> io::Result<()> {
+        self.check_link(main, path).or_else(|refusal| {
+            let (target, permits) =
+                (path.canonicalize()?, |path: &Path, bit| path.metadata().is_ok_and(|it| it.mode() & bit != 0));
+            let is_public = permits(&target, 0o004) && target.ancestors().skip(1).all(|above| permits(above, 0o001));
+            if is_public { Ok(()) } else { Err(refusal) }
+        })
+    }
+
+    /// Refuses a symbolic link that leads out of these directories, unless its owner could change the target anyway: root, the
     /// node's user, or the target's owner.
     fn check_link(&self, main: &Path, path: &Path) -> io::Result<()> {
-        let (Ok(link), Ok(target)) = (path.symlink_metadata(), path.metadata()) else { return Ok(()) };
-        if !link.is_symlink() || [0, rustix::process::geteuid().as_raw(), target.uid()].contains(&link.uid()) {
+        let Some(link) = path.symlink_metadata().ok().filter(fs::Metadata::is_symlink) else { return Ok(()) };
+        let Ok(target) = path.metadata() else { return Ok(()) };
+        if [0, rustix::process::geteuid().as_raw(), target.uid()].contains(&link.uid()) {
             return Ok(());
         }
         let target = path.canonicalize()?;
@@ -260,6 +276,9 @@ pub(super) fn assemble(
         io::ErrorKind::Interrupted => Unread::Moving,
         _ => Unread::Failed(error),
     })?;
+    if signature.is_some() {
+        includable.check_link_to_read(path, path).map_err(Unread::Failed)?;
+    }
     let mut sources = vec![SourceFile::new(name.clone(), path.to_owned(), signature)];
     let mut hasher = blake3::Hasher::new();
     hasher.update(&text);
@@ -305,10 +324,7 @@ pub(super) fn assemble(
     }
     let Some(parsed) = parsed.filter(|_| effort.allows_bytes(length)) else { return Err(Unread::TooLong) };
     if parsed.is_err() {
-        includable
-            .check_read(path, signature)
-            .and_then(|()| includable.check_link(path, path))
-            .map_err(Unread::Failed)?;
+        includable.check_read(path, signature).map_err(Unread::Failed)?;
     }
     Ok(Reading { sources: sources.into(), hash: *hasher.finalize().as_bytes(), text, parsed })
 }

@@ -32,6 +32,9 @@ impl FileWork {
         let mut kept = Vec::new();
         composed.before = BTreeMap::new();
         for name in composed.texts.keys() {
+            self.around.includable.check_replace(path, Path::new(name)).map_err(|refusal| {
+                io::Error::other(format!("{name} is not replaced; remove it, and reject again. The reason: {refusal}"))
+            })?;
             match fs::read(name) {
                 Ok(text) => {
                     kept.push(write::copy_aside(Path::new(name), &text, "rejected")?.display().to_string());

@@ -76,7 +76,7 @@ pub(super) fn undo(rewrites: &[Rewrite]) -> io::Result<()> {
 /// without a record, which would tell whose text it is.
 pub(super) fn keep_aside(path: &Path) -> io::Result<Option<PathBuf>> {
     for save in write::caught(path) {
-        write::copy_aside(path, &fs::read(&save)?, "orig")?;
+        write::copy_aside(path, &write::read_own(&save)?, "orig")?;
         fs::remove_file(save)?;
     }
     let Some(aside) = write::swapped_out(path) else { return Ok(None) };

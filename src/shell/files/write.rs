@@ -2,11 +2,11 @@
 //! cut.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, chown};
+use std::io::{self, Read, Write};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{CWD, RenameFlags};
+use rustix::fs::{CWD, OFlags, RenameFlags};
 use rustix::io::Errno;
 
 use super::short_name::beside;
@@ -83,7 +83,7 @@ pub(super) fn exchange(path: &Path, old: Option<&[u8]>, new: &[u8]) -> io::Resul
 /// A complete text that a crash has left beside a file by interrupting an exchange. It is the new one, the old one, or
 /// a save that came in between and would have been put back.
 pub(super) fn swapped_out(path: &Path) -> Option<Vec<u8>> {
-    fs::read(swapping(&fs::canonicalize(path).ok()?)).ok()
+    read_own(&swapping(&fs::canonicalize(path).ok()?)).ok()
 }
 
 /// Completes an exchange that a crash interrupted: moves the text that was swapped out back, or removes it.
@@ -104,7 +104,7 @@ pub(super) fn catch(path: &Path) -> bool {
     // A link needs no room on a full disk. The system may refuse one to a file of somebody else.
     let link_or_copy = |kept: PathBuf| {
         fs::hard_link(swapping(&path), &kept).or_else(|_| {
-            let text = fs::read(swapping(&path))?;
+            let text = read_own(&swapping(&path))?;
             fill(&temporary(&kept), &path, &text, false)?;
             fs::rename(temporary(&kept), &kept)
         })
@@ -185,7 +185,7 @@ fn kept(path: &Path, number: usize) -> PathBuf {
 }
 
 fn fill(temporary: &Path, path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).open(temporary)?;
+    let mut file = no_link().write(true).create(true).truncate(true).open(temporary)?;
     if let Ok(old) = fs::metadata(path) {
         file.set_permissions(old.permissions())?;
         let new = file.metadata()?;
@@ -216,6 +216,25 @@ pub(super) fn move_aside(path: &Path, suffix: &str) -> io::Result<PathBuf> {
     let aside = copy_aside(path, &text, suffix)?;
     fs::remove_file(path)?;
     Ok(aside)
+}
+
+/// Renames a file or a link to `<file>.<suffix>` without reading it, and returns the path.
+pub(super) fn rename_aside(path: &Path, suffix: &str) -> io::Result<PathBuf> {
+    let aside = beside(path, "", &format!(".{suffix}"));
+    fs::rename(path, &aside).map(|()| aside)
+}
+
+/// Reads a file that this node has put beside a zone file. Whoever can save zone files could put a link in its place.
+pub(super) fn read_own(path: &Path) -> io::Result<Vec<u8>> {
+    let mut text = Vec::new();
+    no_link().read(true).open(path)?.read_to_end(&mut text)?;
+    Ok(text)
+}
+
+fn no_link() -> OpenOptions {
+    let mut options = OpenOptions::new();
+    options.custom_flags(OFlags::NOFOLLOW.bits().cast_signed());
+    options
 }
 
 /// The first name that is free or already has the same text.

@@ -345,6 +345,7 @@ fn a_link_does_not_publish_a_file_that_its_owner_could_not_read() {
     let (private, mut node) = (scene.path("private"), scene.node("node"));
     fs::write(&private, "secret A 192.0.2.99\n").expect("the directory is ours");
     node.save(ORIGIN, &format!("{ZONE}$INCLUDE more\n"));
+    fs::set_permissions(&private, std::os::unix::fs::PermissionsExt::from_mode(0o600)).expect("it is ours");
     let link = node.zones.join("more");
     std::os::unix::fs::symlink(&private, &link).expect("the directory is ours");
     std::os::unix::fs::lchown(&link, Some(65534), None).expect("root may do that");
@@ -354,6 +355,29 @@ fn a_link_does_not_publish_a_file_that_its_owner_could_not_read() {
     std::os::unix::fs::lchown(&link, Some(0), None).expect("root may do that");
     node.start();
     until("the zone to be served", || lookup(node.dns, "secret.example.test.", RecordType::A) == ["192.0.2.99"]);
+}
+
+#[test]
+fn a_zone_file_that_links_to_the_key_is_neither_copied_nor_overwritten() {
+    let scene = Scene::new();
+    let mut node = scene.node("node");
+    node.save(ORIGIN, ZONE);
+    node.start();
+    until("the zone to be served", || !lookup(node.dns, "www.example.test.", RecordType::A).is_empty());
+    let (key, link) = (fs::read_to_string(scene.path("key")).expect("the key"), node.zones.join(".link"));
+    std::os::unix::fs::symlink(scene.path("key"), &link).expect("the directory is ours");
+    fs::rename(link, node.file(ORIGIN)).expect("the directory is ours");
+    until("the file to be held", || node.status()["held"].to_string().contains("never used as a source"));
+    assert!(said(&node.ctl(&["zone", "reject", ORIGIN])).contains("is not replaced"));
+    node.told(&["zone", "delete", ORIGIN, "--yes"]);
+    until("the link to be put aside", || !node.file(ORIGIN).is_symlink());
+    assert_eq!(fs::read_to_string(scene.path("key")).expect("the key"), key);
+    let files = fs::read_dir(&node.zones).expect("the directory").map(|file| file.expect("a file").path());
+    assert!(
+        files
+            .filter(|file| !file.is_symlink())
+            .all(|file| !fs::read_to_string(file).unwrap_or_default().contains(key.trim()))
+    );
 }
 
 /// The number of queries in a flood.
