@@ -153,6 +153,7 @@ impl Daemon {
         if is_offer_wanted {
             saved.former_peers = store::peer_record(&config).read();
         }
+        let is_returning = !saved.former_peers.is_empty();
         let endpoint = Endpoint::bind(config.gossip.listen, secrets.clone(), metrics.clone()).await?;
         let control = ControlSocket::bind(&config.control).await?;
         let http = admin::bind_http(&config.http.listen)?;
@@ -178,7 +179,10 @@ impl Daemon {
         let (devices, news) = KnownDevices::new();
         let devices = (Arc::new(devices), news);
         let queries = QueryStore::start(Some(devices.0.clone()), metrics.clone()).context("the store of queries")?;
-        queries.configure(config.queries.clone());
+        // After the loss of its store, the node learns from its peers whether to keep its query log.
+        if config.queries.is_on() || !is_returning {
+            queries.configure(config.queries.clone());
+        }
         let serve = dns::serve_config(&config, &shares, &streams, &cookies, &resolver, &versions, &devices.0);
         let serve = ServeConfig { queries: Some(queries.clone()), ..serve };
         let servers = Servers::bind(serve, served, dns::server(&config.name, &config), metrics.clone())?;

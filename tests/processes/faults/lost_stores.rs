@@ -77,3 +77,17 @@ fn a_node_without_peers_and_a_new_node_with_copied_files_import_them() {
         fs::remove_dir_all(&alone.data).expect("it is ours");
     }
 }
+
+#[test]
+fn the_query_log_outlasts_the_store_with_its_settings() {
+    let mut cluster = pair();
+    let node = &mut cluster.nodes[0];
+    node.told(&["settings", "set", "queries.keep", "7d"]);
+    node.told(&["settings", "set", "queries.disk", "true"]);
+    let is_logged = |node: &Node| said(&node.ctl(&["queries"])).contains("www.example.test");
+    until("the query to be logged", || answers(node) && is_logged(node));
+    node.terminate();
+    fs::remove_file(node.data.join("grapevine.redb")).expect("it is ours");
+    node.start();
+    until("the log to be back", || is_logged(node));
+}
