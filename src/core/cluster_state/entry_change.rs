@@ -82,15 +82,22 @@ pub enum EntryChange {
 }
 
 impl EntryChange {
-    /// The change that a member makes for another one. `None` for an entry that this release cannot read.
-    pub fn of_removal(removal: Removal, now_s: u64) -> Option<EntryChange> {
+    /// The change that a member makes for another one. `None` for an entry that this release cannot read, or an unknown user.
+    pub fn of_removal(removal: Removal, known: &Decisions, now_s: u64) -> Option<EntryChange> {
         Some(match removal {
             Removal::Token(name) => EntryChange::RemoveToken(name),
             Removal::User(name) => EntryChange::RemovePerson(name),
             Removal::Key(name) => EntryChange::RemoveKey(name),
             Removal::Rule(rule) => EntryChange::RemoveRule(rule.parse().ok()?),
             Removal::Sessions(ended) => EntryChange::EndSessions { ended, now_s },
-            Removal::UserEntry(text) => EntryChange::SetPerson { person: StoredPerson::read(&text)?, is_new: false },
+            Removal::UserEntry { name, rights, hash } => {
+                let old = known.person(&name)?.clone();
+                let rights = rights.map_or(Some(old.rights), |rights| rights.parse().ok())?;
+                EntryChange::SetPerson {
+                    person: StoredPerson::new(old.name, rights, hash.unwrap_or(old.hash)),
+                    is_new: false,
+                }
+            }
         })
     }
 
@@ -102,7 +109,11 @@ impl EntryChange {
             EntryChange::RemoveKey(name) => Removal::Key(name.clone()),
             EntryChange::RemoveRule(rule) => Removal::Rule(rule.to_string()),
             EntryChange::EndSessions { ended, .. } => Removal::Sessions(ended.clone()),
-            EntryChange::SetPerson { person, is_new: false } => Removal::UserEntry(person.text.clone()),
+            EntryChange::SetPerson { person, is_new: false } => Removal::UserEntry {
+                name: person.name.clone(),
+                rights: Some(person.rights.to_string()),
+                hash: Some(person.hash.clone()),
+            },
             _ => return None,
         })
     }

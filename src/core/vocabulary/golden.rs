@@ -138,7 +138,7 @@ fn the_golden_questions_between_members() {
         Key(zone()),
         Rule("acme. update all".to_owned()),
         Sessions(ended.clone()),
-        UserEntry("ann read $argon2id$x".to_owned()),
+        UserEntry { name: "ann".to_owned(), rights: Some("read".to_owned()), hash: None },
     });
     golden.value("QuerySearch", &query_search());
     golden.value("WantedClients", &query_search().clients);

@@ -46,8 +46,15 @@ pub enum Removal {
     Rule(String),
     /// These sessions.
     Sessions(EndedSessions),
-    /// The password or the rights of a user. This stored text replaces the user's entry.
-    UserEntry(String),
+    /// The password or the rights of a user. What is not given stays.
+    UserEntry {
+        /// The user's name.
+        name: String,
+        /// The new rights.
+        rights: Option<String>,
+        /// The hash of the new password.
+        hash: Option<String>,
+    },
 }
 
 impl Revocations {

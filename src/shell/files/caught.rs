@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::checksum::Hash;
 use super::effort::TooLong;
-use super::read::{Reading, Unread, assemble, read_text};
+use super::read::{Reading, Unread, assemble};
 use super::rewrite::Texts;
 use super::work::FileWork;
 use super::write;
@@ -44,7 +44,7 @@ impl FileWork {
     /// The first save that was caught, if the file was replaced since by a text that was not made from it.
     pub(super) fn look_at_caught(&mut self, path: &Path) -> Result<Option<FileEvent>, TooLong> {
         while let Some(first) = self.entry.as_ref().and_then(|entry| entry.caught.first()) {
-            let (file, text) = (first.file.clone(), read_text(&first.kept));
+            let (file, text) = (first.file.clone(), write::read_own(&first.kept));
             let Ok(text) = text else {
                 self.forget_caught();
                 continue;

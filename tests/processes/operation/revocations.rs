@@ -190,6 +190,8 @@ fn a_node_with_a_full_disk_refuses_revoked_credentials_at_once() {
     assert!(!is_accepted(&first, &late), "the node had never stored this token");
     two.told(&["person", "rights", "ann", "records"]);
     assert!(!is_accepted(&first, &other_session) && !is_accepted(&second, &other_session));
+    two.told(&["person", "rights", "ann", "read"]);
+    assert!(is_accepted(&first, &other_session), "the node has not stored the entry that it changes");
 
     // An undo is no revoked credential, once it can be stored.
     two.signal("STOP");

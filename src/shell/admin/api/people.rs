@@ -17,6 +17,7 @@ use crate::cluster_state::EntryChange;
 use crate::replica::SettingKind;
 use crate::update::{PersonRights, StoredPerson};
 use crate::vocabulary::CredentialKind;
+use crate::vocabulary::Removal;
 
 /// A person who may log in.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -90,28 +91,31 @@ impl HandlerState {
         if let Some(problem) = StoredPerson::misnamed(&name) {
             return Err(refuse(problem));
         }
-        let known = self.admin.decisions().person(&name).cloned();
-        // A revoked entry can still be stored, and its user must not get the default rights.
-        if known.is_none() && !is_new {
-            return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is nobody named {name}")));
-        }
-        let rights: PersonRights = match (rights, &known) {
-            (Some(rights), _) => rights.parse().map_err(refuse)?,
-            (None, Some(known)) => known.rights.clone(),
-            (None, None) => "admin".parse().map_err(refuse)?,
-        };
+        let rights: Option<PersonRights> = rights.map(|rights| rights.parse()).transpose().map_err(refuse)?;
         let hash = match (password, hash) {
             (Some(password), None) => {
                 let hashed = tokio::task::spawn_blocking(move || hash_password(&password)).await;
-                hashed.map_err(|_| ApiError::stopping())?.map_err(refuse)?
+                Some(hashed.map_err(|_| ApiError::stopping())?.map_err(refuse)?)
             }
-            (None, Some(hash)) => hash_within_limits(&hash)
-                .ok_or_else(|| refuse("this is no hash of Argon2id with up to 64 MiB and 4 passes".to_owned()))?,
-            (None, None) if !is_new => known.as_ref().map(|known| known.hash.clone()).unwrap_or_default(),
+            (None, Some(hash)) => Some(
+                hash_within_limits(&hash)
+                    .ok_or_else(|| refuse("this is no hash of Argon2id with up to 64 MiB and 4 passes".to_owned()))?,
+            ),
+            (None, None) if !is_new => None,
             _ => return Err(refuse("a new person needs a password, or its hash".to_owned())),
         };
-        let name = known.map_or(name, |known| known.name);
-        let person = StoredPerson::new(name, rights, hash);
+        let person = match self.admin.decisions().person(&name).cloned() {
+            Some(old) => StoredPerson::new(old.name, rights.unwrap_or(old.rights), hash.unwrap_or(old.hash)),
+            None if is_new => {
+                let rights = rights.map_or_else(|| "admin".parse(), Ok).map_err(refuse)?;
+                StoredPerson::new(name, rights, hash.unwrap_or_default())
+            }
+            None => {
+                let unknown = ApiError::new(StatusCode::NOT_FOUND, format!("there is nobody named {name}"));
+                let removal = Removal::UserEntry { name, rights: rights.map(|rights| rights.to_string()), hash };
+                return self.revoke_elsewhere(removal, caller).await.ok_or(unknown);
+            }
+        };
         self.revoke(EntryChange::SetPerson { person, is_new }, caller).await
     }
 }

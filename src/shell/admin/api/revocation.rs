@@ -97,7 +97,7 @@ impl HandlerState {
             return Ok(self.confirm(revocations).await);
         };
         // This node's disk may be slow. But a user with a new entry should not lack one meanwhile.
-        if !matches!(removal, Removal::UserEntry(_)) {
+        if !matches!(removal, Removal::UserEntry { .. }) {
             self.admin.zones.revoke(&revocations);
         }
         let mut storing = pin!(timeout(DISK_TIME, self.decide_for_all(change, caller)));
@@ -136,6 +136,13 @@ impl HandlerState {
         Err(refusal.and(&format!(
             "no other node could store it either. All nodes{except} refuse the credential until they restart; {remedy}"
         )))
+    }
+
+    /// Has another member make a change of an entry that this node lacks, for example because its disk is full. `None` if
+    /// no member did.
+    pub(super) async fn revoke_elsewhere(&self, removal: Removal, caller: &Caller) -> Option<Confirmation> {
+        let revocations = self.store_elsewhere(removal, caller).await?;
+        Some(self.confirm(revocations).await)
     }
 
     /// Applies revocations on this node, and tells all other members.
@@ -260,7 +267,8 @@ impl Admin {
 
     /// Stores a revocation for another member.
     pub(super) async fn store_removal(&self, removal: Removal, who: String) -> Result<Revocations, String> {
-        let change = EntryChange::of_removal(removal, wall_ms() / 1000).ok_or(OTHER_VERSION)?;
+        let change =
+            EntryChange::of_removal(removal, &self.decisions(), wall_ms() / 1000).ok_or("it is not understood")?;
         let revocations = change.revocations(&self.zones.load(), &self.sealer);
         let source = EditSource { who, ..EditSource::new(EditOrigin::Api) };
         let (reply, result) = oneshot::channel();
