@@ -3,7 +3,7 @@
 import { get, live, now, onChange, post } from "./api.js";
 import { bold, make, prose, renew, text } from "./dom.js";
 import { ago, count, freeName, plain, shortClient } from "./format.js";
-import { ask, close, confirm, refuse } from "./login.js";
+import { ask, close, confirm } from "./login.js";
 import { pauseNote, pausesIn } from "./pauses.js";
 import { clusterTimeZone, reportedHours, timeZoneNote, typedHours } from "./schedule.js";
 import { save } from "./tray.js";
