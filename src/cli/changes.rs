@@ -152,12 +152,7 @@ impl TakeBackArgs {
                         .await
                 })?;
                 print(&format!("taken back: {undone}\n"))?;
-                match report_unconfirmed(&confirmation)? {
-                    Exit::Ok => Ok(()),
-                    exit => {
-                        Err(CommandFailure::say(exit, "the revocation is stored, but not confirmed by all live nodes"))
-                    }
-                }
+                report_unconfirmed(&confirmation)
             }
             ("edit", Some(serial), _) => zone_undo::show(&ask(
                 client.send(requests::UNDO.of(origin).query("serial", serial).flag("dry_run", self.dry_run))

@@ -19,11 +19,11 @@ pub(super) fn revoke<A: DeserializeOwned>(
         missing => format!("{} of {} nodes", confirmation.confirmed, confirmation.confirmed + missing),
     };
     print(&format!("{}\n", done(answer, &nodes)))?;
-    report_unconfirmed(&confirmation)
+    report_unconfirmed(&confirmation).map(|()| Exit::Ok)
 }
 
-/// Lists the nodes that may still accept the credential. As with `--wait all`, only live ones affect the exit code.
-pub(super) fn report_unconfirmed(Confirmation { pending, down, .. }: &Confirmation) -> Result<Exit, CommandFailure> {
+/// Lists the nodes that may still accept the credential. The revocation is stored, so the command has succeeded.
+pub(super) fn report_unconfirmed(Confirmation { pending, down, .. }: &Confirmation) -> Result<(), CommandFailure> {
     let pending_names = pending.iter().map(|node| format!("{node} (no answer)"));
     let names: Vec<String> = pending_names.chain(down.iter().map(|node| format!("{node} (down)"))).collect();
     if !names.is_empty() {
@@ -32,5 +32,5 @@ pub(super) fn report_unconfirmed(Confirmation { pending, down, .. }: &Confirmati
             names.join(", ")
         ))?;
     }
-    Ok(if pending.is_empty() { Exit::Ok } else { Exit::Pending })
+    Ok(())
 }

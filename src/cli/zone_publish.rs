@@ -87,12 +87,12 @@ pub(super) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
     if args.remove && !rules.is_empty() {
         let confirmation = remove_rules(&client, &rules)?;
         print(&format!("{} gets no more changes of {}\n", args.name, args.zones.join(", ")))?;
-        return report_unconfirmed(&confirmation);
+        return report_unconfirmed(&confirmation).map(|()| Exit::Ok);
     }
     if args.remove {
         let confirmation = remove(&client, &name, &args.confirm)?;
         print(&format!("{} gets no more changes\n", args.name))?;
-        return report_unconfirmed(&confirmation);
+        return report_unconfirmed(&confirmation).map(|()| Exit::Ok);
     }
     let known = ask(client.send(requests::TSIG_KEYS))?.into_iter().find(|key| key.name == name);
     let key = match known {

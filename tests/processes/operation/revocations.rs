@@ -131,8 +131,7 @@ fn the_output_lists_the_nodes_that_have_not_confirmed_a_revocation() {
     two.signal("CONT");
     let shown = said(&removed);
     assert!(shown.contains("removed on 1 of 2 nodes\nnot confirmed by two ("), "{shown}");
-    // On a slow machine the node is declared down first.
-    assert_eq!(removed.status.code(), Some(if shown.contains("(no answer)") { 5 } else { 0 }), "{shown}");
+    assert!(removed.status.success(), "{shown}");
     until("the revocation to arrive", || !is_accepted(&second, &first_token) && one.sees_alive(2));
     two.terminate();
     until("the stop to be noticed", || one.sees_alive(1));
