@@ -224,8 +224,13 @@ pub(super) fn rename_aside(path: &Path, suffix: &str) -> io::Result<PathBuf> {
     fs::rename(path, &aside).map(|()| aside)
 }
 
-/// Reads a file that this node has put beside a zone file. Whoever can save zone files could put a link in its place.
+/// Reads a file that this node has put beside a zone file. Users who can write to the directory could replace it with a
+/// link or a pipe.
 pub(super) fn read_own(path: &Path) -> io::Result<Vec<u8>> {
+    // Opening a pipe would wait for a writer.
+    if !fs::metadata(path)?.is_file() {
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a file"));
+    }
     let mut text = Vec::new();
     no_link().read(true).open(path)?.read_to_end(&mut text)?;
     Ok(text)
