@@ -363,12 +363,15 @@ fn a_zone_file_that_links_to_the_key_is_neither_copied_nor_overwritten() {
     let mut node = scene.node("node");
     node.save(ORIGIN, ZONE);
     node.start();
-    until("the zone to be served", || !lookup(node.dns, "www.example.test.", RecordType::A).is_empty());
+    // A node answers from its file before it has imported the zone.
+    node.told(&["record", "add", ORIGIN, "imported", "A", "192.0.2.9"]);
+    until("the file to be written", || fs::read_to_string(node.file(ORIGIN)).is_ok_and(|it| it.contains("imported")));
     let (key, link) = (fs::read_to_string(scene.path("key")).expect("the key"), node.zones.join(".link"));
     std::os::unix::fs::symlink(scene.path("key"), &link).expect("the directory is ours");
     fs::rename(link, node.file(ORIGIN)).expect("the directory is ours");
     until("the file to be held", || node.status()["held"].to_string().contains("never used as a source"));
-    assert!(said(&node.ctl(&["zone", "reject", ORIGIN])).contains("is not replaced"));
+    let rejected = said(&node.ctl(&["zone", "reject", ORIGIN]));
+    assert!(rejected.contains("is not replaced"), "{rejected}");
     node.told(&["zone", "delete", ORIGIN, "--yes"]);
     until("the link to be put aside", || !node.file(ORIGIN).is_symlink());
     assert_eq!(fs::read_to_string(scene.path("key")).expect("the key"), key);
