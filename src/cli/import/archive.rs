@@ -17,7 +17,7 @@ const MAX_TAR: u64 = 256 << 20;
 /// The longest path in a tar archive: `PATH_MAX` of Linux.
 const MAX_PATH: u64 = 4096;
 
-/// What an import needs of a file.
+/// The use of a file in an import.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum FileUse {
     /// Nothing.

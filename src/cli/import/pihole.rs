@@ -413,7 +413,7 @@ fn dhcp(is_on: bool, imported: &mut Imported) {
     }
 }
 
-/// What the import needs of the file with this name.
+/// The use of the file with this name.
 fn use_of(name: &str) -> FileUse {
     let is_table = name.strip_suffix(".json").is_some_and(|table| TABLES.contains(&table))
         || NAMES.iter().any(|(file, _)| *file == name);

@@ -27,8 +27,9 @@ pub(super) fn credential_id(zones: &ZoneSet, sealer: &KeySealer, kind: SettingKi
     CredentialId(*hash.first_chunk().expect("32 bytes have 16"))
 }
 
-fn credential_ids(zones: &ZoneSet, sealer: &KeySealer, kinds: &[SettingKind]) -> BTreeSet<CredentialId> {
-    let entries = kinds.iter().flat_map(|&kind| settings(zones, kind).into_iter().map(move |entry| (kind, entry)));
+fn credential_ids(zones: &ZoneSet, sealer: &KeySealer) -> BTreeSet<CredentialId> {
+    let entries =
+        CREDENTIALS.iter().flat_map(|&kind| settings(zones, kind).into_iter().map(move |entry| (kind, entry)));
     entries.map(|(kind, entry)| credential_id(zones, sealer, kind, &entry)).collect()
 }
 
@@ -39,7 +40,7 @@ fn ended_sessions(zones: &ZoneSet) -> BTreeSet<EndedSessions> {
 impl Revocations {
     /// The revocations from one version of the catalog to a later one.
     pub fn between(before: &ZoneSet, after: &ZoneSet, sealer: &KeySealer) -> Revocations {
-        let [old, new] = [before, after].map(|zones| credential_ids(zones, sealer, &CREDENTIALS));
+        let [old, new] = [before, after].map(|zones| credential_ids(zones, sealer));
         Revocations { credentials: &old - &new, sessions: &ended_sessions(after) - &ended_sessions(before) }
     }
 
@@ -64,7 +65,7 @@ impl Revocations {
             stored.iter().any(|known| known.covers(&ended.user, ended.first_ms) && ended.last_ms <= known.last_ms)
         };
         Revocations {
-            credentials: &self.credentials & &credential_ids(zones, sealer, &CREDENTIALS),
+            credentials: &self.credentials & &credential_ids(zones, sealer),
             sessions: self.sessions.iter().filter(|ended| !is_stored(ended)).cloned().collect(),
         }
     }

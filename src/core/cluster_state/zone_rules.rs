@@ -77,11 +77,7 @@ pub(super) fn hours_owner(origin: &Name) -> Option<Name> {
 
 /// The hours for which a policy zone has names.
 pub(super) fn hours_of(zone: &Zone) -> Vec<Hours> {
-    hours_in(texts_at(zone, hours_owner(zone.origin())))
-}
-
-/// The hours in the TXT records at [`hours_owner`].
-fn hours_in<'t>(texts: impl Iterator<Item = &'t [u8]>) -> Vec<Hours> {
+    let texts = texts_at(zone, hours_owner(zone.origin()));
     let words = texts.flat_map(rdata::strings).filter_map(|word| std::str::from_utf8(word).ok());
     let mut hours: Vec<Hours> = words.filter_map(Hours::of_label).collect();
     hours.sort_unstable();

@@ -61,7 +61,7 @@ impl Bootstrap {
         !self.is_done && !self.former_peers.is_empty()
     }
 
-    /// What a returning node waits for, with the remedies.
+    /// The status message of a returning node, with the remedies.
     pub(super) fn problem(&self) -> Option<String> {
         self.is_returning().then(|| {
             let named: Vec<String> = self.former_peers.iter().take(MAX_NAMED).map(ToString::to_string).collect();

@@ -83,7 +83,7 @@ impl SharedMembership {
     }
 
     fn address(&self) -> SocketAddr {
-        MembersSnapshot::of(&self.lock().membership).me.addr
+        self.lock().membership.me().addr
     }
 
     /// Handles the timers that are due.

@@ -191,7 +191,7 @@ pub enum Reply {
     ConsoleHosts(Vec<String>),
     /// The member refuses the credentials and sessions.
     Revoked,
-    /// What the stored change has revoked in the member's catalog, or why it is not stored.
+    /// The revocations that the member has stored, or the error.
     Removed(Result<Revocations, String>),
 }
 

@@ -206,7 +206,7 @@ impl Includable {
         Err(io::Error::new(io::ErrorKind::PermissionDenied, reason))
     }
 
-    /// Refuses to copy or to overwrite a file that was not accepted as a zone file, if it may be somebody else's.
+    /// Refuses to copy or to overwrite a file that was not accepted as a zone file, if it may belong to another user.
     pub(super) fn check_replace(&self, main: &Path, path: &Path) -> io::Result<()> {
         self.check_read(path, FileStamp::now(path)).and_then(|()| self.check_link(main, path))
     }

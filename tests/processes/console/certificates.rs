@@ -27,7 +27,7 @@ fn export(node: &Node) -> PathBuf {
     path
 }
 
-/// What curl says about the console at this address under this name.
+/// The output of curl for the console at this address under this name.
 fn open(authority: &Path, name: &str, at: SocketAddr) -> String {
     let (url, connect) = (format!("https://{name}/livez"), format!("::{at}"));
     said(&run("curl", &["-sS", "--noproxy", "*", "--cacert", text(authority), "--connect-to", &connect, &url]))

@@ -16,8 +16,7 @@ use crate::admin::state::{Ctx, HandlerState};
 use crate::cluster_state::EntryChange;
 use crate::replica::SettingKind;
 use crate::update::{PersonRights, StoredPerson};
-use crate::vocabulary::CredentialKind;
-use crate::vocabulary::Removal;
+use crate::vocabulary::{CredentialKind, Removal};
 
 /// A person who may log in.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
