@@ -50,7 +50,7 @@ use self::sharing::CacheSharing;
 use self::supervisor::{Signals, Supervisor};
 use self::zone_files::{FilesStart, FilesTask, ToNode};
 use crate::address_holder::{AddressPermission, HolderState};
-use crate::admin::{self, Admin, ControlSocket, HttpOptions, Logins, Process, WebCertificates};
+use crate::admin::{self, Admin, ControlSocket, HttpOptions, Logins, OwnReport, Process, WebCertificates};
 use crate::audit::{self, AuditJournal};
 use crate::blocklists::inherited_files;
 use crate::config::{Config, Overrides};
@@ -262,6 +262,8 @@ impl Daemon {
             files: files_handle,
             members: ports.inquiries.clone(),
             urgent_inquiries: ports.urgent_inquiries,
+            own_report: Arc::new(OwnReport::new(config.site.clone(), ports.reports)),
+            observations: Arc::default(),
             answers: self.servers.client_answers(),
             signing: self.signed.clone(),
             parents: Arc::default(),
@@ -322,6 +324,8 @@ impl Daemon {
         };
         tasks.spawn(files.run(to_node, tasks.stop()));
         tasks.spawn(admin::answer_members(admin.clone(), ports.asked, tasks.stop()).map(Ok));
+        tasks.spawn_named("the node report", admin::publish_reports(admin.clone(), tasks.stop()));
+        tasks.spawn_named("the observation of members", admin::watch_members(admin.clone(), tasks.stop()));
         let (devices, news) = self.devices;
         let (views, members) = (ports.views.clone(), ports.inquiries.clone());
         let leases = devices::start(

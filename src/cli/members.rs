@@ -9,9 +9,9 @@ use super::output::{print, print_json};
 use super::table::{Alignment, TextTable};
 use crate::admin::{HealthReport, requests};
 use crate::node::MemberView;
-use crate::vocabulary::MemberState;
+use crate::vocabulary::{DEFAULT_SITE, MemberEvent, MemberState};
 
-/// Shows the members of the cluster, or forgets one that is gone
+/// Shows the members of the cluster and their events, or forgets one that is gone
 #[derive(clap::Args, Debug)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(super) struct MembersArgs {
@@ -23,6 +23,8 @@ pub(super) struct MembersArgs {
 
 #[derive(clap::Subcommand, Debug)]
 enum MembersCommand {
+    /// Shows joins, suspicions, failures, returns and moves of addresses since this node started, with reasons and witnesses
+    Events(EventsArgs),
     /// Removes a member that is down or was stopped, and will not return
     Forget(ForgetArgs),
     /// Starts a new cluster from the zone files of a node that waits for its cluster
@@ -34,6 +36,19 @@ enum MembersCommand {
 
 #[derive(clap::Args, Debug)]
 struct MemberListArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+#[derive(clap::Args, Debug)]
+struct EventsArgs {
+    /// Only events about this member
+    name: Option<String>,
+    /// The number of events to show
+    #[arg(short, long, value_name = "N", default_value_t = 50)]
+    number: usize,
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -55,6 +70,16 @@ struct NewClusterArgs {
 }
 
 pub(super) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
+    if let Some(MembersCommand::Events(args)) = &args.command {
+        let request = requests::MEMBER_EVENTS.call().query("limit", args.number).maybe("member", args.name.as_ref());
+        let events = args.control.ask(request)?;
+        if args.json.json {
+            print_json(&events)?
+        } else {
+            print(&render_events(&events, now_ms()))?
+        }
+        return Ok(Exit::Ok);
+    }
     if let Some(MembersCommand::Forget(args)) = &args.command {
         args.control.ask(requests::FORGET_MEMBER.of(&args.name))?;
         print(&format!("{} is forgotten on all nodes; if it starts again, it joins again\n", args.name))?;
@@ -82,6 +107,7 @@ pub(super) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
 
 /// The table of members. Forgotten ones are not shown.
 pub(super) fn render(members: &[MemberView], health: &BTreeMap<String, HealthReport>, now_ms: u64) -> String {
+    let has_sites = members.iter().any(|member| member.site != DEFAULT_SITE);
     let mut table = TextTable::new(&[
         ("MEMBER", Alignment::Left),
         ("STATE", Alignment::Left),
@@ -90,6 +116,7 @@ pub(super) fn render(members: &[MemberView], health: &BTreeMap<String, HealthRep
         ("DISTANCE", Alignment::Right),
         ("VERSION", Alignment::Left),
         ("ZONES", Alignment::Left),
+        (if has_sites { "SITE" } else { "" }, Alignment::Left),
     ]);
     for member in members.iter().filter(|member| !member.is_forgotten()) {
         let report = health.get(&member.name);
@@ -105,7 +132,20 @@ pub(super) fn render(members: &[MemberView], health: &BTreeMap<String, HealthRep
             distance.map_or("-".to_owned(), |us| format!("{:.1} ms", us as f64 / 1000.0)),
             version.to_owned(),
             zones_of(member).to_owned(),
+            if has_sites { member.site.clone() } else { String::new() },
         ]);
+    }
+    table.render()
+}
+
+/// The table of events, the oldest first.
+fn render_events(events: &[MemberEvent], now_ms: u64) -> String {
+    if events.is_empty() {
+        return "no events since this node started\n".to_owned();
+    }
+    let mut table = TextTable::new(&["WHEN", "MEMBER", "EVENT", "REASON"].map(|title| (title, Alignment::Left)));
+    for event in events {
+        table.row([ago(event.at_ms, now_ms), event.member.clone(), event.kind.to_string(), event.to_string()]);
     }
     table.render()
 }
@@ -137,12 +177,9 @@ mod tests {
     #[test]
     fn each_member_has_its_state_and_since_when() {
         let member = |name: &str, state, this_node, in_sync| MemberView {
-            name: name.to_owned(),
-            gossip: ([127, 0, 0, 1], 7301).into(),
-            state,
-            since_ms: 1_000,
             this_node,
             in_sync,
+            ..MemberView::new(name.to_owned(), ([127, 0, 0, 1], 7301).into(), state, 1_000)
         };
         let members = [
             member("n1", MemberState::Alive, true, true),
@@ -152,6 +189,7 @@ mod tests {
         let health = HealthReport {
             health: MemberHealth { version: "0.1.0".to_owned(), ..MemberHealth::default() },
             latency_us: Some(240),
+            ..HealthReport::default()
         };
         let health = BTreeMap::from([("n2".to_owned(), health)]);
         let expected = "\

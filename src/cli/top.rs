@@ -14,7 +14,7 @@ use super::table::{Alignment, TextTable};
 use super::time_span::SpanArgs;
 use super::traffic;
 use super::zone_wait::parse_timeout;
-use crate::admin::{Status, requests};
+use crate::admin::{HealthReport, Status, requests};
 
 /// The control sequences that begin at the upper left corner, and that remove the rest of the screen.
 const TO_START: &str = "\x1b[H";
@@ -65,11 +65,12 @@ pub(super) fn run(args: &TopArgs) -> Result<Exit, CommandFailure> {
         print(&figures()?)?;
         return Ok(Exit::Ok);
     }
-    let mut before = ask(client.send(requests::STATUS))?;
+    let live_status = || ask(client.send(requests::STATUS.call().flag("live", true)));
+    let mut before = live_status()?;
     let on_terminal = std::io::stdout().is_terminal();
     for _ in 0..args.updates.unwrap_or(usize::MAX) {
         sleep(args.interval);
-        let status = ask(client.send(requests::STATUS))?;
+        let status = live_status()?;
         let text = format!("{}\n{}", render(&status, &before, now_ms()), figures()?);
         let text = if on_terminal { TO_START.to_owned() + &text.replace('\n', CLEAR_LINE) + CLEAR_REST } else { text };
         print(&text)?;
@@ -104,10 +105,12 @@ fn render(status: &Status, before: &Status, now_ms: u64) -> String {
 
 /// The queries per second of each member between two reports.
 fn rates<'s>(status: &'s Status, before: &Status) -> BTreeMap<&'s str, u64> {
-    let elapsed_ms = status.view.at_ms.saturating_sub(before.view.at_ms).max(1);
-    let rate = |(name, report): (&'s String, &crate::admin::HealthReport)| {
+    let rate = |(name, report): (&'s String, &HealthReport)| {
         let earlier = before.overview.health.get(name)?;
         // A node that has restarted counts from 0.
+        // Nodes of protocol 5 ask all members for each status.
+        let time = |report: &HealthReport, status: &Status| report.measured_ms.unwrap_or(status.view.at_ms);
+        let elapsed_ms = time(report, status).checked_sub(time(earlier, before)).filter(|ms| *ms > 0)?;
         let queries = report.health.queries.checked_sub(earlier.health.queries)?;
         Some((name.as_str(), queries * 1000 / elapsed_ms))
     };

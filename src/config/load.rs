@@ -20,7 +20,7 @@ use crate::named_file::read_soon;
 use crate::query_store::{KeptAddresses, QuerySettings};
 use crate::resolver::{Anchors, ResolverSettings, RootZone, UPSTREAM_SOCKETS, UpstreamAddress, UpstreamOrder};
 use crate::serve::{EncryptedConfig, QueryLogSettings, RateLimit, TcpLimits};
-use crate::vocabulary::{POLICY_ZONE, TimeZone, Wait, WaitFor, text_of};
+use crate::vocabulary::{DEFAULT_SITE, POLICY_ZONE, TimeZone, Wait, WaitFor, text_of};
 use crate::zone::Name;
 
 /// The file beside the data directory with settings for the first start of a cluster.
@@ -42,6 +42,8 @@ pub struct Config {
     pub name: String,
     /// The cluster's name, one label.
     pub cluster: String,
+    /// The node's site, one label.
+    pub site: String,
     /// The directory of the zone files.
     pub zones: PathBuf,
     /// Directories of zone files that are only read.
@@ -283,6 +285,7 @@ impl Config {
 fn read(layers: &mut Layers<'_>) -> Config {
     let name = layers.one(NAME, default_name()).0;
     let cluster = layers.one(CLUSTER, Label("grapevine".to_owned())).0;
+    let site = layers.one(SITE, Label(DEFAULT_SITE.to_owned())).0;
     let zones = layers.one(ZONES, PathBuf::from("zones"));
     if layers.is_elsewhere(ZONES) {
         layers.ignore_in_file(DECLARED);
@@ -309,6 +312,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
     Config {
         name,
         cluster,
+        site,
         zones,
         declared,
         include,

@@ -52,6 +52,7 @@ macro_rules! settings {
 settings! {
     NAME "name" ("--name" "NAME") ["it names the node"]: "This node's name. It must be unique in the cluster.";
     CLUSTER "cluster" ("--cluster" "NAME") ["a node finds its cluster by it"]: "The cluster's name. Nodes of different clusters ignore each other, even with the same key.";
+    SITE "site" ("--site" "NAME") ["it is the place of this machine"]: "The site of this node, such as a data centre or an office. Nodes without one share the site named default.";
     ZONES "zones" ("--zones" "DIR") ["it is a place on this machine"]: "The directory of the zone files, <origin>.zone each.";
     DECLARED "declared" ("--declared" "DIR" list) ["it is a place on this machine"]: "Directories of zone files that another program owns, such as a Git checkout. They are only read.";
     INCLUDE "include" ("--include" "DIR" list) ["it is a place on this machine"]: "Directories from which $INCLUDE may read, besides those of the zone files.";

@@ -13,7 +13,7 @@ use crate::resolver::UPSTREAM_SOCKETS;
 
 /// The descriptors for the store, zone files, logs and the runtimes.
 const OWN: usize = 48;
-/// Connections from other nodes (320) and to them (192). They are never all needed at once.
+/// Connections from other nodes (320) and to them (192, and as many for datagrams over streams). They are never all needed at once.
 const MEMBERS: usize = 512;
 /// Connections to the control socket.
 const CONTROL: usize = 512;

@@ -24,7 +24,7 @@ use crate::zone::Zone;
 
 /// How often the node looks for other members, and whether its zones are old.
 pub(super) const LOOK_EVERY: Duration = Duration::from_secs(2);
-/// How often all members are asked. Their addresses rarely change.
+/// How often members without a report are asked again. Their addresses rarely change.
 const ASK_ALL_EVERY: Duration = Duration::from_secs(30);
 /// How long members may take to answer from memory.
 pub(super) const ANSWER_TIME: Duration = Duration::from_secs(1);
@@ -198,7 +198,7 @@ struct PeerSearch {
 }
 
 impl PeerSearch {
-    /// Asks the members that are not known yet, and from time to time all. Returns whether all that are alive are known.
+    /// Reads the reports. Members without the addresses there are asked, from time to time. Returns whether all that are alive are known.
     async fn look(&mut self, view: &View) -> bool {
         // Those that are down may return at any moment.
         self.peers.retain(|name, _| view.members.iter().any(|it| it.name == *name && it.state != MemberState::Left));
@@ -207,7 +207,10 @@ impl PeerSearch {
             self.asked = Instant::now();
         }
         for member in view.members.iter().filter(|it| !it.this_node && it.state.is_active()) {
-            if is_due || !self.peers.contains_key(&member.name) {
+            let details = member.report.as_ref().and_then(|report| report.details.as_ref());
+            if let Some(heartbeats) = details.map(|details| &details.service.heartbeats).filter(|all| !all.is_empty()) {
+                self.peers.insert(member.name.clone(), heartbeats.clone());
+            } else if is_due || !self.peers.contains_key(&member.name) {
                 let (members, name, to) = (self.members.clone(), member.name.clone(), member.gossip);
                 asked.spawn(async move { (name, timeout(ANSWER_TIME, inquire(&members, to, Inquiry::Service)).await) });
             }

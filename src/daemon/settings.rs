@@ -102,6 +102,10 @@ impl SharedSettings for SettingsInUse {
         self.own.borrow().clone()
     }
 
+    fn changes(&self) -> watch::Receiver<Arc<Vec<NodeSetting>>> {
+        self.own.subscribe()
+    }
+
     fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, String> {
         let config = self.config().clone();
         config.check_value(&self.overrides, key, words, before)

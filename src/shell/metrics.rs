@@ -139,6 +139,8 @@ counters! {
     gossip_malformed,
     /// Gossip streams accepted.
     gossip_streams,
+    /// Requests of members that arrived over gossip streams.
+    gossip_requests,
     /// Gossip streams dropped in the handshake: wrong key, wrong cluster, garbage.
     gossip_streams_unauthentic,
     /// Edits made on this node.

@@ -180,6 +180,7 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
             Inquiry::ConsoleHosts => Reply::ConsoleHosts(Default::default()),
             Inquiry::Revoke(_) => Reply::Revoked,
             Inquiry::Remove { .. } => panic!("the node under test has room for its own edits"),
+            Inquiry::Report | Inquiry::Vitals => panic!("the member knows only protocol 5"),
             Inquiry::Routers => Reply::Routers(Vec::new()),
             Inquiry::Stay(_) => Reply::Stays(false),
             Inquiry::Service => Reply::Service(Default::default()),
@@ -213,6 +214,10 @@ impl SharedSettings for WithoutSettings {
 
     fn own(&self) -> Arc<Vec<NodeSetting>> {
         Arc::default()
+    }
+
+    fn changes(&self) -> watch::Receiver<Arc<Vec<NodeSetting>>> {
+        watch::channel(Arc::default()).1
     }
 
     fn check(&self, key: &str, _: Option<&[String]>, _: Option<&str>) -> Result<CheckedValue, String> {
@@ -276,6 +281,8 @@ pub(crate) fn admin(zones: Vec<ZoneView>) -> (Admin, Ends) {
             texts: mpsc::channel(64).0,
         },
         members,
+        own_report: Arc::new(grapevine::admin::OwnReport::new("default".to_owned(), mpsc::channel(1).0)),
+        observations: Arc::default(),
         urgent_inquiries: mpsc::channel(1).0,
         resolver: Arc::new(ResolverSlot::new(mpsc::channel(1).0, Arc::default())),
         logins: Arc::new(Logins::new(Arc::new(grapevine::update::KeySealer::new(Vec::new())))),
@@ -342,12 +349,9 @@ pub(crate) fn held(origin: &str) -> HeldFile {
 /// The view of the first of two live members.
 pub(crate) fn node_view(zones: Vec<ZoneView>) -> Arc<View> {
     let member = |index: u16| MemberView {
-        name: format!("n{index}"),
-        gossip: ([127, 0, 0, 1], 7300 + index).into(),
-        state: MemberState::Alive,
-        since_ms: 1_000,
         this_node: index == 1,
         in_sync: true,
+        ..MemberView::new(format!("n{index}"), ([127, 0, 0, 1], 7300 + index).into(), MemberState::Alive, 1_000)
     };
     Arc::new(View {
         name: "n1".to_owned(),
@@ -358,6 +362,8 @@ pub(crate) fn node_view(zones: Vec<ZoneView>) -> Arc<View> {
         initialised: true,
         synced: true,
         problems: Vec::new(),
+        warnings: Vec::new(),
+        health_score: 0,
         at_ms: 1_000,
         members: vec![member(1), member(2)],
         zones,

@@ -46,6 +46,8 @@ pub(crate) struct Machine {
     pub(crate) clock_skew_ms: i64,
     /// Nothing happens on it before this time, as while a process is stopped.
     pub(crate) paused_until: Duration,
+    /// Its messages wait until this time in both directions, while its timers run: a process without enough CPU time.
+    pub(crate) blocked_until: Duration,
     /// The delay of everything that reaches it.
     pub(crate) lag: Duration,
     pub(crate) disk: Disk,
@@ -77,6 +79,7 @@ impl Machine {
             freshness: Freshness::new(1),
             clock_skew_ms: rng.random_range(-3_600_000..3_600_000),
             paused_until: Duration::ZERO,
+            blocked_until: Duration::ZERO,
             lag: Duration::ZERO,
             disk: Disk::default(),
             disk_fault: Fault::None,

@@ -8,24 +8,31 @@ mod agreement;
 mod anycast;
 mod desk;
 mod disk;
+mod fleet;
+mod foca_alone;
 mod kept;
 mod ledger;
 mod machine;
+mod membership;
 mod nemesis;
 mod network;
 mod oracle;
 mod people;
+mod plot;
 mod poison;
 mod reader;
 mod report;
 mod rest;
 mod room;
+mod scale;
 mod script;
 mod secondary;
 mod service_addresses;
 mod settings;
 mod small_disk;
+mod transport;
 mod upgrade;
+mod verdicts;
 mod versions;
 mod workload;
 mod world;
@@ -34,6 +41,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use report::Report;
+
+/// As in the daemon, so that measured times are like its own.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The number of seeds in a normal `cargo test`. They take about two minutes on two processors without optimisation.
 const SEEDS: u64 = 80;

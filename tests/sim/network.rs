@@ -19,7 +19,31 @@ pub(crate) struct Network {
     cut: BTreeSet<(usize, usize)>,
     /// Connections that are interrupted again and again, with the length of each phase.
     flapping: BTreeMap<(usize, usize), Duration>,
+    /// The machines with a fault in front of their interface.
+    pub(crate) filters: BTreeMap<usize, Filter>,
+    /// Whether the machines are spread over [`REGIONS`].
+    pub(crate) is_wan: bool,
 }
+
+/// A fault that affects all traffic of one machine.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Filter {
+    /// Nothing arrives at the machine.
+    Deaf,
+    /// Nothing leaves the machine.
+    Mute,
+    /// Both.
+    CutOff,
+    /// Datagrams with more bytes than this are dropped. Streams work.
+    Datagrams(usize),
+    /// This share of the packets is lost in each direction.
+    Loss(f64),
+}
+
+/// One-way delays between five regions in milliseconds, like those between Europe, both coasts of North America, East Asia
+/// and Australia.
+const REGIONS: [[u64; 5]; 5] =
+    [[2, 40, 70, 110, 135], [40, 2, 32, 80, 100], [70, 32, 2, 52, 70], [110, 80, 52, 2, 55], [135, 100, 70, 55, 2]];
 
 impl Network {
     /// One of the networks that a seed can select, from a LAN to bad radio.
@@ -41,6 +65,8 @@ impl Network {
             jitter: Duration::from_millis(1),
             cut: BTreeSet::new(),
             flapping: BTreeMap::new(),
+            filters: BTreeMap::new(),
+            is_wan: false,
         }
     }
 
@@ -57,16 +83,46 @@ impl Network {
     pub(crate) fn heal(&mut self) {
         self.cut.clear();
         self.flapping.clear();
+        self.filters.clear();
+    }
+
+    /// The links that do not work, or not all the time.
+    pub(crate) fn broken_links(&self) -> impl Iterator<Item = (usize, usize)> {
+        self.cut.iter().chain(self.flapping.keys()).copied()
+    }
+
+    /// Whether no path of a machine works. A path works as long as its streams do.
+    pub(crate) fn is_impaired(&self, machine: usize) -> bool {
+        self.filters.get(&machine).is_some_and(|filter| !matches!(filter, Filter::Datagrams(_)))
+    }
+
+    /// The probability that a datagram of this length is lost on a path.
+    pub(crate) fn datagram_loss(&self, from: usize, to: usize, len: usize) -> f64 {
+        let loss = |filter: &Filter| match *filter {
+            Filter::Datagrams(most) if len > most => 1.0,
+            Filter::Loss(loss) => loss,
+            _ => 0.0,
+        };
+        [from, to].iter().filter_map(|machine| self.filters.get(machine)).map(loss).fold(self.loss, f64::max)
+    }
+
+    /// The probability that a stream fails on a path although both directions reach. Streams retransmit.
+    pub(crate) fn stream_loss(&self, from: usize, to: usize) -> f64 {
+        let loss = |filter: &Filter| if let Filter::Loss(loss) = *filter { loss } else { 0.0 };
+        [from, to].iter().filter_map(|machine| self.filters.get(machine)).map(loss).fold(self.loss / 4.0, f64::max)
     }
 
     /// Whether a message that `from` sends now reaches `to`.
     pub(crate) fn reaches(&self, from: usize, to: usize, now: Duration) -> bool {
         let up = |period: &Duration| (now.as_micros() / period.as_micros()).is_multiple_of(2);
-        !self.cut.contains(&(from, to)) && self.flapping.get(&(from, to)).is_none_or(up)
+        let is_filtered = matches!(self.filters.get(&from), Some(Filter::Mute | Filter::CutOff))
+            || matches!(self.filters.get(&to), Some(Filter::Deaf | Filter::CutOff));
+        !is_filtered && !self.cut.contains(&(from, to)) && self.flapping.get(&(from, to)).is_none_or(up)
     }
 
-    pub(crate) fn delay(&self, rng: &mut StdRng) -> Duration {
-        self.delay + self.jitter.mul_f64(rng.random::<f64>().powi(3))
+    pub(crate) fn delay(&self, from: usize, to: usize, rng: &mut StdRng) -> Duration {
+        let distance_ms = if self.is_wan { REGIONS[from % REGIONS.len()][to % REGIONS.len()] } else { 0 };
+        Duration::from_millis(distance_ms) + self.delay + self.jitter.mul_f64(rng.random::<f64>().powi(3))
     }
 }
 

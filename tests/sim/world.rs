@@ -1,15 +1,12 @@
 //! The clock and the events between machines: the part of the daemon's shell, on one virtual clock.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use grapevine::gossip::{DatagramHead, Freshness, MAX_PAYLOAD, Verdict};
+use grapevine::gossip::Freshness;
 use grapevine::membership::Settings;
-use grapevine::node::{
-    Command, Effect, Event, InboundId, Node, NodeConfig, PersistId, REQUEST_TIMEOUT, RequestId, Severity, Ticket,
-};
+use grapevine::node::{Command, Effect, Event, InboundId, Node, NodeConfig, PersistId, Severity, Ticket};
 use grapevine::zone::{Name, Zone, ZoneContent};
 use rand::rngs::StdRng;
 use rand::{Rng, RngExt, SeedableRng};
@@ -17,11 +14,13 @@ use rand::{Rng, RngExt, SeedableRng};
 use crate::desk::Chore;
 use crate::disk::{self, Disk};
 use crate::machine::{Machine, Standing};
-use crate::network::{Network, addr_of, index_of};
+use crate::network::{Network, addr_of};
 use crate::oracle::Oracle;
 use crate::poison;
 use crate::reader::Reader;
 use crate::report::Report;
+use crate::transport::{Packet, Traffic};
+use crate::verdicts::Verdicts;
 use grapevine::replica::{IncarnationId, VersionHash};
 
 /// The most events of one kind on a machine with a few zones in one second. More happen only if messages multiply.
@@ -59,17 +58,6 @@ impl Happening {
     }
 }
 
-/// A datagram before it is sealed.
-#[derive(Clone, Debug)]
-pub(crate) struct Packet {
-    from: SocketAddr,
-    head: DatagramHead,
-    payload: Vec<u8>,
-}
-
-/// The number of datagrams that an attacker records.
-const MAX_RECORDED: usize = 500;
-
 /// A future event on a machine, unless its process has ended by then.
 struct Pending {
     index: usize,
@@ -83,16 +71,24 @@ pub(crate) struct World {
     pub(crate) rng: StdRng,
     pub(crate) network: Network,
     pub(crate) oracle: Oracle,
+    pub(crate) verdicts: Verdicts,
+    pub(crate) traffic: Traffic,
+    /// The real time that the nodes have taken for their events.
+    pub(crate) busy: Duration,
+    /// Whether the oracle samples the views of the nodes, which is slow with thousands.
+    pub(crate) checks_views: bool,
+    /// The settings of the nodes that start from now on.
+    pub(crate) settings: Settings,
     pub(crate) reader: Reader,
     pub(crate) report: Report,
     /// The probability that a batch is damaged on its way.
     pub(crate) poison: f64,
     /// Some of all datagrams so far, for replays.
-    recorded: Vec<Packet>,
+    pub(crate) recorded: Vec<Packet>,
     /// In order of time. Boxed, because it is sorted more often than read.
     queue: BTreeMap<(Duration, u64), Box<Pending>>,
     sequence: u64,
-    next_inbound: u64,
+    pub(crate) next_inbound: u64,
     /// The present second, and the number of each kind of event in it.
     second: (u64, BTreeMap<&'static str, u64>),
     trace: bool,
@@ -107,6 +103,11 @@ impl World {
             rng,
             network,
             oracle: Oracle::default(),
+            verdicts: Verdicts::default(),
+            traffic: Traffic::default(),
+            busy: Duration::ZERO,
+            checks_views: true,
+            settings: Settings::default(),
             reader: Reader::default(),
             report: Report::default(),
             poison: 0.0,
@@ -135,6 +136,7 @@ impl World {
         let now = self.machines[index].clock(self.now);
         let seed = self.rng.next_u64();
         let process = self.rng.random_range(1..=u64::MAX);
+        self.verdicts.note_fault(index, self.now);
         let machine = &mut self.machines[index];
         machine.run += 1;
         machine.freshness = Freshness::new(process);
@@ -147,7 +149,7 @@ impl World {
             id: seed,
             seeds: seeds.iter().map(|seed| addr_of(*seed)).collect(),
             joins: !seeds.is_empty(),
-            settings: Settings::default(),
+            settings: self.settings.clone(),
             seed,
             waiting_bytes: WAITING,
             history_bytes: 1 << 20,
@@ -280,6 +282,7 @@ impl World {
 
     /// Advances the time.
     pub(crate) fn run_until(&mut self, end: Duration) {
+        self.verdicts.note_faults(&self.machines, &self.network, end);
         while let Some(entry) = self.queue.first_entry().filter(|entry| entry.key().0 <= end) {
             let ((at, _), entry) = entry.remove_entry();
             let Pending { index, run, happening } = *entry;
@@ -352,12 +355,15 @@ impl World {
         let machine = &mut self.machines[index];
         let now = machine.clock(self.now);
         let Some(node) = machine.node.as_mut() else { return };
+        let began = Instant::now();
         let effects = node.handle(event, now);
+        self.busy += began.elapsed();
         let deadline = node.next_deadline();
         for effect in effects {
             self.carry_out(index, effect);
         }
         if let Machine { node: Some(node), served, .. } = &self.machines[index]
+            && self.checks_views
             && self.oracle.agreement.is_due(served.len())
         {
             self.oracle.violations.extend(self.oracle.agreement.wrong(&node.view(now)));
@@ -376,6 +382,7 @@ impl World {
     fn carry_out(&mut self, index: usize, effect: Effect) {
         match effect {
             Effect::SendDatagram { to, payload } => self.send(index, to, payload),
+            Effect::SendByStream { to, payload } => self.send_by_stream(index, to, payload),
             Effect::SendRequest { id, to, payload } => self.request(index, id, to, payload),
             Effect::Respond { inbound, payload } => self.respond(index, inbound, payload),
             Effect::Persist { id, writes, .. } => {
@@ -429,6 +436,7 @@ impl World {
             }
             Effect::Report { severity, message } => {
                 self.note(|| format!("node {index} {severity:?}: {message}"));
+                self.oracle.violations.extend(self.verdicts.check(index, &message, self.now));
                 if severity == Severity::Error {
                     self.oracle.alarm(index, &message);
                 }
@@ -444,113 +452,6 @@ impl World {
             // The simulation has no inquiries for people.
             Effect::Merged { .. } | Effect::Inquiry { .. } | Effect::Inquired { .. } => {}
         }
-    }
-
-    fn send(&mut self, from: usize, to: SocketAddr, payload: Vec<u8>) {
-        assert!(payload.len() <= MAX_PAYLOAD, "a datagram of {} bytes does not fit a sealed packet", payload.len());
-        let head = self.machines[from].freshness.head(to, &payload);
-        self.send_packet(from, to, head, payload);
-    }
-
-    /// Like the daemon's socket: the node does not receive datagrams that are not new or not for this process.
-    fn receive(&mut self, index: usize, packet: Packet) {
-        if !self.machines[index].is_up() {
-            return;
-        }
-        let Packet { from, head, payload } = packet;
-        match self.machines[index].freshness.check(from, head) {
-            Verdict::Accept => self.handle(index, Event::Datagram { from, payload }),
-            Verdict::Introduce(head) => self.send_packet(index, from, head, Vec::new()),
-            Verdict::Resend(to, payload) => {
-                let head = self.machines[index].freshness.head_again(to);
-                self.send_packet(index, to, head, payload);
-            }
-            Verdict::Drop => self.report.count("datagrams dropped as not new"),
-        }
-    }
-
-    /// An attacker sends recorded datagrams to machines of its choice, with any source address.
-    pub(crate) fn replay(&mut self) {
-        for mut packet in self.recorded.clone() {
-            let index = self.rng.random_range(0..self.machines.len());
-            if self.rng.random_bool(0.5) {
-                packet.from = self.machines[self.rng.random_range(0..self.machines.len())].addr;
-            }
-            let at = self.now + Duration::from_millis(self.rng.random_range(0..3000));
-            self.schedule(at, index, Happening::Packet(packet));
-        }
-    }
-
-    fn record(&mut self, packet: &Packet) {
-        if self.recorded.len() < MAX_RECORDED {
-            self.recorded.push(packet.clone());
-        } else if self.rng.random_bool(0.1) {
-            let index = self.rng.random_range(0..MAX_RECORDED);
-            self.recorded[index] = packet.clone();
-        }
-    }
-
-    fn send_packet(&mut self, from: usize, to: SocketAddr, head: DatagramHead, payload: Vec<u8>) {
-        let packet = Packet { from: self.machines[from].addr, head, payload };
-        self.record(&packet);
-        let Some(target) = index_of(to).filter(|target| *target < self.machines.len()) else { return };
-        if !self.network.reaches(from, target, self.now) || self.rng.random_bool(self.network.loss) {
-            return self.report.count("datagrams lost");
-        }
-        let copies = 1 + usize::from(self.rng.random_bool(self.network.duplication));
-        self.report.count_if(copies > 1, "datagrams repeated");
-        for _ in 0..copies {
-            let at = self.now + self.network.delay(&mut self.rng);
-            self.schedule(at, target, Happening::Packet(packet.clone()));
-        }
-    }
-
-    fn request(&mut self, from: usize, id: RequestId, to: SocketAddr, payload: Vec<u8>) {
-        let cut_short = self.rng.random_bool(self.network.loss / 4.0);
-        let answers = |target: &usize| self.machines.get(*target).is_some_and(Machine::is_up);
-        let target = index_of(to).filter(|target| answers(target) && !cut_short);
-        // A stream needs both directions.
-        let connects = |target: &usize| {
-            self.network.reaches(from, *target, self.now) && self.network.reaches(*target, from, self.now)
-        };
-        match target.filter(connects) {
-            Some(target) => {
-                self.next_inbound += 1;
-                let inbound = InboundId(self.next_inbound);
-                let run = self.machines[from].run;
-                self.machines[target].inbound.insert(inbound, (from, run, id));
-                let at = self.now + self.network.delay(&mut self.rng) * 2;
-                self.schedule(at, target, Happening::Event(Event::Request { inbound, payload }));
-                // If the target crashes before its answer, the stream breaks.
-                let result = Err("no answer in time".to_owned());
-                let timeout = self.now + REQUEST_TIMEOUT;
-                self.schedule(timeout, from, Happening::Event(Event::Response { id, result }));
-            }
-            None => {
-                let result = Err("unreachable".to_owned());
-                let at = self.now + Duration::from_millis(50);
-                self.schedule(at, from, Happening::Event(Event::Response { id, result }));
-            }
-        }
-    }
-
-    fn respond(&mut self, index: usize, inbound: InboundId, mut payload: Vec<u8>) {
-        let Some((asker, run, id)) = self.machines[index].inbound.remove(&inbound) else { return };
-        if self.machines[asker].run != run {
-            return;
-        }
-        if self.poison > 0.0
-            && self.rng.random_bool(self.poison)
-            && let Some(spoilt) = poison::spoil(&payload, &mut self.rng)
-        {
-            self.report.count("poisoned answers");
-            payload = spoilt;
-        }
-        let (result, delay) = match self.network.reaches(index, asker, self.now) {
-            true => (Ok(payload), self.network.delay(&mut self.rng)),
-            false => (Err("cut".to_owned()), REQUEST_TIMEOUT),
-        };
-        self.schedule(self.now + delay, asker, Happening::Event(Event::Response { id, result }));
     }
 
     pub(crate) fn schedule(&mut self, at: Duration, index: usize, happening: Happening) {

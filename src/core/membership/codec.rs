@@ -21,7 +21,7 @@ impl From<DecodeError> for Malformed {
 
 /// An error of the codec that foca uses.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum CodecError {
+pub enum CodecError {
     /// The packet is full. foca continues without the item.
     #[error("no room left in the packet")]
     Full,
@@ -32,7 +32,7 @@ pub(super) enum CodecError {
 
 /// The codec of foca's packets.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct PacketCodec;
+pub struct PacketCodec;
 
 impl PacketCodec {
     fn put<T: Serialize>(item: &T, mut buf: impl BufMut) -> Result<(), CodecError> {
@@ -78,8 +78,6 @@ pub(super) struct Packet {
     pub(super) header: Header<Identity>,
     /// The members that it has news about.
     pub(super) updates: Vec<Member<Identity>>,
-    /// The length of the header.
-    pub(super) header_len: usize,
 }
 
 impl Packet {
@@ -98,6 +96,6 @@ impl Packet {
         if header.src.is_unknown() || updates.iter().any(|member| member.id().is_unknown()) {
             return Err(Malformed("a member without a name".to_owned()));
         }
-        Ok(Packet { header, updates, header_len })
+        Ok(Packet { header, updates })
     }
 }

@@ -15,14 +15,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use foca::{Foca, Header, Message};
+use foca::{Foca, Header};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use super::codec::{Packet, PacketCodec};
+use super::codec::PacketCodec;
 use super::notice::Notice;
 use super::{Identity, Membership, Output};
-use crate::codec::encode;
 use crate::vocabulary::Now;
 
 /// The number of question periods for which a duplicate must be silent before this node joins again.
@@ -48,7 +47,7 @@ struct Duplicate {
 }
 
 impl Membership {
-    /// Whether foca may receive a packet.
+    /// Whether a packet is for this node, and from the latest run of its sender.
     pub(super) fn admit(
         &mut self,
         from: SocketAddr,
@@ -69,25 +68,14 @@ impl Membership {
             }
             if known.identity.is_later_than(src) {
                 let notice = Notice::Outdated { last: known.identity.clone() };
-                out.push(Output::Send { to: from, payload: notice.payload() });
+                self.send(from, notice.payload(), now, out);
                 return false;
             }
         }
         // The sender knows a later generation at this address, but its packets arrive here.
         self.exceed(&header.dst, now, out);
-        true
-    }
-
-    /// Changes the address of an announcement if it leads here but is not the one that this node advertises. foca would
-    /// reject such a packet.
-    pub(super) fn readdress(&self, packet: &Packet, bytes: &[u8]) -> Option<Vec<u8>> {
-        let header = &packet.header;
-        if header.message != Message::Announce || !header.dst.is_unknown() || header.dst.addr == self.me().addr {
-            return None;
-        }
-        let mut addressed = encode(&Header { dst: self.me().clone(), ..header.clone() });
-        addressed.extend_from_slice(&bytes[packet.header_len..]);
-        Some(addressed)
+        let (dst, me) = (&header.dst, self.me());
+        dst.is_unknown() || (dst.addr, &dst.name) == (me.addr, &me.name)
     }
 
     /// If another node has this node's address or name, so that this node is not in the cluster: how to resolve it.
@@ -160,10 +148,13 @@ impl Membership {
         let known = self.roster.active().map(|member| member.identity.addr);
         self.saved_peers = known.chain(self.saved_peers.iter().copied()).collect();
         self.roster = Arc::default();
-        self.alive = 0;
+        self.suspicions.clear();
+        self.probes.cancel();
+        self.incarnation = 0;
         self.foca_count += 1;
         let me = foca::Identity::renew(self.me()).unwrap_or_else(|| self.me().clone());
-        self.foca = Foca::new(me.clone(), self.config.clone(), StdRng::from_seed(self.rng.random()), PacketCodec);
+        self.foca =
+            Foca::new(me.clone(), self.settings.foca_config(1), StdRng::from_seed(self.rng.random()), PacketCodec);
         out.push(Output::Renewed(me));
         self.arm_announce(now, self.settings.announce_period_alone, out);
     }
@@ -186,18 +177,13 @@ impl Membership {
         }
         let Some(generation) = last.generation.checked_add(1) else { return };
         let renewed = Identity { generation, ..me };
-        let changed = self.with_foca(now, out, |foca, runtime| foca.change_identity(renewed.clone(), runtime));
+        let (changed, _) = self.with_foca(now, out, |foca, runtime| {
+            foca.change_identity(renewed, &mut *runtime)?;
+            // Lets foca connect again at once if members are alive.
+            foca.apply_many(std::iter::empty(), false, runtime)
+        });
         if let Err(error) = changed {
             tracing::warn!(%error, "new identity could not be announced");
         }
-        out.push(Output::Renewed(renewed));
-        // Lets foca connect again at once if members are alive.
-        self.apply(Vec::new(), now, out);
     }
-}
-
-/// A packet in foca's format, for tests of packets that foca would never send.
-#[cfg(test)]
-pub(super) fn forged(header: &Header<Identity>) -> Vec<u8> {
-    super::notice::swim_payload(&encode(header))
 }

@@ -2,12 +2,12 @@
 
 use foca::{Header, Member, Message, State};
 
-use super::duplicates::forged;
-use super::notice::Notice;
-use super::roster::MemberRecord;
+use super::notice::{Notice, packet_payload};
+use super::paths::{Echo, EchoKind};
+use super::suspicion::Testimony;
 use super::*;
 use crate::codec::golden::{Golden, variants};
-use crate::vocabulary::MemberState;
+use crate::vocabulary::{MemberState, Now};
 
 type SwimMessage = Message<Identity>;
 
@@ -26,15 +26,31 @@ fn the_golden_messages_of_membership() {
     let record =
         MemberRecord { identity: member(1), incarnation: 300, state: MemberState::Left, since_ms: 1_700_000_000_000 };
     golden.value("MemberRecord", &record);
+    let report = std::sync::Arc::new(VersionedReport::new(member(1).addr, 7, (1_700_000_000_000, 300), vec![1, 2, 3]));
+    golden.value("MemberEntry", &MemberEntry { record, report: Some(report.clone()) });
+    let mut digest = RosterDigest::default();
+    let now = Now { mono: Default::default(), wall_ms: 1_700_000_000_000 };
+    for (last, state) in [(1, MemberState::Alive), (2, MemberState::Down), (3, MemberState::Left)] {
+        digest
+            .toggle(&super::Member { report: Some(report.clone()), ..super::Member::new(member(last), 0, state, now) });
+    }
+    golden.value("RosterDigest", &digest);
+    golden.value("the id of a process", &process_id(7));
+    variants!(golden, StreamDemand { Path, Host });
+    variants!(golden, EchoKind { Small, Large, Stream });
     variants!(golden, Notice {
         Goodbye(member(1)),
         Identify { question: 7 },
         Identified { question: 7, identity: member(1) },
         Outdated { last: member(1) },
+        Nack { probe: 7 },
+        Witness(Testimony { suspect: member(1), incarnation: 300, witness: member(2).addr }),
+        Report(report),
+        Echo(Echo { number: 7, kind: EchoKind::Large, is_reply: true, padding: vec![0; 3] }),
     });
     golden.bytes("a payload with a Notice", &Notice::Identify { question: 7 }.payload());
     let header = Header { src: member(1), src_incarnation: 300, dst: member(2), message: Message::Ping(7) };
-    golden.bytes("a payload with a Header", &forged(&header));
+    golden.bytes("a payload with a Header", &packet_payload(&header, &[]));
     variants!(golden, State { Alive, Suspect, Down });
     golden.value("Member", &Member::new(member(3), 300, State::Suspect));
     variants!(golden, SwimMessage {

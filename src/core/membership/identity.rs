@@ -7,7 +7,13 @@ use serde::{Deserialize, Serialize};
 /// The most bytes in a node's name. A name must fit into a DNS label, and many names must fit into one datagram.
 pub const MAX_NAME: usize = 63;
 
-/// One run of one node. Each restart, and each return after others declared the node down, has a higher generation.
+/// The upper half of the id of a process with protocol 6. Later protocols count up from it. Nodes of protocol 5 forward ids
+/// unchanged, so every node knows the protocol of a member before it sends anything to it.
+const PROTOCOL_MARK: u32 = 0x6776_0a06;
+/// The number of marks. One in 2^28 random ids of protocol 5 looks like one of them.
+const MARKS: u32 = 16;
+
+/// One run of one node. Each restart has a higher generation.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(try_from = "Unchecked")]
 pub struct Identity {
@@ -17,7 +23,7 @@ pub struct Identity {
     pub generation: u64,
     /// The node's name as it was configured.
     pub name: String,
-    /// A random number. It distinguishes two processes that claim the same address or name.
+    /// Distinguishes two processes that claim the same address or name. See [`process_id`].
     pub id: u64,
 }
 
@@ -64,6 +70,19 @@ impl Identity {
         self.name.is_empty()
     }
 
+    /// The highest version of the protocol that the node knows.
+    pub fn protocol(&self) -> u8 {
+        match ((self.id >> 32) as u32).wrapping_sub(PROTOCOL_MARK) {
+            later @ ..MARKS => 6 + later as u8,
+            _ => 5,
+        }
+    }
+
+    /// Whether the node knows the messages that protocol 6 adds to protocol 5.
+    pub fn is_extended(&self) -> bool {
+        self.protocol() >= 6
+    }
+
     /// Whether this is a later run than `other`. The order is total, so all nodes agree on it.
     pub fn is_later_than(&self, other: &Identity) -> bool {
         (self.generation, self.id) > (other.generation, other.id)
@@ -105,6 +124,11 @@ impl foca::Identity for Identity {
     fn win_addr_conflict(&self, adversary: &Identity) -> bool {
         self.is_later_than(adversary)
     }
+}
+
+/// The id of a process: the mark of its protocol, and a random number.
+pub fn process_id(random: u64) -> u64 {
+    u64::from(PROTOCOL_MARK) << 32 | u64::from((random ^ random >> 32) as u32)
 }
 
 /// The generation of a node that starts now. It is higher than all earlier ones even if the store or the clock went

@@ -1,33 +1,42 @@
-//! Membership: the members of the cluster and which of them are alive, by SWIM (Das, Gupta, Motivala 2002) with the
-//! local health of Lifeguard (Dadgar, Phillips, Currey 2017).
+//! Membership: the members of the cluster and which of them are alive, by SWIM (Das, Gupta, Motivala 2002) and Lifeguard
+//! (Dadgar, Phillips, Currey 2017). `docs/membership.md` describes the protocol.
 //!
-//! foca runs the protocol. This module adds what foca leaves to its users: it finds members again after a partition,
-//! distinguishes members that left from members that failed, exchanges whole rosters, detects addresses and names that
-//! are used twice, makes timers longer while this node is slow, and tells members that they are suspected.
+//! foca runs the probe cycle, refutes suspicions and gossips updates. It knows only the live members. The roster decides
+//! which updates reach foca, and each node declares a member down only after its own check.
 //!
 //! The module is pure: it has no sockets, no clock and no randomness of its own. The caller passes in the time and the
 //! datagrams, and carries out the returned outputs.
 
-mod accusation;
 mod codec;
+mod departure;
 mod duplicates;
+mod event_log;
+mod exchange;
 #[cfg(test)]
 mod golden;
 mod health;
 mod identity;
 mod notice;
+mod paths;
+mod probe;
 mod rejoin;
+mod reports;
 mod roster;
 mod runtime;
 mod settings;
+mod suspicion;
 mod swim;
 #[cfg(test)]
 mod tests;
+mod updates;
 
-pub use codec::Malformed;
+pub use codec::{CodecError, Malformed, PacketCodec};
+pub use exchange::{MemberEntry, MemberRecord};
 pub use health::Health;
-pub use identity::{Identity, IdentityError, MAX_NAME, next_generation};
-pub use roster::{Member, MemberRecord, Roster};
+pub use identity::{Identity, IdentityError, MAX_NAME, next_generation, process_id};
+pub use paths::StreamDemand;
+pub use reports::VersionedReport;
+pub use roster::{Member, Roster, RosterDigest};
 pub use runtime::{Output, ProtocolTimer};
 pub use settings::{MAX_PAYLOAD, Settings};
 pub use swim::Membership;

@@ -1,8 +1,13 @@
 //! Messages between members beside those of SWIM.
 
+use std::sync::Arc;
+
+use foca::Header;
 use serde::{Deserialize, Serialize};
 
-use super::{Identity, Malformed};
+use super::paths::Echo;
+use super::suspicion::Testimony;
+use super::{Identity, Malformed, VersionedReport};
 use crate::codec::{decode_datagram_prefix, encode};
 
 /// First byte of a payload that contains a packet of foca's.
@@ -32,6 +37,18 @@ pub(super) enum Notice {
         /// The latest known run of that node.
         last: Identity,
     },
+    /// The sender has relayed a probe of the receiver, and its target has not answered. This and the following notices are
+    /// protocol 6.
+    Nack {
+        /// The number of the probe.
+        probe: foca::ProbeNumber,
+    },
+    /// A member did not answer a node.
+    Witness(Testimony),
+    /// A node's report about itself.
+    Report(Arc<VersionedReport>),
+    /// A test of the path between two nodes.
+    Echo(Echo),
 }
 
 /// A payload, parsed according to its first byte.
@@ -60,6 +77,16 @@ pub(super) fn swim_payload(packet: &[u8]) -> Vec<u8> {
     let mut payload = Vec::with_capacity(1 + packet.len());
     payload.push(SWIM);
     payload.extend_from_slice(packet);
+    payload
+}
+
+/// A payload in foca's format: the header, and two bytes of count before any updates.
+pub(super) fn packet_payload(header: &Header<Identity>, updates: &[foca::Member<Identity>]) -> Vec<u8> {
+    let mut payload = swim_payload(&encode(header));
+    if !updates.is_empty() {
+        payload.extend((updates.len() as u16).to_be_bytes());
+        payload.extend(updates.iter().flat_map(encode));
+    }
     payload
 }
 

@@ -1,17 +1,18 @@
 //! Finds other nodes: announces this node to seeds, saved peers and failed members, again and again.
 //!
 //! SWIM never sends anything to a member that is down. Without these announcements, the two sides of a healed partition
-//! would never find each other.
+//! would never find each other. A member that is down returns when it answers.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
+use foca::{Header, Message};
 use rand::RngExt;
+use rand::seq::IteratorRandom;
 
 use super::runtime::{TimerKind, after};
-use super::{Identity, Membership, Output};
+use super::{Identity, Member, Membership, Output, Roster};
 use crate::vocabulary::{MemberState, Now};
 
 /// The number of missing addresses that are tried at a time while members are alive. It is enough to notice a healed
@@ -20,6 +21,12 @@ const ANNOUNCE_TO: usize = 3;
 
 /// The same while this node is alone and has nothing else to do.
 const ANNOUNCE_TO_ALONE: usize = 16;
+
+/// A node that is alone tries a seed over a stream with one in this many announcements, in case its UDP is filtered.
+const SEED_BY_STREAM: u32 = 3;
+
+/// The most members that are pinged in one round of rechecks, so that the answers fit the socket's buffer.
+const RECHECKS_AT_ONCE: usize = 32;
 
 impl Membership {
     /// Announces this node to some of the addresses where a member should be and is not, and sets the next timer.
@@ -32,32 +39,49 @@ impl Membership {
         if was_out {
             out.push(Output::DuplicateGone);
         }
-        Arc::make_mut(&mut self.roster).forget_long_gone(now);
-        let mut missing = self.missing();
-        let alone = self.alive == 0;
-        self.choose(&mut missing, if alone { ANNOUNCE_TO_ALONE } else { ANNOUNCE_TO });
-        for addr in missing {
-            let unknown = Identity::unknown_at(addr);
-            let announced = self.with_foca(now, out, |foca, runtime| foca.announce(unknown, runtime));
-            if let Err(error) = announced {
-                tracing::warn!(%error, %addr, "announcement could not be encoded");
-            }
+        Roster::forget_long_gone(&mut self.roster, now);
+        self.publish_verdicts(now);
+        let alone = self.alive_count() == 0;
+        self.lonely_announcements = self.lonely_announcements.wrapping_add(alone.into());
+        let missing =
+            self.missing().into_iter().sample(&mut self.rng, if alone { ANNOUNCE_TO_ALONE } else { ANNOUNCE_TO });
+        let announcement = |to| self.packet(&Identity::unknown_at(to), Message::Announce, &[]);
+        out.extend(missing.iter().map(|&to| Output::Send { to, payload: announcement(to) }));
+        // The protocol of a seed is unknown. A node of protocol 5 counts the stream as a malformed message.
+        let tries_seeds = alone && self.lonely_announcements.is_multiple_of(SEED_BY_STREAM);
+        let takes_stream = |to: &&SocketAddr| self.roster.get(**to).map_or(tries_seeds, |it| it.identity.is_extended());
+        let by_stream = missing.iter().filter(takes_stream).map(|&to| (to, announcement(to))).collect::<Vec<_>>();
+        if let Some((to, payload)) = by_stream.into_iter().choose(&mut self.rng) {
+            self.send_by_stream(to, payload, out);
         }
-
-        self.accuse(out);
         let period = if alone { self.settings.announce_period_alone } else { self.settings.announce_period };
         self.arm_announce(now, period, out);
     }
 
+    /// The members that are down.
+    fn failed(&self) -> impl Iterator<Item = &Member> {
+        let all = (self.roster.len() > self.alive_count()).then(|| self.roster.iter());
+        all.into_iter().flatten().filter(|member| member.state == MemberState::Down)
+    }
+
     /// Addresses where a member should be: seeds, saved peers and failed members. Members that left may stay away.
-    fn missing(&self) -> Vec<SocketAddr> {
-        let me = self.me().addr;
-        let failed = self.roster.iter().filter(|member| member.state == MemberState::Down);
-        let mut wanted: BTreeSet<SocketAddr> = failed.map(|member| member.identity.addr).collect();
+    fn missing(&self) -> BTreeSet<SocketAddr> {
+        let mut wanted: BTreeSet<SocketAddr> = self.failed().map(|member| member.identity.addr).collect();
         wanted.extend(self.seeds.iter().chain(&self.saved_peers));
-        let active = |addr| self.roster.get(addr).is_some_and(|member| member.state.is_active());
-        wanted.retain(|&addr| addr != me && !active(addr));
-        wanted.into_iter().collect()
+        wanted.retain(|&addr| addr != self.me().addr && !self.is_live(addr));
+        wanted
+    }
+
+    /// Lets private verdicts be exported once this node has had members for long enough. If those found the member alive,
+    /// their rosters would have revived it here.
+    fn publish_verdicts(&mut self, now: Now) {
+        let Some(connected) = self.probes.connected_since().filter(|_| self.alive_count() > 0) else { return };
+        let timeout = self.settings.min_suspicion(self.roster.len() + 1);
+        let is_settled = |member: &&Member| member.is_private && connected.max(member.since) + timeout <= now.mono;
+        let settled: Vec<SocketAddr> = self.failed().filter(is_settled).map(|member| member.identity.addr).collect();
+        for addr in settled {
+            self.change(addr, |member| member.is_private = false);
+        }
     }
 
     /// Sets the timer for the next announcement. It varies a little, so that nodes do not announce themselves at the
@@ -66,5 +90,38 @@ impl Membership {
         self.announce_epoch += 1;
         let percent = self.rng.random_range(90..=110);
         after(out, now, period * percent / 100, TimerKind::Announce { epoch: self.announce_epoch });
+    }
+
+    /// Answers a member that is down or has left. Its packet alone does not prove that it receives anything.
+    pub(super) fn answer_gone_member(&mut self, header: &Header<Identity>, now: Now, out: &mut Vec<Output>) {
+        let (member, addr) = (&header.src, header.src.addr);
+        let answer = match header.message {
+            _ if self.roster.get(addr).is_some_and(|known| known.state == MemberState::Left) => Message::TurnUndead,
+            Message::Ping(number) => {
+                // A ping in reply to each ping would never end.
+                self.recheck(addr, self.paths.is_receiving_stream(), now, out);
+                Message::Ack(number)
+            }
+            _ => Message::Ping(0),
+        };
+        self.send(addr, self.packet(member, answer, &[]), now, out);
+    }
+
+    /// Pings a member soon that is down here but may be alive.
+    pub(super) fn recheck(&mut self, addr: SocketAddr, is_by_stream: bool, now: Now, out: &mut Vec<Output>) {
+        *self.rechecks.entry(addr).or_default() |= is_by_stream;
+        self.arm_checks(now, out);
+    }
+
+    pub(super) fn send_rechecks(&mut self, now: Now, out: &mut Vec<Output>) {
+        for _ in 0..RECHECKS_AT_ONCE {
+            let Some((addr, is_by_stream)) = self.rechecks.pop_first() else { return };
+            let Some(known) = self.roster.get(addr).filter(|known| known.state == MemberState::Down) else { continue };
+            let ping = self.packet(&known.identity, Message::Ping(0), &[]);
+            if is_by_stream {
+                self.send_by_stream(addr, ping.clone(), out);
+            }
+            self.send(addr, ping, now, out);
+        }
     }
 }

@@ -1,33 +1,29 @@
-//! All members that this node knows, each with its state and the time of the last change.
+//! All members that this node knows, each with its state and its report.
 //!
-//! foca removes and renames members as its protocol needs it. The roster is what people and the rest of the node see.
-//! It is updated from foca's state after every step, so the two always agree on which members are alive.
+//! A change takes logarithmic time. It also updates the list of live members and the digests, so that no packet needs a pass
+//! over the roster.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
+use rand::Rng;
+use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
 
-use super::Identity;
-use crate::vocabulary::{MemberState, Now};
+use super::{Identity, VersionedReport};
+use crate::codec::encode;
+use crate::vocabulary::{MemberState, NodeReport, Now};
 
-/// How long a member that left or failed is listed. A failed one is also tried again for that long. Longer than foca
-/// remembers it, and than anybody is on holiday.
-const SHOW_GONE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+/// How long a member that left or failed is listed. A failed one is also tried again for that long.
+pub(super) const SHOW_GONE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
-/// The time since which a member has been away that a person told the cluster to forget. Of two times, the earlier one
-/// counts, so it spreads with the rosters.
-const FORGOTTEN: u64 = 0;
+/// The `since_ms` of a forgotten member. Of two times, the earlier one counts, so it spreads with the rosters.
+pub(super) const FORGOTTEN: u64 = 0;
 
-/// foca's name for a state.
-pub(super) fn to_foca(state: MemberState) -> foca::State {
-    match state {
-        MemberState::Alive => foca::State::Alive,
-        MemberState::Suspect => foca::State::Suspect,
-        MemberState::Down | MemberState::Left => foca::State::Down,
-    }
-}
+/// The number of parts of a [`RosterDigest`]. One difference among 2,000 members costs the transfer of about 60.
+const BUCKETS: usize = 32;
 
 /// One member of the roster.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,67 +32,127 @@ pub struct Member {
     pub identity: Identity,
     /// Its state, as far as this node knows.
     pub state: MemberState,
-    /// The time of the last change of its state, in milliseconds since 1970. 0 if a person told the cluster to forget it.
+    /// The time of the last change of its state, in milliseconds since 1970. 0 if it is forgotten.
     pub since_ms: u64,
     /// The same time by the monotonic clock.
-    since: Duration,
-    /// The number of its refutations in foca.
-    incarnation: foca::Incarnation,
+    pub(super) since: Duration,
+    /// The number of its refutations.
+    pub(super) incarnation: foca::Incarnation,
+    /// Whether the suspicion or verdict stays on this node, which may itself be the cause.
+    pub(super) is_private: bool,
+    pub(super) report: Option<Arc<VersionedReport>>,
 }
 
 impl Member {
-    /// Whether a person told the cluster to forget it.
+    /// A member that enters this state now.
+    pub(super) fn new(identity: Identity, incarnation: foca::Incarnation, state: MemberState, now: Now) -> Member {
+        Member { identity, state, since_ms: now.wall_ms, since: now.mono, incarnation, is_private: false, report: None }
+    }
+
+    /// Whether an operator told the cluster to forget it.
     pub fn is_forgotten(&self) -> bool {
         self.state == MemberState::Left && self.since_ms == FORGOTTEN
     }
 
-    /// The number of its refutations, as far as this node knows.
-    pub(super) fn incarnation(&self) -> foca::Incarnation {
-        self.incarnation
+    /// Its latest report. Nodes of protocol 5 have none.
+    pub fn report(&self) -> Option<&Arc<NodeReport>> {
+        self.report.as_ref()?.content()
     }
 }
 
-/// A member as nodes send it to each other when they exchange whole rosters.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct MemberRecord {
-    /// The identity of its latest run.
-    pub identity: Identity,
-    /// The number of its refutations (SWIM's incarnation).
-    pub incarnation: u16,
-    /// Its state, as far as the sender knows.
-    pub state: MemberState,
-    /// The time of the last change of its state, in milliseconds since 1970.
-    pub since_ms: u64,
+/// A summary of a roster. Two nodes exchange only the parts in which theirs differ.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct RosterDigest {
+    /// Over the live members with their reports, by bucket.
+    live: [u64; BUCKETS],
+    /// Over the members that failed or left.
+    gone: u64,
+}
+
+impl RosterDigest {
+    /// The hash of all parts.
+    pub fn total(&self) -> u64 {
+        self.live.iter().fold(self.gone, |total, part| total ^ part)
+    }
+
+    /// Adds a member, or removes one that was added.
+    pub(super) fn toggle(&mut self, member: &Member) {
+        let run = run_hash(&member.identity);
+        match member.state {
+            MemberState::Alive | MemberState::Suspect => {
+                self.live[bucket(member.identity.addr)] ^= run ^ member.report.as_ref().map_or(0, |it| it.hash());
+            }
+            MemberState::Down if !member.is_private => self.gone ^= run,
+            MemberState::Left if !member.is_forgotten() => self.gone ^= run.rotate_left(1),
+            MemberState::Down | MemberState::Left => {}
+        }
+    }
+
+    /// Whether the part with this member differs from that of another digest.
+    pub(super) fn differs_at(&self, other: &RosterDigest, member: &Member) -> bool {
+        let bucket = bucket(member.identity.addr);
+        self.live[bucket] != other.live[bucket] || !member.state.is_active() && self.gone != other.gone
+    }
+}
+
+/// A hash that is equal on all nodes.
+pub(super) fn hash(bytes: &[u8]) -> u64 {
+    u64::from_le_bytes(*blake3::hash(bytes).as_bytes().first_chunk().expect("32 bytes have 8"))
+}
+
+fn run_hash(identity: &Identity) -> u64 {
+    hash(&encode(identity))
+}
+
+fn bucket(addr: SocketAddr) -> usize {
+    let host = match addr {
+        SocketAddr::V4(addr) => u128::from(addr.ip().to_bits()),
+        SocketAddr::V6(addr) => addr.ip().to_bits(),
+    };
+    // A prime, so that addresses in steps of a power of two are spread too.
+    ((host % 65_521) as usize + usize::from(addr.port())) % BUCKETS
 }
 
 /// All known members except this node, by address.
 #[derive(Clone, Debug, Default)]
 pub struct Roster {
-    members: BTreeMap<SocketAddr, Member>,
-}
-
-/// A change of a member's state.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum MemberChange {
-    Up(Identity),
-    Down(Identity),
-    Left(Identity),
+    /// Each with its index in `live`, if it is there.
+    members: BTreeMap<SocketAddr, (Member, usize)>,
+    /// The addresses of the live members, in no order.
+    live: Vec<SocketAddr>,
+    /// The latest address of each name.
+    addresses: BTreeMap<String, SocketAddr>,
+    digest: RosterDigest,
+    /// Over the identities of the live members.
+    live_runs: u64,
+    /// The number of live members that know only protocol 5.
+    live_old: usize,
 }
 
 impl Roster {
     /// All known members except this node, by address.
     pub fn iter(&self) -> impl Iterator<Item = &Member> {
-        self.members.values()
+        self.members.values().map(|(member, _)| member)
     }
 
     /// The member at an address.
     pub fn get(&self, addr: SocketAddr) -> Option<&Member> {
-        self.members.get(&addr)
+        self.members.get(&addr).map(|(member, _)| member)
     }
 
     /// Members that are alive, by address.
     pub fn active(&self) -> impl Iterator<Item = &Member> {
         self.iter().filter(|member| member.state.is_active())
+    }
+
+    /// The number of members that are alive.
+    pub fn active_count(&self) -> usize {
+        self.live.len()
+    }
+
+    /// The addresses of up to `count` live members, chosen at random.
+    pub fn sample(&self, rng: &mut impl Rng, count: usize) -> Vec<SocketAddr> {
+        self.live.sample(rng, count).copied().collect()
     }
 
     /// The number of known members.
@@ -109,83 +165,72 @@ impl Roster {
         self.members.is_empty()
     }
 
-    /// Updates one member from foca's state. `left` is true if the member is known to have left on purpose.
-    pub(super) fn observe(
-        &mut self,
-        identity: &Identity,
-        state: foca::State,
-        incarnation: u16,
-        left: bool,
-        now: Now,
-    ) -> Option<MemberChange> {
-        let known = self.members.get_mut(&identity.addr);
-        let was_left = known.as_ref().is_some_and(|old| old.identity == *identity && old.state == MemberState::Left);
-        let state = match state {
-            foca::State::Alive => MemberState::Alive,
-            foca::State::Suspect => MemberState::Suspect,
-            foca::State::Down if left || was_left => MemberState::Left,
-            foca::State::Down => MemberState::Down,
-        };
-        let was_active = known.as_ref().is_some_and(|old| old.state.is_active());
-        let same_run = known.as_ref().is_some_and(|old| old.identity == *identity);
-        if let Some(old) = known {
-            old.incarnation = incarnation;
-            if same_run && old.state == state {
-                return None;
+    /// Whether the member at an address knows the messages of protocol 6.
+    pub fn is_extended(&self, addr: SocketAddr) -> bool {
+        self.get(addr).is_some_and(|member| member.identity.is_extended())
+    }
+
+    /// Whether a live member knows only protocol 5.
+    pub fn has_old_members(&self) -> bool {
+        self.live_old > 0
+    }
+
+    /// A hash of the live members and of this node. It is equal on nodes that find the same runs alive.
+    pub fn live_hash(&self, me: &Identity) -> u64 {
+        self.live_runs ^ run_hash(me)
+    }
+
+    /// The digest without this node.
+    pub(super) fn digest(&self) -> &RosterDigest {
+        &self.digest
+    }
+
+    /// The address at which a name was last seen.
+    pub(super) fn address_of(&self, name: &str) -> Option<SocketAddr> {
+        self.addresses.get(name).copied()
+    }
+
+    /// Adds a member, or replaces the one at its address.
+    pub(super) fn put(&mut self, member: Member) {
+        let addr = member.identity.addr;
+        self.remove(addr);
+        self.digest.toggle(&member);
+        let index = self.live.len();
+        if member.state.is_active() {
+            self.live.push(addr);
+            self.live_runs ^= run_hash(&member.identity);
+            self.live_old += usize::from(!member.identity.is_extended());
+        }
+        self.addresses.insert(member.identity.name.clone(), addr);
+        self.members.insert(addr, (member, index));
+    }
+
+    fn remove(&mut self, addr: SocketAddr) {
+        let Some((member, index)) = self.members.remove(&addr) else { return };
+        self.digest.toggle(&member);
+        if self.address_of(&member.identity.name) == Some(addr) {
+            self.addresses.remove(&member.identity.name);
+        }
+        if member.state.is_active() {
+            self.live.swap_remove(index);
+            self.live_runs ^= run_hash(&member.identity);
+            self.live_old -= usize::from(!member.identity.is_extended());
+            if let Some((_, moved)) = self.live.get(index).and_then(|moved| self.members.get_mut(moved)) {
+                *moved = index;
             }
-        }
-        let member = Member { identity: identity.clone(), state, since_ms: now.wall_ms, since: now.mono, incarnation };
-        self.members.insert(identity.addr, member);
-        match (was_active, state) {
-            (_, MemberState::Alive | MemberState::Suspect) if !was_active || !same_run => {
-                Some(MemberChange::Up(identity.clone()))
-            }
-            (_, MemberState::Left) => Some(MemberChange::Left(identity.clone())),
-            (true, MemberState::Down) => Some(MemberChange::Down(identity.clone())),
-            _ => None,
-        }
-    }
-
-    /// Whether this node already has the information in another node's record of a member.
-    pub(super) fn knows(&self, record: &MemberRecord) -> bool {
-        self.members.get(&record.identity.addr).is_some_and(|member| {
-            member.identity == record.identity
-                && member.state == record.state
-                && member.incarnation >= record.incarnation
-        })
-    }
-
-    /// Corrects the time since which a member has been in its state, if another node knows an earlier one.
-    pub(super) fn backdate(&mut self, record: &MemberRecord) {
-        if let Some(member) = self.members.get_mut(&record.identity.addr)
-            && member.identity == record.identity
-            && member.state == record.state
-        {
-            member.since_ms = member.since_ms.min(record.since_ms);
-        }
-    }
-
-    /// Records that a member that is away will not be missed any more. foca may have forgotten it long ago.
-    pub(super) fn forget(&mut self, addr: SocketAddr) {
-        if let Some(member) = self.members.get_mut(&addr).filter(|member| !member.state.is_active()) {
-            (member.state, member.since_ms) = (MemberState::Left, FORGOTTEN);
         }
     }
 
     /// Removes members that left or failed long ago.
-    pub(super) fn forget_long_gone(&mut self, now: Now) {
-        self.members.retain(|_, member| member.state.is_active() || now.mono.saturating_sub(member.since) < SHOW_GONE);
-    }
-
-    /// The roster for other nodes to import, with `me` included.
-    pub(super) fn export(&self, me: &Identity, since_ms: u64) -> Vec<MemberRecord> {
-        let myself = MemberRecord { identity: me.clone(), incarnation: 0, state: MemberState::Alive, since_ms };
-        let others = self.iter().map(|member| MemberRecord {
-            identity: member.identity.clone(),
-            incarnation: member.incarnation,
-            state: member.state,
-            since_ms: member.since_ms,
-        });
-        std::iter::once(myself).chain(others).collect()
+    pub(super) fn forget_long_gone(roster: &mut Arc<Roster>, now: Now) {
+        if roster.len() == roster.active_count() {
+            return;
+        }
+        let is_expired =
+            |member: &&Member| !member.state.is_active() && now.mono.saturating_sub(member.since) >= SHOW_GONE;
+        let expired: Vec<SocketAddr> = roster.iter().filter(is_expired).map(|member| member.identity.addr).collect();
+        for addr in expired {
+            Arc::make_mut(roster).remove(addr);
+        }
     }
 }

@@ -19,6 +19,13 @@ pub enum Output {
         /// At most [`super::MAX_PAYLOAD`] bytes.
         payload: Vec<u8>,
     },
+    /// Send a datagram over a stream. Only nodes of protocol 6 accept that.
+    Stream {
+        /// A gossip address.
+        to: SocketAddr,
+        /// As in a datagram.
+        payload: Vec<u8>,
+    },
     /// Call [`super::Membership::timer`] with this timer after `delay`. No timer may be dropped; late is allowed.
     After {
         /// Counted from now.
@@ -29,7 +36,12 @@ pub enum Output {
     /// A member is alive: it is new, it returned, or it restarted so quickly that nobody noticed.
     Up(Identity),
     /// A member failed.
-    Down(Identity),
+    Down {
+        /// The member.
+        member: Identity,
+        /// The evidence, with its witnesses.
+        reason: String,
+    },
     /// A member left on purpose. May follow [`Output::Down`] for the same run if the good-bye arrived late.
     Left(Identity),
     /// This node continues under a new generation, which must be saved.
@@ -63,11 +75,28 @@ pub(super) enum TimerKind {
     },
     /// Try seeds and missing members again. Only the latest of these timers counts.
     Announce { epoch: u64 },
+    /// Send a nack, unless the relayed probe has its ack.
+    Nack { origin: SocketAddr, probe: foca::ProbeNumber },
+    /// Advance the checks of suspects.
+    Checks,
+    /// Evaluate the test of a path.
+    PathTest { member: SocketAddr, number: u64 },
+    /// Send this node's report.
+    SpreadReport,
 }
 
 /// Sets a timer.
 pub(super) fn after(out: &mut Vec<Output>, now: Now, delay: Duration, kind: TimerKind) {
     out.push(Output::After { delay, timer: ProtocolTimer { due: now.mono + delay, put_off: false, kind } });
+}
+
+/// The requests of foca in one call, except its timers.
+#[derive(Default)]
+pub(super) struct FocaRequests {
+    /// Payloads with their destinations.
+    pub(super) sent: Vec<(SocketAddr, Vec<u8>)>,
+    /// The target of a new probe.
+    pub(super) probed: Option<(Identity, foca::TimerToken)>,
 }
 
 /// Collects foca's requests during one call.
@@ -76,29 +105,26 @@ pub(super) struct Collector<'a> {
     pub(super) now: Now,
     pub(super) health: Health,
     pub(super) instance: u64,
-    /// The member that was probed during this call.
-    pub(super) probed: Option<Identity>,
+    pub(super) requests: FocaRequests,
 }
 
 impl Runtime<Identity> for Collector<'_> {
-    fn notify(&mut self, notification: Notification<'_, Identity>) {
-        // Changes of members are read from foca's state after the call: see the roster.
-        if let Notification::Rejoin(identity) = notification {
-            self.out.push(Output::Renewed(identity.clone()));
-        }
-    }
+    /// The roster has made each change before foca hears of it.
+    fn notify(&mut self, _: Notification<'_, Identity>) {}
 
     fn send_to(&mut self, to: Identity, packet: &[u8]) {
-        self.out.push(Output::Send { to: to.addr, payload: swim_payload(packet) });
+        self.requests.sent.push((to.addr, swim_payload(packet)));
     }
 
     fn submit_after(&mut self, timer: foca::Timer<Identity>, delay: Duration) {
         let delay = match &timer {
-            foca::Timer::SendIndirectProbe { probed_id, .. } => {
-                self.probed = Some(probed_id.clone());
+            foca::Timer::SendIndirectProbe { probed_id, token } => {
+                self.requests.probed = Some((probed_id.clone(), *token));
                 self.health.stretch(delay)
             }
-            foca::Timer::ProbeRandomMember(_) | foca::Timer::ChangeSuspectToDown { .. } => self.health.stretch(delay),
+            foca::Timer::ProbeRandomMember(_) => self.health.stretch(delay),
+            // foca's timeout is fixed. See [`super::suspicion`].
+            foca::Timer::ChangeSuspectToDown { .. } => return,
             _ => delay,
         };
         after(self.out, self.now, delay, TimerKind::Foca { instance: self.instance, timer });

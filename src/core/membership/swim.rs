@@ -1,80 +1,68 @@
-//! [`Membership`] itself: foca, and the features around it that foca leaves to its users.
+//! [`Membership`] itself: its state, its inputs, and its calls into foca.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use foca::{Foca, NoCustomBroadcast};
+use foca::{Foca, Header, Message, NoCustomBroadcast};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::codec::{Packet, PacketCodec};
 use super::duplicates::Duplicates;
-use super::notice::{Notice, Payload};
-use super::roster::MemberChange;
-use super::roster::to_foca;
-use super::runtime::{Collector, TimerKind};
-use super::{Health, Identity, Malformed, Member, MemberRecord, Output, ProtocolTimer, Roster, Settings};
+use super::event_log::EventLog;
+use super::notice::{Notice, Payload, packet_payload};
+use super::paths::Paths;
+use super::probe::Probes;
+use super::runtime::{Collector, FocaRequests, TimerKind};
+use super::suspicion::Suspicions;
+use super::updates::Source;
+use super::{Health, Identity, Malformed, Member, Output, ProtocolTimer, Roster, Settings, VersionedReport};
+use crate::codec::encode;
 use crate::vocabulary::{MemberState, Now};
 
-/// The most records that are accepted from a roster. No cluster on one gossip network is as large.
-const MAX_RECORDS: usize = 10_000;
+/// Up to this many members, a node sends its own news to all. In a larger cluster the receivers forward it.
+const SEND_TO_ALL: usize = 64;
+/// The number of members that receive a node's own news in a larger cluster.
+const ORIGIN_FANOUT: usize = 16;
+/// The number of members that each receiver forwards it to. It then reaches 99 % of them.
+const FORWARD_FANOUT: usize = 5;
 
-/// The number of members that receive a good-bye directly, and that each of them forwards it to. The others learn of it
-/// from them.
-const GOODBYE_FANOUT: usize = 32;
-
-/// The id in the good-bye of a member that a person told the cluster to forget. No process has it, so older versions
-/// ignore the message.
-const NO_PROCESS: u64 = 0;
+pub(super) type Swim = Foca<Identity, PacketCodec, StdRng, NoCustomBroadcast>;
 
 /// The membership of one node.
 pub struct Membership {
-    pub(super) foca: Foca<Identity, PacketCodec, StdRng, NoCustomBroadcast>,
+    pub(super) foca: Swim,
+    /// Counts the instances of foca. Timers of an earlier instance are ignored.
+    pub(super) foca_count: u64,
     pub(super) settings: Settings,
-    pub(super) config: foca::Config,
     pub(super) rng: StdRng,
     /// Copied on write, while the node reads an earlier version.
     pub(super) roster: Arc<Roster>,
-    /// Counts the instances of foca. Timers of an earlier instance are ignored.
-    pub(super) foca_count: u64,
+    /// This node's incarnation, which foca does not expose.
+    pub(super) incarnation: foca::Incarnation,
+    pub(super) report: Option<Arc<VersionedReport>>,
+    pub(super) health: Health,
+    pub(super) probes: Probes,
+    pub(super) suspicions: Suspicions,
+    pub(super) paths: Paths,
     pub(super) duplicates: Duplicates,
-    /// foca's state of each member at the last update of the roster, in foca's order.
-    followed: Vec<Belief>,
-    health: Health,
-    /// The member that the current probe went to, until it answers.
-    unanswered: Option<Identity>,
-    /// Suspicions of this run with a lower incarnation than this are refuted.
-    refuted: u16,
+    pub(super) events: EventLog,
     pub(super) seeds: Vec<SocketAddr>,
     /// Addresses of members in an earlier run, until the roster has newer information.
     pub(super) saved_peers: Vec<SocketAddr>,
+    /// Members that are down here but may be alive, each with whether to ping it over a stream too.
+    pub(super) rechecks: BTreeMap<SocketAddr, bool>,
     /// The number of the announce timer that counts.
     pub(super) announce_epoch: u64,
-    /// Runs that are known to have ended on purpose. Used while foca is told about them.
-    goodbyes: BTreeSet<(SocketAddr, u64)>,
+    /// The number of announcements since a member was last alive.
+    pub(super) lonely_announcements: u32,
     /// Wall time of the first start.
-    started_ms: u64,
-    pub(super) alive: usize,
+    pub(super) started_ms: u64,
+    /// The number of live members that foca is configured for.
+    configured_for: usize,
     /// Whether this node has left. Then it does nothing more.
-    left: bool,
-}
-
-/// foca's state of one run of a member.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Belief {
-    addr: SocketAddr,
-    generation: u64,
-    id: u64,
-    state: foca::State,
-    incarnation: foca::Incarnation,
-}
-
-impl Belief {
-    fn of(member: &foca::Member<Identity>) -> Belief {
-        let Identity { addr, generation, id, .. } = *member.id();
-        Belief { addr, generation, id, state: member.state(), incarnation: member.incarnation() }
-    }
+    pub(super) left: bool,
 }
 
 impl Membership {
@@ -87,31 +75,32 @@ impl Membership {
         saved_peers: Vec<SocketAddr>,
         mut rng: StdRng,
     ) -> Membership {
-        let config = settings.config(1);
-        let foca = Foca::new(me, config.clone(), StdRng::from_seed(rng.random()), PacketCodec);
         Membership {
-            foca,
+            foca: Foca::new(me, settings.foca_config(1), StdRng::from_seed(rng.random()), PacketCodec),
+            foca_count: 0,
+            health: Health::new(settings.lifeguard),
             settings,
-            config,
             rng,
             roster: Arc::default(),
-            foca_count: 0,
+            incarnation: 0,
+            report: None,
+            probes: Probes::default(),
+            suspicions: Suspicions::default(),
+            paths: Paths::default(),
             duplicates: Duplicates::default(),
-            followed: Vec::new(),
-            health: Health::default(),
-            unanswered: None,
-            refuted: 0,
+            events: EventLog::default(),
             seeds,
             saved_peers,
+            rechecks: BTreeMap::new(),
             announce_epoch: 0,
-            goodbyes: BTreeSet::new(),
+            lonely_announcements: 0,
             started_ms: 0,
-            alive: 0,
+            configured_for: 0,
             left: false,
         }
     }
 
-    /// Begins: announces this node to seeds and saved peers, and repeats that until a member is alive.
+    /// Announces this node to seeds and saved peers, and repeats that until a member is alive.
     pub fn start(&mut self, now: Now, out: &mut Vec<Output>) {
         self.started_ms = now.wall_ms;
         self.announce(now, out);
@@ -128,13 +117,13 @@ impl Membership {
         if self.left {
             return Ok(());
         }
-        match Payload::parse(payload)? {
-            Payload::Swim(_) if self.duplicate().is_some() => {}
-            Payload::Swim(packet) => self.receive_packet(from, packet, now, out)?,
+        let result = match Payload::parse(payload)? {
+            Payload::Swim(_) if self.duplicate().is_some() => Ok(()),
+            Payload::Swim(packet) => self.receive_packet(from, Packet::parse(packet)?, now, out),
             Payload::Notice(notice) => self.receive_notice(from, notice, now, out),
-        }
-        self.follow_foca(now, out);
-        Ok(())
+        };
+        self.follow_size(now, out);
+        result
     }
 
     /// Handles a timer that is due.
@@ -149,54 +138,14 @@ impl Membership {
         }
         match timer.kind {
             TimerKind::Announce { epoch } if epoch == self.announce_epoch => self.announce(now, out),
-            TimerKind::Announce { .. } => {}
-            TimerKind::Foca { instance, .. } if instance != self.foca_count => {}
-            TimerKind::Foca { timer, .. } => {
-                if matches!(timer, foca::Timer::ProbeRandomMember(_)) && self.unanswered.take().is_some() {
-                    self.health.probe_missed();
-                }
-                // These errors mean that a probe cycle was interrupted, as after a pause of the process. foca recovers
-                // by itself.
-                if let Err(error) = self.with_foca(now, out, |foca, runtime| foca.handle_timer(timer, runtime)) {
-                    tracing::debug!(%error, "timer");
-                }
-            }
+            TimerKind::Foca { instance, timer } if instance == self.foca_count => self.on_foca_timer(timer, now, out),
+            TimerKind::Announce { .. } | TimerKind::Foca { .. } => {}
+            TimerKind::Nack { origin, probe } => self.on_nack_timer(origin, probe, now, out),
+            TimerKind::Checks => self.on_checks_timer(now.mono.saturating_sub(timer.due), now, out),
+            TimerKind::PathTest { member, number } => self.on_path_timer(member, number, now, out),
+            TimerKind::SpreadReport => self.spread_report(now, out),
         }
-        self.follow_foca(now, out);
-    }
-
-    /// Adds the roster of another member to this node's own.
-    pub fn import(&mut self, roster: Vec<MemberRecord>, now: Now, out: &mut Vec<Output>) {
-        if self.left || self.duplicate().is_some() {
-            return;
-        }
-        let me = self.me().clone();
-        let mut records = roster;
-        records.truncate(MAX_RECORDS);
-        // Other members send news about this node's own address directly to it, in notices and packets.
-        records.retain(|record| record.identity.addr != me.addr && !record.identity.is_unknown());
-        for record in records.iter().filter(|record| record.state == MemberState::Left) {
-            self.goodbyes.insert((record.identity.addr, record.identity.generation));
-        }
-        // foca searches all members for each of these records.
-        let updates: Vec<_> = records
-            .iter()
-            .filter(|record| !self.roster.knows(record))
-            .map(|record| foca::Member::new(record.identity.clone(), record.incarnation, to_foca(record.state)))
-            .collect();
-        self.apply(updates, now, out);
-        self.follow_foca(now, out);
-        for record in &records {
-            Arc::make_mut(&mut self.roster).backdate(record);
-        }
-    }
-
-    /// The whole roster for another member to import, with this node included.
-    pub fn export(&self) -> Vec<MemberRecord> {
-        if self.duplicate().is_some() {
-            return Vec::new();
-        }
-        self.roster.export(self.me(), self.started_ms)
+        self.follow_size(now, out);
     }
 
     /// Replaces the seeds, such as when their names resolve to other addresses. A node that is alone tries new ones at
@@ -204,37 +153,9 @@ impl Membership {
     pub fn set_seeds(&mut self, seeds: Vec<SocketAddr>, now: Now, out: &mut Vec<Output>) {
         let news = seeds.iter().any(|seed| !self.seeds.contains(seed));
         self.seeds = seeds;
-        if news && self.alive == 0 && !self.left {
+        if news && self.alive_count() == 0 && !self.left {
             self.announce(now, out);
         }
-    }
-
-    /// Sends a good-bye to other members. From then on this node answers nothing.
-    pub fn leave(&mut self, now: Now, out: &mut Vec<Output>) {
-        if self.left {
-            return;
-        }
-        self.left = true;
-        self.say_goodbye(now, out);
-    }
-
-    pub(super) fn say_goodbye(&mut self, now: Now, out: &mut Vec<Output>) {
-        self.spread_goodbye(&self.me().clone(), out);
-        if let Err(error) = self.with_foca(now, out, |foca, runtime| foca.leave_cluster(runtime)) {
-            tracing::debug!(%error, "leave");
-        }
-    }
-
-    /// Ends the search for a member that is away, on all nodes: nobody misses it any more. Returns whether there is one
-    /// of this name.
-    pub fn forget(&mut self, name: &str, now: Now, out: &mut Vec<Output>) -> bool {
-        let is_gone =
-            |member: &&Member| member.identity.name == name && !member.state.is_active() && !member.is_forgotten();
-        let gone: Vec<Identity> = self.roster.iter().filter(is_gone).map(|member| member.identity.clone()).collect();
-        for identity in &gone {
-            self.receive_farewell(&Identity { id: NO_PROCESS, ..identity.clone() }, now, out);
-        }
-        !gone.is_empty()
     }
 
     /// All known members except this node.
@@ -249,7 +170,7 @@ impl Membership {
 
     /// The number of members that are alive, without this node.
     pub fn alive_count(&self) -> usize {
-        self.alive
+        self.roster.active_count()
     }
 
     /// The identity of this node's present run.
@@ -262,200 +183,187 @@ impl Membership {
         self.health
     }
 
+    /// Applies the updates of a packet to the roster, and passes its message to foca.
     fn receive_packet(
         &mut self,
         from: SocketAddr,
-        bytes: &[u8],
+        packet: Packet,
         now: Now,
         out: &mut Vec<Output>,
     ) -> Result<(), Malformed> {
-        let packet = Packet::parse(bytes)?;
-        if !self.admit(from, &packet.header, now, out) {
+        let Packet { mut header, updates } = packet;
+        if !self.admit(from, &header, now, out) {
             return Ok(());
         }
-        self.watch(&packet);
-        let addressed = self.readdress(&packet, bytes);
-        let bytes = addressed.as_deref().unwrap_or(bytes);
-        self.with_foca(now, out, |foca, runtime| foca.handle_data(bytes, runtime))
-            .map_err(|error| Malformed(error.to_string()))
+        let sender = header.src.addr;
+        self.learn_from_header(&header, now, out);
+        let is_live = self.is_live(sender);
+        let source = if header.message == Message::Feed { Source::List(sender) } else { Source::Gossip(sender) };
+        for update in updates {
+            // A member that is down here has outdated information, but its suspicion of this node needs a refutation.
+            if is_live || update.id() == self.me() {
+                self.learn(&update, source, now, out);
+            }
+        }
+        if header.message == Message::TurnUndead {
+            if header.dst == *self.me() {
+                self.renew(now, out);
+            }
+        } else if !self.is_live(sender) {
+            self.answer_gone_member(&header, now, out);
+        } else {
+            self.watch_probes(&header, now, out);
+            // The sender may know an earlier run of this node, or only its address.
+            header.dst = self.me().clone();
+            return self.pass_to_foca(&header, now, out);
+        }
+        Ok(())
     }
 
-    fn receive_notice(&mut self, from: SocketAddr, notice: Notice, now: Now, out: &mut Vec<Output>) {
+    pub(super) fn pass_to_foca(
+        &mut self,
+        header: &Header<Identity>,
+        now: Now,
+        out: &mut Vec<Output>,
+    ) -> Result<(), Malformed> {
+        let bytes = encode(header);
+        let (result, _) = self.with_foca(now, out, |foca, runtime| foca.handle_data(&bytes, runtime));
+        result.map_err(|error| Malformed(error.to_string()))
+    }
+
+    fn receive_notice(
+        &mut self,
+        from: SocketAddr,
+        notice: Notice,
+        now: Now,
+        out: &mut Vec<Output>,
+    ) -> Result<(), Malformed> {
         match notice {
-            Notice::Goodbye(identity) if identity.id == NO_PROCESS => self.receive_farewell(&identity, now, out),
-            Notice::Goodbye(identity) => self.receive_goodbye(identity, now, out),
+            Notice::Goodbye(identity) => self.receive_goodbye(&identity, now, out),
             Notice::Identify { question } => self.identify(question, from, out),
             Notice::Identified { question, identity } => self.on_identified(question, identity, now, out),
             Notice::Outdated { last } => self.exceed(&last, now, out),
+            Notice::Nack { probe } => self.receive_nack(probe, now),
+            Notice::Witness(testimony) => self.receive_testimony(testimony, now, out),
+            Notice::Report(report) => return self.receive_report(report, now, out),
+            Notice::Echo(echo) => self.receive_echo(from, echo, now, out),
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_live(&self, addr: SocketAddr) -> bool {
+        self.roster.get(addr).is_some_and(|member| member.state.is_active())
+    }
+
+    /// The name of the member at an address, or else the address.
+    pub(super) fn name_of(&self, addr: SocketAddr) -> String {
+        let me = Some(self.me()).filter(|me| me.addr == addr);
+        let identity = me.or_else(|| self.roster.get(addr).map(|member| &member.identity));
+        identity.map_or_else(|| addr.to_string(), |identity| identity.name.clone())
+    }
+
+    /// Changes the member at an address.
+    pub(super) fn change(&mut self, addr: SocketAddr, change: impl FnOnce(&mut Member)) {
+        if let Some(mut member) = self.roster.get(addr).cloned() {
+            change(&mut member);
+            Arc::make_mut(&mut self.roster).put(member);
         }
     }
 
-    /// Marks a member as forgotten, and forwards that if it was news. Nodes that know it only as failed, also those of
-    /// older versions, first get its good-bye.
-    fn receive_farewell(&mut self, farewell: &Identity, now: Now, out: &mut Vec<Output>) {
-        let is_meant = |known: &&Member| {
-            known.identity.generation == farewell.generation && !known.state.is_active() && !known.is_forgotten()
-        };
-        let Some(known) = self.roster.get(farewell.addr).filter(is_meant) else { return };
-        self.receive_goodbye(known.identity.clone(), now, out);
-        self.follow_foca(now, out);
-        Arc::make_mut(&mut self.roster).forget(farewell.addr);
-        self.spread_goodbye(farewell, out);
+    /// This node as the others list it.
+    pub(super) fn as_member(&self) -> Member {
+        let started = Now { mono: Default::default(), wall_ms: self.started_ms };
+        let member = Member::new(self.me().clone(), self.incarnation, MemberState::Alive, started);
+        Member { report: self.report.clone(), ..member }
     }
 
-    /// Marks a member as having left on purpose. A node forwards the good-bye if it was news to it.
-    fn receive_goodbye(&mut self, identity: Identity, now: Now, out: &mut Vec<Output>) {
-        let news = |known: &Member| known.identity == identity && known.state != MemberState::Left;
-        if !self.roster.get(identity.addr).is_some_and(news) {
-            return;
-        }
-        self.goodbyes.insert((identity.addr, identity.generation));
-        self.spread_goodbye(&identity, out);
-        self.apply(vec![foca::Member::down(identity)], now, out);
+    /// A packet in foca's format that foca does not send itself.
+    pub(super) fn packet(
+        &self,
+        to: &Identity,
+        message: Message<Identity>,
+        updates: &[foca::Member<Identity>],
+    ) -> Vec<u8> {
+        let header = Header { src: self.me().clone(), src_incarnation: self.incarnation, dst: to.clone(), message };
+        packet_payload(&header, updates)
     }
 
-    fn spread_goodbye(&mut self, identity: &Identity, out: &mut Vec<Output>) {
-        let addresses = self.roster.active().map(|member| member.identity.addr);
-        let mut hearers: Vec<SocketAddr> = addresses.filter(|&addr| addr != identity.addr).collect();
-        self.choose(&mut hearers, GOODBYE_FANOUT);
-        let payload = Notice::Goodbye(identity.clone()).payload();
-        out.extend(hearers.into_iter().map(|to| Output::Send { to, payload: payload.clone() }));
+    /// Sends a notice of protocol 6 on its way to all members.
+    pub(super) fn spread(&mut self, notice: &Notice, now: Now, out: &mut Vec<Output>) {
+        let count = if self.alive_count() <= SEND_TO_ALL { SEND_TO_ALL } else { ORIGIN_FANOUT };
+        self.send_to_some(count, notice, now, out);
     }
 
-    /// Keeps `count` of the items, chosen at random.
-    pub(super) fn choose<T>(&mut self, items: &mut Vec<T>, count: usize) {
-        for place in 0..count.min(items.len()) {
-            let chosen = self.rng.random_range(place..items.len());
-            items.swap(place, chosen);
-        }
-        items.truncate(count);
-    }
-
-    /// Looks in a packet for signs of this node's own health: answers to its probes, and suspicions of it.
-    fn watch(&mut self, packet: &Packet) {
-        let header = &packet.header;
-        let answered = match &header.message {
-            foca::Message::Ack(_) => Some(&header.src),
-            foca::Message::ForwardedAck { origin, .. } => Some(origin),
-            _ => None,
-        };
-        if answered.is_some() && answered == self.unanswered.as_ref() {
-            self.unanswered = None;
-            self.health.probe_answered();
-        }
-        let me = self.foca.identity();
-        let suspected = packet
-            .updates
-            .iter()
-            .filter(|update| update.id() == me && update.state() == foca::State::Suspect)
-            .map(|update| update.incarnation())
-            .max();
-        if let Some(incarnation) = suspected
-            && incarnation >= self.refuted
-        {
-            self.refuted = incarnation.saturating_add(1);
-            self.health.suspected();
+    /// Forwards a notice that was news to this node.
+    pub(super) fn forward(&mut self, notice: &Notice, now: Now, out: &mut Vec<Output>) {
+        if self.alive_count() > SEND_TO_ALL {
+            self.send_to_some(FORWARD_FANOUT, notice, now, out);
         }
     }
 
-    /// Detects that this process was stopped for a while. Answers may then be waiting in the socket although the timers
-    /// that judge them are due. Returns how long to postpone the timer; each timer is postponed once.
-    fn stalled(&mut self, timer: &ProtocolTimer, now: Now) -> Option<std::time::Duration> {
-        let lateness = now.mono.saturating_sub(timer.due);
-        if timer.put_off || lateness <= self.settings.probe_rtt {
-            return None;
-        }
-        match &timer.kind {
-            TimerKind::Foca { timer: foca::Timer::SendIndirectProbe { .. }, .. } => Some(self.settings.probe_rtt),
-            TimerKind::Foca { timer: foca::Timer::ProbeRandomMember(_), .. } => {
-                self.health.timer_late();
-                Some(self.settings.probe_period)
+    fn send_to_some(&mut self, count: usize, notice: &Notice, now: Now, out: &mut Vec<Output>) {
+        let payload = notice.payload();
+        for to in self.roster.sample(&mut self.rng, count) {
+            if self.roster.is_extended(to) {
+                self.send(to, payload.clone(), now, out);
             }
-            TimerKind::Foca { timer: foca::Timer::ChangeSuspectToDown { .. }, .. } => Some(self.settings.probe_period),
-            _ => None,
         }
     }
 
-    pub(super) fn apply(&mut self, updates: Vec<foca::Member<Identity>>, now: Now, out: &mut Vec<Output>) {
-        let applied = self.with_foca(now, out, |foca, runtime| foca.apply_many(updates.into_iter(), true, runtime));
-        if let Err(error) = applied {
-            tracing::warn!(%error, "members could not be encoded for gossip");
+    /// Passes an update to foca, which gossips it if `is_spread`.
+    pub(super) fn apply(&mut self, update: foca::Member<Identity>, is_spread: bool, now: Now, out: &mut Vec<Output>) {
+        let gone = (update.state() == foca::State::Down).then(|| update.id().clone());
+        let (result, _) = self.with_foca(now, out, |foca, runtime| {
+            foca.apply_many(std::iter::once(update), is_spread, &mut *runtime)?;
+            // In foca a member that is down never returns without a new generation.
+            gone.map_or(Ok(()), |gone| foca.handle_timer(foca::Timer::RemoveDown(gone), runtime))
+        });
+        if let Err(error) = result {
+            tracing::debug!(%error, "update");
         }
     }
 
-    /// Calls foca and collects its requests.
+    /// Calls foca and carries out its requests. Returns them too.
     pub(super) fn with_foca<R>(
         &mut self,
         now: Now,
         out: &mut Vec<Output>,
-        call: impl FnOnce(&mut Foca<Identity, PacketCodec, StdRng, NoCustomBroadcast>, &mut Collector<'_>) -> R,
-    ) -> R {
-        let generation = self.foca.identity().generation;
-        let mut runtime = Collector { out, now, health: self.health, instance: self.foca_count, probed: None };
+        call: impl FnOnce(&mut Swim, &mut Collector<'_>) -> R,
+    ) -> (R, FocaRequests) {
+        let generation = self.me().generation;
+        let requests = FocaRequests::default();
+        let mut runtime = Collector { out, now, health: self.health, instance: self.foca_count, requests };
         let result = call(&mut self.foca, &mut runtime);
-        if let Some(probed) = runtime.probed {
-            self.unanswered = Some(probed);
+        let requests = runtime.requests;
+        for (to, payload) in &requests.sent {
+            self.send(*to, payload.clone(), now, out);
         }
-        if self.foca.identity().generation != generation {
-            self.refuted = 0;
+        if self.me().generation != generation {
+            self.incarnation = 0;
+            self.probes.cancel();
+            out.push(Output::Renewed(self.me().clone()));
         }
-        result
-    }
-
-    /// Updates the roster and the settings from foca's present state.
-    fn follow_foca(&mut self, now: Now, out: &mut Vec<Output>) {
-        let me = self.foca.identity();
-        let (mut changes, mut count) = (Vec::new(), 0);
-        for member in self.foca.iter_membership_state().filter(|member| member.id().addr != me.addr) {
-            let identity = member.id();
-            let left = self.goodbyes.contains(&(identity.addr, identity.generation));
-            let belief = Belief::of(member);
-            // After most messages, most members are unchanged and in the same place.
-            let is_known = self.followed.get(count) == Some(&belief);
-            match self.followed.get_mut(count) {
-                Some(place) => *place = belief,
-                None => self.followed.push(belief),
-            }
-            count += 1;
-            if left || !is_known {
-                let roster = Arc::make_mut(&mut self.roster);
-                changes.extend(roster.observe(identity, member.state(), member.incarnation(), left, now));
-            }
-        }
-        self.followed.truncate(count);
-        self.goodbyes.clear();
-        for change in changes {
-            match change {
-                MemberChange::Up(identity) => {
-                    self.saved_peers.retain(|&addr| addr != identity.addr);
-                    self.compare_name(&identity, out);
-                    out.push(Output::Up(identity));
-                }
-                MemberChange::Down(identity) => out.push(Output::Down(identity)),
-                MemberChange::Left(identity) => {
-                    self.saved_peers.retain(|&addr| addr != identity.addr);
-                    out.push(Output::Left(identity));
-                }
-            }
-        }
-        self.follow_size(now, out);
+        (result, requests)
     }
 
     /// Adapts the settings to the number of live members.
-    fn follow_size(&mut self, now: Now, out: &mut Vec<Output>) {
-        let alive = self.foca.num_members();
-        if alive == self.alive {
+    pub(super) fn follow_size(&mut self, now: Now, out: &mut Vec<Output>) {
+        let alive = self.alive_count();
+        let before = std::mem::replace(&mut self.configured_for, alive);
+        if alive == before {
             return;
         }
         if alive == 0 {
             out.push(Output::Idle);
+            self.probes.cancel();
             // The present timer is set for longer than a node that is alone should wait.
             self.arm_announce(now, self.settings.announce_period_alone, out);
+        } else if before == 0 {
+            self.lonely_announcements = 0;
+            self.spread_report_after_joining(now, out);
         }
-        self.alive = alive;
-        self.config = self.settings.config(alive + 1);
-        if let Err(error) = self.foca.set_config(self.config.clone()) {
-            tracing::warn!(%error, "settings stay as they were for a cluster of another size");
+        if let Err(error) = self.foca.set_config(self.settings.foca_config(alive + 1)) {
+            tracing::debug!(%error, "settings");
         }
     }
 }

@@ -1,5 +1,8 @@
 //! Many memberships in one deterministic network with a virtual clock.
 
+mod reports;
+mod verdicts;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -8,7 +11,7 @@ use foca::{Header, Message};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use super::duplicates::forged;
+use super::notice::packet_payload;
 use super::*;
 use crate::vocabulary::{MemberState, Now};
 
@@ -50,6 +53,18 @@ fn addr(index: usize) -> SocketAddr {
     SocketAddr::from(([10, 0, (index >> 8) as u8, index as u8], 7946))
 }
 
+fn assert_foca_has_the_live_members(membership: &Membership) {
+    let mut in_foca: Vec<_> = membership.foca.iter_membership_state().map(|it| (it.id(), it.incarnation())).collect();
+    in_foca.sort_by_key(|(identity, _)| identity.addr);
+    let live: Vec<_> = membership.roster().active().map(|member| (&member.identity, member.incarnation)).collect();
+    assert!(membership.left || in_foca == live, "{in_foca:?} against {live:?}");
+}
+
+/// The whole roster of a node.
+fn export(membership: &Membership) -> Vec<MemberEntry> {
+    membership.export(&RosterDigest::default())
+}
+
 impl Net {
     fn new(seed: u64) -> Net {
         Net {
@@ -85,7 +100,7 @@ impl Net {
     }
 
     fn boot(&mut self, index: usize, name: &str, generation: u64, seeds: Vec<SocketAddr>, peers: Vec<SocketAddr>) {
-        let id = self.rng.random();
+        let id = process_id(self.rng.random());
         let rng = StdRng::from_seed(self.rng.random());
         let me = Identity::new(self.nodes[index].addr, generation, name, id).unwrap();
         let mut membership = Membership::new(me, Settings::default(), seeds, peers, rng);
@@ -118,6 +133,8 @@ impl Net {
                         self.push(delay, Item::Datagram { from, to, payload });
                     }
                 }
+                // The simulator has streams. These tests show that membership works without them.
+                Output::Stream { .. } => {}
                 Output::After { delay, timer } => self.push(delay, Item::Timer { node: index, run, timer }),
                 other => {
                     self.log.push(format!("{:?} {index} {other:?}", self.now));
@@ -155,6 +172,7 @@ impl Net {
                 membership.receive(datagram.unwrap(), &payload, now, &mut out).expect("peers send nothing malformed");
             }
         }
+        assert_foca_has_the_live_members(membership);
         self.perform(index, out);
         true
     }
@@ -254,7 +272,7 @@ fn all_find_each_other_from_one_seed() {
         net.run_for(60 * SECOND);
         assert!(net.agreed(), "and stay so");
         for slot in &net.nodes {
-            assert!(!slot.outputs.iter().any(|output| matches!(output, Output::Down(_) | Output::Duplicate(_))));
+            assert!(!slot.outputs.iter().any(|output| matches!(output, Output::Down { .. } | Output::Duplicate(_))));
         }
     }
 }
@@ -298,7 +316,7 @@ fn a_partition_heals_though_both_sides_hold_each_other_down() {
         net.group = vec![0; 6];
         net.run_until("all see all again", 60 * SECOND, Net::agreed);
         let renewed = net.live().filter(|(_, membership)| membership.me().generation > 1_800_000_000_000).count();
-        assert!(renewed > 0, "a run that was declared down is over");
+        assert_eq!(renewed, 0, "a refutation is enough");
         net.run_for(60 * SECOND);
         assert!(net.agreed());
     }
@@ -472,13 +490,13 @@ fn a_roster_carries_whole_clusters_and_those_that_are_gone() {
     net.kill(3);
     net.call(4, |membership, now, out| membership.leave(now, out));
     net.run_for(30 * SECOND);
-    let roster = net.nodes[0].membership.as_ref().unwrap().export();
+    let roster = export(net.nodes[0].membership.as_ref().unwrap());
     assert_eq!(roster.len(), 5);
-    let since = roster.iter().find(|record| record.identity.name == "node-3").unwrap().since_ms;
+    let since = roster.iter().find(|entry| entry.record.identity.name == "node-3").unwrap().record.since_ms;
 
     net.run_for(30 * SECOND);
     let new = net.add(addr(9), "new", vec![]);
-    net.call(new, |membership, now, out| membership.import(roster, now, out));
+    net.call(new, |membership, now, out| membership.import(roster, now, out).unwrap());
     let member = net.nodes[new].membership.as_ref().unwrap().roster().get(addr(4)).unwrap().clone();
     assert_eq!((member.state, member.since_ms), (MemberState::Down, since));
     assert_eq!(net.state(4, new), Some(MemberState::Left));
@@ -496,7 +514,7 @@ fn a_node_that_was_stopped_for_a_while_accuses_nobody() {
         net.run_for(30 * SECOND);
         assert!(net.agreed());
         for (index, slot) in net.nodes.iter().enumerate() {
-            let downs = slot.outputs.iter().filter(|output| matches!(output, Output::Down(_)));
+            let downs = slot.outputs.iter().filter(|output| matches!(output, Output::Down { .. }));
             assert_eq!(downs.count(), 0, "seed {seed}, node {index}: {:?}", net.log);
         }
     }
@@ -588,7 +606,7 @@ fn after_leaving_a_node_is_silent() {
     assert!(pending > 0);
     let me = net.nodes[1].membership.as_ref().unwrap().me().clone();
     let src = net.nodes[0].membership.as_ref().unwrap().me().clone();
-    let ping = forged(&Header { src, src_incarnation: 0, dst: me.clone(), message: Message::TurnUndead });
+    let ping = packet_payload(&Header { src, src_incarnation: 0, dst: me.clone(), message: Message::TurnUndead }, &[]);
     let mut out = Vec::new();
     let clock = net.clock();
     let left = net.nodes[1].membership.as_mut().unwrap();
@@ -603,7 +621,7 @@ fn garbage_is_malformed_and_changes_nothing() {
     net.run_until("both", 10 * SECOND, Net::agreed);
     let clock = net.clock();
     let mut rng = StdRng::seed_from_u64(1);
-    let before = net.nodes[0].membership.as_ref().unwrap().export();
+    let before = export(net.nodes[0].membership.as_ref().unwrap());
     let membership = net.nodes[0].membership.as_mut().unwrap();
     for _ in 0..20_000 {
         let len = rng.random_range(0..64);
@@ -614,7 +632,7 @@ fn garbage_is_malformed_and_changes_nothing() {
         let _ = membership.receive(addr(2), &bytes, clock, &mut Vec::new());
     }
     assert!(membership.receive(addr(2), &[], clock, &mut Vec::new()).is_err());
-    assert_eq!(membership.export(), before);
+    assert_eq!(export(membership), before);
 }
 
 #[test]
@@ -629,7 +647,7 @@ fn a_member_that_left_is_missed_on_all_nodes_until_it_is_forgotten_there() {
         net.run_until("down", 20 * SECOND, |net| (0..3).all(|at| net.state(3, at) == Some(MemberState::Down)));
         let is_missed = |net: &Net, of: usize, at: usize| {
             let roster = net.nodes[at].membership.as_ref().unwrap().roster();
-            !roster.get(addr(of + 1)).unwrap().is_forgotten()
+            roster.get(addr(of + 1)).is_some_and(|member| !member.is_forgotten())
         };
         assert!((0..3).all(|at| is_missed(&net, 4, at) && is_missed(&net, 3, at)));
         for name in ["node-3", "node-4"] {
@@ -639,9 +657,9 @@ fn a_member_that_left_is_missed_on_all_nodes_until_it_is_forgotten_there() {
         net.call(1, |membership, now, out| assert!(!membership.forget("node-4", now, out)));
 
         // A member that hears of it later does not miss it either, and one that returns is a member like any other.
-        let roster = net.nodes[0].membership.as_ref().unwrap().export();
+        let roster = export(net.nodes[0].membership.as_ref().unwrap());
         let new = net.add(addr(9), "new", vec![]);
-        net.call(new, |membership, now, out| membership.import(roster, now, out));
+        net.call(new, |membership, now, out| membership.import(roster, now, out).unwrap());
         assert!(!is_missed(&net, 4, new));
         net.boot(4, "node-4", net.clock().wall_ms, vec![addr(1)], vec![]);
         net.run_until("all see it", 30 * SECOND, Net::agreed);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::version_search::{SearchResult, VersionSearch};
 use super::{Applied, Command, CommandError, NoVersion};
 use crate::replica::{FoundVersion, Write};
-use crate::vocabulary::{Inquiry, Reply};
+use crate::vocabulary::{Inquiry, NodeReport, Reply};
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// Identifies a command until [`Effect::Done`], an inquiry until [`Effect::Inquired`], or a search for a version until
@@ -110,6 +110,8 @@ pub enum Event {
     Files(Vec<Zone>),
     /// The names of the seeds were resolved again. These are their gossip addresses.
     Seeds(Vec<SocketAddr>),
+    /// The present facts about this node, for its members.
+    Report(Box<NodeReport>),
     /// The daemon is about to stop, so the node leaves the cluster.
     Leave,
 }
@@ -122,6 +124,13 @@ pub enum Effect {
         /// A gossip address.
         to: SocketAddr,
         /// The plain payload, small enough for one packet once sealed.
+        payload: Vec<u8>,
+    },
+    /// Send a datagram over a stream, because UDP does not or may not work. It arrives as [`Event::Datagram`], or is lost.
+    SendByStream {
+        /// A gossip address.
+        to: SocketAddr,
+        /// The plain payload.
         payload: Vec<u8>,
     },
     /// Send a request over a stream and report back with [`Event::Response`], within [`super::REQUEST_TIMEOUT`].

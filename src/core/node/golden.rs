@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 
 use super::wire::*;
 use crate::codec::golden::{Golden, variants};
-use crate::membership::{Identity, MemberRecord};
+use crate::membership::{Identity, MemberEntry, MemberRecord, StreamDemand};
 use crate::replica::{
-    ActorId, Batch, Digest, Dot, EditOrigin, EditSource, Hlc, IncarnationId, SoaChange, Summary, VersionName,
+    ActorId, Batch, DepsBase, Digest, Dot, EditOrigin, EditSource, Hlc, IncarnationId, SoaChange, Summary, VersionName,
     VersionVector,
 };
 use crate::vocabulary::{Inquiry, MemberState, Reply};
@@ -71,6 +71,15 @@ fn the_golden_datagrams() {
         Ask { from: here(), id: 300, inquiry: Inquiry::Health },
         Answer { from: here(), id: 300, reply: Some(Reply::Flushed(7)) },
     });
+    let short = ShortBatch { base: DepsBase { batch: Some(enclosed().dot), hash: [7; 8] }, batch: enclosed() };
+    let census = Census { gossip: gossip.clone(), roster: 300, live: 301, serving: Serving::All };
+    variants!(golden, Serving { Unknown, All, These(vec![1, 2]) });
+    variants!(golden, Extension {
+        Rumour(gossip.clone(), vec![short]),
+        Census(census.clone()),
+        Tunnel { from: here(), demand: Some(StreamDemand::Host), datagram: vec![1, 2, 3] },
+    });
+    golden.bytes("a datagram with an Extension", &extension_datagram(&Extension::Census(census)));
     golden.bytes("a datagram of membership", &membership_datagram(b"payload"));
     golden.bytes("a datagram with Gossip", &gossip_datagram(&gossip));
     golden.bytes("a datagram with a Confirmation", &confirmation_datagram(&asked));
@@ -94,6 +103,7 @@ fn the_golden_requests_and_responses() {
             wanted: VersionName { serial: 2_026_010_100, hash: [7; 8] },
             known: vec![[8; 8]],
         },
+        Members(Box::default()),
     });
     variants!(golden, Pulled {
         Batches { batches: vec![enclosed()], points: vec![POINT] },
@@ -111,6 +121,7 @@ fn the_golden_requests_and_responses() {
         Reply(Reply::Flushed(7)),
         Version(vec![1, 2, 3]),
         NoVersion { pruned: true },
+        Members(roster().into_iter().map(|record| MemberEntry { record, report: None }).collect()),
     });
     golden.check();
 }

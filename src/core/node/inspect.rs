@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use super::CommandError;
 use super::node::Node;
+use super::{CommandError, View};
 use crate::replica::{IncarnationId, LiveStatement, Shadowed, Standing, ZoneReplica};
+use crate::vocabulary::MemberEvent;
 use crate::zone::{Name, Rdata, Record, Zone};
 
 /// The most records in one answer about a whole zone. For a larger zone, ask about single names.
@@ -31,6 +32,12 @@ pub enum Inspection {
         /// The incarnation in hex, or enough of its first digits.
         id: String,
     },
+    /// The member event log.
+    MemberEvents,
+    /// The view without its zones, which can be many.
+    Members,
+    /// The node's problems and warnings alone.
+    Condition,
 }
 
 /// The answer to an [`Inspection`].
@@ -42,6 +49,19 @@ pub enum InspectionResult {
     Conflicts(Vec<ZoneConflicts>),
     /// An incarnation.
     Incarnation(Incarnation),
+    /// The events, the oldest first.
+    MemberEvents(Vec<MemberEvent>),
+    /// The view without zones.
+    Members(Box<View>),
+    /// See [`View`].
+    Condition {
+        /// The node's problems.
+        problems: Vec<String>,
+        /// Its warnings.
+        warnings: Vec<String>,
+        /// The number of other live members.
+        members: usize,
+    },
 }
 
 /// The conflicts in one zone.
@@ -100,6 +120,15 @@ impl Node {
             Inspection::Standings { zone, owner } => self.standings(zone, owner.as_ref()),
             Inspection::Conflicts => Ok(InspectionResult::Conflicts(self.conflicts())),
             Inspection::Incarnation { zone, id } => self.incarnation(zone, id),
+            Inspection::Members => Ok(InspectionResult::Members(Box::new(self.view_of_members(self.state.out.now())))),
+            Inspection::Condition => Ok(InspectionResult::Condition {
+                problems: self.problems(),
+                warnings: self.state.swim.read(|swim| swim.path_warnings()),
+                members: self.state.membership.alive_count(),
+            }),
+            Inspection::MemberEvents => {
+                Ok(InspectionResult::MemberEvents(self.state.swim.read(|swim| swim.events().cloned().collect())))
+            }
         }
     }
 

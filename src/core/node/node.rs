@@ -11,14 +11,15 @@ use super::bootstrap::{Bootstrap, CHECK_PERIOD};
 use super::edits::Edits;
 use super::inquiries::Inquiries;
 use super::outbox::Timer;
+use super::shared_membership::deliver;
 use super::state::NodeState;
 use super::sync::Synchronisation;
 use super::versions::Versions;
-use super::wire::{self, Datagram, Request, Response};
+use super::wire::{self, Datagram, Extension, Request, Response};
 use super::{
     Applied, Command, Effect, Event, InboundId, NodeConfig, PersistId, RequestId, Severity, SharedMembership, Ticket,
 };
-use crate::membership::{Identity, Membership, Output, next_generation};
+use crate::membership::{Identity, Membership, Output, next_generation, process_id};
 use crate::replica::{Changed, Facts, Replica, StoredState, VersionName, Write};
 use crate::vocabulary::Now;
 use crate::zone::{Zone, ZoneSet};
@@ -44,8 +45,8 @@ impl Node {
     pub fn new(config: NodeConfig, saved: StoredState, now: Now) -> Node {
         let mut rng = StdRng::seed_from_u64(config.seed);
         let facts = Facts { generation: next_generation(saved.facts.generation, now.wall_ms), ..saved.facts.clone() };
-        let me =
-            Identity { addr: config.gossip, generation: facts.generation, name: config.name.clone(), id: config.id };
+        let (name, id) = (config.name.clone(), process_id(config.id));
+        let me = Identity { addr: config.gossip, generation: facts.generation, name, id };
         let (seeds, peers) = (config.seeds.clone(), [&facts.peers[..], &saved.former_peers].concat());
         let bootstrap = Bootstrap::new(config.joins, saved.former_peers.clone(), facts.initialised);
         let membership_rng = StdRng::seed_from_u64(rng.next_u64());
@@ -90,7 +91,9 @@ impl Node {
         }
         self.sync.announce_soon(&mut self.state);
         self.report_unstored_catalog();
-        self.state.out.take()
+        let mut effects = self.state.out.take();
+        self.state.swim.route(&mut effects, now);
+        effects
     }
 
     /// The latest time for the next [`Event::Tick`], in [`Now::mono`].
@@ -165,6 +168,9 @@ impl Node {
             Event::Seeds(seeds) => {
                 state.with_membership(|membership, now, out| membership.set_seeds(seeds, now, out));
             }
+            Event::Report(report) => {
+                state.with_membership(|membership, now, out| membership.set_report(*report, now, out))
+            }
             Event::Leave => {
                 self.edits.review_waits(state, true);
                 state.with_membership(|membership, now, out| membership.leave(now, out));
@@ -177,6 +183,7 @@ impl Node {
         match timer {
             Timer::AntiEntropy => self.sync.on_anti_entropy_timer(state),
             Timer::Announce => self.sync.on_announce_timer(state),
+            Timer::Census => self.sync.on_census_timer(state),
             Timer::RetryWrites => state.durability.retry(&mut state.out),
             Timer::Bootstrap => self.on_bootstrap_timer(),
             Timer::Confirm(id) => self.edits.on_confirm_timer(state, id),
@@ -263,13 +270,31 @@ impl Node {
         let state = &mut self.state;
         self.sync.note_contact(state);
         match wire::parse_datagram(payload) {
-            Ok(Datagram::Membership(payload)) => {
-                let result = state.with_membership(|membership, now, out| membership.receive(from, payload, now, out));
-                if result.is_err() {
-                    state.out.push(Effect::Malformed);
+            Ok(datagram @ (Datagram::Membership(_) | Datagram::Extension(Extension::Tunnel { .. }))) => {
+                match (
+                    state.with_membership(|membership, now, out| deliver(membership, from, &datagram, now, out)),
+                    datagram,
+                ) {
+                    (Some(Ok(())), _) => {}
+                    (None, Datagram::Extension(Extension::Tunnel { from, datagram, .. })) => {
+                        self.on_zone_datagram(from, wire::parse_datagram(&datagram));
+                    }
+                    _ => state.out.push(Effect::Malformed),
                 }
             }
-            Ok(Datagram::Gossip(gossip)) => self.sync.on_gossip(state, gossip),
+            other => self.on_zone_datagram(from, other),
+        }
+    }
+
+    fn on_zone_datagram(&mut self, from: SocketAddr, datagram: Result<Datagram<'_>, wire::WireError>) {
+        let state = &mut self.state;
+        match datagram {
+            Ok(Datagram::Membership(_) | Datagram::Extension(Extension::Tunnel { .. })) => {
+                state.out.push(Effect::Malformed)
+            }
+            Ok(Datagram::Gossip(gossip)) => self.sync.on_gossip(state, gossip, Vec::new()),
+            Ok(Datagram::Extension(Extension::Rumour(gossip, short))) => self.sync.on_gossip(state, gossip, short),
+            Ok(Datagram::Extension(Extension::Census(census))) => self.sync.on_census(state, census),
             Ok(Datagram::Confirmation(message)) => {
                 if let Some(from) = self.edits.on_confirmation(state, message) {
                     self.sync.ask(state, from);
@@ -284,10 +309,12 @@ impl Node {
     fn on_request(&mut self, inbound: InboundId, payload: &[u8]) {
         let state = &mut self.state;
         let response = match wire::decode::<Request>(payload) {
-            Ok(Request::Roster(records)) => Response::Roster(state.with_membership(|membership, now, out| {
-                membership.import(records, now, out);
-                membership.export()
-            })),
+            Ok(Request::Roster(records)) => {
+                let ours = state.swim.read(|membership| membership.export_to_old(Some(&records)));
+                state.import_records(records);
+                Response::Roster(ours)
+            }
+            Ok(Request::Members(digest)) => Response::Members(state.swim.read(|membership| membership.export(&digest))),
             Ok(Request::Summaries { .. }) if state.bootstrap.is_returning() => Response::Gone,
             Ok(Request::Summaries { root }) => state.summaries(root),
             Ok(Request::Pull(wants)) => self.sync.pulled(state, &wants),
@@ -320,8 +347,8 @@ impl Node {
                 state.out.report(Severity::Info, format!("member {name} at {addr} is up"));
                 self.sync.on_up(state, addr);
             }
-            Output::Down(Identity { name, addr, .. }) => {
-                state.out.report(Severity::Warn, format!("member {name} at {addr} is down"));
+            Output::Down { member: Identity { name, addr, .. }, reason } => {
+                state.out.report(Severity::Warn, format!("member {name} at {addr} is down: {reason}"));
                 self.sync.on_gone(addr);
                 self.edits.review_waits(state, false);
             }
@@ -345,7 +372,7 @@ impl Node {
                 state.out.report(Severity::Info, message.to_owned());
             }
             // `with_membership` has carried these out.
-            Output::Idle | Output::Send { .. } | Output::After { .. } => {}
+            Output::Idle | Output::Send { .. } | Output::Stream { .. } | Output::After { .. } => {}
         }
     }
 

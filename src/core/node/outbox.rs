@@ -15,6 +15,8 @@ pub(super) enum Timer {
     AntiEntropy,
     /// Announce the new version to members.
     Announce,
+    /// Gossip which members serve this node's version.
+    Census,
     /// Write again what the disk refused.
     RetryWrites,
     Bootstrap,

@@ -11,8 +11,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::Effect;
-use super::wire::{self, Datagram, MAX_RUMOUR, MemberQuestion};
-use crate::membership::{Identity, Membership, Output, ProtocolTimer, Roster};
+use super::wire::{self, Datagram, Extension, MAX_RUMOUR, MemberQuestion};
+use crate::membership::{Identity, Malformed, Membership, Output, ProtocolTimer, Roster};
 use crate::vocabulary::{Inquiry, Now, Reply, Revocations};
 
 /// Ids of inquiries with this bit are not the node's, which counts from 1.
@@ -51,10 +51,9 @@ impl SharedMembership {
 
     /// Handles a datagram about membership. Returns `None` for any other, which is for [`super::Node::handle`].
     pub fn receive(&self, from: SocketAddr, datagram: &[u8], now: Now) -> Option<Vec<Effect>> {
-        let Ok(Datagram::Membership(payload)) = wire::parse_datagram(datagram) else { return None };
-        let mut effects = Vec::new();
+        let (datagram, mut effects) = (wire::parse_datagram(datagram).ok()?, Vec::new());
         let received =
-            self.lock().call(now, &mut effects, |membership, now, out| membership.receive(from, payload, now, out));
+            self.call(now, &mut effects, |membership, now, out| deliver(membership, from, &datagram, now, out))?;
         effects.extend(received.err().map(|_| Effect::Malformed));
         Some(effects)
     }
@@ -96,13 +95,36 @@ impl SharedMembership {
         effects
     }
 
+    /// Sends the datagrams among the effects over streams if their paths need that.
+    pub(super) fn route(&self, effects: &mut [Effect], now: Now) {
+        let membership = &self.lock().membership;
+        for effect in effects {
+            if let Effect::SendDatagram { to, payload } = effect
+                && !wire::is_about_membership(payload)
+                && membership.uses_stream(*to, now)
+            {
+                *effect = by_stream(membership, *to, std::mem::take(payload));
+            }
+        }
+    }
+
+    /// The hash of the roster with all reports.
+    pub(super) fn roster_hash(&self) -> u64 {
+        self.read(|membership| membership.digest().total())
+    }
+
+    /// Reads the present state of membership.
+    pub fn read<T>(&self, read: impl FnOnce(&Membership) -> T) -> T {
+        read(&self.lock().membership)
+    }
+
     /// The time at which the next timer is due.
     pub(super) fn next_deadline(&self) -> Option<Duration> {
         self.lock().timers.keys().next().map(|(due, _)| *due)
     }
 
     /// Calls into membership. The datagrams to send are added to `effects`.
-    pub(super) fn call<T>(
+    pub fn call<T>(
         &self,
         now: Now,
         effects: &mut Vec<Effect>,
@@ -123,6 +145,32 @@ impl SharedMembership {
     }
 }
 
+/// Passes a datagram to membership. Returns `None` if it is for another part of the node.
+pub(super) fn deliver(
+    membership: &mut Membership,
+    from: SocketAddr,
+    datagram: &Datagram<'_>,
+    now: Now,
+    out: &mut Vec<Output>,
+) -> Option<Result<(), Malformed>> {
+    match datagram {
+        Datagram::Membership(payload) => Some(membership.receive(from, payload, now, out)),
+        Datagram::Extension(Extension::Tunnel { from, demand, datagram }) => {
+            if let Some(demand) = demand {
+                membership.note_demand(*from, *demand, now);
+            }
+            let Ok(Datagram::Membership(payload)) = wire::parse_datagram(datagram) else { return None };
+            Some(membership.receive_by_stream(*from, payload, now, out))
+        }
+        _ => None,
+    }
+}
+
+fn by_stream(membership: &Membership, to: SocketAddr, datagram: Vec<u8>) -> Effect {
+    let tunnel = Extension::Tunnel { from: membership.me().addr, demand: membership.stream_demand(to), datagram };
+    Effect::SendByStream { to, payload: wire::extension_datagram(&tunnel) }
+}
+
 impl Protocol {
     fn call<T>(
         &mut self,
@@ -139,6 +187,9 @@ impl Protocol {
             match output {
                 Output::Send { to, payload } => {
                     effects.push(Effect::SendDatagram { to, payload: wire::membership_datagram(&payload) });
+                }
+                Output::Stream { to, payload } => {
+                    effects.push(by_stream(&self.membership, to, wire::membership_datagram(&payload)));
                 }
                 Output::After { delay, timer } => {
                     self.timer_count += 1;
@@ -179,6 +230,11 @@ impl MembersSnapshot {
     /// The number of live members except this node.
     pub(super) fn alive_count(&self) -> usize {
         self.alive_count
+    }
+
+    /// A hash of the live members and of this node.
+    pub(super) fn live_hash(&self) -> u64 {
+        self.roster().live_hash(&self.me)
     }
 
     /// The identity of this node's present run.

@@ -10,25 +10,27 @@ use crate::zone::{Name, Zone};
 impl Node {
     /// The status of this node, its members and its zones.
     pub fn view(&self, now: Now) -> View {
+        View { zones: self.zones(now), ..self.view_of_members(now) }
+    }
+
+    /// The view without zones.
+    pub(super) fn view_of_members(&self, now: Now) -> View {
         let mut members: Vec<MemberView> =
             self.state.membership.roster().iter().map(|member| self.member(member)).collect();
         let me = self.state.membership.me();
+        let (report, warnings, health) =
+            self.state.swim.read(|swim| (swim.report().cloned(), swim.path_warnings(), swim.health()));
+        let this_node = MemberView::new(me.name.clone(), me.addr, MemberState::Alive, self.started_ms);
         members.push(MemberView {
-            name: me.name.clone(),
-            gossip: me.addr,
-            state: MemberState::Alive,
-            since_ms: self.started_ms,
             this_node: true,
             in_sync: true,
+            protocol: me.protocol(),
+            ..this_node.with_report(report)
         });
-        members.extend(self.state.unreached().iter().map(|&gossip| MemberView {
-            name: gossip.to_string(),
-            gossip,
-            state: MemberState::Down,
-            since_ms: self.started_ms,
-            this_node: false,
-            in_sync: false,
-        }));
+        let unreached = self.state.unreached().iter();
+        members.extend(
+            unreached.map(|&gossip| MemberView::new(gossip.to_string(), gossip, MemberState::Down, self.started_ms)),
+        );
         members.sort_by(|a, b| (&a.name, a.gossip).cmp(&(&b.name, b.gossip)));
         View {
             name: self.state.config.name.clone(),
@@ -39,13 +41,15 @@ impl Node {
             initialised: self.state.durability.serves_cluster(),
             synced: self.sync.is_synced(),
             problems: self.problems(),
+            warnings,
+            health_score: health.score(),
             at_ms: now.wall_ms,
             members,
-            zones: self.zones(now),
+            zones: Vec::new(),
         }
     }
 
-    fn problems(&self) -> Vec<String> {
+    pub(super) fn problems(&self) -> Vec<String> {
         let duplicate = self.state.membership.duplicate().map(str::to_owned);
         let durability = &self.state.durability;
         let disk = durability.failure().map(|reason| {
@@ -71,19 +75,15 @@ impl Node {
 
     fn member(&self, member: &Member) -> MemberView {
         let root = self.state.durability.published_root();
-        MemberView {
-            name: member.identity.name.clone(),
-            gossip: member.identity.addr,
-            state: member.state,
-            since_ms: member.since_ms,
-            this_node: false,
-            in_sync: member.state.is_active()
-                && self.sync.peers().get(member.identity.addr).is_some_and(|peer| peer.root == Some(root)),
-        }
+        let Identity { name, addr, .. } = &member.identity;
+        let in_sync =
+            member.state.is_active() && self.sync.peers().get(*addr).is_some_and(|peer| peer.root == Some(root));
+        let view = MemberView::new(name.clone(), *addr, member.state, member.since_ms);
+        MemberView { in_sync, protocol: member.identity.protocol(), ..view.with_report(member.report().cloned()) }
     }
 
     fn zones(&self, now: Now) -> Vec<ZoneView> {
-        let live = 1 + self.state.membership.alive().count();
+        let live = 1 + self.state.membership.alive_count();
         let mut zones: Vec<ZoneView> =
             self.state.bootstrap.provisional().map(|zone| provisional_view(zone, live)).collect();
         if self.state.bootstrap.is_done() {

@@ -15,7 +15,7 @@ use super::shared_membership::{MembersSnapshot, SharedMembership};
 use super::snapshot::Snapshot;
 use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
-use crate::membership::{Membership, Output};
+use crate::membership::{MemberEntry, MemberRecord, Membership, Output};
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write};
 use crate::vocabulary::Now;
 use crate::zone::{Name, ZoneSet};
@@ -88,6 +88,18 @@ impl NodeState {
     /// Calls into membership and carries out its outputs, except for those that other parts must hear of.
     pub(super) fn with_membership<T>(&mut self, call: impl FnOnce(&mut Membership, Now, &mut Vec<Output>) -> T) -> T {
         self.with_swim(|swim, now, effects| swim.call(now, effects, call))
+    }
+
+    /// Adds the roster of another member.
+    pub(super) fn import_members(&mut self, entries: Vec<MemberEntry>) {
+        if self.with_membership(|membership, now, out| membership.import(entries, now, out)).is_err() {
+            self.out.push(Effect::Malformed);
+        }
+    }
+
+    /// The same for a member of protocol 5.
+    pub(super) fn import_records(&mut self, records: Vec<MemberRecord>) {
+        self.import_members(records.into_iter().map(|record| MemberEntry { record, report: None }).collect());
     }
 
     /// Handles the due timers of membership.

@@ -2,9 +2,10 @@
 //! was lost.
 //!
 //! [`push`] sends new batches and announces versions, [`pull`] runs the sessions in which this node fetches what it
-//! lacks, and [`answers`] is the other side of such sessions.
+//! lacks, and [`answers`] is the other side of such sessions. [`census`] tells all members who serves a version.
 
 mod answers;
+mod census;
 pub(super) mod peers;
 mod pull;
 mod push;
@@ -14,10 +15,10 @@ mod transfers;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use rand::RngExt;
-use rand::seq::IndexedRandom;
 
 pub(super) use self::peers::Peers;
 use self::push::Point;
@@ -25,9 +26,9 @@ use self::sessions::Sessions;
 use self::transfers::{Partials, Transfers};
 use super::outbox::Timer;
 use super::state::{NodeState, SMALL_CLUSTER};
-use super::wire::{Enclosed, Gossip};
+use super::wire::{Enclosed, Gossip, ShortBatch};
 use super::{Effect, Severity};
-use crate::replica::{Changed, IncarnationId, VersionHash};
+use crate::replica::{Changed, DepsBase, IncarnationId, VersionHash};
 use crate::zone::{Name, served_serial};
 
 /// How often zones are compared with a random member's. Pushed edits may get lost; this finds them.
@@ -53,6 +54,8 @@ pub(super) struct Synchronisation {
     to_announce: Vec<SocketAddr>,
     /// Versions published since the last announcement.
     points: Vec<Point>,
+    /// Whether [`Timer::Census`] is armed.
+    is_census_due: bool,
     /// When a member was last heard.
     last_contact: Duration,
     /// Whether this node has compared its zones with a member's since it started.
@@ -97,6 +100,7 @@ impl Synchronisation {
         self.peers.forget(addr);
         let alive = state.membership.alive_count();
         if alive <= SMALL_CLUSTER || !state.bootstrap.is_done() || state.rng.random_range(0..alive) < SMALL_CLUSTER {
+            self.peers.entry(addr).is_roster_wanted = true;
             self.ask(state, addr);
         }
     }
@@ -112,7 +116,7 @@ impl Synchronisation {
     }
 
     /// Handles a datagram with new batches or an announcement.
-    pub(super) fn on_gossip(&mut self, state: &mut NodeState, gossip: Gossip) {
+    pub(super) fn on_gossip(&mut self, state: &mut NodeState, gossip: Gossip, short: Vec<ShortBatch>) {
         let from = gossip.from;
         if !state.is_member(from) {
             // SWIM has to admit the sender first. Anti-entropy then brings these edits.
@@ -122,10 +126,13 @@ impl Synchronisation {
         self.peers.entry(from).actor = gossip.actor;
         state.compare_actor(gossip.actor);
         if state.bootstrap.is_done() {
-            let (accepted, refused): (Vec<Enclosed>, Vec<Enclosed>) =
-                gossip.batches.into_iter().partition(|batch| state.accepts(batch.incarnation));
+            let whole = gossip.batches.into_iter().map(|batch| (batch, None));
+            let batches = whole.chain(short.into_iter().map(|short| (short.batch, Some(short.base))));
+            let (accepted, refused): (Vec<_>, Vec<_>) =
+                batches.partition(|(batch, _)| state.accepts(batch.incarnation));
             if !accepted.is_empty() {
-                let changed = state.ingest(&accepted);
+                let mut changed = Changed::default();
+                accepted.iter().for_each(|(batch, base)| changed.append(state.ingest_one(batch, *base)));
                 state.changes.push_back((changed, Some(from)));
             }
             if !refused.is_empty() {
@@ -154,10 +161,14 @@ impl Synchronisation {
     /// Compares zones with a random member, and announces this node's version.
     pub(super) fn on_anti_entropy_timer(&mut self, state: &mut NodeState) {
         state.save_peers();
-        if let Some(&peer) = state.alive().choose(&mut state.rng) {
+        for peer in state.membership.roster().sample(&mut state.rng, 1) {
             self.ask(state, peer);
         }
-        self.announce(state);
+        // Nodes of protocol 5 know no census.
+        if self.announced != state.durability.publications() || state.membership.roster().has_old_members() {
+            self.announce(state);
+        }
+        self.send_census_in_turn(state);
         if state.bootstrap.is_done() && state.replica.is_unsettled() {
             let changed = state.replica.review();
             state.changes.push_back((changed, None));
@@ -172,17 +183,26 @@ impl NodeState {
     fn ingest(&mut self, batches: &[Enclosed]) -> Changed {
         let mut changed = Changed::default();
         for batch in batches {
-            let next = self.ingest_one(batch);
+            let next = self.ingest_one(batch, None);
             changed.append(next);
         }
         changed
     }
 
-    fn ingest_one(&mut self, batch: &Enclosed) -> Changed {
+    /// `base` is there if the batch has shortened dependencies.
+    fn ingest_one(&mut self, batch: &Enclosed, base: Option<DepsBase>) -> Changed {
         match batch.open() {
-            Ok(batch) => {
+            Ok(mut batch) => {
+                if let Some(base) = base {
+                    let zone = self.replica.get(batch.incarnation);
+                    let Some(deps) = zone.and_then(|zone| zone.restore_deps(base, &batch.deps)) else {
+                        let is_known = zone.is_some_and(|zone| zone.state().version().contains(batch.dot));
+                        return Changed { incomplete: !is_known, ..Changed::default() };
+                    };
+                    batch.deps = deps;
+                }
                 self.compare_batch(&batch);
-                self.replica.ingest(batch)
+                self.replica.ingest(Arc::new(batch))
             }
             Err(reason) => {
                 self.out.push(Effect::Malformed);

@@ -1,10 +1,11 @@
 //! The status of a node for people and tools.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::vocabulary::MemberState;
+use crate::vocabulary::{DEFAULT_SITE, MemberState, NodeReport};
 use crate::zone::Name;
 
 /// The status of a node, its members and its zones at one moment.
@@ -27,6 +28,12 @@ pub struct View {
     /// Problems that keep the node from doing its work, each with the remedy.
     #[serde(default)]
     pub problems: Vec<String>,
+    /// Faults that the node works around, each with the remedy.
+    #[serde(default)]
+    pub warnings: Vec<String>,
+    /// Its local health score (Lifeguard), from 0 to 8. Above 0 it has missed answers, and probes more slowly.
+    #[serde(default)]
+    pub health_score: u32,
     /// The moment of this view, in milliseconds since 1970.
     pub at_ms: u64,
     /// All known members by name, this node included.
@@ -66,9 +73,46 @@ pub struct MemberView {
     pub this_node: bool,
     /// Whether the member is known to serve the same version of every zone as this node.
     pub in_sync: bool,
+    /// Its site.
+    #[serde(default = "default_site")]
+    pub site: String,
+    /// The highest version of the protocol between nodes that it knows.
+    #[serde(default = "default_protocol")]
+    pub protocol: u8,
+    /// Its latest report. Members of protocol 5 have none.
+    #[serde(skip)]
+    pub report: Option<Arc<NodeReport>>,
+}
+
+fn default_protocol() -> u8 {
+    super::PROTOCOL
+}
+
+fn default_site() -> String {
+    DEFAULT_SITE.to_owned()
 }
 
 impl MemberView {
+    /// Another member, without a report, that is not known to serve the same as this node.
+    pub fn new(name: String, gossip: SocketAddr, state: MemberState, since_ms: u64) -> MemberView {
+        MemberView {
+            name,
+            gossip,
+            state,
+            since_ms,
+            this_node: false,
+            in_sync: false,
+            site: default_site(),
+            protocol: default_protocol(),
+            report: None,
+        }
+    }
+
+    /// The same member with its report.
+    pub fn with_report(self, report: Option<Arc<NodeReport>>) -> MemberView {
+        MemberView { site: report.as_ref().map_or(self.site, |report| report.site.clone()), report, ..self }
+    }
+
     /// Whether a person told the cluster to forget the member.
     pub fn is_forgotten(&self) -> bool {
         self.state == MemberState::Left && self.since_ms == 0

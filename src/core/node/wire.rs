@@ -1,20 +1,20 @@
 //! What nodes say to each other about zones: datagrams, and requests over streams.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, DecodeError};
 
-use crate::membership::{self, MemberRecord};
-use crate::replica::{ActorId, Batch, Digest, Dot, IncarnationId, Summary, VersionHash, VersionName, VersionVector};
+use crate::membership::{self, MemberEntry, MemberRecord, RosterDigest, StreamDemand};
+use crate::replica::{
+    ActorId, Batch, DepsBase, Digest, Dot, IncarnationId, Summary, VersionHash, VersionName, VersionVector,
+};
 use crate::vocabulary::{Inquiry, Reply};
 use crate::zone::Name;
 
-/// The most bytes of batches in one datagram: with its head it is as long as the longest one about membership. A batch has 17
-/// bytes or more for each actor that has edited its zone, so a small one fits up to about 60 actors.
+/// The most bytes of batches in one datagram: with its head it is as long as the longest one about membership.
 pub(super) const MAX_RUMOUR: usize = membership::MAX_PAYLOAD - GOSSIP_HEAD;
 /// The most bytes of a [`Gossip`] without batches and points.
 const GOSSIP_HEAD: usize = 60;
@@ -22,6 +22,9 @@ const GOSSIP_HEAD: usize = 60;
 /// The version of all messages between nodes. It rises when a node of an older version would misread one; nodes of
 /// different versions do not form a cluster, and say so.
 pub const PROTOCOL: u8 = 5;
+/// Protocol 6 adds messages to protocol 5, and changes none. They are sent only to members that know them, see
+/// [`membership::Identity::is_extended`]. This is the first byte of a datagram with an [`Extension`].
+const EXTENSION: u8 = 6 << KIND_BITS;
 
 /// What follows in a datagram: the low bits of its first byte. The protocol's version is in the others.
 const MEMBERSHIP: u8 = 0;
@@ -49,6 +52,60 @@ pub(super) struct Gossip {
     pub(super) batches: Vec<Enclosed>,
 }
 
+/// A datagram of protocol 6.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) enum Extension {
+    /// Gossip whose batches have shortened dependencies.
+    Rumour(Gossip, Vec<ShortBatch>),
+    /// See [`super::sync`].
+    Census(Census),
+    /// A datagram that came over a stream.
+    Tunnel {
+        /// The sender's gossip address.
+        from: SocketAddr,
+        /// Whether the sender wants streams from now on.
+        demand: Option<StreamDemand>,
+        /// The datagram.
+        #[serde(with = "serde_bytes")]
+        datagram: Vec<u8>,
+    },
+}
+
+/// A batch with the difference of its dependencies to a base.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct ShortBatch {
+    pub(super) base: DepsBase,
+    pub(super) batch: Enclosed,
+}
+
+impl ShortBatch {
+    /// About how many bytes it takes.
+    pub(super) fn size(&self) -> usize {
+        const BASE: usize = 38;
+        BASE + self.batch.size()
+    }
+}
+
+/// The members that serve the sender's version.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Census {
+    pub(super) gossip: Gossip,
+    /// The hash of the sender's roster with all reports.
+    pub(super) roster: u64,
+    /// The hash of its live members.
+    pub(super) live: u64,
+    pub(super) serving: Serving,
+}
+
+/// A set of live members.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) enum Serving {
+    Unknown,
+    All,
+    /// One bit for each, in the order of their addresses.
+    These(#[serde(with = "serde_bytes")] Vec<u8>),
+}
+
 /// A batch on its way, named outside, so that one which the receiver cannot read costs it that one alone.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Enclosed {
@@ -69,10 +126,10 @@ impl Enclosed {
         HEAD + self.batch.len()
     }
 
-    pub(super) fn open(&self) -> Result<Arc<Batch>, String> {
+    pub(super) fn open(&self) -> Result<Batch, String> {
         let batch: Batch = codec::decode(&self.batch).map_err(|error| error.to_string())?;
         let names_match = (batch.incarnation, batch.dot) == (self.incarnation, self.dot);
-        if names_match { Ok(Arc::new(batch)) } else { Err("it is not what its envelope says".to_owned()) }
+        if names_match { Ok(batch) } else { Err("it is not what its envelope says".to_owned()) }
     }
 }
 
@@ -159,6 +216,18 @@ pub(super) enum Datagram<'a> {
     Gossip(Gossip),
     Confirmation(Confirmation),
     Question(MemberQuestion),
+    Extension(Extension),
+}
+
+pub(super) fn extension_datagram(message: &Extension) -> Vec<u8> {
+    let mut bytes = vec![EXTENSION];
+    bytes.extend(codec::encode(message));
+    bytes
+}
+
+/// Whether a datagram is about membership, which chooses the transport itself.
+pub(super) fn is_about_membership(datagram: &[u8]) -> bool {
+    datagram.first() == Some(&(PROTOCOL << KIND_BITS | MEMBERSHIP))
 }
 
 pub(super) fn membership_datagram(payload: &[u8]) -> Vec<u8> {
@@ -190,6 +259,7 @@ pub(super) fn parse_datagram(bytes: &[u8]) -> Result<Datagram<'_>, WireError> {
     let (first, payload) = bytes.split_first().ok_or_else(|| DecodeError::new("an empty datagram"))?;
     let (version, kind) = (first >> KIND_BITS, first & ((1 << KIND_BITS) - 1));
     match kind {
+        _ if *first == EXTENSION => Ok(Datagram::Extension(codec::decode_datagram(payload)?)),
         _ if version != PROTOCOL => Err(WireError::Version(version)),
         MEMBERSHIP => Ok(Datagram::Membership(payload)),
         REPLICATION => Ok(Datagram::Gossip(codec::decode_datagram(payload)?)),
@@ -248,6 +318,8 @@ pub(super) enum Request {
         /// Versions that the asker has served lately, to tell the difference to.
         known: Vec<VersionHash>,
     },
+    /// The members that differ from a roster with this digest. Protocol 6.
+    Members(Box<RosterDigest>),
 }
 
 /// The answer to a [`Request`].
@@ -289,6 +361,8 @@ pub(super) enum Response {
         /// Whether it may have been, and is not kept any more.
         pruned: bool,
     },
+    /// The answering node and some members, with their reports.
+    Members(Vec<MemberEntry>),
 }
 
 /// What a node is given of one incarnation.
@@ -354,5 +428,10 @@ mod tests {
         let datagram = gossip_datagram(&gossip);
         assert!(datagram.len() <= membership::MAX_PAYLOAD, "{} bytes", datagram.len());
         assert!(matches!(parse_datagram(&datagram), Ok(Datagram::Gossip(_))));
+        let base = DepsBase { batch: Some(Dot { actor, seq: u64::MAX }), hash: [0xff; 8] };
+        let mut short = ShortBatch { base, batch: Enclosed { batch: Vec::new(), ..gossip.batches[0].clone() } };
+        short.batch.batch = vec![0xff; MAX_RUMOUR - short.size()];
+        let datagram = extension_datagram(&Extension::Rumour(Gossip { batches: Vec::new(), ..gossip }, vec![short]));
+        assert!(datagram.len() <= membership::MAX_PAYLOAD, "{} bytes", datagram.len());
     }
 }

@@ -157,6 +157,16 @@ impl ZoneReplica {
         self.log.get(dot)
     }
 
+    /// A batch that waits for others.
+    pub(super) fn pending_batch(&self, dot: Dot) -> Option<&Arc<Batch>> {
+        self.pending.get(&dot)
+    }
+
+    /// The last batches that were applied, the newest first.
+    pub(super) fn newest_batches(&self) -> impl Iterator<Item = &Arc<Batch>> {
+        self.log.newest()
+    }
+
     /// The state.
     pub fn state(&self) -> &ZoneState {
         &self.state

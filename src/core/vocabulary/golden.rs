@@ -127,6 +127,8 @@ fn the_golden_questions_between_members() {
         ConsoleHosts,
         Revoke(revocations.clone()),
         Remove { removal: Removal::Token("ci".to_owned()), who: "ann".to_owned() },
+        Report,
+        Vitals,
     });
     golden.value("Revocations", &revocations);
     golden.value("CredentialId", &CredentialId([7; 16]));
@@ -257,6 +259,30 @@ fn the_golden_answers_between_members() {
         has_bfd: true,
         problem: Some("a reason".to_owned()),
     };
+    let details = NodeDetails {
+        dns: health.dns.clone(),
+        problems: health.problems.clone(),
+        warnings: health.warnings.clone(),
+        files: vec![held_file()],
+        mirrors: vec![mirror.clone()],
+        settings: vec![setting.clone()],
+        lists: vec![list.clone()],
+        service: service.clone(),
+        other_machines: vec![other.clone()],
+        routers: vec![session.clone()],
+    };
+    let report = NodeReport {
+        site: "berlin".to_owned(),
+        release: "0.1.0".to_owned(),
+        capabilities: vec![SIGNING.to_owned()],
+        started_ms: 1_700_000_000_000,
+        clock_jumps: 2,
+        is_healthy: true,
+        held: vec![[192, 0, 2, 53].into()],
+        announced: vec![[192, 0, 2, 54].into()],
+        details_version: 300,
+        details: Some(details),
+    };
     variants!(golden, Reply {
         Held(vec![held_file()]),
         Settled(Some(held_file())),
@@ -288,6 +314,8 @@ fn the_golden_answers_between_members() {
         ConsoleHosts(vec!["ns1".to_owned()]),
         Revoked,
         Removed(Ok(Revocations::default())),
+        Report(Box::new(report)),
+        Vitals(NodeVitals { wall_ms: 1_700_000_000_000, queries: 300 }),
     });
     golden.value("RouterSession", &session);
     let found = found_queries();

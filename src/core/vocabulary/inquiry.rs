@@ -1,4 +1,4 @@
-//! Questions between members. They are sent only while a person, a script or a client waits for the answer.
+//! Requests between members, and their replies.
 
 use std::net::IpAddr;
 
@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     CredentialUse, EditId, FailedLogins, FoundQueries, HeldFile, KeyChange, KnownEdit, ListState, MemberHealth,
-    MirrorState, NodeSetting, OtherMachine, OutsideQuestion, OwnAnswer, QuerySearch, RefusedAttempts, Removal,
-    Revocations, RouterSession, ServiceReport, SharedAnswer, Sighting,
+    MirrorState, NodeReport, NodeSetting, NodeVitals, OtherMachine, OutsideQuestion, OwnAnswer, QuerySearch,
+    RefusedAttempts, Removal, Revocations, RouterSession, ServiceReport, SharedAnswer, Sighting,
 };
 use crate::zone::{Name, RecordType};
 
@@ -112,6 +112,10 @@ pub enum Inquiry {
         /// The author, for the history.
         who: String,
     },
+    /// The member's present report, with all details.
+    Report,
+    /// The member's clock and its number of queries.
+    Vitals,
 }
 
 /// The ability to read sealed URLs of lists in the policy zone, and sealed settings.
@@ -120,6 +124,8 @@ pub const SEALED_URLS: &str = "sealed-urls";
 pub const SEVERAL_RECORDS: &str = "several-records";
 /// The ability to follow the targets of ALIAS records.
 pub const ALIASES: &str = "aliases";
+/// The ability to sign zones.
+pub const SIGNING: &str = "signing";
 
 /// The reason if a member's program does not know an inquiry, or this one does not know the answer. During an upgrade,
 /// that is normal.
@@ -193,6 +199,10 @@ pub enum Reply {
     Revoked,
     /// The revocations that the member has stored, or the error.
     Removed(Result<Revocations, String>),
+    /// Its report.
+    Report(Box<NodeReport>),
+    /// Its clock and its number of queries.
+    Vitals(NodeVitals),
 }
 
 /// The outcome of a decision about a held file.

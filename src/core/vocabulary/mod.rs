@@ -17,10 +17,12 @@ mod inquiry;
 mod key_change;
 mod list_state;
 mod member;
+mod member_event;
 mod mirror;
 mod name_pattern;
 mod nat64;
 mod network;
+mod node_report;
 mod now;
 mod parent_answer;
 mod pasted_name;
@@ -48,15 +50,17 @@ pub use health::{MemberHealth, OwnAnswer};
 pub use held::{Decision, FileRemarks, HeldDiagnostic, HeldFile, HeldOn};
 pub use hours::{Hours, LocalMinute};
 pub use inquiry::{
-    ALIASES, DecisionOutcome, Inquiry, OTHER_VERSION, Reply, SEALED_URLS, SEVERAL_RECORDS, ServedVersion,
+    ALIASES, DecisionOutcome, Inquiry, OTHER_VERSION, Reply, SEALED_URLS, SEVERAL_RECORDS, SIGNING, ServedVersion,
 };
 pub use key_change::{KeyChange, KeyStep, KeyText};
 pub use list_state::{ListState, without_quote};
 pub use member::MemberState;
+pub use member_event::{MemberEvent, MemberEventKind};
 pub use mirror::{MirrorState, MirroredZone};
 pub use name_pattern::{NamePattern, PatternAction};
 pub use nat64::Nat64Prefix;
 pub use network::{network, reverse_zones};
+pub use node_report::{DEFAULT_SITE, NodeDetails, NodeReport, NodeVitals};
 pub use now::Now;
 pub use parent_answer::ParentAnswer;
 pub use pasted_name::{asked_name, expression_within, name_within};

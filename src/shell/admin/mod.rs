@@ -20,6 +20,7 @@ mod login;
 mod needs;
 mod powerdns;
 mod report;
+mod reports;
 pub mod requests;
 mod routes;
 mod scope;
@@ -71,6 +72,7 @@ pub use report::{
     AbsentNode, AddressHolder, DecisionReport, Deleted, HealthReport, LagReport, NodeSession, Overview, Process,
     ServiceAddress, SoaReport, Status, WaitReport, ZoneReport,
 };
+pub use reports::{Observations, OwnReport, publish_reports, watch_members};
 pub use routes::route_table;
 pub use server::control::serve;
 pub use server::http::{HttpOptions, bind_http, serve_http};

@@ -265,11 +265,20 @@ pub struct LagReport {
 }
 
 /// A member's report about itself.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct HealthReport {
     /// The report.
     #[serde(flatten)]
     pub health: MemberHealth,
     /// The time until its answer, in microseconds. `null` for this node.
     pub latency_us: Option<u64>,
+    /// When `queries` and `latency_us` were measured, in milliseconds since 1970. `null` if they are not known yet.
+    #[serde(default)]
+    pub measured_ms: Option<u64>,
+    /// How far its clock is ahead of this node's, in milliseconds.
+    #[serde(default)]
+    pub clock_offset_ms: Option<i64>,
+    /// The features of its program that not every release has.
+    #[serde(default)]
+    pub capabilities: Vec<String>,
 }

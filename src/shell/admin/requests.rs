@@ -39,11 +39,15 @@ use super::history_report::{
 use super::report::{DecisionReport, Deleted, ServiceAddress, Status, WaitReport, ZoneReport};
 use crate::cluster_state::ListedName;
 use crate::node::{MemberView, ZoneView};
-use crate::vocabulary::{CachedAnswer, ClusterSetting, Decision, FlushReport, ListState, ResolverReport};
+use crate::vocabulary::{CachedAnswer, ClusterSetting, Decision, FlushReport, ListState, MemberEvent, ResolverReport};
 use crate::zone::Name;
 
 pub const STATUS: ApiRequest<(), Status> = get("/v1/status", "The node, the cluster, and what needs attention");
 pub const MEMBERS: ApiRequest<(), Vec<MemberView>> = get("/v1/members", "The members");
+pub const MEMBER_EVENTS: ApiRequest<(), Vec<MemberEvent>> = get(
+    "/v1/members/events",
+    "The latest joins, suspicions, failures, returns and moves of addresses, the oldest first",
+);
 pub const FORGET_MEMBER: ApiRequest<(), ()> =
     post("/v1/members/{name}/forget", "Forget a member that is down and will not return");
 pub const NEW_CLUSTER: ApiRequest<(), ()> =

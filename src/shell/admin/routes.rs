@@ -39,8 +39,9 @@ pub(super) fn routes() -> Vec<ApiRoute> {
     vec![
         get("/", Nobody, console::page),
         get("/console/{file}", Nobody, console::file),
-        on(STATUS, Reader, status::status),
+        on(STATUS, Reader, status::status).query::<status::StatusQuery>(),
         on(MEMBERS, Reader, status::members),
+        on(MEMBER_EVENTS, Reader, status::member_events).query::<status::MemberEventsQuery>(),
         on(FORGET_MEMBER, Admin, status::forget),
         on(NEW_CLUSTER, Admin, status::new_cluster),
         on(ASK, Reader, answers::ask).query::<answers::AskQuery>(),

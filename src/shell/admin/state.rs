@@ -14,6 +14,7 @@ use super::caller::Caller;
 use super::error::ApiError;
 use super::login::Logins;
 use super::report::Process;
+use super::reports::{Observations, OwnReport};
 use super::server::web_certificate::WebCertificates;
 use crate::address_holder::HolderState;
 use crate::audit::AuditJournal;
@@ -88,6 +89,10 @@ pub struct Admin {
     pub members: mpsc::Sender<OutgoingInquiry>,
     /// Receives copies of those that cannot wait for a long step of the node.
     pub urgent_inquiries: mpsc::Sender<OutgoingInquiry>,
+    /// This node's report for its members.
+    pub own_report: Arc<OwnReport>,
+    /// The measurements of the members.
+    pub observations: Arc<Observations>,
     /// Receives requests for a backup.
     pub backups: mpsc::Sender<BackupRequest>,
     /// The counters.
@@ -137,6 +142,8 @@ pub trait SharedSettings: std::fmt::Debug + Send + Sync {
     fn known(&self) -> Vec<(&'static str, &'static str)>;
     /// The values that this node uses.
     fn own(&self) -> Arc<Vec<NodeSetting>>;
+    /// The same, to wait for a change.
+    fn changes(&self) -> watch::Receiver<Arc<Vec<NodeSetting>>>;
     /// Checks a new value in place of the one before. `None` takes the setting away.
     fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, String>;
 }

@@ -155,11 +155,15 @@ impl AliasFollower {
         }
     }
 
-    /// Asks the members that have not said of late whether they know aliases. An earlier release would not follow them.
+    /// Finds out which members know aliases. An earlier release would not follow them. Members without a report are asked.
     async fn ask_members(&self, view: &View, able: &mut AbleMembers) {
-        let is_alive = |name: &str| view.names_alive().any(|alive| alive == name);
+        let alive: HashSet<&str> = view.names_alive().collect();
+        let is_alive = |name: &str| alive.contains(name);
         able.retain(|name, (_, since)| is_alive(name) && since.elapsed() < ABILITY_AGE);
         for member in view.members.iter().filter(|member| !member.this_node && is_alive(&member.name)) {
+            if let Some(report) = &member.report {
+                able.insert(member.name.clone(), (report.has(ALIASES), Instant::now()));
+            }
             if able.contains_key(&member.name) {
                 continue;
             }

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use futures_util::FutureExt;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
@@ -19,6 +20,7 @@ use super::inquiries::InquiryChannels;
 use super::membership_thread::{MAX_DATAGRAMS, MembershipThread, UrgentWork};
 use super::outbound::ConnectionPool;
 use super::seeds;
+use super::tunnel::{self, Tunnel};
 use crate::metrics::Metrics;
 use crate::node::{
     Applied, CommandError, Effect, Event, InboundId, Inspection, InspectionResult, NoVersion, Node, PersistId,
@@ -30,7 +32,7 @@ use crate::ports::{
     ViewReply, Views,
 };
 use crate::replica::{FoundVersion, VersionName, WriteSet};
-use crate::vocabulary::Now;
+use crate::vocabulary::{NodeReport, Now};
 use crate::zone::{Zone, ZoneSet};
 
 /// The most commands that wait in the channel, and the most that the core works on. More have to wait outside.
@@ -151,6 +153,8 @@ pub struct Ports {
     pub asked: mpsc::Receiver<IncomingInquiry>,
     /// Receives the zone files that were read at start, once.
     pub files: mpsc::Sender<Vec<Zone>>,
+    /// Receives this node's report for its members.
+    pub reports: mpsc::Sender<NodeReport>,
     /// For the store: sets of writes, in order.
     pub writes: mpsc::Receiver<WriteSet<PersistId>>,
     /// From the store: the result of each set. If this end is dropped, the driver ends with an error.
@@ -182,6 +186,7 @@ pub struct Driver<C> {
     shutdown: CancellationToken,
     metrics: Arc<Metrics>,
     datagrams: Datagrams,
+    tunnel: Tunnel,
     /// Events from the [`MembershipThread`].
     passed_on: mpsc::Receiver<Event>,
     peers: Arc<ConnectionPool>,
@@ -189,7 +194,7 @@ pub struct Driver<C> {
     requests: JoinSet<(RequestId, Result<Vec<u8>, String>)>,
     /// Searches of the history that are running.
     searches: JoinSet<(SearchId, SearchResult)>,
-    /// The stream server and the resolver of seeds.
+    /// The stream server, the tunnel and the resolver of seeds.
     services: JoinSet<&'static str>,
     inbound: mpsc::Receiver<InboundRequest>,
     seeds: mpsc::Receiver<Vec<SocketAddr>>,
@@ -202,6 +207,7 @@ pub struct Driver<C> {
     history: mpsc::Sender<HistoryRequest>,
     views: mpsc::Receiver<ViewReply>,
     files: mpsc::Receiver<Vec<Zone>>,
+    reports: mpsc::Receiver<NodeReport>,
     writes: mpsc::Sender<WriteSet<PersistId>>,
     written: mpsc::Receiver<(PersistId, Result<(), String>)>,
     zones: Arc<Published>,
@@ -255,6 +261,7 @@ impl<C: Core> Driver<C> {
         let (versions_in, versions) = mpsc::channel(1);
         let (views_in, views) = mpsc::channel(1);
         let (files_in, files) = mpsc::channel(1);
+        let (reports_in, reports) = mpsc::channel(1);
         let (writes, writes_out) = mpsc::channel(MAX_WAITING_WRITES);
         let (written_in, written) = mpsc::channel(MAX_WAITING_WRITES);
         let zones = options.zones;
@@ -268,8 +275,11 @@ impl<C: Core> Driver<C> {
         let Endpoint { datagrams, listener, secrets, metrics, .. } = endpoint;
         let peers = Arc::new(ConnectionPool::new(secrets.clone()));
         let (stream_metrics, known) = (metrics.clone(), datagrams.known.clone());
+        let (tunnel, to_send) = Tunnel::new();
+        services.spawn(tunnel::send_all(to_send, secrets.clone()).map(|()| "the gossip tunnel"));
+        let arrivals = tunnel.clone();
         services.spawn(async move {
-            serve(listener, secrets, stream_metrics, known, requests_in).await;
+            serve(listener, secrets, stream_metrics, known, requests_in, arrivals).await;
             "the gossip stream server"
         });
         services.spawn(async move {
@@ -284,6 +294,7 @@ impl<C: Core> Driver<C> {
             urgent_inquiries,
             asked,
             files: files_in,
+            reports: reports_in,
             writes: writes_out,
             written: written_in,
             published: published_out,
@@ -295,6 +306,7 @@ impl<C: Core> Driver<C> {
             shutdown: options.shutdown,
             metrics,
             datagrams,
+            tunnel,
             passed_on: mpsc::channel(1).1,
             peers,
             requests: JoinSet::new(),
@@ -310,6 +322,7 @@ impl<C: Core> Driver<C> {
             history: options.history,
             views,
             files,
+            reports,
             writes,
             written,
             zones,
@@ -381,6 +394,7 @@ impl<C: Core> Driver<C> {
             }
             if self.drained() {
                 self.copy_view();
+                self.tunnel.flush().await;
                 return Ok(());
             }
         }
@@ -390,7 +404,13 @@ impl<C: Core> Driver<C> {
         let Some((membership, urgent)) = self.core.membership().zip(self.urgent.take()) else { return Ok(None) };
         let (events, clock);
         ((events, self.passed_on), clock) = (mpsc::channel(MAX_DATAGRAMS), self.clock);
-        let thread = MembershipThread::start(membership, self.datagrams.clone(), urgent, move || clock.now(), events);
+        let thread = MembershipThread::start(
+            membership,
+            (self.datagrams.clone(), self.tunnel.clone()),
+            urgent,
+            move || clock.now(),
+            events,
+        );
         thread.map(Some).map_err(DriverError::NoThread)
     }
 
@@ -438,6 +458,7 @@ impl<C: Core> Driver<C> {
             () = at(tick) => Wake::Event(Event::Tick),
             () = at(view) => Wake::ViewOld,
             received = self.datagrams.receive() => Wake::datagram(received),
+            received = self.tunnel.receive() => Wake::datagram(Some(received)),
             Some(event) = self.passed_on.recv() => Wake::Event(event),
             Some(request) = self.inbound.recv(), if keeps_up => Wake::Inbound(request),
             Some(done) = self.requests.join_next(), if keeps_up => match done {
@@ -470,6 +491,7 @@ impl<C: Core> Driver<C> {
             Some(request) = self.versions.recv(), if self.lookups.len() < MAX_LOOKUPS => Wake::Version(request),
             Some(reply) = self.views.recv() => Wake::View(reply),
             Some(files) = self.files.recv() => Wake::Event(Event::Files(files)),
+            Some(report) = self.reports.recv() => Wake::Event(Event::Report(Box::new(report))),
             Some(seeds) = self.seeds.recv() => Wake::Event(Event::Seeds(seeds)),
             Some(ended) = self.services.join_next() => {
                 Wake::Ended(DriverError::TaskEnded(ended.unwrap_or("a gossip task")))
@@ -483,6 +505,7 @@ impl<C: Core> Driver<C> {
     }
 
     fn take_request(&mut self, request: InboundRequest) -> Result<(), DriverError> {
+        self.metrics.gossip_requests.inc();
         // Removes requests whose connection has ended.
         self.replies.retain(|_, reply| !reply.is_closed());
         let inbound = InboundId(self.next_id());
@@ -506,6 +529,7 @@ impl<C: Core> Driver<C> {
     fn perform(&mut self, effect: Effect) -> Result<(), DriverError> {
         match effect {
             Effect::SendDatagram { to, payload } => self.datagrams.send(to, &payload),
+            Effect::SendByStream { to, payload } => self.tunnel.send(to, payload),
             Effect::SendRequest { id, to, payload } => {
                 let peers = self.peers.clone();
                 self.requests.spawn(async move {

@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::known_hosts::KnownHosts;
 use super::noise::{NoiseStream, StreamError};
 use super::secrets::Secrets;
+use super::tunnel::Tunnel;
 use crate::admission::{Admission, Limits};
 use crate::metrics::Metrics;
 use crate::node::REQUEST_TIMEOUT;
@@ -47,6 +48,7 @@ struct AcceptState {
     secrets: Arc<Secrets>,
     metrics: Arc<Metrics>,
     requests: mpsc::Sender<InboundRequest>,
+    tunnel: Tunnel,
     known: Arc<KnownHosts>,
     members: Arc<Admission>,
     strangers: Arc<Admission>,
@@ -60,11 +62,13 @@ pub(super) async fn serve(
     metrics: Arc<Metrics>,
     known: Arc<KnownHosts>,
     requests: mpsc::Sender<InboundRequest>,
+    tunnel: Tunnel,
 ) {
     let shared = Arc::new(AcceptState {
         secrets,
         metrics,
         requests,
+        tunnel,
         known,
         members: Admission::new(),
         strangers: Admission::new(),
@@ -118,7 +122,11 @@ async fn serve_connection(stream: TcpStream, from: SocketAddr, shared: Arc<Accep
             return;
         }
         let (reply, response) = oneshot::channel();
-        if shared.requests.send(InboundRequest { payload, reply }).await.is_err() {
+        if shared.tunnel.accept(from, &payload) {
+            // A member without UDP is a member all the same.
+            shared.known.note(host);
+            let _ = reply.send(Vec::new());
+        } else if shared.requests.send(InboundRequest { payload, reply }).await.is_err() {
             return;
         }
         let Ok(Ok(response)) = timeout(REQUEST_TIMEOUT, response).await else { return };

@@ -15,6 +15,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
 use super::datagram::Datagrams;
+use super::tunnel::Tunnel;
 use crate::node::{Effect, Event, SharedMembership};
 use crate::ports::{OutgoingInquiry, Published};
 use crate::vocabulary::{Now, Reply, Revocations};
@@ -79,7 +80,7 @@ impl MembershipThread {
     /// Starts the thread. `driver` receives the events for the core.
     pub(super) fn start(
         membership: SharedMembership,
-        mut datagrams: Datagrams,
+        (mut datagrams, tunnel): (Datagrams, Tunnel),
         mut urgent: UrgentWork,
         clock: impl Fn() -> Now + Send + 'static,
         driver: mpsc::Sender<Event>,
@@ -90,9 +91,12 @@ impl MembershipThread {
             while stopped.recv_timeout(PERIOD) == Err(RecvTimeoutError::Timeout) {
                 let is_busy = !driver_keeps_up.swap(false, Ordering::Relaxed);
                 if is_busy {
-                    take_turn(&membership, &mut datagrams, &clock, &driver, &mut urgent);
+                    take_turn(&membership, &mut datagrams, &tunnel, &clock, &driver, &mut urgent);
                 }
-                urgent.advance(&membership, is_busy).into_iter().for_each(|effect| send(&mut datagrams, effect));
+                urgent
+                    .advance(&membership, is_busy)
+                    .into_iter()
+                    .for_each(|effect| send(&mut datagrams, &tunnel, effect));
             }
         })?;
         Ok(MembershipThread { keeps_up, running: Some((stop, thread)) })
@@ -117,13 +121,15 @@ impl Drop for MembershipThread {
 fn take_turn(
     membership: &SharedMembership,
     datagrams: &mut Datagrams,
+    tunnel: &Tunnel,
     clock: impl Fn() -> Now,
     driver: &mpsc::Sender<Event>,
     urgent: &mut UrgentWork,
 ) {
     let (mut effects, mut has_handled) = (Vec::new(), false);
     for _ in 0..MAX_DATAGRAMS {
-        let Ok(received) = datagrams.receive_without_runtime() else { break };
+        let received = tunnel.try_receive().map_or_else(|| datagrams.receive_without_runtime(), |it| Ok(Some(it)));
+        let Ok(received) = received else { break };
         let Some((from, payload)) = received else { continue };
         match membership.receive(from, &payload, clock()) {
             Some(more) => {
@@ -139,12 +145,13 @@ fn take_turn(
         // The core learns of changed members and timers in its next step. A full queue causes steps too.
         let _ = driver.try_send(Event::Tick);
     }
-    effects.into_iter().for_each(|effect| send(datagrams, effect));
+    effects.into_iter().for_each(|effect| send(datagrams, tunnel, effect));
 }
 
-fn send(datagrams: &mut Datagrams, effect: Effect) {
+fn send(datagrams: &mut Datagrams, tunnel: &Tunnel, effect: Effect) {
     match effect {
         Effect::SendDatagram { to, payload } => datagrams.send(to, &payload),
+        Effect::SendByStream { to, payload } => tunnel.send(to, payload),
         _ => datagrams.count_malformed(),
     }
 }

@@ -22,6 +22,7 @@ mod secrets;
 mod seeds;
 #[cfg(test)]
 mod tests;
+mod tunnel;
 
 pub use driver::{Core, Driver, DriverError, DriverOptions, Ports, SystemClock};
 pub use endpoint::{Endpoint, EndpointError};

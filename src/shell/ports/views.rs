@@ -96,6 +96,8 @@ mod tests {
             initialised: true,
             synced: true,
             problems: Vec::new(),
+            warnings: Vec::new(),
+            health_score: 0,
             at_ms,
             members,
             zones,

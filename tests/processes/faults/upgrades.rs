@@ -168,6 +168,14 @@ fn a_cluster_is_upgraded_node_by_node_under_edits_and_queries_without_a_loss() {
             // Edits go on at nodes of both releases.
             let count = clients.acknowledged().len();
             until("more edits", || clients.acknowledged().len() > count + 6);
+            let page = || cluster.nodes[at].told(&["metrics"]);
+            until("the clocks of both releases", || {
+                page().matches("\ngrapevine_member_clock_offset_seconds{").count() == 3
+            });
+            for node in &cluster.nodes {
+                assert_eq!(node.metric("gossip_malformed"), 0, "{} understands all messages", node.name);
+                assert!(!node.log().contains("is down"), "{}", node.log());
+            }
         }
     });
     let acknowledged = clients.acknowledged();

@@ -18,6 +18,8 @@ use crate::vocabulary::{MemberState, Spread, Wait, WaitFor};
 
 /// The pause before members that have not replied are asked again: some round trips, and a write on a busy disk.
 const ASK_AGAIN: Duration = Duration::from_millis(200);
+/// With this repetition, the paths to the members without a reply are tested: they may drop datagrams.
+const TEST_PATHS_AT: u32 = 3;
 /// The most replies that a node owes. Beyond it the oldest are forgotten, and asked for again.
 const MAX_OWED: usize = 1024;
 /// The most actors in one question, so that it fits a datagram. Only an edit that changes nothing waits for more than one.
@@ -36,6 +38,7 @@ struct Watch {
     deadline: Duration,
     /// The replies so far: the member and the index of the part.
     stored: BTreeSet<(SocketAddr, usize)>,
+    repetitions: u32,
 }
 
 impl Watch {
@@ -79,7 +82,8 @@ impl Edits {
         self.confirmations.next_id = Some(id + parts.len() as u64);
         let deadline = state.out.now().mono + wait.timeout;
         let stored = BTreeSet::new();
-        let watch = Watch { ticket, applied, incarnation, parts, stated, wait: wait.level, deadline, stored };
+        let watch =
+            Watch { ticket, applied, incarnation, parts, stated, wait: wait.level, deadline, stored, repetitions: 0 };
         self.ask_members(state, id, &watch, false);
         self.confirmations.watches.insert(id, watch);
         state.out.arm(ASK_AGAIN.min(wait.timeout), Timer::Confirm(id));
@@ -162,10 +166,16 @@ impl Edits {
         let Some(deadline) = self.confirmations.watches.get(&id).map(|watch| watch.deadline) else { return };
         let left = deadline.saturating_sub(state.out.now().mono);
         self.review(state, id, left.is_zero());
-        if let Some(watch) = self.confirmations.watches.get(&id) {
-            self.ask_members(state, id, watch, true);
-            state.out.arm(ASK_AGAIN.min(left), Timer::Confirm(id));
+        let Some(watch) = self.confirmations.watches.get_mut(&id) else { return };
+        watch.repetitions += 1;
+        let watch = &self.confirmations.watches[&id];
+        self.ask_members(state, id, watch, true);
+        if watch.repetitions == TEST_PATHS_AT {
+            for member in state.alive().into_iter().filter(|member| watch.missing_at(*member).next().is_some()) {
+                state.with_membership(|membership, now, out| membership.test_path(member, now, out));
+            }
         }
+        state.out.arm(ASK_AGAIN.min(left), Timer::Confirm(id));
     }
 
     /// Answers the clients that need not wait any more, because members came or went; if the node leaves, all of them.
@@ -176,19 +186,18 @@ impl Edits {
 
     fn review(&mut self, state: &mut NodeState, id: u64, is_over: bool) {
         let Some(watch) = self.confirmations.watches.get(&id) else { return };
-        let (mut live, mut lagging) = (1, Vec::new());
-        for member in state.membership.alive() {
-            live += 1;
-            if watch.missing_at(member.addr).next().is_some() {
-                lagging.push(member.name.to_string());
-            }
-        }
-        let seen = live - lagging.len();
+        let live = 1 + state.membership.alive_count();
         let needed = match watch.wait {
             WaitFor::Local => 1,
             WaitFor::Quorum => live / 2 + 1,
             WaitFor::All => live,
         };
+        if 1 + watch.stored.len() < needed && !is_over {
+            return;
+        }
+        let lagging = state.membership.alive().filter(|member| watch.missing_at(member.addr).next().is_some());
+        let lagging: Vec<String> = lagging.map(|member| member.name.clone()).collect();
+        let seen = live - lagging.len();
         let reached = seen >= needed && (watch.wait == WaitFor::Local || !state.is_rejoining());
         if !reached && !is_over {
             return;

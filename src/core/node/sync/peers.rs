@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use super::census::Tally;
 use crate::node::recent_roots::RecentRoots;
 use crate::replica::{ActorId, ChangeNumber, Digest, IncarnationId, Replica, Summary, VersionHash, ZoneState};
 
@@ -22,6 +23,8 @@ pub(in crate::node) struct Peer {
     same_after: Option<ChangeNumber>,
     /// When a session with it last began.
     pub(in crate::node) asked: Option<Duration>,
+    /// Whether the next session should compare the rosters.
+    pub(super) is_roster_wanted: bool,
 }
 
 /// A member's version of one zone.
@@ -35,20 +38,25 @@ struct PeerZone {
 
 /// The peers by gossip address.
 #[derive(Clone, Debug, Default)]
-pub(in crate::node) struct Peers(BTreeMap<SocketAddr, Peer>);
+pub(in crate::node) struct Peers {
+    all: BTreeMap<SocketAddr, Peer>,
+    /// Follows the digests of the peers.
+    pub(super) tally: Option<Tally>,
+}
 
 impl Peers {
     pub(in crate::node) fn get(&self, addr: SocketAddr) -> Option<&Peer> {
-        self.0.get(&addr)
+        self.all.get(&addr)
     }
 
     pub(in crate::node) fn entry(&mut self, addr: SocketAddr) -> &mut Peer {
-        self.0.entry(addr).or_default()
+        self.all.entry(addr).or_default()
     }
 
     /// Forgets a member that went, or that comes back.
     pub(in crate::node) fn forget(&mut self, addr: SocketAddr) {
-        self.0.remove(&addr);
+        self.all.remove(&addr);
+        self.tally.iter_mut().for_each(|tally| tally.note(addr, None));
     }
 
     /// Notes a member's digest. `own` has this node's recent digests.
@@ -57,6 +65,7 @@ impl Peers {
         peer.same_after = own.find(root).or(peer.same_after);
         peer.root = Some(root);
         peer.initialised = initialised;
+        self.tally.iter_mut().for_each(|tally| tally.note(addr, Some(root)));
     }
 
     /// Notes a member's versions, and which of them it does not serve yet.

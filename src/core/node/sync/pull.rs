@@ -20,6 +20,8 @@ const CHUNKS_AT_ONCE: usize = 3;
 /// The least time between two requests for a whole roster in a large cluster. Otherwise each new member would be sent
 /// many, and changes in between are gossiped anyway.
 const ROSTER_AGAIN: Duration = Duration::from_secs(5);
+/// The same in a small cluster, for rosters that differ without a new member.
+const SMALL_ROSTER_AGAIN: Duration = Duration::from_millis(500);
 
 impl Synchronisation {
     /// Begins a session with a member, or notes that one is wanted.
@@ -27,20 +29,37 @@ impl Synchronisation {
         if !self.sessions.admit(peer) {
             return;
         }
-        let is_new = self.peers.get(peer).is_none_or(|peer| peer.asked.is_none());
-        let now = state.out.now().mono;
-        self.peers.entry(peer).asked = Some(now);
+        let (now, is_extended) = (state.out.now().mono, state.membership.roster().is_extended(peer));
+        let known = self.peers.entry(peer);
+        let is_new = known.asked.replace(now).is_none();
+        let is_roster_wanted = if is_extended { known.is_roster_wanted } else { is_new };
         let is_small = state.membership.alive_count() <= SMALL_CLUSTER;
         let recently = self.sessions.roster_asked.is_some_and(|at| now < at + ROSTER_AGAIN);
         let session = Session::new();
-        if is_new && (is_small || !recently) {
+        if is_roster_wanted && (is_small || !recently) {
             self.sessions.roster_asked = Some(now);
-            let records = state.with_membership(|membership, _, _| membership.export());
-            self.go_on(state, peer, session, SessionStep::Roster, Request::Roster(records));
+            let request = state.swim.read(|membership| match is_extended {
+                true => Request::Members(Box::new(membership.digest())),
+                false => Request::Roster(membership.export_to_old(None)),
+            });
+            self.go_on(state, peer, session, SessionStep::Roster, request);
         } else {
-            let root = state.replica.root();
-            self.go_on(state, peer, session, SessionStep::Summaries, Request::Summaries { root });
+            self.ask_for_summaries(state, peer, session);
         }
+    }
+
+    /// Fetches the differences from a member with another roster, unless this node has just done that.
+    pub(super) fn compare_rosters(&mut self, state: &mut NodeState, peer: SocketAddr) {
+        let pause = if state.membership.alive_count() <= SMALL_CLUSTER { SMALL_ROSTER_AGAIN } else { ROSTER_AGAIN };
+        if self.sessions.roster_asked.is_none_or(|at| at + pause <= state.out.now().mono) {
+            self.peers.entry(peer).is_roster_wanted = true;
+            self.ask(state, peer);
+        }
+    }
+
+    fn ask_for_summaries(&mut self, state: &mut NodeState, peer: SocketAddr, session: Session) {
+        let root = state.replica.root();
+        self.go_on(state, peer, session, SessionStep::Summaries, Request::Summaries { root });
     }
 
     /// Sends the next request of a session.
@@ -86,9 +105,13 @@ impl Synchronisation {
     fn step(&mut self, state: &mut NodeState, peer: SocketAddr, mut session: Session, response: Response) {
         match (std::mem::replace(&mut session.step, SessionStep::Roster), response) {
             (SessionStep::Roster, Response::Roster(records)) => {
-                state.with_membership(|membership, clock, out| membership.import(records, clock, out));
-                let root = state.replica.root();
-                self.go_on(state, peer, session, SessionStep::Summaries, Request::Summaries { root });
+                state.import_records(records);
+                self.ask_for_summaries(state, peer, session);
+            }
+            (SessionStep::Roster, Response::Members(entries)) => {
+                self.peers.entry(peer).is_roster_wanted = false;
+                state.import_members(entries);
+                self.ask_for_summaries(state, peer, session);
             }
             (SessionStep::Summaries, Response::Same { served, initialised }) => {
                 session.initialised = initialised;
@@ -294,7 +317,12 @@ impl Synchronisation {
         if let Some(incarnation) = session.repairs.pop_front() {
             return self.go_on(state, peer, session, SessionStep::Repair(incarnation), Request::State { incarnation });
         }
-        self.is_synced |= session.initialised;
+        if session.initialised && !std::mem::replace(&mut self.is_synced, true) {
+            // A new node has lined up all members, in case only one of them has the cluster's zones.
+            for skipped in self.sessions.shorten_queue(SMALL_CLUSTER) {
+                self.peers.entry(skipped).is_roster_wanted = false;
+            }
+        }
         state.has_rejoined();
     }
 }

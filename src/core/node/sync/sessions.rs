@@ -126,6 +126,12 @@ impl Sessions {
         self.active.insert(peer, session);
     }
 
+    /// Keeps at most this many waiting peers, and returns the others.
+    pub(super) fn shorten_queue(&mut self, most: usize) -> BTreeSet<SocketAddr> {
+        let first_skipped = self.waiting.iter().nth(most).copied();
+        first_skipped.map(|first| self.waiting.split_off(&first)).unwrap_or_default()
+    }
+
     /// A peer whose turn has come.
     pub(super) fn next_waiting(&mut self) -> Option<SocketAddr> {
         let next = self.waiting.iter().copied().find(|peer| !self.active.contains_key(peer))?;

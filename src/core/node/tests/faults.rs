@@ -252,7 +252,7 @@ fn a_node_of_another_version_is_left_alone_and_told_of() {
     let from = "127.0.0.9:7946".parse().expect("an address");
     let mut told = 0;
     for _ in 0..3 {
-        let payload = vec![(wire::PROTOCOL + 1) << 2, 1, 2, 3];
+        let payload = vec![(wire::PROTOCOL + 2) << 2, 1, 2, 3];
         let effects = node.handle(Event::Datagram { from, payload }, at(1));
         let of_version = |effect: &&Effect| matches!(effect, Effect::Report { severity: Severity::Error, message } if message.contains("same release"));
         told += effects.iter().filter(of_version).count();

@@ -29,7 +29,7 @@ fn every_member_is_told_before_any_is_told_again() {
     let mut world = World::new(NODES);
     let Node { state, sync, .. } = &mut world.nodes[0];
     sync.begin_round_for_test();
-    let told: BTreeSet<SocketAddr> = (0..3).flat_map(|_| sync.next_to_announce(state)).collect();
+    let told: BTreeSet<SocketAddr> = (0..3).flat_map(|_| sync.next_to_announce(state, 32)).collect();
     assert_eq!(told.len(), NODES - 1);
     // So all nodes know within seconds that all have the same zones.
     add_address(&mut world, 3, 7);
@@ -53,8 +53,8 @@ fn a_stream_of_edits_is_announced_seldom_and_its_end_soon() {
 }
 
 #[test]
-fn an_edit_fits_a_datagram_after_each_of_fifty_nodes_has_edited_the_zone() {
-    let nodes = 50;
+fn an_edit_fits_a_datagram_after_each_of_many_nodes_has_edited_the_zone() {
+    let nodes = 64;
     let mut world = World::new(nodes);
     world.pass(3_000);
     world.requests.clear();
@@ -75,7 +75,7 @@ fn one_that_joins_is_sent_few_rosters_and_asked_by_some() {
         world.nodes.iter().all(|node| node.state.membership.alive_count() == NODES)
             && world.nodes[joined].sync.is_synced()
     });
-    let rosters = world.requests.iter().filter(|(_, request)| matches!(request, Request::Roster(_))).count();
+    let rosters = world.requests.iter().filter(|(_, request)| matches!(request, Request::Members(_))).count();
     assert!(rosters < NODES, "{rosters} rosters");
     assert!(world.is_equal());
 }

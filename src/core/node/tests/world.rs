@@ -175,7 +175,7 @@ impl World {
 
     fn perform(&mut self, at: usize, effect: Effect) {
         match effect {
-            Effect::SendDatagram { to, payload } => {
+            Effect::SendDatagram { to, payload } | Effect::SendByStream { to, payload } => {
                 let to = self.index_of(to);
                 self.datagrams += 1;
                 if self.reaches(at, to) {

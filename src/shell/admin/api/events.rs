@@ -18,6 +18,7 @@ use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::history_report::LogEntry;
 use crate::admin::report::Overview;
+use crate::admin::reports::Refresh;
 use crate::admin::state::{Ctx, HandlerState, SharedPulse};
 use crate::node::{MemberView, ZoneView};
 use crate::replica::{HistoryEntry, catalog_name};
@@ -26,7 +27,7 @@ use crate::zone::Name;
 
 /// The least time between two snapshots.
 const PERIOD: Duration = Duration::from_secs(1);
-/// A snapshot asks every member, so large clusters have fewer: after this time for each member.
+/// A snapshot lists every member, so large clusters have fewer: after this time for each member.
 const PERIOD_PER_MEMBER: Duration = Duration::from_millis(20);
 /// After this time without news, a comment shows the client that the connection is alive.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
@@ -163,7 +164,7 @@ impl HandlerState {
         if let Some(snapshot) = last.as_ref().filter(|snapshot| Instant::now() < snapshot.until) {
             return snapshot.text_for(caller);
         }
-        let (status, public) = self.whole_status().await;
+        let (status, public) = self.whole_status(Refresh::Differing).await;
         let changes = self.changes(CHANGES, None).await.unwrap_or_default();
         let mut zones: Vec<&ZoneView> = status.view.zones.iter().collect();
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);

@@ -72,6 +72,12 @@ pub(in crate::admin) fn render(
         .chain(status.view.missing())
         .map(|member| (format!("{{member={}}}", label(&member.name)), u64::from(member.state.is_active())));
     gauge(&mut page, "member_up", "1 if this node finds the member alive, 0 if it is down or stopped.", up);
+    let help = "Lifeguard's local health score, from 0 to 8. Above 0 this node has missed answers of members.";
+    gauge(&mut page, "local_health_score", help, [(String::new(), status.view.health_score)]);
+    let offsets = status.overview.health.iter().filter_map(|(node, report)| {
+        Some((format!("{{member={}}}", label(node)), report.clock_offset_ms? as f64 / 1000.0))
+    });
+    gauge(&mut page, "member_clock_offset_seconds", "How far the member's clock is ahead of this node's.", offsets);
     gauge(&mut page, "files_held_now", "Zone files held at the moment.", [(String::new(), status.held.len() as u64)]);
     for (name, help, value) in ZONE_GAUGES {
         let zones = status.view.zones.iter();

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::time::timeout;
 
 use crate::admin::state::Admin;
+use crate::metrics::Metrics;
 use crate::vocabulary::{MemberHealth, OwnAnswer};
 use crate::zone::{Name, RecordType};
 use crate::{certificate, late_address};
@@ -16,25 +17,28 @@ const CERTIFICATE_TIME: Duration = Duration::from_secs(14 * 86_400);
 const ANSWER_TIME: Duration = Duration::from_secs(5);
 
 impl Admin {
-    /// The node's report about itself.
+    /// The node's health, for members of protocol 5.
     pub(in crate::admin) async fn health(&self) -> MemberHealth {
-        let (process, metrics) = (&self.process, &self.metrics);
-        let transports = [
-            &metrics.queries_udp,
-            &metrics.queries_tcp,
-            &metrics.queries_tls,
-            &metrics.queries_quic,
-            &metrics.queries_https,
-        ];
+        let (process, view) = (&self.process, self.views.now().await);
         MemberHealth {
             version: process.version.clone(),
             started_ms: process.started_ms,
-            queries: transports.iter().map(|count| count.get()).sum(),
+            queries: self.queries_received(),
             dns: process.dns.clone(),
-            problems: self.views.now().await.problems.clone(),
-            warnings: [self.missing_addresses(), self.failing_upstreams(), Vec::from_iter(self.expiring_certificate())]
-                .concat(),
+            problems: view.problems.clone(),
+            warnings: [view.warnings.clone(), self.warnings()].concat(),
         }
+    }
+
+    /// The number of DNS queries since the start.
+    pub(in crate::admin) fn queries_received(&self) -> u64 {
+        let Metrics { queries_udp, queries_tcp, queries_tls, queries_quic, queries_https, .. } = &*self.metrics;
+        [queries_udp, queries_tcp, queries_tls, queries_quic, queries_https].iter().map(|count| count.get()).sum()
+    }
+
+    /// The warnings about addresses, upstreams and the certificate.
+    pub(in crate::admin) fn warnings(&self) -> Vec<String> {
+        [self.missing_addresses(), self.failing_upstreams(), Vec::from_iter(self.expiring_certificate())].concat()
     }
 
     fn expiring_certificate(&self) -> Option<String> {

@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 use super::clocks::wall_ms;
 use super::files::{MAX_FILES_TOLD, Stopped, cut, not_refreshed, served};
 use crate::admin::state::Admin;
-use crate::vocabulary::{ALIASES, Decision, Inquiry, Reply, SEALED_URLS, SEVERAL_RECORDS};
+use crate::vocabulary::{Decision, Inquiry, NodeReport, NodeVitals, Reply};
 
 /// Answers the inquiries of other members until `stop` is cancelled.
 pub async fn answer_members(
@@ -23,12 +23,20 @@ pub async fn answer_members(
             Some(_) = answers.join_next() => continue,
         };
         let admin = admin.clone();
+        let answer = async move {
+            let answer = admin.answer(inquiry).await;
+            // A `status` on any node after this answer must show the held file.
+            if matches!(answer, Ok(Reply::Settled(Some(_)))) {
+                admin.present_report().await;
+            }
+            answer
+        };
         answers.spawn(async move {
             tokio::select! {
                 // The client has stopped waiting.
                 () = reply.closed() => {}
                 // Without its files the node is stopping. The other member notices the closed connection.
-                answer = admin.answer(inquiry) => if let Ok(answer) = answer {
+                answer = answer => if let Ok(answer) = answer {
                     let _ = reply.send(answer);
                 }
             }
@@ -55,8 +63,12 @@ impl Admin {
             Inquiry::Lists => Reply::Lists(self.lists.borrow().to_vec()),
             Inquiry::Service => Reply::Service(self.service.report()),
             Inquiry::OtherMachines => Reply::OtherMachines(self.service.others.borrow().clone()),
-            Inquiry::Abilities => Reply::Abilities([SEALED_URLS, SEVERAL_RECORDS, ALIASES].map(str::to_owned).to_vec()),
+            Inquiry::Abilities => Reply::Abilities(self.capabilities()),
             Inquiry::ConsoleHosts => Reply::ConsoleHosts(self.console_hosts()),
+            Inquiry::Report => {
+                Reply::Report(Box::new(NodeReport::clone(&*self.present_report().await.ok_or(Stopped)?)))
+            }
+            Inquiry::Vitals => Reply::Vitals(NodeVitals { wall_ms: wall_ms(), queries: self.queries_received() }),
             Inquiry::Clock => Reply::Clock(wall_ms()),
             Inquiry::Settings => Reply::Settings(self.chosen_settings()),
             Inquiry::Health => Reply::Health(self.health().await),

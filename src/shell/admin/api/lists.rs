@@ -8,6 +8,7 @@ use super::clocks::wall_ms;
 use super::members::Answers;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
+use crate::admin::reports::ClusterFacts;
 use crate::admin::state::{Ctx, HandlerState};
 use crate::node::View;
 use crate::update::without_root;
@@ -44,10 +45,11 @@ impl HandlerState {
     }
 
     /// The lists that block nothing, or not what their publishers block today.
-    pub(in crate::admin) async fn failing_lists(&self, view: &View) -> Vec<String> {
+    pub(in crate::admin) fn failing_lists(&self, facts: &ClusterFacts) -> Vec<String> {
         let zones = self.admin.zones.load();
         let is_there = |name: &str| list_origin(name).is_some_and(|origin| zones.get(&origin).is_some());
-        let states = self.list_states(view, false).await;
+        let states = facts.details().flat_map(|(_, details)| &details.lists).cloned();
+        let states = newest(states.map(ListState::without_quotes).collect());
         states.iter().filter_map(|state| notice(state, is_there(&state.name), wall_ms())).collect()
     }
 }

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::{Duration, UNIX_EPOCH};
 
+use futures_util::future::join_all;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -13,7 +14,7 @@ use crate::admin::state::HandlerState;
 use crate::node::{MemberView, View};
 use crate::ports::OutgoingInquiry;
 use crate::replica::all_mirrored_zones;
-use crate::vocabulary::{HeldOn, Inquiry, MemberState, MirrorState, Reply};
+use crate::vocabulary::{HeldOn, Inquiry, MemberState, MirrorState, Reply, SIGNING};
 use crate::zone::Name;
 
 /// How long a member may take to answer from memory. People wait for this.
@@ -96,6 +97,23 @@ impl HandlerState {
         answers
     }
 
+    /// The first live member that lacks a capability or does not answer. Only members without a report are asked.
+    pub(in crate::admin) async fn member_without(&self, view: &View, capability: &str) -> Option<String> {
+        let lacks = async |member: &MemberView| {
+            let ask = |inquiry| timeout(ANSWER_TIME, inquire(&self.admin.members, member.gossip, inquiry));
+            let has = match &member.report {
+                Some(report) => report.has(capability),
+                // Releases of protocol 5 that sign zones do not list it, but they know this inquiry.
+                None if capability == SIGNING => matches!(ask(Inquiry::Service).await, Ok(Ok(_))),
+                None => {
+                    matches!(ask(Inquiry::Abilities).await, Ok(Ok(Reply::Abilities(all))) if all.iter().any(|it| it == capability))
+                }
+            };
+            (!has).then(|| member.name.clone())
+        };
+        join_all(others(view).map(lacks)).await.into_iter().flatten().next()
+    }
+
     /// The files that are held on other members, and the members that did not answer.
     pub(in crate::admin) async fn held_elsewhere(&self, view: &View) -> (Vec<HeldOn>, Vec<String>) {
         let Answers { replies, silent } = self.inquire_all(view, &Inquiry::Held).await;
@@ -114,7 +132,11 @@ impl HandlerState {
         let answers = self.inquire_all(view, &Inquiry::Mirrors).await.replies.into_iter();
         let elsewhere =
             answers.flat_map(|(_, reply)| if let Reply::Mirrors(states) = reply { states } else { Vec::new() });
-        let mut states: Vec<MirrorState> = not_refreshed(&self.admin.mirrors).into_iter().chain(elsewhere).collect();
+        self.with_silent_mirrors(not_refreshed(&self.admin.mirrors).into_iter().chain(elsewhere).collect())
+    }
+
+    /// One state for each secondary zone that was not refreshed, from those that the nodes report.
+    pub(in crate::admin) fn with_silent_mirrors(&self, mut states: Vec<MirrorState>) -> Vec<MirrorState> {
         // The node that follows a zone may not answer. What it has noted for all nodes comes last.
         states.extend(long_silent(&self.admin.zones.load(), UNIX_EPOCH.elapsed().unwrap_or_default()));
         states.sort_by(|a, b| a.origin.cmp(&b.origin));

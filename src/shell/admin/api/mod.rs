@@ -48,7 +48,7 @@ pub(super) mod session;
 pub(super) mod setting_change;
 pub(super) mod settings;
 pub(super) mod signing;
-mod span;
+pub(super) mod span;
 pub(super) mod status;
 mod text_search;
 pub(super) mod token;

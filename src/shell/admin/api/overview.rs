@@ -3,60 +3,31 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, UNIX_EPOCH};
 
-use tokio::task::JoinSet;
-use tokio::time::timeout;
-
 use super::alias_notices::all_foreign_aliases;
 use super::clocks::{differing, wall_ms};
-use super::files::served;
-use super::members::{ANSWER_TIME, MemberReply, inquire, others};
+use super::members::others;
 use super::mirror_notices::mirror_notices;
 use super::service;
 use super::span::span;
 use crate::admin::caller::Caller;
-use crate::admin::report::{HealthReport, LagReport, Overview, Status};
+use crate::admin::report::{HealthReport, Overview, Status};
+use crate::admin::reports::{ClusterFacts, Lag};
 use crate::admin::state::HandlerState;
 use crate::node::{MemberView, View, ZoneView};
 use crate::replica::no_server;
-use crate::vocabulary::{
-    Inquiry, MemberHealth, MemberState, OTHER_VERSION, Reply, ServedVersion, group_of, list_of, plural,
-};
-use crate::zone::{Name, RecordType, serial_gt, served_serial};
+use crate::vocabulary::{MemberState, group_of, list_of, plural};
+use crate::zone::RecordType;
 
-/// The most zones in which the members are compared one by one. If more differ, the cause is the same.
-const MAX_COMPARED: usize = 8;
-/// A member that lacks an edit for less time is not behind: the edit is on its way.
-const ON_ITS_WAY: Duration = Duration::from_secs(2);
-/// The most entries of the history that are read to find how long a member has been behind.
-const MAX_ENTRIES: usize = 200;
 /// A signature that is valid for less time than this is reported. Signers renew them days before.
 const SIGNATURE_TIME: Duration = Duration::from_secs(3 * 86_400);
 
-/// A member that does not serve the newest version of a zone.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct Lag {
-    node: String,
-    zone: Name,
-    /// The number of edits that it lacks. 0 if that is unknown.
-    edits: u32,
-    age: Option<Duration>,
-    cause: Option<&'static str>,
-}
-
 impl HandlerState {
     /// The overview of a status that has everything else, and the same for callers without the scope `read`.
-    pub(in crate::admin) async fn overview(&self, status: &Status) -> (Overview, Overview) {
+    pub(in crate::admin) fn overview(&self, status: &Status, facts: ClusterFacts) -> (Overview, Overview) {
         let view = &status.view;
-        let (mut health, clocks, (unused, settings), service, lists) = tokio::join!(
-            self.ask_health(view),
-            self.clocks(view),
-            self.other_settings(view),
-            self.service_addresses(view),
-            self.failing_lists(view)
-        );
-        let own = HealthReport { health: self.admin.health().await, latency_us: None };
-        health.insert(view.name.clone(), own);
-        let lags = self.lags(view, &health).await;
+        let ((unused, settings), lists) = (self.other_settings(&facts), self.failing_lists(&facts));
+        let (service, clocks) = (service::addresses(view, &facts), facts.clocks());
+        let ClusterFacts { health, lags, .. } = facts;
         let reserved: BTreeSet<String> = unused.iter().chain(&lists).cloned().collect();
         let mut notices = Vec::new();
         for (node, report) in &health {
@@ -120,79 +91,6 @@ impl HandlerState {
         overview
     }
 
-    /// The reports of the other live members that answer in time.
-    async fn ask_health(&self, view: &View) -> BTreeMap<String, HealthReport> {
-        let replies = self.ask_each(view, &Inquiry::Health, ANSWER_TIME).await.into_iter();
-        let report = |MemberReply { node, reply, took }| match reply {
-            Ok(Reply::Health(health)) => {
-                Some((node, HealthReport { health, latency_us: Some(took.as_micros() as u64) }))
-            }
-            // Its zones are compared all the same.
-            Err(reason) if reason == OTHER_VERSION => {
-                Some((node, HealthReport { health: MemberHealth::default(), latency_us: None }))
-            }
-            _ => None,
-        };
-        replies.filter_map(report).collect()
-    }
-
-    /// The members that are behind, the longest first.
-    async fn lags(&self, view: &View, health: &BTreeMap<String, HealthReport>) -> Vec<Lag> {
-        let mut asked = JoinSet::new();
-        let behind = view.zones.iter().filter(|zone| zone.same_on < zone.live && !zone.provisional);
-        for zone in behind.take(MAX_COMPARED) {
-            for member in others(view).filter(|member| health.contains_key(&member.name)) {
-                let (members, origin) = (self.admin.members.clone(), zone.origin.clone());
-                let (name, to) = (member.name.clone(), member.gossip);
-                asked.spawn(async move {
-                    let answer = timeout(ANSWER_TIME, inquire(&members, to, Inquiry::Served(origin.clone()))).await;
-                    match answer {
-                        Ok(Ok(Reply::Served(there))) => Some((name, origin, there)),
-                        _ => None,
-                    }
-                });
-            }
-        }
-        let mut lags = Vec::new();
-        for (node, zone, there) in asked.join_all().await.into_iter().flatten() {
-            let Some(here) = served(&self.admin.zones, &zone).filter(|here| Some(*here) != there) else { continue };
-            lags.push(self.lag(view, health, node, zone, here, there).await);
-        }
-        lags.retain(|lag| lag.cause.is_some() || lag.age.is_none_or(|age| age >= ON_ITS_WAY));
-        lags.sort_by(|a, b| (b.age, &a.node, &a.zone).cmp(&(a.age, &b.node, &b.zone)));
-        lags.dedup_by(|a, b| (&a.node, &a.zone) == (&b.node, &b.zone));
-        lags
-    }
-
-    /// Compares the version of a zone here with the one on another node.
-    async fn lag(
-        &self,
-        view: &View,
-        health: &BTreeMap<String, HealthReport>,
-        node: String,
-        zone: Name,
-        here: ServedVersion,
-        there: Option<ServedVersion>,
-    ) -> Lag {
-        let is_newer_there = there.is_some_and(|there| serial_gt(there.serial, here.serial));
-        let (node, edits) = match there {
-            Some(there) if is_newer_there => (view.name.clone(), there.serial.wrapping_sub(here.serial)),
-            Some(there) => (node, here.serial.wrapping_sub(there.serial)),
-            None => (node, 0),
-        };
-        let mut age = None;
-        if let (Some(there), false) = (there, is_newer_there)
-            && let Ok(page) = self.history(&zone, None, MAX_ENTRIES).await
-        {
-            let is_missing = |serial: u64| serial_gt(served_serial(serial), there.serial);
-            let missing = page.entries.iter().take_while(|(_, entry)| entry.after.is_some_and(is_missing));
-            let since_ms = missing.last().map(|(_, entry)| entry.at_ms);
-            age = since_ms.map(|since_ms| Duration::from_millis(view.at_ms.saturating_sub(since_ms)));
-        }
-        let cause = health.get(&node).and_then(|report| report.health.problems.first()).map(|problem| cause(problem));
-        Lag { node, zone, edits, age, cause }
-    }
-
     /// Zones with the invented name server, which have lost their last one or never had one.
     fn without_servers(&self) -> Vec<String> {
         let (zones, invented) = (self.admin.zones.load(), no_server());
@@ -234,36 +132,6 @@ impl HandlerState {
             }
         }
         notices
-    }
-}
-
-impl Lag {
-    fn report(&self) -> LagReport {
-        let seconds = self.age.unwrap_or_default().as_secs();
-        LagReport { node: self.node.clone(), zone: self.zone.clone(), edits: self.edits, seconds }
-    }
-
-    fn describe(&self) -> String {
-        let Lag { node, zone, edits, age, cause } = self;
-        let what = match edits {
-            0 => format!("does not serve the same version of {zone}"),
-            1 => format!("lacks 1 edit of {zone}"),
-            edits => format!("lacks {edits} edits of {zone}"),
-        };
-        let age = age.map(|age| format!(", for {}", span(age))).unwrap_or_default();
-        let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
-        format!("{node} {what}{age}{cause}")
-    }
-}
-
-/// A problem of a member in a few words.
-fn cause(problem: &str) -> &'static str {
-    if problem.contains("No space left") {
-        "its disk is full"
-    } else if problem.contains("Read-only") {
-        "its disk is read-only"
-    } else {
-        "it reports a problem"
     }
 }
 
@@ -371,12 +239,9 @@ mod tests {
 
     fn view(states: &[MemberState], zones: usize) -> View {
         let member = |(index, &state): (usize, &MemberState)| MemberView {
-            name: format!("ns{}", index + 1),
-            gossip: ([127, 0, 0, 1], 7946).into(),
-            state,
-            since_ms: 0,
             this_node: index == 0,
             in_sync: true,
+            ..MemberView::new(format!("ns{}", index + 1), ([127, 0, 0, 1], 7946).into(), state, 0)
         };
         let zone = |index: usize| ZoneView {
             origin: format!("z{index}.example.").parse().expect("a name"),
@@ -407,6 +272,8 @@ mod tests {
             initialised: true,
             synced: true,
             problems: Vec::new(),
+            warnings: Vec::new(),
+            health_score: 0,
             at_ms: 65_000,
             members: states.iter().enumerate().map(member).collect(),
             zones: (0..zones).map(zone).collect(),
@@ -414,8 +281,7 @@ mod tests {
     }
 
     fn health(names: &[&str]) -> BTreeMap<String, HealthReport> {
-        let report = HealthReport { health: MemberHealth::default(), latency_us: None };
-        names.iter().map(|name| ((*name).to_owned(), report.clone())).collect()
+        names.iter().map(|name| ((*name).to_owned(), HealthReport::default())).collect()
     }
 
     #[test]
@@ -439,7 +305,8 @@ mod tests {
             zone: "corp.example.".parse().expect("a name"),
             edits: 2,
             age: Some(Duration::from_secs(8)),
-            cause: Some(cause("cannot write: No space left on device (os error 28)")),
+            measured: tokio::time::Instant::now(),
+            cause: Some("its disk is full"),
         };
         let late = "ns2 lacks 2 edits of corp.example., for 8s: its disk is full; ns3 is down";
         assert_eq!(say(&[Alive, Alive, Down], 2, &all, Some(&lag)), late);

@@ -8,13 +8,12 @@ use tokio::sync::oneshot;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::members::{ANSWER_TIME, MemberReply};
 use crate::admin::state::{Admin, HandlerState};
 use crate::cluster_state::{BlockingChange, sealed_setting};
 use crate::node::{Command, Configure, Decide, Edit};
 use crate::rendezvous::choose_member;
 use crate::replica::{EditOrigin, EditSource, EntryEdit, SettingKind};
-use crate::vocabulary::{ClusterSetting, Inquiry, POLICY_ZONE, Reply, SEALED_URLS, SEVERAL_RECORDS};
+use crate::vocabulary::{ClusterSetting, POLICY_ZONE, SEALED_URLS, SEVERAL_RECORDS};
 use crate::zone::{Change, Name, Record, RecordKey, Zone};
 
 /// How often the policy zone is looked at. People and programs can write URLs into its file, too.
@@ -67,13 +66,8 @@ impl HandlerState {
                 "it is sealed once {name} is back, or is removed with `grapevine members forget {name}`"
             ));
         }
-        let replies = self.ask_each(&view, &Inquiry::Abilities, ANSWER_TIME).await;
-        let can_read = |reply: &MemberReply| match &reply.reply {
-            Ok(Reply::Abilities(known)) => known.iter().any(|known| known == ability),
-            _ => false,
-        };
-        let old = replies.iter().find(|reply| !can_read(reply))?;
-        Some(format!("it is sealed once {} runs this release and answers", old.node))
+        let old = self.member_without(&view, ability).await?;
+        Some(format!("it is sealed once {old} runs this release and answers"))
     }
 
     /// Seals all URLs in the policy zone. Returns why not, if some stay readable.

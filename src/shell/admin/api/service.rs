@@ -9,17 +9,21 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 
 use super::access::read;
-use super::members::{Answers, inquire, others};
+use super::members::{inquire, others};
 use crate::address_holder::refusal;
 use crate::admin::error::ApiError;
 use crate::admin::report::{AbsentNode, AddressHolder, NodeSession, ServiceAddress};
+use crate::admin::reports::{ClusterFacts, Refresh};
 use crate::admin::state::{Ctx, HandlerState};
 use crate::node::View;
 use crate::vocabulary::{Inquiry, OTHER_VERSION, OtherMachine, Reply, RouterSession, ServiceReport};
 
 pub(in crate::admin) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAddress>> {
     let view = shared.view().await;
-    Json(shared.service_addresses(&view).await)
+    // Commands wait on this for a handover.
+    let refresh =
+        if shared.admin.service.report.borrow().addresses.is_empty() { Refresh::Nobody } else { Refresh::Everybody };
+    Json(addresses(&view, &shared.admin.cluster_facts(&view, refresh).await))
 }
 
 /// Hands over all addresses of this node, or lets it take some again.
@@ -52,50 +56,32 @@ pub(in crate::admin) async fn drain_member(
     Err(ApiError::new(StatusCode::BAD_GATEWAY, format!("{name} does not hand over its addresses: {refused}")))
 }
 
-impl HandlerState {
-    /// The state of each address, from all live nodes.
-    pub(in crate::admin) async fn service_addresses(&self, view: &View) -> Vec<ServiceAddress> {
-        let own = self.admin.service.report.borrow().clone();
-        if own.addresses.is_empty() {
-            return Vec::new();
-        }
-        let (Answers { replies, .. }, machines, sessions) = tokio::join!(
-            self.inquire_all(view, &Inquiry::Service),
-            self.inquire_all(view, &Inquiry::OtherMachines),
-            self.inquire_all(view, &Inquiry::Routers)
-        );
-        let reports = replies.into_iter().filter_map(|(node, reply)| match reply {
-            Reply::Service(report) => Some((node, report)),
-            _ => None,
-        });
-        let elsewhere = machines.replies.into_iter().flat_map(|(_, reply)| match reply {
-            Reply::OtherMachines(machines) => machines,
-            _ => Vec::new(),
-        });
-        let here = self.admin.service.others.borrow().clone();
-        let mut addresses =
-            joined([(view.name.clone(), own)].into_iter().chain(reports), here.into_iter().chain(elsewhere));
-        let own = (view.name.clone(), self.admin.routes.sessions.borrow().clone());
-        let theirs = sessions.replies.into_iter().filter_map(|(node, reply)| match reply {
-            Reply::Routers(sessions) => Some((node, sessions)),
-            _ => None,
-        });
-        let sessions = [own].into_iter().chain(theirs);
-        let sessions = sessions.flat_map(|(node, sessions)| sessions.into_iter().map(move |it| (node.clone(), it)));
-        let mut sessions: Vec<(String, RouterSession)> = sessions.collect();
-        sessions.sort_by(|(a, first), (b, second)| (a, first.router).cmp(&(b, second.router)));
-        for address in &mut addresses {
-            let of_address = |(node, session): &(String, RouterSession)| NodeSession {
-                node: node.clone(),
-                is_announced: session.announced.contains(&address.address),
-                session: session.clone(),
-            };
-            address.routers = sessions.iter().map(of_address).collect();
-            address.holders.sort_by(|a, b| a.node.cmp(&b.node));
-        }
-        addresses
+/// The state of each address, from the reports of all live nodes.
+pub(in crate::admin) fn addresses(view: &View, facts: &ClusterFacts) -> Vec<ServiceAddress> {
+    let (own, others): (Vec<_>, Vec<_>) = facts.details().partition(|(node, _)| **node == view.name);
+    if own.iter().all(|(_, details)| details.service.addresses.is_empty()) {
+        return Vec::new();
     }
+    let nodes = own.iter().chain(&others);
+    let reports = nodes.clone().map(|(node, details)| ((*node).clone(), details.service.clone()));
+    let mut addresses = joined(reports, nodes.flat_map(|(_, details)| details.other_machines.iter().cloned()));
+    let sessions =
+        facts.details().flat_map(|(node, details)| details.routers.iter().map(move |session| (node, session)));
+    let mut sessions: Vec<(&String, &RouterSession)> = sessions.collect();
+    sessions.sort_by_key(|(node, session)| (*node, session.router));
+    for address in &mut addresses {
+        let of_address = |&(node, session): &(&String, &RouterSession)| NodeSession {
+            node: node.clone(),
+            is_announced: session.announced.contains(&address.address),
+            session: session.clone(),
+        };
+        address.routers = sessions.iter().map(of_address).collect();
+        address.holders.sort_by(|a, b| a.node.cmp(&b.node));
+    }
+    addresses
+}
 
+impl HandlerState {
     /// Checks new service addresses. An error says why one of them cannot be used.
     pub(in crate::admin) async fn try_service_addresses(&self, new: Vec<IpAddr>) -> Result<(), String> {
         let view = self.view().await;

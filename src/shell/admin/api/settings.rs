@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::members::{ANSWER_TIME, MemberReply};
 use super::setting_change::SERVICE;
 use crate::admin::caller::Caller;
+use crate::admin::reports::ClusterFacts;
 use crate::admin::state::{Admin, Ctx, HandlerState};
 use crate::cluster_state::{Decisions, RivalSettings, SettingLog, elements};
 use crate::node::View;
@@ -140,8 +141,8 @@ impl HandlerState {
 
     /// The nodes that use other settings than the cluster, for people: first what somebody should look at, then what is
     /// probably meant.
-    pub(in crate::admin) async fn other_settings(&self, view: &View) -> (Vec<String>, Vec<String>) {
-        let nodes = self.settings_of_nodes(view).await.nodes;
+    pub(in crate::admin) fn other_settings(&self, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
+        let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
         let decisions = self.admin.decisions();
         let log = decisions.settings();
         let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();

@@ -3,21 +3,35 @@
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use serde::Deserialize;
 use tokio::sync::oneshot;
 
 use super::exposition;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::report::{Overview, Status};
+use crate::admin::reports::Refresh;
 use crate::admin::state::{Ctx, HandlerState, ask};
-use crate::node::{Command, MemberView};
-use crate::vocabulary::HeldOn;
+use crate::node::{Command, Inspection, InspectionResult, MemberView};
+use crate::vocabulary::{HeldFile, HeldOn, MemberEvent};
 
-pub(in crate::admin) async fn status(State(shared): Ctx, caller: Caller) -> Json<Status> {
-    let (mut status, public) = shared.whole_status().await;
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(in crate::admin) struct StatusQuery {
+    /// Ask up to 32 members now, also those that do not differ.
+    #[schemars(with = "Option<bool>")]
+    live: Option<String>,
+}
+
+pub(in crate::admin) async fn status(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(query): Query<StatusQuery>,
+) -> Json<Status> {
+    let refresh = if query.live.is_some_and(|value| value != "false") { Refresh::Live } else { Refresh::Differing };
+    let (mut status, public) = shared.whole_status(refresh).await;
     if caller.is_stranger() {
         status.overview = public;
     }
@@ -29,6 +43,38 @@ pub(in crate::admin) async fn status(State(shared): Ctx, caller: Caller) -> Json
 
 pub(in crate::admin) async fn members(State(shared): Ctx) -> Json<Vec<MemberView>> {
     Json(shared.view().await.members.clone())
+}
+
+/// The number of events in an answer, unless the request has a limit.
+const EVENTS: usize = 100;
+
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(in crate::admin) struct MemberEventsQuery {
+    /// Only events about the member with this name.
+    member: Option<String>,
+    /// Only events after the one with this number.
+    after: Option<u64>,
+    /// The number of events, counted from the newest.
+    limit: Option<usize>,
+}
+
+pub(in crate::admin) async fn member_events(
+    State(shared): Ctx,
+    Query(query): Query<MemberEventsQuery>,
+) -> Result<Json<Vec<MemberEvent>>, ApiError> {
+    let InspectionResult::MemberEvents(mut events) = shared.inspect(Inspection::MemberEvents).await? else {
+        return Err(ApiError::stopping());
+    };
+    if let Some(name) = &query.member {
+        events.retain(|event| event.member == *name);
+        if events.is_empty() && !shared.view().await.members.iter().any(|member| member.name == *name) {
+            let message = format!("no member is named {name:?}; `grapevine members` lists them");
+            return Err(ApiError::new(StatusCode::NOT_FOUND, message));
+        }
+    }
+    events.retain(|event| query.after.is_none_or(|after| event.number > after));
+    events.drain(..events.len().saturating_sub(query.limit.unwrap_or(EVENTS)));
+    Ok(Json(events))
 }
 
 /// Treats a member that is down as having left.
@@ -49,7 +95,7 @@ pub(in crate::admin) async fn metrics(State(shared): Ctx) -> Response {
     let resolver = shared.admin.resolver.get().map(|resolver| resolver.report());
     let page = exposition::render(
         &shared.admin.metrics,
-        &shared.whole_status().await.0,
+        &shared.whole_status(Refresh::Nobody).await.0,
         &shared.admin.present_plans(),
         resolver.as_ref(),
     );
@@ -79,30 +125,26 @@ impl HandlerState {
         held
     }
 
-    /// The status with the answers of the other members, and its overview for callers without the scope `read`.
-    pub(in crate::admin) async fn whole_status(&self) -> (Status, Overview) {
-        let status = self.status().await;
-        let ((held_elsewhere, silent), not_refreshed) =
-            tokio::join!(self.held_elsewhere(&status.view), self.not_refreshed(&status.view));
-        let status = Status { held_elsewhere, silent, not_refreshed, ..status };
-        let (overview, public) = self.overview(&status).await;
-        (Status { overview, ..status }, public)
-    }
-
-    /// The status without the answers of other members.
-    async fn status(&self) -> Status {
+    /// The status of the cluster, and its overview for callers without the scope `read`.
+    pub(in crate::admin) async fn whole_status(&self, refresh: Refresh) -> (Status, Overview) {
         let view = Arc::unwrap_or_clone(self.view().await);
-        let files = self.admin.files.held.borrow().clone();
-        let held = files.iter().map(|held| HeldOn { node: view.name.clone(), held: held.clone() }).collect();
-        Status {
-            view,
+        let mut facts = self.admin.cluster_facts(&view, refresh).await;
+        let held_on = |node: &str, files: &[HeldFile]| -> Vec<HeldOn> {
+            files.iter().map(|held| HeldOn { node: node.to_owned(), held: held.clone() }).collect()
+        };
+        let elsewhere = facts.details().filter(|(node, _)| **node != view.name);
+        let mirrors = facts.details().flat_map(|(_, details)| details.mirrors.iter().cloned());
+        let status = Status {
             process: self.admin.process.clone(),
             uptime_ms: self.started.elapsed().as_millis() as u64,
-            held,
-            held_elsewhere: Vec::new(),
-            silent: Vec::new(),
-            not_refreshed: Vec::new(),
+            held: held_on(&view.name, &self.admin.files.held.borrow()),
+            held_elsewhere: elsewhere.flat_map(|(node, details)| held_on(node, &details.files)).collect(),
+            not_refreshed: self.with_silent_mirrors(mirrors.collect()),
+            silent: std::mem::take(&mut facts.silent),
             overview: Overview::default(),
-        }
+            view,
+        };
+        let (overview, public) = self.overview(&status, facts);
+        (Status { overview, ..status }, public)
     }
 }

@@ -15,16 +15,17 @@ const HOUR = 3600000;
 /** How often the figures are asked for. */
 const PERIOD = 30000;
 
-/** The queries a second of each node, from the last two states. @type {Map<string, { at: number, queries: number, rate: number }>} */
+/** The queries a second of each node, from its last two measurements. @type {Map<string, { at: number, queries: number, rate: number }>} */
 const rates = new Map();
 
 /** @param {import("./api.js").State} state */
 export function noteRates(state) {
   for (const [node, health] of Object.entries(state.overview.health)) {
     const before = rates.get(node);
-    if (before && state.at_ms - before.at < 900) continue;
-    const rate = before && health.queries >= before.queries ? ((health.queries - before.queries) * 1000) / (state.at_ms - before.at) : 0;
-    rates.set(node, { at: state.at_ms, queries: health.queries, rate });
+    const at = health.measured_ms;
+    if (!at || (before && Math.abs(at - before.at) < 900)) continue;
+    const rate = before && at > before.at && health.queries >= before.queries ? ((health.queries - before.queries) * 1000) / (at - before.at) : 0;
+    rates.set(node, { at, queries: health.queries, rate });
   }
 }
 

@@ -32,6 +32,8 @@ fn view(name: &str, members: Vec<MemberView>) -> View {
         initialised: true,
         synced: true,
         problems: Vec::new(),
+        warnings: Vec::new(),
+        health_score: 0,
         at_ms: 0,
         members,
         zones: Vec::new(),
@@ -346,13 +348,8 @@ impl Core for MemberCore {
     }
 
     fn view(&self, _now: Now) -> View {
-        let members = self.membership.roster().iter().map(|member| MemberView {
-            name: member.identity.name.clone(),
-            gossip: member.identity.addr,
-            state: member.state,
-            since_ms: member.since_ms,
-            this_node: false,
-            in_sync: false,
+        let members = self.membership.roster().iter().map(|member| {
+            MemberView::new(member.identity.name.clone(), member.identity.addr, member.state, member.since_ms)
         });
         let problems = self.membership.duplicate().map(str::to_owned).into_iter().collect();
         View { problems, ..view(&self.membership.me().name, members.collect()) }

@@ -40,7 +40,14 @@ impl Server {
         let (requests, mut inbound) = mpsc::channel::<InboundRequest>(4);
         let known = Arc::new(KnownHosts::default());
         known.note(addr.ip());
-        let serving = tokio::spawn(serve(listener, secrets.clone(), metrics.clone(), known, requests));
+        let serving = tokio::spawn(serve(
+            listener,
+            secrets.clone(),
+            metrics.clone(),
+            known,
+            requests,
+            crate::gossip::tunnel::Tunnel::new().0,
+        ));
         let answering = tokio::spawn(async move {
             while let Some(InboundRequest { payload, reply }) = inbound.recv().await {
                 if payload != b"drop me" {

@@ -23,7 +23,7 @@ use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, HandlerState, parse_origin};
 use crate::signing::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
-use crate::vocabulary::Inquiry;
+use crate::vocabulary::SIGNING;
 use crate::zone::Name;
 
 /// How to sign a zone.
@@ -246,10 +246,7 @@ impl HandlerState {
     /// Signs the zone by this plan from now on, if all live members can do that.
     async fn change(&self, plan: SigningPlan, is_foreign: bool, caller: &Caller) -> Result<Json<SignedZone>, ApiError> {
         let view = self.view().await;
-        // Members of older releases do not know this question either.
-        let silent = self.inquire_all(&view, &Inquiry::Service).await.silent;
-        if !silent.is_empty() {
-            let silent = silent.join(", ");
+        if let Some(silent) = self.member_without(&view, SIGNING).await {
             return Err(refused(format!(
                 "{silent} runs a release that cannot sign zones, or does not answer; update it first"
             )));

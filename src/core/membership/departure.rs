@@ -1,0 +1,99 @@
+//! Members that leave on purpose, and members that an operator tells the cluster to forget.
+
+use std::sync::Arc;
+
+use super::notice::Notice;
+use super::roster::FORGOTTEN;
+use super::{Identity, Member, Membership, Output};
+use crate::vocabulary::{MemberEventKind, MemberState, Now};
+
+/// The number of members that receive a good-bye directly, and that each of them forwards it to.
+const GOODBYE_FANOUT: usize = 32;
+
+/// The id in the good-bye of a forgotten member. No process has it, so older versions ignore the message.
+const NO_PROCESS: u64 = 0;
+
+impl Membership {
+    /// Sends a good-bye to other members. From then on this node answers nothing.
+    pub fn leave(&mut self, now: Now, out: &mut Vec<Output>) {
+        if !std::mem::replace(&mut self.left, true) {
+            self.say_goodbye(now, out);
+        }
+    }
+
+    pub(super) fn say_goodbye(&mut self, now: Now, out: &mut Vec<Output>) {
+        self.spread_goodbye(&self.me().clone(), now, out);
+        if let (Err(error), _) = self.with_foca(now, out, |foca, runtime| foca.leave_cluster(runtime)) {
+            tracing::debug!(%error, "leave");
+        }
+    }
+
+    /// Ends the search for a member that is away, on all nodes. Returns whether there is one of this name.
+    pub fn forget(&mut self, name: &str, now: Now, out: &mut Vec<Output>) -> bool {
+        let is_gone =
+            |member: &&Member| member.identity.name == name && !member.state.is_active() && !member.is_forgotten();
+        let gone: Vec<Identity> = self.roster.iter().filter(is_gone).map(|member| member.identity.clone()).collect();
+        for identity in &gone {
+            self.receive_farewell(&Identity { id: NO_PROCESS, ..identity.clone() }, now, out);
+        }
+        !gone.is_empty()
+    }
+
+    /// Marks a member as forgotten, and forwards that if it was news.
+    fn receive_farewell(&mut self, farewell: &Identity, now: Now, out: &mut Vec<Output>) {
+        let is_meant = |known: &&Member| {
+            known.identity.generation == farewell.generation && !known.state.is_active() && !known.is_forgotten()
+        };
+        let Some(known) = self.roster.get(farewell.addr).filter(is_meant) else { return };
+        let identity = known.identity.clone();
+        self.set_left(&identity, FORGOTTEN, now, out);
+        self.spread_goodbye(farewell, now, out);
+    }
+
+    /// Marks a member as having left on purpose, and forwards the good-bye if it was news.
+    pub(super) fn receive_goodbye(&mut self, identity: &Identity, now: Now, out: &mut Vec<Output>) {
+        if identity.id == NO_PROCESS {
+            return self.receive_farewell(identity, now, out);
+        }
+        let is_news = |known: &Member| known.identity == *identity && known.state != MemberState::Left;
+        if self.roster.get(identity.addr).is_some_and(is_news) {
+            self.set_left(identity, now.wall_ms, now, out);
+            self.spread_goodbye(identity, now, out);
+        }
+    }
+
+    /// Records that a run of a member has ended on purpose at this time, or is forgotten.
+    pub(super) fn set_left(&mut self, identity: &Identity, since_ms: u64, now: Now, out: &mut Vec<Output>) {
+        let addr = identity.addr;
+        let known = self.roster.get(addr).cloned();
+        let mut member = Member::new(identity.clone(), 0, MemberState::Left, now);
+        member.since_ms = since_ms;
+        if let Some(known) = known.as_ref().filter(|known| known.identity == *identity) {
+            (member.incarnation, member.report) = (known.incarnation, known.report.clone());
+        }
+        let update = foca::Member::new(identity.clone(), member.incarnation, foca::State::Down);
+        Arc::make_mut(&mut self.roster).put(member);
+        self.suspicions.end(addr);
+        self.saved_peers.retain(|&saved| saved != addr);
+        if known.as_ref().is_some_and(|known| known.state.is_active()) {
+            self.apply(update, true, now, out);
+        }
+        if known.is_some() {
+            let (kind, reason) = match since_ms {
+                FORGOTTEN => (MemberEventKind::Forgotten, "removed with `grapevine members forget`"),
+                _ => (MemberEventKind::Left, "it was stopped"),
+            };
+            self.log(addr, kind, reason.to_owned(), &[], now);
+        }
+        if known.is_none_or(|known| known.identity != *identity || known.state != MemberState::Left) {
+            out.push(Output::Left(identity.clone()));
+        }
+    }
+
+    fn spread_goodbye(&mut self, identity: &Identity, now: Now, out: &mut Vec<Output>) {
+        let payload = Notice::Goodbye(identity.clone()).payload();
+        for to in self.roster.sample(&mut self.rng, GOODBYE_FANOUT) {
+            self.send(to, payload.clone(), now, out);
+        }
+    }
+}

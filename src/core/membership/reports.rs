@@ -1,0 +1,180 @@
+//! Spreads the report of each node, and keeps the latest one of every member.
+//!
+//! A report is sent when it changes. It belongs to one process, and ends with it. A node that finds a report about itself
+//! which is not its own sends its own with a higher version.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::notice::Notice;
+use super::roster::hash;
+use super::runtime::{TimerKind, after};
+use super::{Malformed, Membership, Output};
+use crate::codec::{decode_datagram_prefix, encode};
+use crate::vocabulary::{MemberEventKind, NodeReport, Now};
+
+/// The most bytes of a report, so that it fits a datagram with its envelope.
+const MAX_REPORT: usize = 1200;
+
+/// After this time, gossip has told the other members about a new node, and they accept its report.
+const AFTER_JOINING: Duration = Duration::from_secs(3);
+
+/// A report with its author and version. Nodes forward it unchanged, so later releases may append fields to the body.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct VersionedReport {
+    addr: SocketAddr,
+    /// The id of the author's process.
+    id: u64,
+    /// The author's generation, and a counter within it.
+    version: (u64, u32),
+    #[serde(with = "serde_bytes")]
+    body: Vec<u8>,
+    /// Most copies that arrive are known, and are never decoded.
+    #[serde(skip)]
+    content: OnceLock<Option<Arc<NodeReport>>>,
+}
+
+impl VersionedReport {
+    pub(super) fn new(addr: SocketAddr, id: u64, version: (u64, u32), body: Vec<u8>) -> VersionedReport {
+        VersionedReport { addr, id, version, body, content: OnceLock::new() }
+    }
+
+    /// The report, unless it is too large or invalid.
+    pub(super) fn content(&self) -> Option<&Arc<NodeReport>> {
+        let decode = || {
+            let body = Some(&self.body).filter(|body| body.len() <= MAX_REPORT)?;
+            let (report, _) = decode_datagram_prefix::<NodeReport>(body).ok()?;
+            report.is_valid().then(|| Arc::new(report))
+        };
+        self.content.get_or_init(decode).as_ref()
+    }
+
+    pub(super) fn hash(&self) -> u64 {
+        hash(&encode(self))
+    }
+
+    /// The order is total, so that all nodes keep the same of two reports with one version.
+    fn is_later_than(&self, other: &VersionedReport) -> bool {
+        (self.version, &self.body) > (other.version, &other.body)
+    }
+}
+
+impl PartialEq for VersionedReport {
+    fn eq(&self, other: &VersionedReport) -> bool {
+        (self.addr, self.id, self.version, &self.body) == (other.addr, other.id, other.version, &other.body)
+    }
+}
+
+impl Eq for VersionedReport {}
+
+/// Encodes a report within the limit. The details are left out first, and then addresses.
+fn encode_within_limit(mut report: NodeReport) -> Vec<u8> {
+    loop {
+        let body = encode(&report);
+        if body.len() <= MAX_REPORT || !report.shorten() {
+            return body;
+        }
+    }
+}
+
+impl Membership {
+    /// Replaces this node's report, and sends it if it has changed.
+    pub fn set_report(&mut self, report: NodeReport, now: Now, out: &mut Vec<Output>) {
+        let body = encode_within_limit(report);
+        if !self.left && self.report.as_ref().is_none_or(|last| last.body != body) {
+            self.publish_report(body, self.report.as_ref().map_or(0, |last| last.version.1), now, out);
+        }
+    }
+
+    /// This node's own report.
+    pub fn report(&self) -> Option<&Arc<NodeReport>> {
+        self.report.as_ref()?.content()
+    }
+
+    fn publish_report(&mut self, body: Vec<u8>, above: u32, now: Now, out: &mut Vec<Output>) {
+        if above == u32::MAX {
+            self.renew(now, out);
+        }
+        let me = self.me();
+        let report = Arc::new(VersionedReport::new(me.addr, me.id, (me.generation, above.wrapping_add(1)), body));
+        let before = self.report.replace(Arc::clone(&report));
+        self.log_addresses(before.as_deref(), &report, now);
+        self.spread_report(now, out);
+    }
+
+    pub(super) fn spread_report(&mut self, now: Now, out: &mut Vec<Output>) {
+        if let Some(report) = self.report.clone() {
+            self.spread(&Notice::Report(report), now, out);
+        }
+    }
+
+    pub(super) fn spread_report_after_joining(&self, now: Now, out: &mut Vec<Output>) {
+        after(out, now, AFTER_JOINING, TimerKind::SpreadReport);
+    }
+
+    pub(super) fn receive_report(
+        &mut self,
+        report: Arc<VersionedReport>,
+        now: Now,
+        out: &mut Vec<Output>,
+    ) -> Result<(), Malformed> {
+        if self.store_report(Arc::clone(&report), now, out)? {
+            self.forward(&Notice::Report(report), now, out);
+        }
+        Ok(())
+    }
+
+    /// Keeps the report of a known process if it is later than its last one. Returns whether it was.
+    pub(super) fn store_report(
+        &mut self,
+        report: Arc<VersionedReport>,
+        now: Now,
+        out: &mut Vec<Output>,
+    ) -> Result<bool, Malformed> {
+        let is_mine = report.addr == self.me().addr;
+        let (author, last) = match self.roster.get(report.addr) {
+            _ if is_mine => (self.me(), self.report.clone()),
+            Some(member) => (&member.identity, member.report.clone()),
+            None => return Ok(false),
+        };
+        let is_of_author = report.id == author.id && report.version.0 <= author.generation;
+        if !is_of_author || last.as_ref().is_some_and(|last| !report.is_later_than(last)) {
+            return Ok(false);
+        }
+        if report.content().is_none() {
+            return Err(Malformed(format!("an invalid or oversized report about {}", report.addr)));
+        }
+        if !is_mine {
+            self.log_addresses(last.as_deref(), &report, now);
+            self.change(report.addr, |member| member.report = Some(report));
+        } else if let Some(own) = last {
+            self.publish_report(own.body.clone(), report.version.1, now, out);
+        }
+        Ok(!is_mine)
+    }
+
+    /// Logs the service addresses that a member has taken or given up.
+    fn log_addresses(&mut self, before: Option<&VersionedReport>, after: &VersionedReport, now: Now) {
+        let addresses = |report: Option<&VersionedReport>| {
+            let report = report.and_then(VersionedReport::content);
+            report.map_or_else(Default::default, |report| (report.held.clone(), report.announced.clone()))
+        };
+        let ((held_before, announced_before), (held, announced)) = (addresses(before), addresses(Some(after)));
+        let changes: [(&[IpAddr], &[IpAddr], _, _); 4] = [
+            (&held_before, &held, MemberEventKind::AddressReleased, "no longer holds"),
+            (&held, &held_before, MemberEventKind::AddressTaken, "holds"),
+            (&announced_before, &announced, MemberEventKind::AddressWithdrawn, "no longer announces"),
+            (&announced, &announced_before, MemberEventKind::AddressAnnounced, "announces"),
+        ];
+        for (these, without, kind, verb) in changes {
+            for address in these.iter().filter(|address| !without.contains(address)) {
+                let cause = after.content().and_then(|report| report.address_problem(*address));
+                let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
+                self.log(after.addr, kind, format!("{verb} {address}{cause}"), &[], now).address = Some(*address);
+            }
+        }
+    }
+}

@@ -1,0 +1,316 @@
+//! Suspicions, their timeouts, and the verdict that a member is down.
+//!
+//! A timeout shrinks with each independent witness (Lifeguard, section IV-B). Before it ends, this node checks the member
+//! itself with pings that carry the suspicion (the buddy system, section IV-C), in datagrams and over a stream. So no
+//! verdict rests on the word of other nodes.
+//!
+//! A suspicion or verdict is private, and is never sent, unless other members answered this node while the suspect did not.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use foca::{Message, State};
+use rand::RngExt;
+use serde::{Deserialize, Serialize};
+
+use super::notice::Notice;
+use super::runtime::{TimerKind, after};
+use super::updates::Source;
+use super::{Identity, Membership, Output};
+use crate::vocabulary::{MemberEventKind, MemberState, Now};
+
+/// How often checks advance while there are any.
+const TICK: Duration = Duration::from_millis(100);
+/// The time between two pings of a check.
+const PING_PERIOD: Duration = Duration::from_millis(500);
+/// A check has failed after this many pings without an answer. One of them also goes over a stream.
+const PINGS: u32 = 4;
+/// After this many, the node becomes a witness.
+const PINGS_OF_WITNESS: u32 = 2;
+/// The most checks at a time. Further suspects wait for their turn.
+const MAX_CHECKS: usize = 64;
+/// The number of witnesses after the first that bring a timeout down to its minimum.
+const CONFIRMATIONS: usize = 2;
+
+/// A node's statement that a member did not answer it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) struct Testimony {
+    pub(super) suspect: Identity,
+    pub(super) incarnation: foca::Incarnation,
+    pub(super) witness: SocketAddr,
+}
+
+/// The reason for a suspicion.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Grounds {
+    /// A probe of this node failed.
+    FailedProbe,
+    /// No member answers this node.
+    Isolation,
+    /// Another node suspects the member.
+    Suspicion(Source),
+    /// Another node has declared the member down.
+    Verdict(Source),
+}
+
+/// The suspicions of this node, by the member's address.
+#[derive(Debug, Default)]
+pub(super) struct Suspicions {
+    all: BTreeMap<SocketAddr, Suspicion>,
+    is_timer_armed: bool,
+}
+
+#[derive(Debug)]
+struct Suspicion {
+    began: Duration,
+    witnesses: Vec<SocketAddr>,
+    /// Whether another node has reached a verdict. Its witnesses do not testify again.
+    has_verdict: bool,
+    check: Check,
+}
+
+/// This node's own check of a suspect.
+#[derive(Clone, Copy, Debug)]
+enum Check {
+    Waiting { until: Duration },
+    Running { began: Duration, pings: u32 },
+}
+
+impl Check {
+    /// The number of pings that have had their time.
+    fn unanswered(self, now: Duration) -> u32 {
+        match self {
+            Check::Waiting { .. } => 0,
+            Check::Running { began, pings } => pings.saturating_sub(u32::from(now < began + PING_PERIOD * pings)),
+        }
+    }
+}
+
+impl Suspicions {
+    pub(super) fn end(&mut self, member: SocketAddr) {
+        self.all.remove(&member);
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.all.clear();
+    }
+
+    /// The suspect has answered without a refutation, so the pings so far prove nothing.
+    pub(super) fn restart_check(&mut self, member: SocketAddr, now: Now) {
+        if let Some(suspicion) = self.all.get_mut(&member) {
+            suspicion.check = Check::Waiting { until: now.mono + TICK };
+        }
+    }
+}
+
+impl Membership {
+    /// Suspects a live member, or adds to the present suspicion.
+    pub(super) fn suspect(
+        &mut self,
+        addr: SocketAddr,
+        incarnation: foca::Incarnation,
+        grounds: Grounds,
+        now: Now,
+        out: &mut Vec<Output>,
+    ) {
+        let Some(known) = self.roster.get(addr) else { return };
+        let identity = known.identity.clone();
+        if known.state == MemberState::Alive || incarnation > known.incarnation {
+            if incarnation > known.incarnation {
+                self.apply(foca::Member::new(identity, incarnation, State::Alive), false, now, out);
+            }
+            self.begin_suspicion(addr, incarnation, grounds, now);
+            self.arm_checks(now, out);
+        }
+        match (grounds, self.suspicions.all.get_mut(&addr)) {
+            (Grounds::Suspicion(source), _) => self.publish_suspicion(addr, source.is_spread(), now, out),
+            (Grounds::Verdict(_), Some(suspicion)) => suspicion.has_verdict = true,
+            _ => {}
+        }
+    }
+
+    fn begin_suspicion(&mut self, addr: SocketAddr, incarnation: foca::Incarnation, grounds: Grounds, now: Now) {
+        self.change(addr, |member| {
+            (member.state, member.incarnation, member.is_private) = (MemberState::Suspect, incarnation, true);
+            (member.since, member.since_ms) = (now.mono, now.wall_ms);
+        });
+        // Most suspicions are refuted before every node has pinged the member. The jitter keeps the witnesses few.
+        let slack = self.settings.min_suspicion(self.alive_count() + 1).saturating_sub(PING_PERIOD * PINGS + TICK);
+        let jitter = PING_PERIOD.mul_f64(self.rng.random());
+        let delay =
+            if matches!(grounds, Grounds::Suspicion(_)) { slack.saturating_sub(jitter) } else { Duration::ZERO };
+        let check = Check::Waiting { until: now.mono + delay };
+        self.suspicions
+            .all
+            .insert(addr, Suspicion { began: now.mono, witnesses: Vec::new(), has_verdict: false, check });
+        let reporter = |source| match source {
+            Source::Gossip(from) | Source::List(from) => self.name_of(from),
+            Source::Itself => self.name_of(addr),
+        };
+        let (reason, witnesses) = match grounds {
+            Grounds::Isolation => return,
+            Grounds::FailedProbe => ("no answer to a probe of this node".to_owned(), vec![self.me().addr]),
+            Grounds::Suspicion(source) => (format!("reported by {}", reporter(source)), Vec::new()),
+            Grounds::Verdict(source) => (format!("{} lists it as down", reporter(source)), Vec::new()),
+        };
+        self.log(addr, MemberEventKind::Suspected, reason, &witnesses, now);
+    }
+
+    /// Suspects all members, because none of them answers.
+    pub(super) fn suspect_all(&mut self, now: Now, out: &mut Vec<Output>) {
+        let alive = self.roster.iter().filter(|member| member.state == MemberState::Alive);
+        let alive: Vec<_> = alive.map(|member| (member.identity.addr, member.incarnation)).collect();
+        if !alive.is_empty() {
+            let reason = "no member answers this node, so it suspects all of them".to_owned();
+            self.log(self.me().addr, MemberEventKind::Isolated, reason, &[], now);
+        }
+        for (addr, incarnation) in alive {
+            self.suspect(addr, incarnation, Grounds::Isolation, now, out);
+        }
+    }
+
+    /// Hands a private suspicion to foca. From then on only a refutation ends it.
+    fn publish_suspicion(&mut self, addr: SocketAddr, is_spread: bool, now: Now, out: &mut Vec<Output>) {
+        if let Some(known) = self.roster.get(addr).filter(|known| known.is_private) {
+            let update = foca::Member::new(known.identity.clone(), known.incarnation, State::Suspect);
+            self.change(addr, |member| member.is_private = false);
+            self.apply(update, is_spread, now, out);
+        }
+    }
+
+    /// Tells the other members that a suspect did not answer this node.
+    pub(super) fn testify(&mut self, addr: SocketAddr, now: Now, out: &mut Vec<Output>) {
+        let witness = self.me().addr;
+        self.publish_suspicion(addr, true, now, out);
+        if self.add_witness(addr, witness)
+            && let Some(known) = self.roster.get(addr)
+        {
+            let testimony = Testimony { suspect: known.identity.clone(), incarnation: known.incarnation, witness };
+            self.spread(&Notice::Witness(testimony), now, out);
+        }
+    }
+
+    pub(super) fn receive_testimony(&mut self, testimony: Testimony, now: Now, out: &mut Vec<Output>) {
+        let Testimony { suspect, incarnation, witness } = &testimony;
+        if !self.is_live(*witness) || suspect.is_unknown() {
+            return;
+        }
+        let update = foca::Member::new(suspect.clone(), *incarnation, State::Suspect);
+        self.learn(&update, Source::Gossip(*witness), now, out);
+        let known = self.roster.get(suspect.addr);
+        if known.is_some_and(|known| (&known.identity, known.incarnation) == (suspect, *incarnation))
+            && self.add_witness(suspect.addr, *witness)
+        {
+            self.forward(&Notice::Witness(testimony), now, out);
+        }
+    }
+
+    /// Returns whether the witness is new and still needed.
+    fn add_witness(&mut self, suspect: SocketAddr, witness: SocketAddr) -> bool {
+        let Some(Suspicion { witnesses, .. }) = self.suspicions.all.get_mut(&suspect) else { return false };
+        let is_needed = witnesses.len() <= CONFIRMATIONS && !witnesses.contains(&witness);
+        witnesses.extend(is_needed.then_some(witness));
+        is_needed
+    }
+
+    pub(super) fn arm_checks(&mut self, now: Now, out: &mut Vec<Output>) {
+        if !std::mem::replace(&mut self.suspicions.is_timer_armed, true) {
+            after(out, now, Duration::ZERO, TimerKind::Checks);
+        }
+    }
+
+    /// Advances the checks of suspects and the rechecks of members that are down.
+    pub(super) fn on_checks_timer(&mut self, lateness: Duration, now: Now, out: &mut Vec<Output>) {
+        let (mut running, mut due) = (Vec::new(), Vec::new());
+        for (&addr, suspicion) in &self.suspicions.all {
+            match suspicion.check {
+                Check::Running { .. } => running.push(addr),
+                Check::Waiting { until } if until <= now.mono => due.push((until, addr)),
+                Check::Waiting { .. } => {}
+            }
+        }
+        due.sort_unstable();
+        let free = MAX_CHECKS.saturating_sub(running.len());
+        let is_crowded = due.len() > free;
+        for addr in running.into_iter().chain(due.into_iter().take(free).map(|(_, addr)| addr)) {
+            self.advance_check(addr, lateness > PING_PERIOD, is_crowded, now, out);
+        }
+        self.send_rechecks(now, out);
+        self.suspicions.is_timer_armed = !self.suspicions.all.is_empty() || !self.rechecks.is_empty();
+        if self.suspicions.is_timer_armed {
+            after(out, now, TICK, TimerKind::Checks);
+        }
+    }
+
+    fn advance_check(&mut self, addr: SocketAddr, is_late: bool, is_crowded: bool, now: Now, out: &mut Vec<Output>) {
+        let Some(suspicion) = self.suspicions.all.get(&addr) else { return };
+        // Pings from before a pause or an isolation of this node prove nothing.
+        let counts = |began| !is_late && self.probes.connected_since().is_none_or(|since| since <= began);
+        let (began, pings) = match suspicion.check {
+            Check::Running { began, pings } if counts(began) => (began, pings),
+            _ => (now.mono, 0),
+        };
+        let mut check = Check::Running { began, pings };
+        let unanswered = check.unanswered(now.mono);
+        if unanswered >= PINGS_OF_WITNESS && self.probes.was_connected_at(began) {
+            self.testify(addr, now, out);
+        }
+        if unanswered >= PINGS && self.deadline(addr).is_some_and(|deadline| deadline <= now.mono) {
+            return self.declare_down(addr, now, out);
+        }
+        if unanswered >= PINGS && is_crowded {
+            check = Check::Waiting { until: now.mono };
+        } else if unanswered == pings {
+            self.ping_suspect(addr, pings % PINGS == 1, now, out);
+            check = Check::Running { began, pings: pings + 1 };
+        }
+        if let Some(suspicion) = self.suspicions.all.get_mut(&addr) {
+            suspicion.check = check;
+        }
+    }
+
+    fn ping_suspect(&mut self, addr: SocketAddr, is_by_stream: bool, now: Now, out: &mut Vec<Output>) {
+        let Some(known) = self.roster.get(addr) else { return };
+        let suspicion =
+            (!known.is_private).then(|| foca::Member::new(known.identity.clone(), known.incarnation, State::Suspect));
+        let ping = self.packet(&known.identity, Message::Ping(0), suspicion.as_slice());
+        if is_by_stream && known.identity.is_extended() && !self.uses_stream(addr, now) {
+            self.send_by_stream(addr, ping.clone(), out);
+        }
+        self.send(addr, ping, now, out);
+    }
+
+    /// The end of a suspicion with its present witnesses.
+    fn deadline(&self, addr: SocketAddr) -> Option<Duration> {
+        let (suspicion, alive) = (self.suspicions.all.get(&addr)?, self.alive_count());
+        // Suspects cannot testify. If all members are suspects, this node is the likely cause, and waits longest.
+        let possible = match alive.saturating_sub(self.suspicions.all.len()) {
+            0 => alive.saturating_sub(1),
+            unsuspected => unsuspected,
+        };
+        let confirmations =
+            if suspicion.has_verdict { CONFIRMATIONS } else { suspicion.witnesses.len().saturating_sub(1) };
+        Some(suspicion.began + self.settings.suspicion_timeout(alive + 1, possible.min(CONFIRMATIONS), confirmations))
+    }
+
+    fn declare_down(&mut self, addr: SocketAddr, now: Now, out: &mut Vec<Output>) {
+        let Some(Suspicion { began, mut witnesses, .. }) = self.suspicions.all.remove(&addr) else { return };
+        let Some(known) = self.roster.get(addr) else { return };
+        let (identity, incarnation) = (known.identity.clone(), known.incarnation);
+        let is_private = known.is_private || self.probes.connected_since().is_none();
+        self.change(addr, |member| {
+            (member.state, member.is_private) = (MemberState::Down, is_private);
+            (member.since, member.since_ms) = (now.mono, now.wall_ms);
+        });
+        self.apply(foca::Member::new(identity.clone(), incarnation, State::Down), !is_private, now, out);
+        let transports = if identity.is_extended() { "UDP or TCP" } else { "UDP" };
+        let caveat = if is_private && self.alive_count() > 0 { ", but this node may be isolated" } else { "" };
+        let reason = format!("no answer over {transports} for {} s{caveat}", (now.mono - began).as_secs());
+        if !witnesses.contains(&self.me().addr) {
+            witnesses.push(self.me().addr);
+        }
+        let event = self.log(addr, MemberEventKind::Failed, reason, &witnesses, now);
+        out.push(Output::Down { member: identity, reason: event.to_string() });
+    }
+}

@@ -1,0 +1,120 @@
+//! Which verdicts a node exports, and what it makes of those of others.
+
+use super::*;
+use crate::vocabulary::{MemberEvent, MemberEventKind};
+
+impl Net {
+    pub(super) fn at(&self, index: usize) -> &Membership {
+        self.nodes[index].membership.as_ref().unwrap()
+    }
+
+    /// One node fetches the differences from the roster of another.
+    pub(super) fn pull(&mut self, at: usize, from: usize) {
+        let entries = self.at(from).export(&self.at(at).digest());
+        self.call(at, |membership, now, out| membership.import(entries, now, out).unwrap());
+    }
+
+    fn events_about(&self, name: &str, at: usize) -> Vec<&MemberEvent> {
+        self.at(at).events().filter(|event| event.member == name).collect()
+    }
+
+    fn downs(&self) -> usize {
+        self.nodes.iter().flat_map(|slot| &slot.outputs).filter(|it| matches!(it, Output::Down { .. })).count()
+    }
+}
+
+#[test]
+fn an_isolated_node_exports_neither_its_suspicions_nor_its_verdicts() {
+    let mut net = Net::started(1, 6);
+    net.run_until("all see all", 30 * SECOND, Net::agreed);
+    net.run_for(10 * SECOND);
+    net.group[5] = 1;
+    net.recorded.clear();
+    let me = net.at(5).me().clone();
+    for _ in 0..90 {
+        net.run_for(SECOND);
+        assert!(export(net.at(5)).iter().all(|entry| entry.record.state == MemberState::Alive));
+        assert!(net.at(5).export_to_old(Some(&[])).iter().all(|record| record.state == MemberState::Alive));
+    }
+    assert_eq!(net.at(5).alive_count(), 0);
+    for payload in &net.recorded {
+        if let Ok(notice::Payload::Swim(bytes)) = notice::Payload::parse(payload) {
+            let packet = codec::Packet::parse(bytes).unwrap();
+            assert!(packet.header.src != me || packet.updates.iter().all(|it| it.state() == foca::State::Alive));
+        }
+    }
+}
+
+#[test]
+fn a_verdict_of_another_node_ends_with_an_answer_of_the_member() {
+    for state in [MemberState::Down, MemberState::Left] {
+        let mut net = Net::started(2, 5);
+        net.run_until("all see all", 30 * SECOND, Net::agreed);
+        let mut entries = export(net.at(4));
+        // Those that left are listed as forgotten.
+        entries[1..].iter_mut().for_each(|entry| (entry.record.state, entry.record.since_ms) = (state, 0));
+        net.call(0, |membership, now, out| membership.import(entries, now, out).unwrap());
+        assert_eq!(net.state(1, 0), Some(MemberState::Suspect));
+        net.run_for(SECOND / 5);
+        assert_eq!((net.suspicion(), net.downs()), (None, 0));
+    }
+}
+
+#[test]
+fn a_node_of_protocol_5_gets_no_verdict_about_a_member_that_it_finds_alive() {
+    let mut net = Net::started(3, 4);
+    net.run_until("all see all", 30 * SECOND, Net::agreed);
+    let before = net.at(1).export_to_old(None);
+    net.kill(3);
+    net.run_until("down", 20 * SECOND, Net::agreed);
+    let lists_it = |theirs| net.at(0).export_to_old(theirs).iter().any(|record| record.identity.name == "node-3");
+    assert_eq!([None, Some(&before[..]), Some(&[])].map(lists_it), [false, false, true]);
+}
+
+#[test]
+fn the_survivor_of_two_declares_the_other_down_soon_and_tells_later_members() {
+    let mut net = Net::started(4, 2);
+    net.run_until("both", 10 * SECOND, Net::agreed);
+    net.kill(1);
+    net.run_until("down", 6 * SECOND, Net::agreed);
+    let new = net.add(addr(9), "new", vec![addr(1)]);
+    net.run_for(12 * SECOND);
+    net.pull(new, 0);
+    assert_eq!(net.state(1, new), Some(MemberState::Down));
+}
+
+#[test]
+fn nacks_show_a_node_that_the_target_of_its_probe_is_at_fault() {
+    let mut net = Net::started(5, 6);
+    net.run_until("all see all", 30 * SECOND, Net::agreed);
+    net.kill(5);
+    net.run_until("down", 20 * SECOND, |net| {
+        assert!(net.live().all(|(_, membership)| membership.health().score() == 0));
+        net.agreed()
+    });
+}
+
+#[test]
+fn the_log_has_the_history_of_a_member_with_its_witnesses() {
+    use MemberEventKind::{Failed, Forgotten, Joined, Left, Moved, Restarted, Returned, Suspected};
+    let mut net = Net::started(6, 5);
+    let settle = |net: &mut Net| net.run_until("all agree", 60 * SECOND, Net::agreed);
+    settle(&mut net);
+    net.group[4] = 1;
+    settle(&mut net);
+    net.group[4] = 0;
+    settle(&mut net);
+    net.boot(4, "node-4", net.clock().wall_ms, vec![addr(1)], Vec::new());
+    settle(&mut net);
+    net.call(4, |membership, now, out| membership.leave(now, out));
+    net.kill(4);
+    settle(&mut net);
+    net.call(1, |membership, now, out| assert!(membership.forget("node-4", now, out)));
+    net.run_for(SECOND);
+    net.add(addr(50), "node-4", vec![addr(1)]);
+    settle(&mut net);
+    let events = net.events_about("node-4", 0);
+    let kinds: Vec<_> = events.iter().map(|event| event.kind).take(8).collect();
+    assert_eq!(kinds, [Joined, Suspected, Failed, Returned, Restarted, Left, Forgotten, Moved], "{events:#?}");
+    assert!(events[2].witnesses.len() >= 3 && events[2].witnesses.contains(&"node-0".to_owned()), "{:?}", events[2]);
+}

@@ -1,0 +1,125 @@
+//! The facts about all live nodes, from their reports and from this node's observations.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+
+use super::Lag;
+use super::observation::Observation;
+use crate::admin::api::members::others;
+use crate::admin::report::HealthReport;
+use crate::admin::state::Admin;
+use crate::node::{MemberView, View};
+use crate::vocabulary::{MemberHealth, MemberState, NodeDetails, NodeReport};
+
+/// The most members that differ and are asked for one status. The others are shown as they were last observed.
+const MAX_ASKED: usize = 32;
+
+/// The members that are asked before their facts are read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::admin) enum Refresh {
+    /// Nothing is sent.
+    Nobody,
+    /// Those that are suspected, serve another version, have problems, or whose facts are incomplete.
+    Differing,
+    /// Those, and as many others as the limit allows, for their present numbers of queries.
+    Live,
+    /// All.
+    Everybody,
+}
+
+/// The facts about the live nodes, this one included.
+pub(in crate::admin) struct ClusterFacts {
+    /// By name. Members that do not answer are missing.
+    pub(in crate::admin) reports: BTreeMap<String, Arc<NodeReport>>,
+    /// The same nodes.
+    pub(in crate::admin) health: BTreeMap<String, HealthReport>,
+    /// The members that do not answer.
+    pub(in crate::admin) silent: Vec<String>,
+    /// The members that are behind, the longest first.
+    pub(in crate::admin) lags: Vec<Lag>,
+}
+
+impl ClusterFacts {
+    /// The details of each node, by name.
+    pub(in crate::admin) fn details(&self) -> impl Iterator<Item = (&String, &NodeDetails)> + Clone {
+        self.reports.iter().filter_map(|(node, report)| Some((node, report.details.as_ref()?)))
+    }
+
+    /// How far the clock of each node is ahead of this node's, in milliseconds.
+    pub(in crate::admin) fn clocks(&self) -> BTreeMap<String, i64> {
+        self.health.iter().filter_map(|(node, report)| Some((node.clone(), report.clock_offset_ms?))).collect()
+    }
+
+    fn add(&mut self, node: &str, report: Arc<NodeReport>) -> &mut HealthReport {
+        let details = report.details.as_ref();
+        let health = MemberHealth {
+            version: report.release.clone(),
+            started_ms: report.started_ms,
+            queries: 0,
+            dns: details.map(|details| details.dns.clone()).unwrap_or_default(),
+            problems: details.map(|details| details.problems.clone()).unwrap_or_default(),
+            warnings: details.map(|details| details.warnings.clone()).unwrap_or_default(),
+        };
+        let health = HealthReport { health, capabilities: report.capabilities.clone(), ..HealthReport::default() };
+        self.reports.insert(node.to_owned(), report);
+        self.health.entry(node.to_owned()).or_insert(health)
+    }
+}
+
+fn differs(member: &MemberView, known: &Observation) -> bool {
+    let is_healthy = member.report.as_ref().is_some_and(|report| report.is_healthy);
+    let is_complete = !known.is_silent && !known.lacks_details_of(member) && known.sample_of(member).is_some();
+    member.state == MemberState::Suspect || !member.in_sync || !is_healthy || !is_complete
+}
+
+impl Admin {
+    /// The facts about the live nodes of a view.
+    pub(in crate::admin) async fn cluster_facts(&self, view: &View, refresh: Refresh) -> ClusterFacts {
+        let asked = self.members_to_ask(view, refresh);
+        let zones = Some(view).filter(|_| matches!(refresh, Refresh::Differing | Refresh::Live));
+        join_all(asked.into_iter().map(|member| self.observe(member, true, zones))).await;
+
+        let (reports, health) = Default::default();
+        let mut facts = ClusterFacts { reports, health, silent: Vec::new(), lags: Vec::new() };
+        let own = facts.add(&view.name, Arc::new(self.build_report(view.problems.clone(), view.warnings.clone())));
+        (own.health.queries, own.measured_ms, own.clock_offset_ms) =
+            (self.queries_received(), Some(view.at_ms), Some(0));
+        let (observations, unknown) = (self.observations.lock(), Observation::default());
+        for member in others(view) {
+            let known = observations.get(&member.gossip).unwrap_or(&unknown);
+            if known.is_silent {
+                facts.silent.push(member.name.clone());
+                continue;
+            }
+            let health = facts.add(&member.name, known.report_of(member).unwrap_or_default());
+            if let Some(sample) = known.sample_of(member) {
+                (health.health.queries, health.measured_ms) = (sample.vitals.queries, Some(sample.at_ms));
+                health.latency_us = Some(sample.latency.as_micros() as u64);
+                health.clock_offset_ms = Some(sample.clock_offset_ms());
+            }
+            if !member.in_sync {
+                facts.lags.extend(known.lags.iter().cloned());
+            }
+        }
+        facts.lags = Lag::worth_reporting(facts.lags, &facts.health);
+        facts
+    }
+
+    fn members_to_ask<'v>(&self, view: &'v View, refresh: Refresh) -> Vec<&'v MemberView> {
+        match refresh {
+            Refresh::Nobody => Vec::new(),
+            Refresh::Everybody => others(view).collect(),
+            Refresh::Differing | Refresh::Live => {
+                let (observations, unknown) = (self.observations.lock(), Observation::default());
+                let known = |member: &MemberView| observations.get(&member.gossip).unwrap_or(&unknown);
+                let mut members: Vec<_> =
+                    others(view).filter(|member| refresh == Refresh::Live || differs(member, known(member))).collect();
+                members.sort_by_key(|member| (member.state != MemberState::Suspect, known(member).asked));
+                members.truncate(MAX_ASKED);
+                members
+            }
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! Node reports, the member event log, and members whose UDP is filtered.
+
+use std::io::{Read, Write};
+use std::os::unix::net::UnixStream;
+use std::time::Instant;
+
+use serde_json::Value;
+
+use crate::support::cluster::Cluster;
+use crate::support::harness::*;
+use crate::support::network::{Net, ip};
+
+fn get(node: &Node, path: &str) -> String {
+    let mut socket = UnixStream::connect(node.data.join("grapevine.sock")).expect("the node runs");
+    write!(socket, "GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").expect("it reads");
+    let mut response = String::new();
+    socket.read_to_string(&mut response).expect("it answers");
+    assert!(response.starts_with("HTTP/1.0 200"), "{response}");
+    response
+}
+
+fn events(node: &Node, member: &str) -> Vec<Value> {
+    serde_json::from_str(&node.told(&["members", "events", member, "--json"])).expect("JSON")
+}
+
+/// The status with single spaces in place of line breaks.
+fn plain_status(node: &Node) -> String {
+    node.told(&["status"]).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn scrapes_and_the_status_of_a_healthy_cluster_send_no_requests() {
+    let cluster = Cluster::start(3);
+    let [first, second, _] = &cluster.nodes[..] else { panic!("three nodes") };
+    until("all clocks to be measured", || {
+        get(first, "/metrics").matches("\ngrapevine_member_clock_offset_seconds{").count() == 3
+    });
+    until("all to be well", || first.ctl(&["status", "--check"]).status.success());
+    let (began, before) = (Instant::now(), second.metric("gossip_requests"));
+    for _ in 0..100 {
+        assert!(get(first, "/metrics").contains("grapevine_member_lag_edits{member=\"node2\"} 0"));
+        assert!(get(first, "/v1/status").contains("3 of 3 nodes serve the same zone"));
+    }
+    // Each member compares its zones with one other every second, and measures one.
+    let (requests, background) = (second.metric("gossip_requests") - before, 10 + 5 * began.elapsed().as_secs());
+    assert!(requests <= background, "{requests} requests in {:?}", began.elapsed());
+}
+
+#[test]
+fn every_node_knows_the_sites_and_the_history_of_the_members() {
+    let site = |index: usize| if index == 2 { vec!["--site".to_owned(), "lyon".to_owned()] } else { Vec::new() };
+    let mut cluster = Cluster::start_each(3, site);
+    for node in &cluster.nodes {
+        until("the sites", || {
+            let members: Vec<Value> = serde_json::from_str(&node.told(&["members", "--json"])).expect("JSON");
+            members.iter().map(|member| word(&member["site"])).eq(["default", "default", "lyon"])
+        });
+    }
+    assert!(
+        cluster.nodes[0].told(&["members"]).lines().any(|line| line.starts_with("node3") && line.ends_with("lyon"))
+    );
+    cluster.nodes[2].kill();
+    let last = |node: &Node, kind: &str| events(node, "node3").into_iter().rfind(|event| event["kind"] == kind);
+    let failed = wait_for("the failure", || last(&cluster.nodes[0], "failed").ok_or(()));
+    let mut witnesses: Vec<String> = failed["witnesses"].as_array().expect("a list").iter().map(word).collect();
+    witnesses.sort();
+    assert_eq!(witnesses, ["node1", "node2"]);
+    cluster.nodes[2].start();
+    until("the restart", || last(&cluster.nodes[0], "restarted").is_some());
+    let table = cluster.nodes[0].told(&["members", "events"]);
+    assert!(
+        ["joined", "suspected", "no answer over UDP or TCP", "witnesses: "].iter().all(|it| table.contains(it)),
+        "{table}"
+    );
+    let unknown = cluster.nodes[0].ctl(&["members", "events", "node9"]);
+    assert!(!unknown.status.success() && said(&unknown).contains("no member is named"), "{}", said(&unknown));
+}
+
+#[test]
+fn details_that_do_not_fit_a_report_are_requested() {
+    let cluster = Cluster::start(2);
+    let errors: String = (0..20).map(|number| format!("broken{number} IN A 192.0.2.{}\n", 300 + number)).collect();
+    cluster.nodes[1].save(ORIGIN, &(cluster.nodes[1].read_file(ORIGIN) + &errors));
+    let diagnostics = || cluster.nodes[0].status()["held_elsewhere"][0]["diagnostics"].as_array().map(Vec::len);
+    until("all errors to be shown on the other node", || diagnostics() == Some(20));
+}
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
+fn a_node_whose_datagrams_are_dropped_stays_a_member_and_status_names_the_cause() {
+    let (net, scene) = (Net::new(4), Scene::new());
+    let mut nodes: Vec<Node> = Vec::new();
+    for index in 0..4 {
+        let mut node = scene.node(&format!("ns{}", index + 1));
+        net.place(&mut node, index, 53);
+        match nodes.first() {
+            Some(first) => node = node.joining(first),
+            None => node.save(ORIGIN, ZONE),
+        }
+        node.start();
+        nodes.push(node);
+    }
+    until("the cluster to form", || nodes.iter().all(|node| node.sees_alive(4)));
+    let nft = |space: &str, script: &str| ip(&["netns", "exec", space, "nft", script]);
+    for (rule, cause) in [("", "ns4: UDP datagrams"), ("ip length > 600", "ns4: large UDP datagrams")] {
+        // The receivers drop them, so the senders notice nothing.
+        for (index, space) in net.spaces.iter().enumerate() {
+            let from = if index == 3 { "iifname eth" } else { "ip saddr 10.98.0.4" };
+            let chain = format!("chain i {{ type filter hook input priority 0; {from} ip protocol udp {rule} drop; }}");
+            nft(space, &format!("table ip f {{ {chain}; }}"));
+        }
+        until(cause, || plain_status(&nodes[0]).contains(cause));
+        for at in [0, 3] {
+            let record = format!("t{}-{at} TXT {}", rule.len(), "x".repeat(250));
+            let told = nodes[at].told(&["record", "add", ORIGIN, &record, "--wait", "all"]);
+            assert!(told.contains("stored on 4 of 4 members"), "{told}");
+        }
+        nodes[3].terminate();
+        nodes[3].start();
+        until("it to join again", || nodes.iter().all(|node| node.sees_alive(4)));
+        net.spaces.iter().for_each(|space| nft(space, "delete table ip f"));
+        until("the warning to end", || nodes[0].ctl(&["status", "--check"]).status.success());
+    }
+    assert!(nodes.iter().all(|node| !node.log().contains("is down")), "{}", nodes[0].log());
+}
