@@ -50,6 +50,9 @@ struct Options {
     /// The number of names in the large zone
     #[arg(long, global = true, default_value_t = 1_000_000)]
     large: u32,
+    /// The length of the network partition in the part about membership, in seconds
+    #[arg(long, global = true, default_value_t = 100)]
+    partition: u64,
     /// The Markdown file for the results; without it they are only printed
     #[arg(long, global = true, value_name = "FILE")]
     into: Option<PathBuf>,
@@ -104,6 +107,10 @@ enum Part {
     Blocklist,
     /// The cost of keeping all queries, and of searching 20 million
     Queries,
+    /// False failures and the time to detect a crash on 10 and 50 hosts, beside Serf
+    Membership,
+    /// The cost of scraping the metrics of 5, 20 and 50 nodes
+    Scrapes,
     /// Write the zone of 1,000 names to a directory, for your own server
     Write {
         /// The directory
@@ -156,6 +163,8 @@ fn main() -> io::Result<()> {
         Part::Root => parts::root(&args.options),
         Part::Blocklist => parts::blocklist(&args.options),
         Part::Bootstrap => parts::bootstrap(&args.options),
+        Part::Membership => parts::membership(&args.options, Duration::from_secs(args.options.partition)),
+        Part::Scrapes => parts::scrapes(&args.options),
         Part::Queries => parts::queries(&args.options),
     }
 }

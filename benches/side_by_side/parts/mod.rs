@@ -5,6 +5,7 @@ mod calls;
 mod editing;
 mod keeping;
 mod loading;
+mod membership;
 mod resolving;
 mod streaming;
 
@@ -13,5 +14,6 @@ pub(crate) use calls::calls;
 pub(crate) use editing::{bootstrap, propagation};
 pub(crate) use keeping::queries;
 pub(crate) use loading::{large_edits, load, start};
+pub(crate) use membership::{membership, scrapes};
 pub(crate) use resolving::{blocklist, resolving, root, uncached};
 pub(crate) use streaming::tcp;
