@@ -2,10 +2,15 @@
 
 use std::time::Duration;
 
+use grapevine::node::{Command, Edit, Ticket};
+use grapevine::replica::{EditOrigin, EditSource};
 use grapevine::vocabulary::{MemberState, Wait, WaitFor};
+use grapevine::zone::Change;
 
-use crate::fleet::{Fleet, SECOND};
+use crate::fleet::{Fleet, SECOND, ZONE};
 use crate::network::{Filter, Network};
+use crate::oracle::origin;
+use crate::workload::a_record;
 
 const NODES: usize = 10;
 /// The machine with the fault.
@@ -187,4 +192,42 @@ fn an_edit_stays_small_after_many_actors_have_edited_the_zone() {
     fleet.pass(10 * SECOND);
     let (later, requests) = least(&mut fleet);
     assert!(requests == 0 && later < first * 5 / 4, "{first} bytes at first, now {later} and {requests} requests");
+}
+
+#[test]
+fn a_member_returns_on_nodes_that_reach_it_only_through_others() {
+    with_clusters(|fleet| {
+        let cut_from = |fleet: &mut Fleet, far: std::ops::Range<usize>| {
+            for (a, b) in (0..4).flat_map(|a| far.clone().map(move |b| (a, b))) {
+                fleet.world.network.cut(a, b);
+                fleet.world.network.cut(b, a);
+            }
+        };
+        cut_from(fleet, 4..NODES);
+        fleet.pass(100 * SECOND);
+        assert_eq!(fleet.count(0, MemberState::Down), NODES - 4);
+        fleet.world.network.heal();
+        cut_from(fleet, FAULTY..NODES);
+        fleet
+            .until("nobody is down", 20 * SECOND, |fleet| (0..NODES).all(|at| fleet.count(at, MemberState::Down) == 0));
+    });
+}
+
+#[test]
+fn the_census_does_not_replace_what_a_member_has_said_itself() {
+    let mut fleet = Fleet::new(1, 5, Network::good()).form();
+    // Node 0 hears of an edit that nobody can fetch, and node 1 does not.
+    for other in 0..4 {
+        fleet.world.network.cut(other, 4);
+    }
+    fleet.world.network.cut(4, 1);
+    let zone = origin(ZONE);
+    let records = (0..100).map(|number| Change::Add(a_record(&zone, &format!("bulk{number}"), number)));
+    let edit =
+        Edit { zone: zone.clone(), changes: records.collect(), serial: None, source: EditSource::new(EditOrigin::Api) };
+    fleet.world.command(4, Ticket(1), Command::Edit(edit));
+    for _ in 0..30 {
+        fleet.pass(SECOND / 10);
+        assert!(!fleet.view(0).members[4].in_sync);
+    }
 }

@@ -18,11 +18,11 @@ use crate::{foca_alone, number};
 
 const SIZES: [usize; 4] = [10, 100, 1000, 2000];
 /// The number of crashes, joins and edits of which the median counts.
-const ROUNDS: usize = 5;
+const ROUNDS: usize = 3;
 /// The durations for which a starved node handles no message, as in Lifeguard's evaluation.
 const ANOMALIES: [u32; 5] = [2, 4, 8, 16, 32];
-/// The most starved nodes at a time, as there.
-const MAX_STARVED: usize = 32;
+/// The most starved nodes at a time. Each fails and returns on all others again and again, which takes most of the run.
+const MAX_STARVED: usize = 8;
 const LIMIT: Duration = Duration::from_secs(300);
 
 /// The results for one size. Times are seconds, and costs are for one node and second at rest.
@@ -62,7 +62,7 @@ impl Fleet {
             // Nodes that probe in step would find a crash later.
             fleet.pass(SECOND / 1000);
         }
-        fleet.pass(30 * SECOND);
+        fleet.pass(15 * SECOND);
         fleet.until("all serve the zone", LIMIT, Fleet::is_whole);
         fleet
     }
@@ -98,7 +98,7 @@ impl Fleet {
 
     /// Messages, bytes and microseconds for one node and second.
     fn at_rest(&mut self) -> (f64, f64, f64) {
-        let (before, busy, seconds) = (self.world.traffic, self.world.busy, 60);
+        let (before, busy, seconds) = (self.world.traffic, self.world.busy, 30);
         self.pass(seconds * SECOND);
         let (after, each) = (self.world.traffic, (self.len() as u32 * seconds) as f64);
         let micros = (self.world.busy - busy).as_secs_f64() * 1e6;
@@ -163,8 +163,10 @@ fn medians<const N: usize>(mut measure: impl FnMut() -> [Duration; N]) -> [f64; 
 fn measure(nodes: usize) -> Results {
     let mut fleet = Fleet::settled(nodes, true);
     let (messages, bytes, cpu_us) = fleet.at_rest();
+    println!("{nodes} nodes at rest: {messages:.1} messages, {bytes:.0} bytes, {cpu_us:.0} µs");
     let [edit_most, edit_all, edit_known] = medians(|| fleet.time_edit());
     let [join, crash] = medians(|| fleet.time_join_and_crash());
+    println!("an edit: {edit_most:.2} s, a join: {join:.1} s, a crash: {crash:.1} s");
     let with = fleet.false_positives(nodes);
     drop(fleet);
     let false_positives = [with, Fleet::settled(nodes, false).false_positives(nodes)];

@@ -55,6 +55,8 @@ const ONLY_JSON: &[&str] = &[
     "Spread",
     "View",
     "MemberView",
+    "MemberEvent",
+    "MemberEventKind",
     "ZoneView",
 ];
 

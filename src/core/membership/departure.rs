@@ -1,5 +1,6 @@
 //! Members that leave on purpose, and members that an operator tells the cluster to forget.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use super::notice::Notice;
@@ -62,8 +63,29 @@ impl Membership {
         }
     }
 
+    /// Forgets the former run of a member that is at another address now.
+    pub(super) fn retire(&mut self, former: &Identity, moved_to: SocketAddr, now: Now, out: &mut Vec<Output>) {
+        self.end_run(former, FORGOTTEN, now, out);
+        self.log(moved_to, MemberEventKind::Moved, format!("from {} to {moved_to}", former.addr), &[], now);
+    }
+
     /// Records that a run of a member has ended on purpose at this time, or is forgotten.
     pub(super) fn set_left(&mut self, identity: &Identity, since_ms: u64, now: Now, out: &mut Vec<Output>) {
+        let was_known = self.roster.get(identity.addr).is_some();
+        self.end_run(identity, since_ms, now, out);
+        if was_known {
+            let (kind, reason) = match since_ms {
+                FORGOTTEN => (
+                    MemberEventKind::Forgotten,
+                    "removed with `grapevine members forget`, or at another address now".to_owned(),
+                ),
+                _ => (MemberEventKind::Left, format!("the node at {} has left the cluster", identity.addr)),
+            };
+            self.log(identity.addr, kind, reason, &[], now);
+        }
+    }
+
+    fn end_run(&mut self, identity: &Identity, since_ms: u64, now: Now, out: &mut Vec<Output>) {
         let addr = identity.addr;
         let known = self.roster.get(addr).cloned();
         let mut member = Member::new(identity.clone(), 0, MemberState::Left, now);
@@ -77,13 +99,6 @@ impl Membership {
         self.saved_peers.retain(|&saved| saved != addr);
         if known.as_ref().is_some_and(|known| known.state.is_active()) {
             self.apply(update, true, now, out);
-        }
-        if known.is_some() {
-            let (kind, reason) = match since_ms {
-                FORGOTTEN => (MemberEventKind::Forgotten, "removed with `grapevine members forget`"),
-                _ => (MemberEventKind::Left, "it was stopped"),
-            };
-            self.log(addr, kind, reason.to_owned(), &[], now);
         }
         if known.is_none_or(|known| known.identity != *identity || known.state != MemberState::Left) {
             out.push(Output::Left(identity.clone()));

@@ -5,12 +5,13 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use foca::State;
 use serde::{Deserialize, Serialize};
 
 use super::roster::{FORGOTTEN, SHOW_GONE};
-use super::updates::Source;
+use super::source::Source;
 use super::{Identity, Malformed, Member, Membership, Output, RosterDigest, VersionedReport};
 use crate::vocabulary::{MemberState, Now};
 
@@ -109,13 +110,24 @@ impl Membership {
     }
 
     fn import_record(&mut self, record: &MemberRecord, from: SocketAddr, now: Now, out: &mut Vec<Output>) {
+        let addr = record.identity.addr;
+        if self.roster.get(addr).is_some() || record.state.is_active() {
+            return self.merge_record(record, from, now, out);
+        }
+        // All nodes drop a member that is gone at the same time, or their digests would differ. A forgotten one is old enough.
+        let age = Duration::from_millis(now.wall_ms.saturating_sub(record.since_ms));
+        if age < SHOW_GONE {
+            self.merge_record(record, from, now, out);
+            self.change(addr, |member| member.prior_age = age);
+        } else if record.state == MemberState::Left {
+            self.saved_peers.retain(|&saved| saved != addr);
+        }
+    }
+
+    fn merge_record(&mut self, record: &MemberRecord, from: SocketAddr, now: Now, out: &mut Vec<Output>) {
         let MemberRecord { identity, incarnation, state, since_ms } = record;
         let known = self.roster.get(identity.addr);
         let is_forgotten = *state == MemberState::Left && *since_ms == FORGOTTEN;
-        let is_expired = !is_forgotten && u128::from(now.wall_ms.saturating_sub(*since_ms)) >= SHOW_GONE.as_millis();
-        if known.is_none() && !state.is_active() && is_expired {
-            return;
-        }
         let state = match state {
             MemberState::Alive => State::Alive,
             MemberState::Suspect => State::Suspect,
@@ -139,7 +151,8 @@ impl Membership {
         self.learn(&foca::Member::new(identity.clone(), *incarnation, state), Source::List(from), now, out);
         let is_earlier =
             |known: &Member| (&known.identity, known.state) == (identity, record.state) && *since_ms < known.since_ms;
-        if self.roster.get(identity.addr).is_some_and(is_earlier) {
+        // A time before the member's start comes from a wrong clock.
+        if *since_ms >= identity.generation && self.roster.get(identity.addr).is_some_and(is_earlier) {
             self.change(identity.addr, |member| member.since_ms = *since_ms);
         }
     }

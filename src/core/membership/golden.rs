@@ -2,9 +2,7 @@
 
 use foca::{Header, Member, Message, State};
 
-use super::notice::{Notice, packet_payload};
-use super::paths::{Echo, EchoKind};
-use super::suspicion::Testimony;
+use super::notice::{Echo, EchoKind, Notice, Testimony, packet_payload};
 use super::*;
 use crate::codec::golden::{Golden, variants};
 use crate::vocabulary::{MemberState, Now};
@@ -38,13 +36,16 @@ fn the_golden_messages_of_membership() {
     golden.value("the id of a process", &process_id(7));
     variants!(golden, StreamDemand { Path, Host });
     variants!(golden, EchoKind { Small, Large, Stream });
+    let testimony = Testimony { suspect: member(1), incarnation: 300, witness: member(2).addr };
+    golden.value("Testimony", &testimony);
+    golden.value("VersionedReport", &report);
     variants!(golden, Notice {
         Goodbye(member(1)),
         Identify { question: 7 },
         Identified { question: 7, identity: member(1) },
         Outdated { last: member(1) },
         Nack { probe: 7 },
-        Witness(Testimony { suspect: member(1), incarnation: 300, witness: member(2).addr }),
+        Witness(testimony),
         Report(report),
         Echo(Echo { number: 7, kind: EchoKind::Large, is_reply: true, padding: vec![0; 3] }),
     });

@@ -1,12 +1,11 @@
 //! Messages between members beside those of SWIM.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use foca::Header;
 use serde::{Deserialize, Serialize};
 
-use super::paths::Echo;
-use super::suspicion::Testimony;
 use super::{Identity, Malformed, VersionedReport};
 use crate::codec::{decode_datagram_prefix, encode};
 
@@ -49,6 +48,32 @@ pub(super) enum Notice {
     Report(Arc<VersionedReport>),
     /// A test of the path between two nodes.
     Echo(Echo),
+}
+
+/// A node's statement that a member did not answer it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) struct Testimony {
+    pub(super) suspect: Identity,
+    pub(super) incarnation: foca::Incarnation,
+    pub(super) witness: SocketAddr,
+}
+
+/// The way of an echo, in both directions.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) enum EchoKind {
+    Small,
+    Large,
+    Stream,
+}
+
+/// A request or a reply of a test.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) struct Echo {
+    pub(super) number: u64,
+    pub(super) kind: EchoKind,
+    pub(super) is_reply: bool,
+    #[serde(with = "serde_bytes")]
+    pub(super) padding: Vec<u8>,
 }
 
 /// A payload, parsed according to its first byte.

@@ -3,82 +3,18 @@
 //! A report is sent when it changes. It belongs to one process, and ends with it. A node that finds a report about itself
 //! which is not its own sends its own with a higher version.
 
-use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, OnceLock};
+use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
 use super::notice::Notice;
-use super::roster::hash;
 use super::runtime::{TimerKind, after};
-use super::{Malformed, Membership, Output};
-use crate::codec::{decode_datagram_prefix, encode};
+use super::versioned_report::encode_within_limit;
+use super::{Malformed, Membership, Output, VersionedReport};
 use crate::vocabulary::{MemberEventKind, NodeReport, Now};
-
-/// The most bytes of a report, so that it fits a datagram with its envelope.
-const MAX_REPORT: usize = 1200;
 
 /// After this time, gossip has told the other members about a new node, and they accept its report.
 const AFTER_JOINING: Duration = Duration::from_secs(3);
-
-/// A report with its author and version. Nodes forward it unchanged, so later releases may append fields to the body.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct VersionedReport {
-    addr: SocketAddr,
-    /// The id of the author's process.
-    id: u64,
-    /// The author's generation, and a counter within it.
-    version: (u64, u32),
-    #[serde(with = "serde_bytes")]
-    body: Vec<u8>,
-    /// Most copies that arrive are known, and are never decoded.
-    #[serde(skip)]
-    content: OnceLock<Option<Arc<NodeReport>>>,
-}
-
-impl VersionedReport {
-    pub(super) fn new(addr: SocketAddr, id: u64, version: (u64, u32), body: Vec<u8>) -> VersionedReport {
-        VersionedReport { addr, id, version, body, content: OnceLock::new() }
-    }
-
-    /// The report, unless it is too large or invalid.
-    pub(super) fn content(&self) -> Option<&Arc<NodeReport>> {
-        let decode = || {
-            let body = Some(&self.body).filter(|body| body.len() <= MAX_REPORT)?;
-            let (report, _) = decode_datagram_prefix::<NodeReport>(body).ok()?;
-            report.is_valid().then(|| Arc::new(report))
-        };
-        self.content.get_or_init(decode).as_ref()
-    }
-
-    pub(super) fn hash(&self) -> u64 {
-        hash(&encode(self))
-    }
-
-    /// The order is total, so that all nodes keep the same of two reports with one version.
-    fn is_later_than(&self, other: &VersionedReport) -> bool {
-        (self.version, &self.body) > (other.version, &other.body)
-    }
-}
-
-impl PartialEq for VersionedReport {
-    fn eq(&self, other: &VersionedReport) -> bool {
-        (self.addr, self.id, self.version, &self.body) == (other.addr, other.id, other.version, &other.body)
-    }
-}
-
-impl Eq for VersionedReport {}
-
-/// Encodes a report within the limit. The details are left out first, and then addresses.
-fn encode_within_limit(mut report: NodeReport) -> Vec<u8> {
-    loop {
-        let body = encode(&report);
-        if body.len() <= MAX_REPORT || !report.shorten() {
-            return body;
-        }
-    }
-}
 
 impl Membership {
     /// Replaces this node's report, and sends it if it has changed.

@@ -12,6 +12,7 @@ use rand::Rng;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
 
+use super::versioned_report::hash;
 use super::{Identity, VersionedReport};
 use crate::codec::encode;
 use crate::vocabulary::{MemberState, NodeReport, Now};
@@ -36,6 +37,8 @@ pub struct Member {
     pub since_ms: u64,
     /// The same time by the monotonic clock.
     pub(super) since: Duration,
+    /// Its age at that time, if the change happened before this node knew the member.
+    pub(super) prior_age: Duration,
     /// The number of its refutations.
     pub(super) incarnation: foca::Incarnation,
     /// Whether the suspicion or verdict stays on this node, which may itself be the cause.
@@ -46,7 +49,16 @@ pub struct Member {
 impl Member {
     /// A member that enters this state now.
     pub(super) fn new(identity: Identity, incarnation: foca::Incarnation, state: MemberState, now: Now) -> Member {
-        Member { identity, state, since_ms: now.wall_ms, since: now.mono, incarnation, is_private: false, report: None }
+        Member {
+            identity,
+            state,
+            since_ms: now.wall_ms,
+            since: now.mono,
+            prior_age: Duration::ZERO,
+            incarnation,
+            is_private: false,
+            report: None,
+        }
     }
 
     /// Whether an operator told the cluster to forget it.
@@ -93,11 +105,6 @@ impl RosterDigest {
         let bucket = bucket(member.identity.addr);
         self.live[bucket] != other.live[bucket] || !member.state.is_active() && self.gone != other.gone
     }
-}
-
-/// A hash that is equal on all nodes.
-pub(super) fn hash(bytes: &[u8]) -> u64 {
-    u64::from_le_bytes(*blake3::hash(bytes).as_bytes().first_chunk().expect("32 bytes have 8"))
 }
 
 fn run_hash(identity: &Identity) -> u64 {
@@ -185,7 +192,7 @@ impl Roster {
         &self.digest
     }
 
-    /// The address at which a name was last seen.
+    /// The address of the latest run with a name.
     pub(super) fn address_of(&self, name: &str) -> Option<SocketAddr> {
         self.addresses.get(name).copied()
     }
@@ -201,7 +208,10 @@ impl Roster {
             self.live_runs ^= run_hash(&member.identity);
             self.live_old += usize::from(!member.identity.is_extended());
         }
-        self.addresses.insert(member.identity.name.clone(), addr);
+        let latest = self.address_of(&member.identity.name).and_then(|other| self.get(other));
+        if latest.is_none_or(|other| member.identity.is_later_than(&other.identity)) {
+            self.addresses.insert(member.identity.name.clone(), addr);
+        }
         self.members.insert(addr, (member, index));
     }
 
@@ -226,8 +236,9 @@ impl Roster {
         if roster.len() == roster.active_count() {
             return;
         }
-        let is_expired =
-            |member: &&Member| !member.state.is_active() && now.mono.saturating_sub(member.since) >= SHOW_GONE;
+        let is_expired = |member: &&Member| {
+            !member.state.is_active() && now.mono.saturating_sub(member.since) + member.prior_age >= SHOW_GONE
+        };
         let expired: Vec<SocketAddr> = roster.iter().filter(is_expired).map(|member| member.identity.addr).collect();
         for addr in expired {
             Arc::make_mut(roster).remove(addr);

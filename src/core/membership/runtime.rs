@@ -7,7 +7,7 @@ use foca::{Notification, Runtime};
 
 use super::notice::swim_payload;
 use super::{Health, Identity};
-use crate::vocabulary::Now;
+use crate::vocabulary::{MemberEvent, Now};
 
 /// An action for the node, or information about a member.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -51,6 +51,8 @@ pub enum Output {
     Duplicate(String),
     /// This node may join the cluster again: the other node does not answer any more.
     DuplicateGone,
+    /// An event that the operator should find in the node's log too.
+    Notable(Box<MemberEvent>),
     /// No other member is alive.
     Idle,
 }
@@ -123,7 +125,7 @@ impl Runtime<Identity> for Collector<'_> {
                 self.health.stretch(delay)
             }
             foca::Timer::ProbeRandomMember(_) => self.health.stretch(delay),
-            // foca's timeout is fixed. See [`super::suspicion`].
+            // foca's timeout is fixed. See [`super::verdict`].
             foca::Timer::ChangeSuspectToDown { .. } => return,
             _ => delay,
         };

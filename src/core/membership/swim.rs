@@ -13,13 +13,13 @@ use super::duplicates::Duplicates;
 use super::event_log::EventLog;
 use super::notice::{Notice, Payload, packet_payload};
 use super::paths::Paths;
-use super::probe::Probes;
+use super::probes::Probes;
 use super::runtime::{Collector, FocaRequests, TimerKind};
-use super::suspicion::Suspicions;
-use super::updates::Source;
+use super::source::Source;
+use super::suspicions::Suspicions;
 use super::{Health, Identity, Malformed, Member, Output, ProtocolTimer, Roster, Settings, VersionedReport};
 use crate::codec::encode;
-use crate::vocabulary::{MemberState, Now};
+use crate::vocabulary::{MemberEvent, MemberEventKind, MemberState, Now};
 
 /// Up to this many members, a node sends its own news to all. In a larger cluster the receivers forward it.
 const SEND_TO_ALL: usize = 64;
@@ -181,6 +181,33 @@ impl Membership {
     /// This node's own health.
     pub fn health(&self) -> Health {
         self.health
+    }
+
+    /// The member event log, the oldest event first.
+    pub fn events(&self) -> impl Iterator<Item = &MemberEvent> {
+        self.events.iter()
+    }
+
+    /// Adds an event about the member at an address.
+    pub(super) fn log(
+        &mut self,
+        gossip: SocketAddr,
+        kind: MemberEventKind,
+        reason: String,
+        witnesses: &[SocketAddr],
+        now: Now,
+    ) -> &mut MemberEvent {
+        let (member, witnesses) = (self.name_of(gossip), witnesses.iter().map(|addr| self.name_of(*addr)).collect());
+        self.events.push(MemberEvent {
+            number: 0,
+            at_ms: now.wall_ms,
+            member,
+            gossip,
+            kind,
+            reason,
+            witnesses,
+            address: None,
+        })
     }
 
     /// Applies the updates of a packet to the roster, and passes its message to foca.

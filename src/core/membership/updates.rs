@@ -3,31 +3,13 @@
 //! The order of updates is that of SWIM, with two exceptions. Another node's verdict is only a suspicion here, as in
 //! memberlist. And a member that is down returns with a higher incarnation, or when it answers this node.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use foca::{Header, Message, State};
 
-use super::suspicion::Grounds;
+use super::source::{Grounds, Source};
 use super::{Identity, Member, Membership, Output};
 use crate::vocabulary::{MemberEventKind, MemberState, Now};
-
-/// The origin of an update.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Source {
-    /// The member itself sent a packet.
-    Itself,
-    /// The member at this address gossips it. This node does too, if it is news.
-    Gossip(SocketAddr),
-    /// The member at this address lists it among many. The other members know it already.
-    List(SocketAddr),
-}
-
-impl Source {
-    pub(super) fn is_spread(self) -> bool {
-        !matches!(self, Source::List(_))
-    }
-}
 
 impl Membership {
     /// Applies an update if it is news.
@@ -118,6 +100,7 @@ impl Membership {
         let addr = identity.addr;
         let known = self.roster.get(addr).cloned();
         let former_address = self.roster.address_of(&identity.name).filter(|former| *former != addr);
+        let namesake = former_address.and_then(|former| self.roster.get(former)).cloned();
         let same_run = known.as_ref().filter(|known| known.identity == *identity);
         let same_process = known.as_ref().filter(|known| known.identity.id == identity.id);
         let mut member = Member::new(identity.clone(), incarnation, MemberState::Alive, now);
@@ -137,13 +120,20 @@ impl Membership {
             Source::Gossip(from) | Source::List(from) => format!("reported by {}", self.name_of(from)),
         };
         let same_name = known.as_ref().filter(|known| known.identity.name == identity.name);
-        let event = match (same_process.map(|known| known.state), same_name, former_address) {
-            (Some(MemberState::Alive), ..) => None,
-            (Some(MemberState::Suspect), ..) => Some((MemberEventKind::Refuted, reason)),
-            (Some(_), ..) => Some((MemberEventKind::Returned, reason)),
-            (None, _, Some(former)) => Some((MemberEventKind::Moved, format!("from {former} to {addr}; {reason}"))),
-            (None, Some(_), _) => Some((MemberEventKind::Restarted, reason)),
-            (None, None, None) => Some((MemberEventKind::Joined, reason)),
+        let event = match (same_process.map(|known| known.state), namesake) {
+            (Some(MemberState::Alive), _) => None,
+            (Some(MemberState::Suspect), _) => Some((MemberEventKind::Refuted, reason)),
+            (Some(_), _) => Some((MemberEventKind::Returned, reason)),
+            (None, Some(former)) if !former.state.is_active() && identity.is_later_than(&former.identity) => {
+                self.retire(&former.identity, addr, now, out);
+                None
+            }
+            (None, Some(other)) if other.state.is_active() => Some((
+                MemberEventKind::Joined,
+                format!("at {addr}, while its name is still in use at {}", other.identity.addr),
+            )),
+            (None, _) if same_name.is_some() => Some((MemberEventKind::Restarted, reason)),
+            (None, _) => Some((MemberEventKind::Joined, reason)),
         };
         if let Some((kind, reason)) = event {
             self.log(addr, kind, reason, &[], now);

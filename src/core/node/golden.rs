@@ -73,6 +73,8 @@ fn the_golden_datagrams() {
     });
     let short = ShortBatch { base: DepsBase { batch: Some(enclosed().dot), hash: [7; 8] }, batch: enclosed() };
     let census = Census { gossip: gossip.clone(), roster: 300, live: 301, serving: Serving::All };
+    golden.value("DepsBase", &short.base);
+    golden.value("ShortBatch", &short);
     variants!(golden, Serving { Unknown, All, These(vec![1, 2]) });
     variants!(golden, Extension {
         Rumour(gossip.clone(), vec![short]),

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::membership::{Identity, Membership, Output, next_generation, process_id};
 use crate::replica::{Changed, Facts, Replica, StoredState, VersionName, Write};
-use crate::vocabulary::Now;
+use crate::vocabulary::{MemberEventKind, Now};
 use crate::zone::{Zone, ZoneSet};
 
 /// The usual [`NodeConfig::waiting_bytes`]: some seconds of fast large edits.
@@ -366,6 +366,10 @@ impl Node {
                 let message = format!("{message}. Until then it is not part of the cluster, but still answers queries");
                 state.out.report(Severity::Error, message);
                 self.edits.review_waits(state, false);
+            }
+            Output::Notable(event) => {
+                let severity = if event.kind == MemberEventKind::UdpRestored { Severity::Info } else { Severity::Warn };
+                state.out.report(severity, format!("{} {}: {event}", event.kind, event.member));
             }
             Output::DuplicateGone => {
                 let message = "no other node has this node's address or name any more: this node joins the cluster";

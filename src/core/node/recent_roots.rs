@@ -18,6 +18,11 @@ impl RecentRoots {
         self.0.push_front((root, change));
     }
 
+    /// The present digest.
+    pub(super) fn newest(&self) -> Option<Digest> {
+        self.0.front().map(|(root, _)| *root)
+    }
+
     /// The last change after which the zones had this digest.
     pub(super) fn find(&self, root: Digest) -> Option<ChangeNumber> {
         self.0.iter().find(|(recent, _)| *recent == root).map(|(_, change)| *change)

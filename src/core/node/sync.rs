@@ -11,6 +11,7 @@ mod pull;
 mod push;
 mod repair;
 mod sessions;
+mod tally;
 mod transfers;
 
 use std::collections::BTreeSet;

@@ -283,6 +283,9 @@ fn the_golden_answers_between_members() {
         details_version: 300,
         details: Some(details),
     };
+    golden.value("NodeDetails", &report.details);
+    golden.value("NodeReport", &report);
+    golden.value("NodeVitals", &NodeVitals { wall_ms: 1_700_000_000_000, queries: 300 });
     variants!(golden, Reply {
         Held(vec![held_file()]),
         Settled(Some(held_file())),

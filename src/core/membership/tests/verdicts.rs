@@ -37,6 +37,7 @@ fn an_isolated_node_exports_neither_its_suspicions_nor_its_verdicts() {
         assert!(net.at(5).export_to_old(Some(&[])).iter().all(|record| record.state == MemberState::Alive));
     }
     assert_eq!(net.at(5).alive_count(), 0);
+    assert_eq!(net.at(5).events().filter(|event| event.kind == MemberEventKind::Isolated).count(), 1);
     for payload in &net.recorded {
         if let Ok(notice::Payload::Swim(bytes)) = notice::Payload::parse(payload) {
             let packet = codec::Packet::parse(bytes).unwrap();
@@ -117,4 +118,39 @@ fn the_log_has_the_history_of_a_member_with_its_witnesses() {
     let kinds: Vec<_> = events.iter().map(|event| event.kind).take(8).collect();
     assert_eq!(kinds, [Joined, Suspected, Failed, Returned, Restarted, Left, Forgotten, Moved], "{events:#?}");
     assert!(events[2].witnesses.len() >= 3 && events[2].witnesses.contains(&"node-0".to_owned()), "{:?}", events[2]);
+}
+
+#[test]
+fn all_nodes_drop_a_failed_member_on_the_same_day() {
+    const DAY: Duration = Duration::from_secs(86_400);
+    let mut net = Net::started(7, 2);
+    net.run_until("both", 10 * SECOND, Net::agreed);
+    let mut entries = export(net.at(1));
+    let since_ms = net.clock().wall_ms - (29 * DAY).as_millis() as u64;
+    let identity = Identity::new(addr(9), 1, "gone", 1).unwrap();
+    let record = MemberRecord { identity, incarnation: 0, state: MemberState::Down, since_ms };
+    entries.push(MemberEntry { record, report: None });
+    net.call(0, |membership, now, out| membership.import(entries, now, out).unwrap());
+    assert!(net.at(0).roster().get(addr(9)).is_some());
+    net.now += DAY;
+    net.run_for(10 * SECOND);
+    assert_eq!(net.at(0).roster().get(addr(9)), None);
+}
+
+#[test]
+fn a_node_that_moves_leaves_no_failed_member_behind() {
+    for away in [0, 20] {
+        let mut net = Net::started(8, 4);
+        net.run_until("all see all", 30 * SECOND, Net::agreed);
+        net.kill(2);
+        net.run_for(SECOND / 10 + away * SECOND);
+        let moved = net.add(addr(50), "node-2", vec![addr(1)]);
+        net.run_for(30 * SECOND);
+        for at in [0, 1, 3, moved] {
+            assert!(
+                net.at(at).roster().iter().all(|member| member.state == MemberState::Alive || member.is_forgotten())
+            );
+        }
+        assert_eq!(net.events_about("node-2", 0).last().unwrap().kind, MemberEventKind::Moved);
+    }
 }

@@ -6,11 +6,13 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use rand::seq::IndexedRandom;
+
 use super::Synchronisation;
+use super::tally::Tally;
 use crate::node::outbox::Timer;
 use crate::node::state::{NodeState, SMALL_CLUSTER};
 use crate::node::wire::{self, Census, Extension, Serving};
-use crate::replica::Digest;
 
 /// The number of members that receive a census each second at rest, in turn.
 const AT_REST: usize = 2;
@@ -19,47 +21,6 @@ const FANOUT: usize = 3;
 const ROUND: Duration = Duration::from_millis(200);
 /// The most members in a census, so that it fits a datagram.
 const MAX_MEMBERS: usize = 9000;
-
-/// The members that are known to serve one version.
-#[derive(Clone, Debug)]
-pub(super) struct Tally {
-    root: Digest,
-    /// The hash of the live members. Nodes with the same hash have the same order.
-    live: u64,
-    /// Their addresses in ascending order, this node's included.
-    order: Vec<SocketAddr>,
-    bits: Vec<u8>,
-}
-
-impl Tally {
-    /// Notes the digest of a member, or that it is unknown.
-    pub(super) fn note(&mut self, member: SocketAddr, root: Option<Digest>) {
-        if let Ok(index) = self.order.binary_search(&member) {
-            self.bits[index / 8] &= !(1 << (index % 8));
-            self.bits[index / 8] |= u8::from(root == Some(self.root)) << (index % 8);
-        }
-    }
-
-    fn is_complete(&self) -> bool {
-        self.bits.iter().map(|byte| byte.count_ones() as usize).sum::<usize>() == self.order.len()
-    }
-
-    /// The members that only the other tally has, and whether this one has any that the other lacks.
-    fn compare(&self, theirs: &Serving) -> (Vec<SocketAddr>, bool) {
-        let byte_at = |at: usize| match theirs {
-            Serving::All => u8::MAX,
-            Serving::These(bits) => bits.get(at).copied().unwrap_or(0),
-            Serving::Unknown => self.bits[at],
-        };
-        let (mut news, mut has_more) = (Vec::new(), false);
-        for (at, &ours) in self.bits.iter().enumerate().filter(|(at, ours)| byte_at(*at) != **ours) {
-            has_more |= ours & !byte_at(at) != 0;
-            let bits = (0..8).filter(|bit| (byte_at(at) & !ours) >> bit & 1 == 1);
-            news.extend(bits.filter_map(|bit| self.order.get(at * 8 + bit)));
-        }
-        (news, has_more)
-    }
-}
 
 impl Synchronisation {
     /// Sends the census to the members whose turn it is.
@@ -115,6 +76,13 @@ impl Synchronisation {
             return;
         }
         let Some((news, has_more)) = self.tally(state).map(|tally| tally.compare(&serving)) else { return };
+        // A bit has no age. It says that the member served this version once, and the member may have moved on.
+        let has_moved_on =
+            |member: &SocketAddr| self.peers.get(*member).is_some_and(|it| it.differed_from == Some(root));
+        let (disputed, news): (Vec<_>, Vec<_>) = news.into_iter().partition(has_moved_on);
+        if let Some(&member) = disputed.choose(&mut state.rng) {
+            self.ask(state, member);
+        }
         for &member in &news {
             self.peers.note(member, root, true, &state.recent_roots);
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::census::Tally;
+use super::tally::Tally;
 use crate::node::recent_roots::RecentRoots;
 use crate::replica::{ActorId, ChangeNumber, Digest, IncarnationId, Replica, Summary, VersionHash, ZoneState};
 
@@ -21,6 +21,8 @@ pub(in crate::node) struct Peer {
     zones: BTreeMap<IncarnationId, PeerZone>,
     /// The member has reported the digest that this node had after this change. `None` if `zones` is newer.
     same_after: Option<ChangeNumber>,
+    /// This node's digest at the time when the member reported one that this node never had.
+    pub(super) differed_from: Option<Digest>,
     /// When a session with it last began.
     pub(in crate::node) asked: Option<Duration>,
     /// Whether the next session should compare the rosters.
@@ -62,7 +64,9 @@ impl Peers {
     /// Notes a member's digest. `own` has this node's recent digests.
     pub(in crate::node) fn note(&mut self, addr: SocketAddr, root: Digest, initialised: bool, own: &RecentRoots) {
         let peer = self.entry(addr);
-        peer.same_after = own.find(root).or(peer.same_after);
+        let same_after = own.find(root);
+        peer.same_after = same_after.or(peer.same_after);
+        peer.differed_from = own.newest().filter(|_| same_after.is_none());
         peer.root = Some(root);
         peer.initialised = initialised;
         self.tally.iter_mut().for_each(|tally| tally.note(addr, Some(root)));

@@ -97,12 +97,12 @@ impl HandlerState {
         answers
     }
 
-    /// The first live member that lacks a capability or does not answer. Only members without a report are asked.
+    /// The first live member that lacks a capability or is suspected. Only members without a report are asked.
     pub(in crate::admin) async fn member_without(&self, view: &View, capability: &str) -> Option<String> {
         let lacks = async |member: &MemberView| {
             let ask = |inquiry| timeout(ANSWER_TIME, inquire(&self.admin.members, member.gossip, inquiry));
             let has = match &member.report {
-                Some(report) => report.has(capability),
+                Some(report) => report.has(capability) && member.state == MemberState::Alive,
                 // Releases of protocol 5 that sign zones do not list it, but they know this inquiry.
                 None if capability == SIGNING => matches!(ask(Inquiry::Service).await, Ok(Ok(_))),
                 None => {

@@ -27,7 +27,7 @@ impl HandlerState {
         let view = &status.view;
         let ((unused, settings), lists) = (self.other_settings(&facts), self.failing_lists(&facts));
         let (service, clocks) = (service::addresses(view, &facts), facts.clocks());
-        let ClusterFacts { health, lags, .. } = facts;
+        let ClusterFacts { health, lags, unreachable, .. } = facts;
         let reserved: BTreeSet<String> = unused.iter().chain(&lists).cloned().collect();
         let mut notices = Vec::new();
         for (node, report) in &health {
@@ -35,6 +35,9 @@ impl HandlerState {
         }
         notices.extend(lags.iter().skip(1).map(Lag::describe));
         notices.extend(service::notices(&service));
+        notices.extend(unreachable.iter().map(|node| {
+            format!("{node} is alive, but does not answer this node over TCP; unless it is busy, allow TCP on the gossip port between them")
+        }));
         notices.extend(members_away(view));
         notices.extend(view.zones.iter().flat_map(of_zone));
         let now = UNIX_EPOCH.elapsed().unwrap_or_default();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::join_all;
 
@@ -15,6 +16,8 @@ use crate::vocabulary::{MemberHealth, MemberState, NodeDetails, NodeReport};
 
 /// The most members that differ and are asked for one status. The others are shown as they were last observed.
 const MAX_ASKED: usize = 32;
+/// A member that is silent for this long and is not suspected still runs.
+const NOT_CRASHED: Duration = Duration::from_secs(10);
 
 /// The members that are asked before their facts are read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -31,12 +34,14 @@ pub(in crate::admin) enum Refresh {
 
 /// The facts about the live nodes, this one included.
 pub(in crate::admin) struct ClusterFacts {
-    /// By name. Members that do not answer are missing.
+    /// By name. Members that may have crashed are missing.
     pub(in crate::admin) reports: BTreeMap<String, Arc<NodeReport>>,
-    /// The same nodes.
+    /// The nodes that answer.
     pub(in crate::admin) health: BTreeMap<String, HealthReport>,
     /// The members that do not answer.
     pub(in crate::admin) silent: Vec<String>,
+    /// Those of them that still answer probes. Their gossiped reports count.
+    pub(in crate::admin) unreachable: Vec<String>,
     /// The members that are behind, the longest first.
     pub(in crate::admin) lags: Vec<Lag>,
 }
@@ -70,7 +75,8 @@ impl ClusterFacts {
 
 fn differs(member: &MemberView, known: &Observation) -> bool {
     let is_healthy = member.report.as_ref().is_some_and(|report| report.is_healthy);
-    let is_complete = !known.is_silent && !known.lacks_details_of(member) && known.sample_of(member).is_some();
+    let is_complete =
+        known.silent_since.is_none() && !known.lacks_details_of(member) && known.sample_of(member).is_some();
     member.state == MemberState::Suspect || !member.in_sync || !is_healthy || !is_complete
 }
 
@@ -82,15 +88,19 @@ impl Admin {
         join_all(asked.into_iter().map(|member| self.observe(member, true, zones))).await;
 
         let (reports, health) = Default::default();
-        let mut facts = ClusterFacts { reports, health, silent: Vec::new(), lags: Vec::new() };
+        let mut facts = ClusterFacts { reports, health, silent: Vec::new(), unreachable: Vec::new(), lags: Vec::new() };
         let own = facts.add(&view.name, Arc::new(self.build_report(view.problems.clone(), view.warnings.clone())));
         (own.health.queries, own.measured_ms, own.clock_offset_ms) =
             (self.queries_received(), Some(view.at_ms), Some(0));
         let (observations, unknown) = (self.observations.lock(), Observation::default());
         for member in others(view) {
             let known = observations.get(&member.gossip).unwrap_or(&unknown);
-            if known.is_silent {
+            if let Some(since) = known.silent_since {
                 facts.silent.push(member.name.clone());
+                if member.state == MemberState::Alive && since.elapsed() >= NOT_CRASHED {
+                    facts.unreachable.push(member.name.clone());
+                    facts.reports.extend(member.report.clone().map(|report| (member.name.clone(), report)));
+                }
                 continue;
             }
             let health = facts.add(&member.name, known.report_of(member).unwrap_or_default());

@@ -59,7 +59,8 @@ impl Admin {
                 known.lags.clear();
             }
             let lacks_details = known.lacks_details_of(member);
-            let is_urgent = lacks_details || known.is_silent || known.sample_of(member).is_none() || is_behind(member);
+            let is_urgent =
+                lacks_details || known.silent_since.is_some() || known.sample_of(member).is_none() || is_behind(member);
             members.push((known.asked, member, lacks_details, is_urgent));
         }
         members.sort_by_key(|(asked, ..)| *asked);

@@ -39,3 +39,10 @@ fn the_golden_key_file_and_invitation() {
     });
     golden.check();
 }
+
+#[test]
+fn the_golden_request_with_datagrams() {
+    let mut golden = Golden::sent("tunnel");
+    golden.bytes("a request with datagrams", &crate::gossip::tunnel::request(&[b"one", b"two"]));
+    golden.check();
+}

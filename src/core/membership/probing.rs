@@ -3,73 +3,22 @@
 //! foca gossips a suspicion after every probe without an ack. A probe that succeeded in another way, or that failed while no
 //! member answered this node, must not have that effect. So foca then receives an ack that this module makes.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use foca::{Header, Message, ProbeNumber, Timer, TimerToken};
+use foca::{Header, Message, ProbeNumber, Timer};
 
 use super::codec::Packet;
 use super::notice::{Notice, Payload};
+use super::probes::Probe;
 use super::runtime::{TimerKind, after};
-use super::suspicion::Grounds;
+use super::source::Grounds;
 use super::{Identity, Membership, Output, ProtocolTimer};
 use crate::vocabulary::Now;
 
 /// A node that has had no answer from any member for this long suspects all of them. One by one, it would need nine seconds
 /// for each.
 const ISOLATION: Duration = Duration::from_secs(10);
-
-/// This node's present probe, and what its probes show about its own connection.
-#[derive(Debug, Default)]
-pub(super) struct Probes {
-    current: Option<Probe>,
-    /// The probes of other members that this node has relayed, and that have no ack yet.
-    relayed: BTreeSet<(SocketAddr, ProbeNumber)>,
-    /// The first and the last of the answers since the last probe without any.
-    answers: Option<(Duration, Duration)>,
-    /// The beginning of the first probe after the last answer.
-    silent_since: Option<Duration>,
-}
-
-#[derive(Debug)]
-struct Probe {
-    target: Identity,
-    number: ProbeNumber,
-    token: TimerToken,
-    began: Duration,
-    /// The members that were asked to probe the target, and how many of them send nacks.
-    helpers: usize,
-    expected_nacks: usize,
-    nacks: usize,
-    /// Whether the target has answered, in any way.
-    is_answered: bool,
-    /// Whether its ack came in a datagram.
-    has_direct_ack: bool,
-}
-
-impl Probes {
-    /// Forgets the present probe, as foca has.
-    pub(super) fn cancel(&mut self) {
-        self.current = None;
-    }
-
-    /// A member has answered this node.
-    pub(super) fn note_answer(&mut self, now: Now) {
-        self.answers = Some((self.connected_since().unwrap_or(now.mono), now.mono));
-        self.silent_since = None;
-    }
-
-    /// The time since which members have answered this node. `None` if it may be isolated.
-    pub(super) fn connected_since(&self) -> Option<Duration> {
-        self.answers.map(|(first, _)| first)
-    }
-
-    /// Whether members have answered both before and after this time, without a gap.
-    pub(super) fn was_connected_at(&self, time: Duration) -> bool {
-        self.answers.is_some_and(|(first, last)| first <= time && time < last)
-    }
-}
 
 impl Membership {
     pub(super) fn on_foca_timer(&mut self, timer: Timer<Identity>, now: Now, out: &mut Vec<Output>) {
@@ -94,7 +43,6 @@ impl Membership {
                 number,
                 token,
                 began: now.mono,
-                helpers: 0,
                 expected_nacks: 0,
                 nacks: 0,
                 is_answered: false,
@@ -108,7 +56,6 @@ impl Membership {
     /// Notes the helpers of a probe without an ack, and repeats its ping over a stream.
     fn fall_back(&mut self, helpers: Vec<SocketAddr>, now: Now, out: &mut Vec<Output>) {
         let Some(probe) = self.probes.current.as_mut().filter(|probe| !probe.is_answered) else { return };
-        probe.helpers = helpers.len();
         if self.settings.lifeguard {
             probe.expected_nacks = helpers.iter().filter(|helper| self.roster.is_extended(**helper)).count();
         }
@@ -183,11 +130,8 @@ impl Membership {
     }
 
     fn on_failed_probe(&mut self, probe: &Probe, now: Now, out: &mut Vec<Output>) {
-        // Helpers without nacks tell nothing about this node's connection.
-        let is_credible = match probe.expected_nacks {
-            0 => probe.helpers > 0 && self.health.score() == 0,
-            _ => probe.nacks > 0,
-        };
+        // A nack proves that this node was connected. Plain SWIM does not ask for that.
+        let is_credible = probe.nacks > 0 || !self.settings.lifeguard;
         self.health.probe_missed(if probe.expected_nacks == 0 {
             1
         } else {

@@ -6,24 +6,19 @@
 //!
 //! A suspicion or verdict is private, and is never sent, unless other members answered this node while the suspect did not.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use foca::{Message, State};
 use rand::RngExt;
-use serde::{Deserialize, Serialize};
 
-use super::notice::Notice;
+use super::notice::{Notice, Testimony};
 use super::runtime::{TimerKind, after};
-use super::updates::Source;
-use super::{Identity, Membership, Output};
+use super::source::{Grounds, Source};
+use super::suspicions::{Check, PING_PERIOD, Suspicion, TICK};
+use super::{Identity, Member, Membership, Output};
 use crate::vocabulary::{MemberEventKind, MemberState, Now};
 
-/// How often checks advance while there are any.
-const TICK: Duration = Duration::from_millis(100);
-/// The time between two pings of a check.
-const PING_PERIOD: Duration = Duration::from_millis(500);
 /// A check has failed after this many pings without an answer. One of them also goes over a stream.
 const PINGS: u32 = 4;
 /// After this many, the node becomes a witness.
@@ -32,77 +27,6 @@ const PINGS_OF_WITNESS: u32 = 2;
 const MAX_CHECKS: usize = 64;
 /// The number of witnesses after the first that bring a timeout down to its minimum.
 const CONFIRMATIONS: usize = 2;
-
-/// A node's statement that a member did not answer it.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) struct Testimony {
-    pub(super) suspect: Identity,
-    pub(super) incarnation: foca::Incarnation,
-    pub(super) witness: SocketAddr,
-}
-
-/// The reason for a suspicion.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Grounds {
-    /// A probe of this node failed.
-    FailedProbe,
-    /// No member answers this node.
-    Isolation,
-    /// Another node suspects the member.
-    Suspicion(Source),
-    /// Another node has declared the member down.
-    Verdict(Source),
-}
-
-/// The suspicions of this node, by the member's address.
-#[derive(Debug, Default)]
-pub(super) struct Suspicions {
-    all: BTreeMap<SocketAddr, Suspicion>,
-    is_timer_armed: bool,
-}
-
-#[derive(Debug)]
-struct Suspicion {
-    began: Duration,
-    witnesses: Vec<SocketAddr>,
-    /// Whether another node has reached a verdict. Its witnesses do not testify again.
-    has_verdict: bool,
-    check: Check,
-}
-
-/// This node's own check of a suspect.
-#[derive(Clone, Copy, Debug)]
-enum Check {
-    Waiting { until: Duration },
-    Running { began: Duration, pings: u32 },
-}
-
-impl Check {
-    /// The number of pings that have had their time.
-    fn unanswered(self, now: Duration) -> u32 {
-        match self {
-            Check::Waiting { .. } => 0,
-            Check::Running { began, pings } => pings.saturating_sub(u32::from(now < began + PING_PERIOD * pings)),
-        }
-    }
-}
-
-impl Suspicions {
-    pub(super) fn end(&mut self, member: SocketAddr) {
-        self.all.remove(&member);
-    }
-
-    pub(super) fn clear(&mut self) {
-        self.all.clear();
-    }
-
-    /// The suspect has answered without a refutation, so the pings so far prove nothing.
-    pub(super) fn restart_check(&mut self, member: SocketAddr, now: Now) {
-        if let Some(suspicion) = self.all.get_mut(&member) {
-            suspicion.check = Check::Waiting { until: now.mono + TICK };
-        }
-    }
-}
 
 impl Membership {
     /// Suspects a live member, or adds to the present suspicion.
@@ -161,9 +85,11 @@ impl Membership {
     pub(super) fn suspect_all(&mut self, now: Now, out: &mut Vec<Output>) {
         let alive = self.roster.iter().filter(|member| member.state == MemberState::Alive);
         let alive: Vec<_> = alive.map(|member| (member.identity.addr, member.incarnation)).collect();
-        if !alive.is_empty() {
+        if !std::mem::replace(&mut self.probes.is_isolated, true) {
             let reason = "no member answers this node, so it suspects all of them".to_owned();
-            self.log(self.me().addr, MemberEventKind::Isolated, reason, &[], now);
+            out.push(Output::Notable(Box::new(
+                self.log(self.me().addr, MemberEventKind::Isolated, reason, &[], now).clone(),
+            )));
         }
         for (addr, incarnation) in alive {
             self.suspect(addr, incarnation, Grounds::Isolation, now, out);
@@ -272,8 +198,9 @@ impl Membership {
 
     fn ping_suspect(&mut self, addr: SocketAddr, is_by_stream: bool, now: Now, out: &mut Vec<Output>) {
         let Some(known) = self.roster.get(addr) else { return };
-        let suspicion =
-            (!known.is_private).then(|| foca::Member::new(known.identity.clone(), known.incarnation, State::Suspect));
+        // The node with the verdict may not reach the member. A refutation gets there through others.
+        let is_told = !known.is_private || self.suspicions.all.get(&addr).is_some_and(|it| it.has_verdict);
+        let suspicion = is_told.then(|| foca::Member::new(known.identity.clone(), known.incarnation, State::Suspect));
         let ping = self.packet(&known.identity, Message::Ping(0), suspicion.as_slice());
         if is_by_stream && known.identity.is_extended() && !self.uses_stream(addr, now) {
             self.send_by_stream(addr, ping.clone(), out);
@@ -298,14 +225,21 @@ impl Membership {
         let Some(Suspicion { began, mut witnesses, .. }) = self.suspicions.all.remove(&addr) else { return };
         let Some(known) = self.roster.get(addr) else { return };
         let (identity, incarnation) = (known.identity.clone(), known.incarnation);
+        let is_successor = |other: &&Identity| other.name == identity.name && other.is_later_than(&identity);
+        let successor = self.alive().chain([self.me()]).find(is_successor).map(|it| it.addr);
+        if let Some(successor) = successor {
+            return self.retire(&identity, successor, now, out);
+        }
         let is_private = known.is_private || self.probes.connected_since().is_none();
         self.change(addr, |member| {
-            (member.state, member.is_private) = (MemberState::Down, is_private);
-            (member.since, member.since_ms) = (now.mono, now.wall_ms);
+            let down = Member::new(identity.clone(), incarnation, MemberState::Down, now);
+            *member = Member { is_private, report: member.report.take(), ..down };
         });
-        self.apply(foca::Member::new(identity.clone(), incarnation, State::Down), !is_private, now, out);
+        // Nodes of protocol 5 believe a gossiped verdict, so a node that misses nacks sends none.
+        let is_spread = !is_private && self.health.score() == 0;
+        self.apply(foca::Member::new(identity.clone(), incarnation, State::Down), is_spread, now, out);
         let transports = if identity.is_extended() { "UDP or TCP" } else { "UDP" };
-        let caveat = if is_private && self.alive_count() > 0 { ", but this node may be isolated" } else { "" };
+        let caveat = if is_private && self.roster.len() > 1 { ", but this node may be isolated" } else { "" };
         let reason = format!("no answer over {transports} for {} s{caveat}", (now.mono - began).as_secs());
         if !witnesses.contains(&self.me().addr) {
             witnesses.push(self.me().addr);

@@ -4,10 +4,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{Mutex, mpsc, oneshot, watch};
+use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use super::own_report::LastReport;
 use crate::admin::api::files::{MAX_FILES_TOLD, cut, not_refreshed};
 use crate::admin::state::Admin;
 use crate::node::{Inspection, InspectionResult};
@@ -22,29 +23,6 @@ const POLL: Duration = Duration::from_millis(500);
 const PAUSE_PER_MEMBER: Duration = Duration::from_millis(2);
 /// A change of the wall clock by more than this is a jump.
 const JUMP_MS: u64 = 1000;
-
-/// The report that this node has published last.
-#[derive(Debug)]
-pub struct OwnReport {
-    site: String,
-    membership: mpsc::Sender<NodeReport>,
-    last: Mutex<LastReport>,
-}
-
-#[derive(Debug)]
-struct LastReport {
-    report: Arc<NodeReport>,
-    /// Both clocks at the last jump.
-    clocks: (Instant, u64),
-}
-
-impl OwnReport {
-    /// `membership` receives each new report.
-    pub fn new(site: String, membership: mpsc::Sender<NodeReport>) -> OwnReport {
-        let last = LastReport { report: Arc::default(), clocks: (Instant::now(), wall_ms()) };
-        OwnReport { site, membership, last: Mutex::new(last) }
-    }
-}
 
 /// Publishes this node's report whenever it changes, until `stop` is cancelled.
 pub async fn publish_reports(admin: Admin, stop: CancellationToken) {
