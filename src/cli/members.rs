@@ -82,7 +82,10 @@ pub(super) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
     }
     if let Some(MembersCommand::Forget(args)) = &args.command {
         args.control.ask(requests::FORGET_MEMBER.of(&args.name))?;
-        print(&format!("{} is forgotten on all nodes; if it starts again, it joins again\n", args.name))?;
+        print(&format!(
+            "{} is forgotten on all nodes that this one reaches; if it starts again, it joins again\n",
+            args.name
+        ))?;
         return Ok(Exit::Ok);
     }
     if let Some(MembersCommand::NewCluster(args)) = &args.command {
@@ -141,7 +144,7 @@ pub(super) fn render(members: &[MemberView], health: &BTreeMap<String, HealthRep
 /// The table of events, the oldest first.
 fn render_events(events: &[MemberEvent], now_ms: u64) -> String {
     if events.is_empty() {
-        return "no events since this node started\n".to_owned();
+        return "no events\n".to_owned();
     }
     let mut table = TextTable::new(&["WHEN", "MEMBER", "EVENT", "REASON"].map(|title| (title, Alignment::Left)));
     for event in events {

@@ -44,6 +44,13 @@ impl Fleet {
         assert!(wrong.is_empty(), "{wrong:?}");
     }
 
+    /// Makes an edit that does not fit a datagram.
+    fn edit_largely(&mut self, at: usize) {
+        let (zone, source) = (origin(ZONE), EditSource::new(EditOrigin::Api));
+        let changes = (0..100).map(|number| Change::Add(a_record(&zone, &format!("bulk{number}"), number))).collect();
+        self.world.command(at, Ticket(at as u64), Command::Edit(Edit { zone, changes, serial: None, source }));
+    }
+
     /// Edits on a node and waits for all members. Returns the number of nodes that serve the edit then.
     fn edit_everywhere(&mut self, at: usize) -> usize {
         let (owner, ticket) = self.edit(at, Some(Wait { level: WaitFor::All, timeout: 30 * SECOND }));
@@ -221,13 +228,39 @@ fn the_census_does_not_replace_what_a_member_has_said_itself() {
         fleet.world.network.cut(other, 4);
     }
     fleet.world.network.cut(4, 1);
-    let zone = origin(ZONE);
-    let records = (0..100).map(|number| Change::Add(a_record(&zone, &format!("bulk{number}"), number)));
-    let edit =
-        Edit { zone: zone.clone(), changes: records.collect(), serial: None, source: EditSource::new(EditOrigin::Api) };
-    fleet.world.command(4, Ticket(1), Command::Edit(edit));
+    fleet.edit_largely(4);
     for _ in 0..30 {
         fleet.pass(SECOND / 10);
         assert!(!fleet.view(0).members[4].in_sync);
+    }
+}
+
+#[test]
+fn nodes_that_dispute_each_others_census_do_not_keep_replying() {
+    let mut fleet = Fleet::new(1, 4, Network::good()).form();
+    // Nodes 0 and 1 each hear of one edit, and cannot fetch it.
+    for (from, to) in [(0, 2), (0, 3), (1, 2), (1, 3), (2, 0), (3, 1), (2, 3), (3, 2)] {
+        fleet.world.network.cut(from, to);
+    }
+    [2, 3].into_iter().for_each(|at| fleet.edit_largely(at));
+    let before = fleet.world.traffic.messages;
+    fleet.pass(3 * SECOND);
+    assert!(fleet.world.traffic.messages - before < 1000, "{:?}", fleet.world.traffic);
+}
+
+#[test]
+fn a_duplicate_name_is_found_without_udp() {
+    let mut fleet = Fleet::new(1, 3, Network::good()).form();
+    let twin = fleet.world.add_machine(Default::default(), Vec::new());
+    fleet.world.machines[twin].name = "node1".to_owned();
+    fleet.world.machines[twin].clock_skew_ms = fleet.world.machines[1].clock_skew_ms;
+    fleet.world.network.filters.insert(twin, Filter::Datagrams(0));
+    fleet.world.oracle.provoked.push("is in use by another live node");
+    fleet.start(twin);
+    let is_refused = |fleet: &Fleet| fleet.view(twin).problems.iter().any(|problem| problem.contains("is in use"));
+    fleet.until("it withdraws", 20 * SECOND, is_refused);
+    for _ in 0..30 {
+        fleet.pass(SECOND);
+        assert!(is_refused(&fleet));
     }
 }

@@ -84,22 +84,30 @@ impl Membership {
     }
 
     /// Asks for the identity of the process at this node's address, and of the members that had its name earlier.
-    pub(super) fn look_for_duplicates(&mut self, out: &mut Vec<Output>) {
+    pub(super) fn look_for_duplicates(&mut self, now: Now, out: &mut Vec<Output>) {
         let question = self.rng.random();
         self.duplicates.questions = [self.duplicates.questions[1], question];
         let older = self.roster.active().map(|member| &member.identity).filter(|member| self.has_my_name(member));
         let other = self.duplicates.found.as_ref().map(|other| other.addr);
         let asked = older.map(|member| member.addr).chain(other).filter(|&addr| addr != self.me().addr);
-        let payload = Notice::Identify { question }.payload();
-        let sends = std::iter::once(self.me().addr).chain(asked);
-        out.extend(sends.map(|to| Output::Send { to, payload: payload.clone() }));
+        for to in std::iter::once(self.me().addr).chain(asked) {
+            self.ask_identity(to, now, out);
+        }
+    }
+
+    fn ask_identity(&self, to: SocketAddr, now: Now, out: &mut Vec<Output>) {
+        let payload = Notice::Identify { question: self.duplicates.questions[1] }.payload();
+        // This node's own address is not in the roster, and no address is after it has withdrawn.
+        if self.roster.get(to).is_none() && self.stream_demand(to).is_some() {
+            self.send_by_stream(to, payload.clone(), out);
+        }
+        self.send(to, payload, now, out);
     }
 
     /// Handles a new member: if it had this node's name earlier, it is asked at once.
-    pub(super) fn compare_name(&self, member: &Identity, out: &mut Vec<Output>) {
+    pub(super) fn compare_name(&self, member: &Identity, now: Now, out: &mut Vec<Output>) {
         if self.has_my_name(member) {
-            let payload = Notice::Identify { question: self.duplicates.questions[1] }.payload();
-            out.push(Output::Send { to: member.addr, payload });
+            self.ask_identity(member.addr, now, out);
         }
     }
 
@@ -109,10 +117,10 @@ impl Membership {
     }
 
     /// Answers with this node's identity.
-    pub(super) fn identify(&self, question: u64, from: SocketAddr, out: &mut Vec<Output>) {
+    pub(super) fn identify(&self, question: u64, from: SocketAddr, now: Now, out: &mut Vec<Output>) {
         if self.duplicate().is_none() {
             let payload = Notice::Identified { question, identity: self.me().clone() }.payload();
-            out.push(Output::Send { to: from, payload });
+            self.send(from, payload, now, out);
         }
     }
 

@@ -17,6 +17,8 @@ use crate::vocabulary::{MemberState, Now};
 
 /// The most records that are accepted from a roster. No cluster on one gossip network is as large.
 const MAX_RECORDS: usize = 10_000;
+/// A node has imported its first rosters within this time of its start.
+const JOINING_MS: u64 = 10_000;
 
 /// A member in an exchange of rosters.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -151,8 +153,9 @@ impl Membership {
         self.learn(&foca::Member::new(identity.clone(), *incarnation, state), Source::List(from), now, out);
         let is_earlier =
             |known: &Member| (&known.identity, known.state) == (identity, record.state) && *since_ms < known.since_ms;
-        // A time before the member's start comes from a wrong clock.
-        if *since_ms >= identity.generation && self.roster.get(identity.addr).is_some_and(is_earlier) {
+        // Only a new node has missed the beginning of a live member. A time before its start comes from a wrong clock.
+        let is_missed = !record.state.is_active() || now.wall_ms.abs_diff(self.started_ms) < JOINING_MS;
+        if is_missed && *since_ms >= identity.generation && self.roster.get(identity.addr).is_some_and(is_earlier) {
             self.change(identity.addr, |member| member.since_ms = *since_ms);
         }
     }

@@ -223,8 +223,9 @@ impl Membership {
                 Fault::LargeDropped => "check the MTU of the path, and allow IP fragments".to_owned(),
             };
             Some(format!(
-                "{} between this node and {peers} are dropped, so gossip uses TCP; {remedy}",
-                fault.datagrams()
+                "{} between {} and {peers} are dropped, so gossip uses TCP; {remedy}",
+                fault.datagrams(),
+                self.me().name
             ))
         };
         [Fault::AllDropped, Fault::LargeDropped].into_iter().filter_map(warning).collect()

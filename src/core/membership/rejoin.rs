@@ -31,7 +31,7 @@ const RECHECKS_AT_ONCE: usize = 32;
 impl Membership {
     /// Announces this node to some of the addresses where a member should be and is not, and sets the next timer.
     pub(super) fn announce(&mut self, now: Now, out: &mut Vec<Output>) {
-        self.look_for_duplicates(out);
+        self.look_for_duplicates(now, out);
         let was_out = self.duplicate().is_some();
         if !self.may_announce(now) {
             return self.arm_announce(now, self.settings.announce_period_alone, out);

@@ -267,7 +267,7 @@ impl Membership {
     ) -> Result<(), Malformed> {
         match notice {
             Notice::Goodbye(identity) => self.receive_goodbye(&identity, now, out),
-            Notice::Identify { question } => self.identify(question, from, out),
+            Notice::Identify { question } => self.identify(question, from, now, out),
             Notice::Identified { question, identity } => self.on_identified(question, identity, now, out),
             Notice::Outdated { last } => self.exceed(&last, now, out),
             Notice::Nack { probe } => self.receive_nack(probe, now),

@@ -43,6 +43,8 @@ struct Net {
     loss_percent: u32,
     /// Nodes in different groups cannot reach each other.
     group: Vec<u8>,
+    /// Nodes that hear only each other.
+    deaf: Vec<usize>,
     /// Every datagram that was sent.
     recorded: Vec<Vec<u8>>,
     /// Everything that happened, to compare runs.
@@ -75,6 +77,7 @@ impl Net {
             rng: StdRng::seed_from_u64(seed),
             loss_percent: 0,
             group: Vec::new(),
+            deaf: Vec::new(),
             recorded: Vec::new(),
             log: Vec::new(),
         }
@@ -100,7 +103,8 @@ impl Net {
     }
 
     fn boot(&mut self, index: usize, name: &str, generation: u64, seeds: Vec<SocketAddr>, peers: Vec<SocketAddr>) {
-        let id = process_id(self.rng.random());
+        // Such nodes are taken for ones of protocol 5.
+        let id = if name.starts_with("old") { self.rng.random() } else { process_id(self.rng.random()) };
         let rng = StdRng::from_seed(self.rng.random());
         let me = Identity::new(self.nodes[index].addr, generation, name, id).unwrap();
         let mut membership = Membership::new(me, Settings::default(), seeds, peers, rng);
@@ -153,7 +157,9 @@ impl Net {
                 let at = self.nodes.iter().position(|slot| slot.socket == *to);
                 let sender = self.nodes.iter().position(|slot| slot.socket == *from);
                 let apart = at.zip(sender).is_some_and(|(a, b)| self.group[a] != self.group[b]);
-                (at.filter(|_| !apart), Some(*from))
+                let is_unheard =
+                    at.zip(sender).is_some_and(|(at, by)| self.deaf.contains(&at) && !self.deaf.contains(&by));
+                (at.filter(|_| !apart && !is_unheard), Some(*from))
             }
         };
         let Some(index) = index else { return true };

@@ -71,6 +71,9 @@ impl Membership {
     /// Handles an answer of a member, which proves that the path works in both directions.
     pub(super) fn on_answer(&mut self, identity: &Identity, now: Now, out: &mut Vec<Output>) {
         self.probes.note_answer(now);
+        if !identity.is_extended() {
+            self.probes.last_old_answer = now.mono;
+        }
         let Some(known) = self.roster.get(identity.addr).filter(|known| known.identity == *identity) else { return };
         let (incarnation, is_private) = (known.incarnation, known.is_private);
         match known.state {
@@ -119,11 +122,12 @@ impl Membership {
             Source::Itself => "it contacted this node".to_owned(),
             Source::Gossip(from) | Source::List(from) => format!("reported by {}", self.name_of(from)),
         };
-        let same_name = known.as_ref().filter(|known| known.identity.name == identity.name);
+        let same_name = known.as_ref().filter(|known| known.identity.name == identity.name && !known.is_forgotten());
         let event = match (same_process.map(|known| known.state), namesake) {
             (Some(MemberState::Alive), _) => None,
             (Some(MemberState::Suspect), _) => Some((MemberEventKind::Refuted, reason)),
             (Some(_), _) => Some((MemberEventKind::Returned, reason)),
+            (None, _) if same_name.is_some() => Some((MemberEventKind::Restarted, reason)),
             (None, Some(former)) if !former.state.is_active() && identity.is_later_than(&former.identity) => {
                 self.retire(&former.identity, addr, now, out);
                 None
@@ -132,7 +136,6 @@ impl Membership {
                 MemberEventKind::Joined,
                 format!("at {addr}, while its name is still in use at {}", other.identity.addr),
             )),
-            (None, _) if same_name.is_some() => Some((MemberEventKind::Restarted, reason)),
             (None, _) => Some((MemberEventKind::Joined, reason)),
         };
         if let Some((kind, reason)) = event {
@@ -140,7 +143,7 @@ impl Membership {
         }
         if same_run.is_none_or(|known| !known.state.is_active()) {
             self.saved_peers.retain(|&saved| saved != addr);
-            self.compare_name(identity, out);
+            self.compare_name(identity, now, out);
             out.push(Output::Up(identity.clone()));
         }
     }

@@ -231,12 +231,12 @@ impl Membership {
             return self.retire(&identity, successor, now, out);
         }
         let is_private = known.is_private || self.probes.connected_since().is_none();
+        // Nodes of protocol 5 believe a gossiped verdict. They get none from a node that they do not answer.
+        let is_spread = !is_private && (!self.roster.has_old_members() || self.probes.last_old_answer > began);
         self.change(addr, |member| {
             let down = Member::new(identity.clone(), incarnation, MemberState::Down, now);
             *member = Member { is_private, report: member.report.take(), ..down };
         });
-        // Nodes of protocol 5 believe a gossiped verdict, so a node that misses nacks sends none.
-        let is_spread = !is_private && self.health.score() == 0;
         self.apply(foca::Member::new(identity.clone(), incarnation, State::Down), is_spread, now, out);
         let transports = if identity.is_extended() { "UDP or TCP" } else { "UDP" };
         let caveat = if is_private && self.roster.len() > 1 { ", but this node may be isolated" } else { "" };

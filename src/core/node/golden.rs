@@ -72,7 +72,7 @@ fn the_golden_datagrams() {
         Answer { from: here(), id: 300, reply: Some(Reply::Flushed(7)) },
     });
     let short = ShortBatch { base: DepsBase { batch: Some(enclosed().dot), hash: [7; 8] }, batch: enclosed() };
-    let census = Census { gossip: gossip.clone(), roster: 300, live: 301, serving: Serving::All };
+    let census = Census { gossip: gossip.clone(), roster: 300, live: 301, serving: Serving::All, is_reply: true };
     golden.value("DepsBase", &short.base);
     golden.value("ShortBatch", &short);
     variants!(golden, Serving { Unknown, All, These(vec![1, 2]) });

@@ -1,5 +1,6 @@
 //! The status of a node for people and tools.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -54,7 +55,9 @@ impl View {
     pub fn missing(&self) -> impl Iterator<Item = &MemberView> {
         let is_here = |name: &str| self.members.iter().any(|member| member.state.is_active() && member.name == name);
         let away = self.members.iter().filter(|member| !member.state.is_active() && !member.is_forgotten());
-        away.filter(move |member| !is_here(&member.name))
+        // A name can have had several addresses.
+        let mut names = BTreeSet::new();
+        away.filter(move |member| !is_here(&member.name) && names.insert(&member.name))
     }
 }
 

@@ -95,6 +95,8 @@ pub(super) struct Census {
     /// The hash of its live members.
     pub(super) live: u64,
     pub(super) serving: Serving,
+    /// A reply gets none, because two nodes may each refuse a bit of the other.
+    pub(super) is_reply: bool,
 }
 
 /// A set of live members.

@@ -1,12 +1,17 @@
 //! The node's part in holding the service addresses, for requests.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 use super::condition::NodeCondition;
 use crate::netlink::links;
 use crate::vocabulary::{OtherMachine, ServiceReport};
+
+/// The holder reads the node's condition several times in this time.
+const REPORT_TIME: Duration = Duration::from_millis(600);
 
 /// Tells the node's part, and changes its condition.
 #[derive(Clone, Debug, Default)]
@@ -22,9 +27,15 @@ pub struct HolderState {
 }
 
 impl HolderState {
-    /// Hands over all addresses, or lets the node take some again.
-    pub fn drain(&self, is_drained: bool) {
-        self.condition.send_modify(|condition| condition.is_drained = is_drained);
+    /// Hands over all addresses, or lets the node take some again. Returns when the report shows it.
+    pub async fn drain(&self, is_drained: bool) {
+        let mut report = self.report.subscribe();
+        let is_new =
+            self.condition.send_if_modified(|it| std::mem::replace(&mut it.is_drained, is_drained) != is_drained);
+        if is_new && !report.borrow().addresses.is_empty() {
+            // Another problem can hide the change.
+            let _ = timeout(REPORT_TIME, report.changed()).await;
+        }
     }
 
     /// The node's part, and where other nodes reach it.

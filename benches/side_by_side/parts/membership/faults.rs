@@ -17,6 +17,8 @@ use crate::samples::Spread;
 const SIZES: [usize; 2] = [10, 50];
 const PROGRAMS: &[Program] = &[Program::Grapevine, Program::Serf];
 const SECOND: Duration = Duration::from_secs(1);
+/// For this long after a fault, a verdict may still come from it.
+const AFTERMATH: Duration = Duration::from_secs(5);
 
 /// A fault of the last hosts.
 #[derive(Clone, Copy, Debug)]
@@ -60,9 +62,10 @@ impl Fault {
     }
 
     /// Whether a verdict is about a healthy host that its author could reach.
-    fn is_false(self, verdict: &Verdict, count: usize) -> bool {
+    fn is_false(self, verdict: &Verdict, count: usize, ended: Instant) -> bool {
         let [by, about] = [verdict.by, verdict.about].map(|host| self.hosts(count).contains(&host));
         match self {
+            _ if verdict.at > ended + AFTERMATH => true,
             Fault::NoUdp | Fault::NoLargeUdp => true,
             Fault::Partition => by == about,
             Fault::Frozen | Fault::Starved | Fault::HalfRestarts => !about,
@@ -127,9 +130,11 @@ fn measure(count: usize, options: &Options, partition: Duration) -> io::Result<R
     for (fault, title) in FAULTS {
         hosts.seen().verdicts.clear();
         fault.cause(&mut hosts, partition)?;
+        let ended = Instant::now();
         hosts.await_complete()?;
         let verdicts = std::mem::take(&mut hosts.seen().verdicts);
-        let of = |program| verdicts.iter().filter(|it| it.program == program && fault.is_false(it, count)).count();
+        let of =
+            |program| verdicts.iter().filter(|it| it.program == program && fault.is_false(it, count, ended)).count();
         let counts = [of(Program::Grapevine), of(Program::Serf)];
         println!("{count} hosts, {title}: {counts:?}");
         results.false_failures.push(counts);
@@ -175,7 +180,7 @@ pub(crate) fn membership(options: &Options, partition: Duration) -> io::Result<(
     let mut report = Report::new("membership", "Membership under faults");
     report.say(&format!(
         "Each host runs Grapevine and Serf with their default timings. A router between the hosts drops the packets. A false \
-         failure is a verdict about a healthy host that its author can reach; a host with filtered UDP counts as healthy. The \
+         failure is a verdict about a healthy host that its author can reach; a host with filtered UDP counts as healthy, and so do all hosts from 5 s after a fault. The \
          partition lasts {} s.",
         partition.as_secs()
     ));

@@ -18,6 +18,14 @@ impl Net {
         self.at(at).events().filter(|event| event.member == name).collect()
     }
 
+    /// The recorded packets in foca's format.
+    fn packets(&self) -> impl Iterator<Item = codec::Packet> {
+        self.recorded.iter().filter_map(|payload| match notice::Payload::parse(payload) {
+            Ok(notice::Payload::Swim(bytes)) => codec::Packet::parse(bytes).ok(),
+            _ => None,
+        })
+    }
+
     fn downs(&self) -> usize {
         self.nodes.iter().flat_map(|slot| &slot.outputs).filter(|it| matches!(it, Output::Down { .. })).count()
     }
@@ -38,12 +46,8 @@ fn an_isolated_node_exports_neither_its_suspicions_nor_its_verdicts() {
     }
     assert_eq!(net.at(5).alive_count(), 0);
     assert_eq!(net.at(5).events().filter(|event| event.kind == MemberEventKind::Isolated).count(), 1);
-    for payload in &net.recorded {
-        if let Ok(notice::Payload::Swim(bytes)) = notice::Payload::parse(payload) {
-            let packet = codec::Packet::parse(bytes).unwrap();
-            assert!(packet.header.src != me || packet.updates.iter().all(|it| it.state() == foca::State::Alive));
-        }
-    }
+    let mut updates = net.packets().filter(|packet| packet.header.src == me).flat_map(|packet| packet.updates);
+    assert!(updates.all(|update| update.state() == foca::State::Alive));
 }
 
 #[test]
@@ -138,6 +142,20 @@ fn all_nodes_drop_a_failed_member_on_the_same_day() {
 }
 
 #[test]
+fn a_restart_after_a_refused_duplicate_is_no_move() {
+    let mut net = Net::started(9, 3);
+    net.run_until("all see all", 30 * SECOND, Net::agreed);
+    net.run_for(SECOND);
+    let twin = net.add(addr(50), "node-2", vec![addr(1)]);
+    net.run_until("told", 10 * SECOND, |net| !net.duplicates(twin).is_empty());
+    net.kill(twin);
+    net.run_for(10 * SECOND);
+    net.boot(2, "node-2", net.clock().wall_ms, vec![addr(1)], Vec::new());
+    net.run_for(SECOND);
+    assert_eq!(net.events_about("node-2", 0).last().unwrap().kind, MemberEventKind::Restarted);
+}
+
+#[test]
 fn a_node_that_moves_leaves_no_failed_member_behind() {
     for away in [0, 20] {
         let mut net = Net::started(8, 4);
@@ -152,5 +170,22 @@ fn a_node_that_moves_leaves_no_failed_member_behind() {
             );
         }
         assert_eq!(net.events_about("node-2", 0).last().unwrap().kind, MemberEventKind::Moved);
+    }
+}
+
+#[test]
+fn nodes_that_hear_only_each_other_gossip_no_verdict_to_nodes_of_protocol_5() {
+    for seed in 0..5 {
+        let mut net = Net::started(seed, 2);
+        for index in 3..7 {
+            net.add(addr(index), &format!("old-{index}"), vec![addr(1)]);
+        }
+        net.run_until("all see all", 30 * SECOND, Net::agreed);
+        net.run_for(10 * SECOND);
+        net.deaf = vec![0, 1];
+        net.recorded.clear();
+        net.run_until("the verdicts", 90 * SECOND, |net| net.at(0).alive_count() == 1 && net.at(1).alive_count() == 1);
+        let is_verdict = |it: &foca::Member<Identity>| it.state() == foca::State::Down && !it.id().is_extended();
+        assert!(!net.packets().any(|packet| packet.updates.iter().any(is_verdict)));
     }
 }

@@ -26,7 +26,7 @@ impl Synchronisation {
     /// Sends the census to the members whose turn it is.
     pub(super) fn send_census_in_turn(&mut self, state: &mut NodeState) {
         let targets = self.next_to_announce(state, AT_REST);
-        self.send_census(state, targets);
+        self.send_census(state, targets, false);
     }
 
     /// Gossips the census soon. In a small cluster every member has heard from every other by then.
@@ -39,10 +39,10 @@ impl Synchronisation {
     pub(in crate::node) fn on_census_timer(&mut self, state: &mut NodeState) {
         self.is_census_due = false;
         let targets = state.membership.roster().sample(&mut state.rng, FANOUT);
-        self.send_census(state, targets);
+        self.send_census(state, targets, false);
     }
 
-    fn send_census(&mut self, state: &mut NodeState, targets: Vec<SocketAddr>) {
+    fn send_census(&mut self, state: &mut NodeState, targets: Vec<SocketAddr>, is_reply: bool) {
         if state.bootstrap.is_returning() {
             return;
         }
@@ -52,7 +52,7 @@ impl Synchronisation {
             Some(tally) => Serving::These(tally.bits.clone()),
             None => Serving::Unknown,
         };
-        let census = Census { gossip: state.gossip_head(), roster: state.swim.roster_hash(), live, serving };
+        let census = Census { gossip: state.gossip_head(), roster: state.swim.roster_hash(), live, serving, is_reply };
         let payload = wire::extension_datagram(&Extension::Census(census));
         for to in targets {
             if state.membership.roster().is_extended(to) {
@@ -63,7 +63,7 @@ impl Synchronisation {
 
     /// Merges the census of a member, and replies if it lacks anything.
     pub(in crate::node) fn on_census(&mut self, state: &mut NodeState, census: Census) {
-        let Census { gossip, roster, live, serving } = census;
+        let Census { gossip, roster, live, serving, is_reply } = census;
         let (from, root) = (gossip.from, gossip.root);
         if !state.is_member(from) {
             return;
@@ -89,8 +89,8 @@ impl Synchronisation {
         if !news.is_empty() {
             self.spread_census(state);
         }
-        if has_more {
-            self.send_census(state, vec![from]);
+        if has_more && !is_reply {
+            self.send_census(state, vec![from], true);
         }
     }
 

@@ -89,7 +89,7 @@ impl Admin {
             Inquiry::Figures(search) => Reply::Figures(self.query_figures(search).await.map_err(|_| Stopped)?.encode()),
             Inquiry::FailedLogins { client, name } => Reply::FailedLogins(self.logins.failed(wall_ms(), client, &name)),
             Inquiry::Drain(is_drained) => {
-                self.service.drain(is_drained);
+                self.service.drain(is_drained).await;
                 Reply::Drained(Ok(()))
             }
             Inquiry::Routers => Reply::Routers(self.routes.sessions.borrow().clone()),

@@ -36,7 +36,7 @@ impl HandlerState {
         notices.extend(lags.iter().skip(1).map(Lag::describe));
         notices.extend(service::notices(&service));
         notices.extend(unreachable.iter().map(|node| {
-            format!("{node} is alive, but does not answer this node over TCP; unless it is busy, allow TCP on the gossip port between them")
+            format!("{node} is alive, but does not answer over TCP within a second: it is busy or distant, or a firewall blocks its gossip port")
         }));
         notices.extend(members_away(view));
         notices.extend(view.zones.iter().flat_map(of_zone));

@@ -29,7 +29,7 @@ pub(in crate::admin) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAdd
 /// Hands over all addresses of this node, or lets it take some again.
 pub(in crate::admin) async fn drain(State(shared): Ctx, body: Bytes) -> Result<Json<()>, ApiError> {
     let is_drained: bool = read(&body)?;
-    shared.admin.service.drain(is_drained);
+    shared.admin.service.drain(is_drained).await;
     Ok(Json(()))
 }
 
@@ -41,7 +41,7 @@ pub(in crate::admin) async fn drain_member(
 ) -> Result<Json<()>, ApiError> {
     let (is_drained, view) = (read(&body)?, shared.view().await);
     if name == view.name {
-        shared.admin.service.drain(is_drained);
+        shared.admin.service.drain(is_drained).await;
         return Ok(Json(()));
     }
     let Some(member) = others(&view).find(|member| member.name == name) else {

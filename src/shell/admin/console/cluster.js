@@ -161,7 +161,7 @@ export function open(main) {
     const isDrained = (state?.overview.service ?? []).some(address => address.absent.some(it => it.node === member.name && it.problem.includes("drained")));
     return make("tr", { "data-key": member.name },
       make("th", { scope: "row", class: "keep" }, make("span", { class: `state ${condition}`, role: "img", "aria-label": words.condition[condition] }), " ", make("span", { class: "name" }, member.name)),
-      make("td", {}, member.gossip.replace(/:\d+$/, ""), held.map(address => [" ", make("span", { class: "tag" }, words.has(address.address))]), condition === "away" && member.since_ms > 0 && ` ${words.awaySince(ago(member.since_ms, now()))}`),
+      make("td", {}, member.gossip.replace(/:\d+$/, ""), member.site !== "default" && [" ", make("span", { class: "tag" }, member.site)], held.map(address => [" ", make("span", { class: "tag" }, words.has(address.address))]), condition === "away" && member.since_ms > 0 && ` ${words.awaySince(ago(member.since_ms, now()))}`),
       make("td", { class: "number" }, health ? count(rateOf(member.name)) : "–"), make("td", { class: "number wide-only" }, health?.version ?? ""),
       make("td", { class: "number" }, ["down", "left"].includes(member.state) ? make("button", { type: "button", onclick: () => forget(member.name), "aria-label": words.forgetNode(member.name) }, words.forget)
         : isDrained ? make("button", { type: "button", onclick: () => drained(member.name, false), "aria-label": words.takeAgainNode(member.name) }, words.takeAgain)

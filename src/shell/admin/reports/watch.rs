@@ -18,18 +18,22 @@ use crate::ports::RecentView;
 const PAUSE: Duration = Duration::from_secs(1);
 /// The most further members in a round: those that are behind or silent, or whose facts are unknown.
 const URGENT: usize = 4;
+/// Each pass over the members lasts one round more for this many of them, so that its cost for each second stays flat.
+const MEMBERS_PER_ROUND: usize = 100;
 
 /// Observes the members until `stop` is cancelled.
 pub async fn watch_members(admin: Admin, stop: CancellationToken) {
     let watch = async {
         let (mut zones, mut differed) = (RecentView::new(admin.views.clone()), HashSet::new());
         loop {
+            let mut rounds = 1;
             if let Some(InspectionResult::Members(view)) = admin.ask_node(Inspection::Members).await {
                 let differing: HashSet<SocketAddr> =
                     others(&view).filter(|it| !it.in_sync).map(|it| it.gossip).collect();
                 // A member that differs for a moment is only waiting for an edit.
                 let is_behind = |member: &MemberView| !member.in_sync && differed.contains(&member.gossip);
-                let chosen = admin.choose(&view, is_behind);
+                rounds = view.members.len().div_ceil(MEMBERS_PER_ROUND);
+                let chosen = admin.choose(&view, rounds, is_behind);
                 let zones = match chosen.iter().any(|(member, _)| is_behind(member)) {
                     true => Some(zones.get().await),
                     false => None,
@@ -40,15 +44,20 @@ pub async fn watch_members(admin: Admin, stop: CancellationToken) {
                 .await;
                 differed = differing;
             }
-            sleep(PAUSE).await;
+            sleep(PAUSE * rounds as u32).await;
         }
     };
     stop.run_until_cancelled(watch).await;
 }
 
 impl Admin {
-    /// The members for this round, each with whether its report is needed. Forgets the members that are gone.
-    fn choose<'v>(&self, view: &'v View, is_behind: impl Fn(&MemberView) -> bool) -> Vec<(&'v MemberView, bool)> {
+    /// The members for this many rounds, each with whether its report is needed. Forgets the members that are gone.
+    fn choose<'v>(
+        &self,
+        view: &'v View,
+        rounds: usize,
+        is_behind: impl Fn(&MemberView) -> bool,
+    ) -> Vec<(&'v MemberView, bool)> {
         let mut observations = self.observations.lock();
         let live: HashSet<SocketAddr> = others(view).map(|member| member.gossip).collect();
         observations.retain(|addr, _| live.contains(addr));
@@ -64,10 +73,10 @@ impl Admin {
             members.push((known.asked, member, lacks_details, is_urgent));
         }
         members.sort_by_key(|(asked, ..)| *asked);
-        let urgent = members.iter().skip(1).filter(|(.., is_urgent)| *is_urgent).take(URGENT);
+        let urgent = members.iter().skip(rounds).filter(|(.., is_urgent)| *is_urgent).take(URGENT * rounds);
         members
-            .first()
-            .into_iter()
+            .iter()
+            .take(rounds)
             .chain(urgent)
             .map(|&(_, member, lacks_details, _)| (member, lacks_details))
             .collect()
