@@ -1,6 +1,6 @@
 //! The CPU time of foca alone at rest. It scans its list of members for each packet, which Grapevine cannot change.
 
-use std::time::Instant;
+use std::time::Duration;
 
 use foca::{AccumulatingRuntime, Foca, Header, Member, Message, Timer};
 use grapevine::codec::encode;
@@ -12,7 +12,15 @@ use crate::network::addr_of;
 
 /// The number of instances that take turns, so that their lists are no warmer in the CPU's caches than a node's.
 const INSTANCES: usize = 100;
-const SECONDS: usize = 60;
+const SECONDS: usize = 240;
+
+/// The time for which this thread has run, which other work on the machine does not add to.
+pub(crate) fn thread_cpu_time() -> Duration {
+    let fields = std::fs::read_to_string("/proc/thread-self/schedstat").expect("Linux has it");
+    Duration::from_nanos(
+        fields.split(' ').next().and_then(|nanos| nanos.parse().ok()).expect("it begins with a number"),
+    )
+}
 
 /// Microseconds for one node and second in a cluster of this size: a probe with its ack, a ping, five rounds of gossip without
 /// news, and a thirtieth of an announcement.
@@ -29,7 +37,7 @@ pub(crate) fn micros_per_second(nodes: usize) -> f64 {
     };
     let mut instances: Vec<_> = (0..INSTANCES as u64).map(instance).collect();
     let packet = |src, message| encode(&Header { src, src_incarnation: 0, dst: me.clone(), message });
-    let began = Instant::now();
+    let began = thread_cpu_time();
     for second in 0..SECONDS {
         for foca in &mut instances {
             foca.handle_timer(Timer::ProbeRandomMember(0), &mut runtime).expect("the last probe is complete");
@@ -46,5 +54,5 @@ pub(crate) fn micros_per_second(nodes: usize) -> f64 {
             while runtime.to_send().is_some() || runtime.to_schedule().is_some() {}
         }
     }
-    began.elapsed().as_secs_f64() * 1e6 / (INSTANCES * SECONDS) as f64
+    (thread_cpu_time() - began).as_secs_f64() * 1e6 / (INSTANCES * SECONDS) as f64
 }

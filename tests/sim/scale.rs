@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use grapevine::gossip::DatagramHead;
 use grapevine::membership::{MemberEntry, Membership, RosterDigest};
@@ -19,10 +19,10 @@ use crate::{foca_alone, number};
 const SIZES: [usize; 4] = [10, 100, 1000, 2000];
 /// The number of crashes, joins and edits of which the median counts.
 const ROUNDS: usize = 3;
-/// The durations for which a starved node handles no message, as in Lifeguard's evaluation.
+/// The durations for which a starved node handles no message, in seconds.
 const ANOMALIES: [u32; 5] = [2, 4, 8, 16, 32];
 /// The most starved nodes at a time. Each fails and returns on all others again and again, which takes most of the run.
-const MAX_STARVED: usize = 8;
+const MAX_STARVED: usize = 5;
 const LIMIT: Duration = Duration::from_secs(300);
 
 /// The results for one size. Times are seconds, and costs are for one node and second at rest.
@@ -99,9 +99,11 @@ impl Fleet {
     /// Messages, bytes and microseconds for one node and second.
     fn at_rest(&mut self) -> (f64, f64, f64) {
         let (before, busy, seconds) = (self.world.traffic, self.world.busy, 30);
+        let (began, cpu) = (Instant::now(), foca_alone::thread_cpu_time());
         self.pass(seconds * SECOND);
+        let running = (foca_alone::thread_cpu_time() - cpu).div_duration_f64(began.elapsed());
         let (after, each) = (self.world.traffic, (self.len() as u32 * seconds) as f64);
-        let micros = (self.world.busy - busy).as_secs_f64() * 1e6;
+        let micros = (self.world.busy - busy).as_secs_f64() * running * 1e6;
         ((after.messages - before.messages) as f64 / each, (after.bytes - before.bytes) as f64 / each, micros / each)
     }
 
@@ -202,7 +204,7 @@ const LINES: [Line; 11] = [
     ("messages sent per node and second, at rest", 1, |it| it.messages),
     ("bytes", 0, |it| it.bytes),
     ("CPU time of the core, µs", 0, |it| it.cpu_us),
-    ("of that, foca alone", 0, |it| it.foca_us),
+    ("foca alone, µs", 0, |it| it.foca_us),
 ];
 
 fn table(all: &[Results]) -> String {

@@ -79,7 +79,10 @@ impl Membership {
                     MemberEventKind::Forgotten,
                     "removed with `grapevine members forget`, or at another address now".to_owned(),
                 ),
-                _ => (MemberEventKind::Left, format!("the node at {} has left the cluster", identity.addr)),
+                _ => (
+                    MemberEventKind::Left,
+                    format!("the node at {} was stopped, or has withdrawn as a duplicate", identity.addr),
+                ),
             };
             self.log(identity.addr, kind, reason, &[], now);
         }

@@ -111,16 +111,22 @@ impl Membership {
         result
     }
 
+    fn is_joining(&self, now: Now) -> bool {
+        now.wall_ms.abs_diff(self.started_ms) < JOINING_MS
+    }
+
     fn import_record(&mut self, record: &MemberRecord, from: SocketAddr, now: Now, out: &mut Vec<Output>) {
         let addr = record.identity.addr;
         if self.roster.get(addr).is_some() || record.state.is_active() {
             return self.merge_record(record, from, now, out);
         }
-        // All nodes drop a member that is gone at the same time, or their digests would differ. A forgotten one is old enough.
+        // All nodes drop a member that is gone at the same time, or their digests would differ.
         let age = Duration::from_millis(now.wall_ms.saturating_sub(record.since_ms));
         if age < SHOW_GONE {
             self.merge_record(record, from, now, out);
             self.change(addr, |member| member.prior_age = age);
+        } else if record.since_ms == FORGOTTEN && self.is_joining(now) {
+            self.merge_record(record, from, now, out);
         } else if record.state == MemberState::Left {
             self.saved_peers.retain(|&saved| saved != addr);
         }
@@ -154,7 +160,7 @@ impl Membership {
         let is_earlier =
             |known: &Member| (&known.identity, known.state) == (identity, record.state) && *since_ms < known.since_ms;
         // Only a new node has missed the beginning of a live member. A time before its start comes from a wrong clock.
-        let is_missed = !record.state.is_active() || now.wall_ms.abs_diff(self.started_ms) < JOINING_MS;
+        let is_missed = !record.state.is_active() || self.is_joining(now);
         if is_missed && *since_ms >= identity.generation && self.roster.get(identity.addr).is_some_and(is_earlier) {
             self.change(identity.addr, |member| member.since_ms = *since_ms);
         }

@@ -196,7 +196,7 @@ impl Membership {
     /// Finds out whether a new fault is this node's own.
     fn compare_with_other_paths(&mut self, now: Now, out: &mut Vec<Output>) {
         self.paths.faults_in_a_row += 1;
-        self.paths.is_own_fault = self.paths.faults_in_a_row >= OWN_FAULT.min(self.alive_count());
+        self.paths.is_own_fault = self.paths.faults_in_a_row >= OWN_FAULT.min(self.roster.extended_count());
         if self.paths.faults_in_a_row == 1 {
             for other in self.roster.sample(&mut self.rng, OWN_FAULT) {
                 self.test_path(other, now, out);
@@ -212,7 +212,7 @@ impl Membership {
             let names: Vec<String> = members.map(|(addr, _)| self.name_of(*addr)).collect();
             let peers = match names.len() {
                 0 => return None,
-                _ if self.paths.is_own_fault && self.alive_count() > 1 => "the other members".to_owned(),
+                _ if self.paths.is_own_fault && self.roster.extended_count() > 1 => "the other members".to_owned(),
                 1..=OWN_FAULT => names.join(", "),
                 count => format!("{} and {} other members", names[0], count - 1),
             };

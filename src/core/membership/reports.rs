@@ -37,7 +37,7 @@ impl Membership {
         let me = self.me();
         let report = Arc::new(VersionedReport::new(me.addr, me.id, (me.generation, above.wrapping_add(1)), body));
         let before = self.report.replace(Arc::clone(&report));
-        self.log_addresses(before.as_deref(), &report, now);
+        self.log_changes(before.as_deref(), &report, now);
         self.spread_report(now, out);
     }
 
@@ -84,7 +84,7 @@ impl Membership {
             return Err(Malformed(format!("an invalid or oversized report about {}", report.addr)));
         }
         if !is_mine {
-            self.log_addresses(last.as_deref(), &report, now);
+            self.log_changes(last.as_deref(), &report, now);
             self.change(report.addr, |member| member.report = Some(report));
         } else if let Some(own) = last {
             self.publish_report(own.body.clone(), report.version.1, now, out);
@@ -92,8 +92,18 @@ impl Membership {
         Ok(!is_mine)
     }
 
-    /// Logs the service addresses that a member has taken or given up.
-    fn log_addresses(&mut self, before: Option<&VersionedReport>, after: &VersionedReport, now: Now) {
+    /// Logs a change of the transport, and the service addresses that a member has taken or given up.
+    fn log_changes(&mut self, before: Option<&VersionedReport>, after: &VersionedReport, now: Now) {
+        let uses_tcp =
+            |report: Option<&VersionedReport>| report.and_then(VersionedReport::content).is_some_and(|it| it.uses_tcp);
+        let change = match (uses_tcp(before), uses_tcp(Some(after))) {
+            (false, true) => Some((MemberEventKind::TcpFallback, "it reports that datagrams are dropped")),
+            (true, false) => Some((MemberEventKind::UdpRestored, "it reports that datagrams arrive again")),
+            _ => None,
+        };
+        if let Some((kind, reason)) = change {
+            self.log(after.addr, kind, reason.to_owned(), &[], now);
+        }
         let addresses = |report: Option<&VersionedReport>| {
             let report = report.and_then(VersionedReport::content);
             report.map_or_else(Default::default, |report| (report.held.clone(), report.announced.clone()))

@@ -103,7 +103,10 @@ impl RosterDigest {
     /// Whether the part with this member differs from that of another digest.
     pub(super) fn differs_at(&self, other: &RosterDigest, member: &Member) -> bool {
         let bucket = bucket(member.identity.addr);
-        self.live[bucket] != other.live[bucket] || !member.state.is_active() && self.gone != other.gone
+        // No part has the forgotten members. A node that restarts needs them, to refuse outdated news.
+        member.is_forgotten()
+            || self.live[bucket] != other.live[bucket]
+            || !member.state.is_active() && self.gone != other.gone
     }
 }
 
@@ -112,12 +115,7 @@ fn run_hash(identity: &Identity) -> u64 {
 }
 
 fn bucket(addr: SocketAddr) -> usize {
-    let host = match addr {
-        SocketAddr::V4(addr) => u128::from(addr.ip().to_bits()),
-        SocketAddr::V6(addr) => addr.ip().to_bits(),
-    };
-    // A prime, so that addresses in steps of a power of two are spread too.
-    ((host % 65_521) as usize + usize::from(addr.port())) % BUCKETS
+    (hash(&encode(&addr)) % BUCKETS as u64) as usize
 }
 
 /// All known members except this node, by address.
@@ -175,6 +173,11 @@ impl Roster {
     /// Whether the member at an address knows the messages of protocol 6.
     pub fn is_extended(&self, addr: SocketAddr) -> bool {
         self.get(addr).is_some_and(|member| member.identity.is_extended())
+    }
+
+    /// The number of live members that know protocol 6.
+    pub(super) fn extended_count(&self) -> usize {
+        self.live.len() - self.live_old
     }
 
     /// Whether a live member knows only protocol 5.

@@ -65,7 +65,7 @@ impl Settings {
         self.suspect_to_down.mul_f64((members as f64).log10().max(1.0))
     }
 
-    /// The timeout of a suspicion with some of the expected confirmations (Lifeguard, section IV-B).
+    /// The timeout of a suspicion with some of the expected confirmations, as in Lifeguard.
     pub(super) fn suspicion_timeout(&self, members: usize, expected: usize, confirmations: usize) -> Duration {
         let min = self.min_suspicion(members);
         if confirmations >= expected || !self.lifeguard {

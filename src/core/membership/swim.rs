@@ -383,6 +383,8 @@ impl Membership {
         if alive == 0 {
             out.push(Output::Idle);
             self.probes.cancel();
+            // Only probes lower the score, and there are none now.
+            self.health = Health::new(self.settings.lifeguard);
             // The present timer is set for longer than a node that is alone should wait.
             self.arm_announce(now, self.settings.announce_period_alone, out);
         } else if before == 0 {

@@ -653,7 +653,7 @@ fn a_member_that_left_is_missed_on_all_nodes_until_it_is_forgotten_there() {
         net.run_until("down", 20 * SECOND, |net| (0..3).all(|at| net.state(3, at) == Some(MemberState::Down)));
         let is_missed = |net: &Net, of: usize, at: usize| {
             let roster = net.nodes[at].membership.as_ref().unwrap().roster();
-            roster.get(addr(of + 1)).is_some_and(|member| !member.is_forgotten())
+            !roster.get(addr(of + 1)).unwrap().is_forgotten()
         };
         assert!((0..3).all(|at| is_missed(&net, 4, at) && is_missed(&net, 3, at)));
         for name in ["node-3", "node-4"] {

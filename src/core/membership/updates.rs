@@ -47,7 +47,7 @@ impl Membership {
         let (identity, incarnation) = (update.id(), update.incarnation());
         if update.state() == State::Down && !self.is_live(identity.addr) {
             Arc::make_mut(&mut self.roster).put(Member::new(identity.clone(), incarnation, MemberState::Down, now));
-            return self.recheck(identity.addr, false, now, out);
+            return self.recheck(identity.addr, identity.is_extended(), now, out);
         }
         self.set_alive(identity, incarnation, source, now, out);
         if update.state() != State::Alive {
@@ -106,6 +106,9 @@ impl Membership {
         let namesake = former_address.and_then(|former| self.roster.get(former)).cloned();
         let same_run = known.as_ref().filter(|known| known.identity == *identity);
         let same_process = known.as_ref().filter(|known| known.identity.id == identity.id);
+        if known.as_ref().is_some_and(|known| known.identity.name != identity.name && !known.is_forgotten()) {
+            self.log(addr, MemberEventKind::Forgotten, format!("{} has its address now", identity.name), &[], now);
+        }
         let mut member = Member::new(identity.clone(), incarnation, MemberState::Alive, now);
         member.report = same_process.and_then(|known| known.report.clone());
         if let Some(known) = same_run.filter(|known| known.state == MemberState::Alive) {

@@ -1,8 +1,8 @@
 //! Suspicions, their timeouts, and the verdict that a member is down.
 //!
-//! A timeout shrinks with each independent witness (Lifeguard, section IV-B). Before it ends, this node checks the member
-//! itself with pings that carry the suspicion (the buddy system, section IV-C), in datagrams and over a stream. So no
-//! verdict rests on the word of other nodes.
+//! A timeout shrinks with each independent witness, as in Lifeguard. Before it ends, this node checks the member itself with
+//! pings that carry the suspicion (Lifeguard's buddy system), in datagrams and over a stream. So no verdict rests on the word
+//! of other nodes.
 //!
 //! A suspicion or verdict is private, and is never sent, unless other members answered this node while the suspect did not.
 
@@ -225,6 +225,8 @@ impl Membership {
         let Some(Suspicion { began, mut witnesses, .. }) = self.suspicions.all.remove(&addr) else { return };
         let Some(known) = self.roster.get(addr) else { return };
         let (identity, incarnation) = (known.identity.clone(), known.incarnation);
+        let addresses = known.report().into_iter().flat_map(|report| report.held.iter().chain(&report.announced));
+        let addresses: String = addresses.map(|address| format!("; it had {address}")).collect();
         let is_successor = |other: &&Identity| other.name == identity.name && other.is_later_than(&identity);
         let successor = self.alive().chain([self.me()]).find(is_successor).map(|it| it.addr);
         if let Some(successor) = successor {
@@ -240,7 +242,7 @@ impl Membership {
         self.apply(foca::Member::new(identity.clone(), incarnation, State::Down), is_spread, now, out);
         let transports = if identity.is_extended() { "UDP or TCP" } else { "UDP" };
         let caveat = if is_private && self.roster.len() > 1 { ", but this node may be isolated" } else { "" };
-        let reason = format!("no answer over {transports} for {} s{caveat}", (now.mono - began).as_secs());
+        let reason = format!("no answer over {transports} for {} s{caveat}{addresses}", (now.mono - began).as_secs());
         if !witnesses.contains(&self.me().addr) {
             witnesses.push(self.me().addr);
         }

@@ -278,6 +278,7 @@ fn the_golden_answers_between_members() {
         started_ms: 1_700_000_000_000,
         clock_jumps: 2,
         is_healthy: true,
+        uses_tcp: false,
         held: vec![[192, 0, 2, 53].into()],
         announced: vec![[192, 0, 2, 54].into()],
         details_version: 300,

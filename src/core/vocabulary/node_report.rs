@@ -27,6 +27,8 @@ pub struct NodeReport {
     pub clock_jumps: u32,
     /// Whether nothing in its details needs attention.
     pub is_healthy: bool,
+    /// Whether it gossips over TCP, because datagrams are dropped.
+    pub uses_tcp: bool,
     /// The service addresses that it holds.
     pub held: Vec<IpAddr>,
     /// The service addresses that it announces to routers.

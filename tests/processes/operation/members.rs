@@ -121,5 +121,7 @@ fn a_node_whose_datagrams_are_dropped_stays_a_member_and_status_names_the_cause(
         net.spaces.iter().for_each(|space| nft(space, "delete table ip f"));
         until("the warning to end", || nodes[0].ctl(&["status", "--check"]).status.success());
     }
+    let kinds: Vec<String> = events(&nodes[0], "ns4").iter().map(|event| word(&event["kind"])).collect();
+    assert!(kinds.contains(&"tcp-fallback".to_owned()), "{kinds:?}");
     assert!(nodes.iter().all(|node| !node.log().contains("is down")), "{}", nodes[0].log());
 }

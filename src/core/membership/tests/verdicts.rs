@@ -44,7 +44,7 @@ fn an_isolated_node_exports_neither_its_suspicions_nor_its_verdicts() {
         assert!(export(net.at(5)).iter().all(|entry| entry.record.state == MemberState::Alive));
         assert!(net.at(5).export_to_old(Some(&[])).iter().all(|record| record.state == MemberState::Alive));
     }
-    assert_eq!(net.at(5).alive_count(), 0);
+    assert_eq!((net.at(5).alive_count(), net.at(5).health().score()), (0, 0));
     assert_eq!(net.at(5).events().filter(|event| event.kind == MemberEventKind::Isolated).count(), 1);
     let mut updates = net.packets().filter(|packet| packet.header.src == me).flat_map(|packet| packet.updates);
     assert!(updates.all(|update| update.state() == foca::State::Alive));
@@ -188,4 +188,18 @@ fn nodes_that_hear_only_each_other_gossip_no_verdict_to_nodes_of_protocol_5() {
         let is_verdict = |it: &foca::Member<Identity>| it.state() == foca::State::Down && !it.id().is_extended();
         assert!(!net.packets().any(|packet| packet.updates.iter().any(is_verdict)));
     }
+}
+
+#[test]
+fn one_difference_costs_a_small_part_of_the_roster_with_one_node_in_each_subnet() {
+    let mut net = Net::started(10, 1);
+    let entry = |subnet: u8| {
+        let identity = Identity::new(([10, 1, subnet, 53], 7946).into(), 1, &format!("ns{subnet}"), 1).unwrap();
+        let record = MemberRecord { identity, incarnation: 0, state: MemberState::Alive, since_ms: 1 };
+        MemberEntry { record, report: None }
+    };
+    net.call(0, |membership, now, out| membership.import((0..250).map(entry).collect(), now, out).unwrap());
+    let before = net.at(0).digest();
+    net.call(0, |membership, now, out| membership.import(vec![entry(250)], now, out).unwrap());
+    assert!((2..25).contains(&net.at(0).export(&before).len()));
 }

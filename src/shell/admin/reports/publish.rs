@@ -95,6 +95,8 @@ impl Admin {
         let mut settings = self.chosen_settings();
         // A change of the cluster's value is an edit, and changes no report.
         settings.retain(|setting| setting.source == ValueSource::Node || setting.problem.is_some());
+        // The core warns of nothing else.
+        let uses_tcp = !warnings.is_empty();
         let details = NodeDetails {
             dns: self.process.dns.clone(),
             problems,
@@ -117,6 +119,7 @@ impl Admin {
             started_ms: self.process.started_ms,
             clock_jumps: 0,
             is_healthy: details.is_healthy(),
+            uses_tcp,
             held,
             announced,
             details_version: 0,
