@@ -132,11 +132,14 @@ fn measure(count: usize, options: &Options, partition: Duration) -> io::Result<R
         fault.cause(&mut hosts, partition)?;
         let ended = Instant::now();
         hosts.await_complete()?;
-        let verdicts = std::mem::take(&mut hosts.seen().verdicts);
-        let of =
-            |program| verdicts.iter().filter(|it| it.program == program && fault.is_false(it, count, ended)).count();
+        let mut verdicts = std::mem::take(&mut hosts.seen().verdicts);
+        verdicts.retain(|verdict| fault.is_false(verdict, count, ended));
+        let of = |program| verdicts.iter().filter(|it| it.program == program).count();
         let counts = [of(Program::Grapevine), of(Program::Serf)];
         println!("{count} hosts, {title}: {counts:?}");
+        for Verdict { at, by, line, .. } in verdicts.iter().filter(|it| it.program == Program::Grapevine) {
+            println!("    host{by}, {:.1?} after the fault: {line}", at.saturating_duration_since(ended));
+        }
         results.false_failures.push(counts);
     }
     Ok(results)

@@ -25,12 +25,14 @@ pub(super) enum Program {
 }
 
 /// One host has logged that another one failed.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(super) struct Verdict {
     pub(super) at: Instant,
     pub(super) program: Program,
     pub(super) by: usize,
     pub(super) about: usize,
+    /// The line of the log.
+    pub(super) line: String,
 }
 
 /// The contents of all logs so far.
@@ -154,13 +156,12 @@ impl Hosts {
             self.processes[host].push(command.spawn()?);
             let seen = Arc::clone(&self.seen);
             thread::spawn(move || {
-                for (about, is_alive) in
-                    BufReader::new(log).lines().map_while(Result::ok).filter_map(|it| program.parse(&it))
-                {
+                for line in BufReader::new(log).lines().map_while(Result::ok) {
+                    let Some((about, is_alive)) = program.parse(&line) else { continue };
                     let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
                     if !is_alive {
                         seen.alive.remove(&(program, host, about));
-                        seen.verdicts.push(Verdict { at: Instant::now(), program, by: host, about });
+                        seen.verdicts.push(Verdict { at: Instant::now(), program, by: host, about, line });
                     } else if about != host {
                         seen.alive.insert((program, host, about));
                     }
