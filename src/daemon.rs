@@ -15,7 +15,6 @@ mod first_settings;
 mod keys;
 mod log;
 mod reload;
-mod routes;
 mod service;
 mod service_manager;
 mod setting_unions;
@@ -49,7 +48,7 @@ use self::settings::{SettingsFollower, SettingsInUse, ValuesToUse};
 use self::sharing::CacheSharing;
 use self::supervisor::{Signals, Supervisor};
 use self::zone_files::{FilesStart, FilesTask, ToNode};
-use crate::address_holder::{AddressPermission, HolderState};
+use crate::address_holder::{AddressPermission, HolderState, StateFiles};
 use crate::admin::{self, Admin, ControlSocket, HttpOptions, Logins, OwnReport, Process, WebCertificates};
 use crate::audit::{self, AuditJournal};
 use crate::blocklists::inherited_files;
@@ -111,6 +110,8 @@ struct Daemon {
     store: Store,
     /// Whether the node has no zones and needs those of its files.
     is_offer_wanted: bool,
+    /// Whether the node has been in a cluster with other members.
+    has_saved_peers: bool,
     /// The store's notes about zone files.
     notes: Vec<FileNote>,
     node: Node,
@@ -154,6 +155,7 @@ impl Daemon {
             saved.former_peers = store::peer_record(&config).read();
         }
         let is_returning = !saved.former_peers.is_empty();
+        let has_saved_peers = is_returning || !saved.facts.peers.is_empty();
         let endpoint = Endpoint::bind(config.gossip.listen, secrets.clone(), metrics.clone()).await?;
         let control = ControlSocket::bind(&config.control).await?;
         let http = admin::bind_http(&config.http.listen)?;
@@ -197,6 +199,7 @@ impl Daemon {
             secrets,
             store,
             is_offer_wanted,
+            has_saved_peers,
             notes,
             node,
             endpoint,
@@ -241,8 +244,8 @@ impl Daemon {
         let (backups, wanted) = mpsc::channel(1);
         let (mirror_states, mirrors) = watch::channel(Arc::default());
         let (list_states, lists) = watch::channel(Vec::new());
-        let handle = HolderState::default();
-        let routes = RouteState { has_routers: config.bgp.is_some(), ..RouteState::default() };
+        let (handle, routes) = (HolderState::new(StateFiles::new(&config.data)), RouteState::default());
+        service::configure(&handle, &routes, &config);
         let audit = Arc::new(AuditJournal::open(&config.data));
         tasks.spawn_named("the journal of accesses", audit::keep(audit.clone(), config.data.clone(), tasks.stop()));
         let keys =
@@ -283,6 +286,7 @@ impl Daemon {
             process: process(&config, &dns),
         };
 
+        let has_peers = !config.gossip.join.is_empty() || self.has_saved_peers;
         let peers = store::record_peers(store::peer_record(&config), store.facts(), tasks.stop());
         tasks.spawn_named("the record of the peers", peers);
         let writer = Writer::start(store, ports.writes, ports.written)?;
@@ -347,7 +351,7 @@ impl Daemon {
             let options = HttpOptions {
                 listeners: self.http,
                 connections: self.shares.http,
-                service: wanted.clone(),
+                service: wanted,
                 tls: if config.http.tls { self.servers.settings().http_acceptor() } else { None },
                 hosts: config.http.hosts.clone(),
                 anonymous: config.http.anonymous,
@@ -366,27 +370,25 @@ impl Daemon {
         let (later, later_listeners) = mpsc::channel(1);
         let part = ServicePart {
             name: config.name.clone(),
-            port: gossip.port().wrapping_add(1),
+            site: config.site.clone(),
+            gossip_port: gossip.port(),
+            has_peers,
             secrets,
-            permission: Some(permission),
+            files: StateFiles::new(&config.data),
             handle: handle.clone(),
-            wanted,
+            routes: routes.clone(),
             views: ports.views.clone(),
             zones: zones.clone(),
+            resolver: self.resolver.clone(),
             members: members.clone(),
             dns: dns.clone(),
             dns_port: config.dns.service_port(),
+            static_anycast: config.dns.anycast.iter().map(SocketAddr::ip).collect(),
             listeners: later.clone(),
             metrics,
-            bgp: config.bgp.clone(),
-            routes,
         };
-        let ready = {
-            let (config, views, zones) = (config.clone(), ports.views.clone(), zones.clone());
-            async move { dns::ready_to_share(&config, &views, &zones).await }
-        };
-        tasks.spawn_named("the service addresses", part.run(ready, tasks.stop()));
-        tasks.do_first_at_stop(service::leave(handle));
+        tasks.spawn_named("the service addresses", part.run(permission, tasks.stop()));
+        tasks.do_first_at_stop(service::leave(handle.clone()));
         tasks.spawn_named("the store of queries", query_store::write_at_end(self.queries.clone(), tasks.stop()));
 
         if config.resolver.as_ref().is_some_and(|resolver| resolver.is_without_system) {
@@ -405,6 +407,7 @@ impl Daemon {
             versions: ServedVersions::new(history_in, self.signed),
             secondaries,
             service: wanted_in,
+            service_parts: (handle, routes),
             leases,
             devices,
             queries: self.queries.clone(),

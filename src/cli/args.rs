@@ -9,9 +9,9 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use super::exit::{CommandFailure, Exit, OrExit};
 use super::help::grouped;
 use super::{
-    access, apply, ask, backup, block, blocklist, cache, changes, config, conflicts, device, dnssec, group, import,
-    init, keygen, manual, members, metrics, pause, person, queries, record, serve, service, shared_settings, status,
-    token, top, tsig, upstreams, version,
+    access, apply, ask, backup, block, blocklist, cache, changes, config, conflicts, device, dnssec, drain, group,
+    import, init, keygen, manual, members, metrics, pause, person, queries, record, serve, service, shared_settings,
+    status, token, top, tsig, upstreams, version,
 };
 use super::{
     zone_adopt, zone_blame, zone_diff, zone_drop, zone_import, zone_log, zone_mirror, zone_rollback, zone_show,
@@ -84,7 +84,7 @@ enum CliCommand {
     Settings(shared_settings::SettingsArgs),
     #[command(subcommand)]
     Service(service::ServiceCommand),
-    Drain(service::DrainArgs),
+    Drain(drain::DrainArgs),
     #[command(subcommand)]
     Dnssec(dnssec::DnssecCommand),
     Upstreams(upstreams::UpstreamsArgs),
@@ -222,7 +222,7 @@ fn dispatch(command: CliCommand) -> Result<Exit, CommandFailure> {
         CliCommand::Settings(args) => shared_settings::run(&args),
         CliCommand::Service(command) => service::run(&command),
         CliCommand::Dnssec(command) => dnssec::run(&command),
-        CliCommand::Drain(args) => service::drain(&args),
+        CliCommand::Drain(args) => drain::run(&args),
         CliCommand::Upstreams(args) => upstreams::run(&args),
         CliCommand::Cache(command) => cache::run(&command),
         CliCommand::Metrics(args) => metrics::run(&args),

@@ -21,6 +21,7 @@ mod control;
 mod credentials;
 mod device;
 mod dnssec;
+mod drain;
 mod exit;
 mod group;
 mod held;

@@ -1,9 +1,10 @@
-//! `grapevine service` and `drain`: addresses that the whole cluster answers at, although one node at a time has them.
+//! `grapevine service`: the virtual IPs and anycast addresses of the cluster.
 
 use std::net::IpAddr;
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, Instant};
+
+use ipnet::IpNet;
 
 use super::age::{ago, now_ms};
 use super::confirm::ConfirmArgs;
@@ -12,25 +13,23 @@ use super::exit::{CommandFailure, Exit, OrExit};
 use super::output::{print, print_json};
 use super::shared_settings::change_as;
 use super::table::{Alignment, TextTable};
-use crate::admin::{ChangeSetting, ControlClient, NodeSession, ServiceAddress, requests};
+use crate::admin::{ChangeSetting, ControlClient, NodeSession, ServiceAddress, absences, requests};
 use crate::cluster_state::elements;
+use crate::service_address::SiteLimit;
 
 /// The setting with the addresses.
 const SETTING: &str = "dns.service";
+/// The setting with their site limits.
+const SITES: &str = "dns.service-sites";
 /// The part of the package's service that lets the node set addresses, and where systemd reads it.
 const DROP_IN: &str = "/usr/share/grapevine/service-addresses.conf";
 const DROP_IN_DIRECTORY: &str = "/etc/systemd/system/grapevine.service.d";
 
-/// How long a drained node may take to hand its addresses over, and one that announces them: it may have promised to stay.
-const HANDOVER_TIME: Duration = Duration::from_secs(5);
-const ANNOUNCER_TIME: Duration = Duration::from_secs(14);
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
-
-/// Manages service addresses: clients ask them, and one healthy node of their network holds each
+/// Manages service addresses: virtual IPs in a LAN, and anycast addresses announced by BGP
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum ServiceCommand {
     /// Gives the cluster addresses that belong to no machine
-    Add(AddressArgs),
+    Add(AddArgs),
     /// Takes addresses from the cluster
     Remove(AddressArgs),
     /// Shows who holds each address, who would take it next, and which nodes cannot
@@ -51,6 +50,18 @@ pub(super) struct AddressArgs {
 }
 
 #[derive(clap::Args, Debug)]
+pub(super) struct AddArgs {
+    #[command(flatten)]
+    addresses: AddressArgs,
+    /// Limits the addresses to the nodes of this site; repeat it for several. It replaces their earlier limit
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    site: Vec<String>,
+    /// Removes the site limit of the addresses
+    #[arg(long, conflicts_with = "site")]
+    all_sites: bool,
+}
+
+#[derive(clap::Args, Debug)]
 pub(super) struct HolderArgs {
     #[command(flatten)]
     control: ControlArgs,
@@ -58,39 +69,61 @@ pub(super) struct HolderArgs {
     json: JsonArgs,
 }
 
-/// Hands over the service addresses of a node to others, before work on its machine
-#[derive(clap::Args, Debug)]
-pub(super) struct DrainArgs {
-    /// Lets the node take addresses again
-    #[arg(long)]
-    end: bool,
-    #[command(flatten)]
-    control: ControlArgs,
-}
-
 pub(super) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
-    let of = |addresses: &[IpAddr]| addresses.iter().map(ToString::to_string).collect::<Vec<_>>();
     match command {
-        ServiceCommand::Add(args) => {
-            edit(args, &ChangeSetting { add: of(&args.addresses), ..ChangeSetting::of(SETTING) })
-        }
+        ServiceCommand::Add(args) => add(args),
         ServiceCommand::Remove(args) => {
-            let known = configured(&args.control.client()?)?;
+            let known = addresses(value_of(&args.control.client()?, SETTING)?.as_deref());
             if let Some(unknown) = args.addresses.iter().find(|address| !known.contains(address)) {
                 let message = format!("{unknown} is no service address; `grapevine service list` shows all");
                 return Err(CommandFailure::say(Exit::No, message));
             }
-            edit(args, &ChangeSetting { remove: of(&args.addresses), ..ChangeSetting::of(SETTING) })
+            edit(args, &ChangeSetting { remove: texts(&args.addresses), ..ChangeSetting::of(SETTING) })
         }
         ServiceCommand::List(args) => list(args),
         ServiceCommand::Permit => permit(),
     }
 }
 
-/// The service addresses in the cluster's settings.
-fn configured(client: &ControlClient) -> Result<Vec<IpAddr>, CommandFailure> {
-    let setting = ask(client.send(requests::SETTINGS))?.settings.into_iter().find(|setting| setting.key == SETTING);
-    Ok(addresses(setting.and_then(|setting| setting.value).as_deref()))
+/// Sets the site limits first, so that no other site serves a new address for a moment.
+fn add(AddArgs { addresses: args, site, all_sites }: &AddArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    let known = addresses(value_of(&client, SETTING)?.as_deref());
+    let limits = elements(value_of(&client, SITES)?.as_deref()).into_iter().flatten();
+    // The limit of a removed address stays in the setting, so that an undo restores it. A new address does not inherit it.
+    let is_replaced =
+        |address| args.addresses.contains(address) && (*all_sites || !site.is_empty() || !known.contains(address));
+    let old: Vec<SiteLimit> = limits.filter_map(|element| SiteLimit::parse(element.as_str()?)).collect();
+    let old = texts(&old.iter().filter(|limit| is_replaced(&limit.address)).collect::<Vec<_>>());
+    let limited = args.addresses.iter().filter(|_| !site.is_empty());
+    let new = texts(
+        &limited.map(|&address| SiteLimit { address, sites: site.iter().cloned().collect() }).collect::<Vec<_>>(),
+    );
+    let set_limits = |add: &[String], remove: &[String]| {
+        let request = ChangeSetting { add: add.to_vec(), remove: remove.to_vec(), ..ChangeSetting::of(SITES) };
+        change_as(&client, &args.confirm, &request)
+    };
+    if old != new {
+        for node in set_limits(&new, &old)?.others {
+            let reason = node.problem.as_deref().unwrap_or("its file has another value");
+            print(&format!("{} ignores the site limits: {reason}\n", node.node))?;
+        }
+    }
+    let added = edit(args, &ChangeSetting { add: texts(&args.addresses), ..ChangeSetting::of(SETTING) });
+    if added.is_err() && old != new {
+        set_limits(&old, &new)?;
+    }
+    added
+}
+
+fn texts(values: &[impl ToString]) -> Vec<String> {
+    values.iter().map(ToString::to_string).collect()
+}
+
+/// The cluster's value of a setting.
+fn value_of(client: &ControlClient, key: &str) -> Result<Option<String>, CommandFailure> {
+    let setting = ask(client.send(requests::SETTINGS))?.settings.into_iter().find(|setting| setting.key == key);
+    Ok(setting.and_then(|setting| setting.value))
 }
 
 fn addresses(value: Option<&str>) -> Vec<IpAddr> {
@@ -110,7 +143,7 @@ fn edit(args: &AddressArgs, request: &ChangeSetting) -> Result<Exit, CommandFail
 }
 
 fn shown(addresses: &[IpAddr]) -> String {
-    addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+    texts(addresses).join(", ")
 }
 
 fn list(args: &HolderArgs) -> Result<Exit, CommandFailure> {
@@ -144,16 +177,19 @@ fn render(addresses: &[ServiceAddress], now_ms: u64) -> String {
         text.push('\n');
         text += &render_sessions(sessions, now_ms);
     }
-    let mut absent: Vec<String> = addresses
-        .iter()
-        .flat_map(|address| &address.absent)
-        .map(|absent| format!("{} takes no address: {}\n", absent.node, absent.problem))
-        .collect();
-    absent.sort();
-    absent.dedup();
+    let limited = addresses.iter().filter(|address| !address.sites.is_empty());
+    let limits = limited.map(|address| format!("{} is limited to: {}\n", address.address, address.sites.join(", ")));
+    let absent = absences(addresses).into_iter().map(|absence| {
+        let what = match (absence.holds, absence.addresses) {
+            (true, which) => format!("keeps {} for now", which.as_deref().unwrap_or("its addresses")),
+            (false, Some(which)) => format!("does not take {which}"),
+            (false, None) => "takes no address".to_owned(),
+        };
+        format!("{} {what}: {}\n", absence.node, absence.problem)
+    });
     let others = addresses.iter().flat_map(ServiceAddress::about_others);
     let others = others.chain(sessions.iter().filter_map(NodeSession::trouble)).map(|line| line + "\n");
-    let remarks: String = others.chain(absent).collect();
+    let remarks: String = limits.chain(others).chain(absent).collect();
     if !remarks.is_empty() {
         text.push('\n');
     }
@@ -164,11 +200,15 @@ fn render(addresses: &[ServiceAddress], now_ms: u64) -> String {
 fn render_sessions(sessions: &[NodeSession], now_ms: u64) -> String {
     let columns = ["NODE", "ROUTER", "AS", "SESSION", "BFD", "ANNOUNCED"].map(|title| (title, Alignment::Left));
     let mut table = TextTable::new(&columns);
-    for NodeSession { node, session, .. } in sessions {
-        let announced = if session.announced.is_empty() { "-".to_owned() } else { shown(&session.announced) };
+    for state @ NodeSession { node, session, prefixes, .. } in sessions {
+        let is_covered =
+            |address: &IpAddr| prefixes.iter().any(|it| it.parse().is_ok_and(|it: IpNet| it.contains(address)));
+        let single = session.announced.iter().filter(|address| !is_covered(address)).map(ToString::to_string);
+        let routes: Vec<String> = prefixes.iter().cloned().chain(single).collect();
+        let announced = if routes.is_empty() { "-".to_owned() } else { routes.join(", ") };
         let since = session.since_ms.map_or("none".to_owned(), |since_ms| ago(since_ms, now_ms));
         let bfd = if session.has_bfd { "yes" } else { "no" };
-        let (router, asn) = (session.router.to_string(), session.asn.to_string());
+        let (router, asn) = (state.router(), session.asn.to_string());
         table.row([node.clone(), router, asn, since, bfd.to_owned(), announced]);
     }
     table.render()
@@ -202,38 +242,6 @@ fn permit() -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-pub(super) fn drain(args: &DrainArgs) -> Result<Exit, CommandFailure> {
-    let client = args.control.client()?;
-    ask(client.send(requests::DRAIN.with(&!args.end)))?;
-    if args.end {
-        print("this node takes service addresses again, after it has been well for a minute\n")?;
-        return Ok(Exit::Ok);
-    }
-    let own = ask(client.send(requests::STATUS))?.view.name;
-    let announces = |address: &ServiceAddress| address.routers.iter().any(|router| router.node == own);
-    let is_announcer = ask(client.send(requests::SERVICE_ADDRESSES))?.iter().any(announces);
-    let until = Instant::now() + if is_announcer { ANNOUNCER_TIME } else { HANDOVER_TIME };
-    let held = || -> Result<Vec<IpAddr>, CommandFailure> {
-        let is_mine = |address: &ServiceAddress| address.holders.iter().any(|holder| holder.node == own);
-        Ok(ask(client.send(requests::SERVICE_ADDRESSES))?
-            .into_iter()
-            .filter(is_mine)
-            .map(|address| address.address)
-            .collect())
-    };
-    let mut left = held()?;
-    while !left.is_empty() && Instant::now() < until {
-        std::thread::sleep(LOOK_AGAIN);
-        left = held()?;
-    }
-    if !left.is_empty() {
-        let message = format!("no other node takes {}, so this one keeps answering there", shown(&left));
-        return Err(CommandFailure::say(Exit::No, message));
-    }
-    print("this node holds no service address; `grapevine drain --end`, or a restart, lets it take some again\n")?;
-    Ok(Exit::Ok)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -254,21 +262,13 @@ mod tests {
         let absent = vec![AbsentNode { node: "ns4".to_owned(), is_near: false, problem: "it is elsewhere".to_owned() }];
         let addresses = [
             ServiceAddress {
-                address: [192, 0, 2, 53].into(),
                 holders,
                 next: Some("ns3".to_owned()),
                 absent: absent.clone(),
                 others: vec![other],
-                routers: Vec::new(),
+                ..ServiceAddress::new([192, 0, 2, 53].into())
             },
-            ServiceAddress {
-                address: [192, 0, 2, 54].into(),
-                holders: Vec::new(),
-                next: None,
-                absent,
-                others: Vec::new(),
-                routers: Vec::new(),
-            },
+            ServiceAddress { absent, ..ServiceAddress::new([192, 0, 2, 54].into()) },
         ];
         let expected = "\
 ADDRESS     HELD BY  SINCE   NEXT

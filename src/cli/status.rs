@@ -79,7 +79,7 @@ pub(super) fn glance(status: &Status, now_ms: u64, all: bool) -> String {
 fn service_holder(address: &ServiceAddress, now_ms: u64) -> String {
     match &address.holders[..] {
         [] => format!("{} is held by nobody", address.address),
-        holders if !address.routers.is_empty() => {
+        holders if address.routers.iter().any(|router| router.is_announced) => {
             let mut names: Vec<String> = holders.iter().take(MAX_NAMES).map(|holder| holder.node.clone()).collect();
             if holders.len() > MAX_NAMES {
                 names.push(format!("{} more", holders.len() - MAX_NAMES));

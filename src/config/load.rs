@@ -1,6 +1,5 @@
 //! The configuration of the daemon, read from all sources.
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -11,15 +10,16 @@ use super::file::{ConfigText, MAX_BYTES};
 use super::layers::{Effective, Layers};
 use super::settings::*;
 use super::value::{Age, Label, LogFilter, LogFormat, NamedUpstream, Number, QueryAge, SettingValue, Size};
-use super::{ConfigErrors, GOSSIP_PORT, Overrides, Seed, route, rules};
+use super::{ConfigErrors, GOSSIP_PORT, Overrides, Seed, route, rules, service};
 use crate::answer::BlockedReply;
-use crate::bgp::Neighbour;
+use crate::bgp::BgpSettings;
 use crate::device_watch::usual_lease_files;
 use crate::exchange::{NotifyMode, SecondaryAddress};
 use crate::named_file::read_soon;
 use crate::query_store::{KeptAddresses, QuerySettings};
 use crate::resolver::{Anchors, ResolverSettings, RootZone, UPSTREAM_SOCKETS, UpstreamAddress, UpstreamOrder};
 use crate::serve::{EncryptedConfig, QueryLogSettings, RateLimit, TcpLimits};
+use crate::service_address::{ServicePlan, SiteLimit};
 use crate::vocabulary::{DEFAULT_SITE, POLICY_ZONE, TimeZone, Wait, WaitFor, text_of};
 use crate::zone::Name;
 
@@ -56,8 +56,10 @@ pub struct Config {
     pub control: PathBuf,
     /// The settings for DNS.
     pub dns: DnsConfig,
-    /// The routers to which the node announces the service addresses, if any.
-    pub bgp: Option<BgpSettings>,
+    /// The routers to which the node announces the service addresses.
+    pub bgp: BgpSettings,
+    /// The covering prefixes of the service addresses.
+    pub prefixes: Vec<IpNet>,
     /// The resolver for names outside the cluster's zones, if any.
     pub resolver: Option<ResolverSettings>,
     /// The upstreams as they are named in the settings.
@@ -95,15 +97,6 @@ pub struct Config {
     pub(super) effective: Vec<Effective>,
 }
 
-/// The routers to which a node announces the service addresses.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct BgpSettings {
-    /// The number of the node's own autonomous system.
-    pub asn: u32,
-    /// The routers.
-    pub neighbours: Vec<Neighbour>,
-}
-
 /// The settings for DNS.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DnsConfig {
@@ -111,8 +104,12 @@ pub struct DnsConfig {
     pub listen: Vec<SocketAddr>,
     /// Addresses shared with other nodes.
     pub anycast: Vec<SocketAddr>,
-    /// Addresses that one node at a time holds for all.
+    /// The service addresses.
     pub service: Vec<IpAddr>,
+    /// Their site limits.
+    pub service_sites: Vec<SiteLimit>,
+    /// The file whose presence drains the node.
+    pub drain_file: Option<PathBuf>,
     /// The networks that may transfer zones.
     pub allow_transfer: Vec<IpNet>,
     /// Which secondaries are notified of changed zones.
@@ -223,6 +220,12 @@ impl Config {
         if layers.errors.is_empty() { Ok(path) } else { Err(ConfigErrors(layers.errors)) }
     }
 
+    /// The service addresses with their site limits and covering prefixes.
+    pub fn service_plan(&self) -> ServicePlan {
+        let (addresses, limits) = (self.dns.service.clone(), self.dns.service_sites.clone());
+        ServicePlan { addresses, limits, prefixes: self.prefixes.clone() }
+    }
+
     /// Reads the trust anchor's file again. After an error, the keys stay.
     pub fn read_trust_anchor(&mut self) -> Result<(), String> {
         if let (Some(resolver), Some(file)) = (&mut self.resolver, &self.trust_anchor) {
@@ -294,7 +297,8 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let include = layers.list(INCLUDE, Vec::new());
     let (data, control) = read_control(layers);
     let dns = read_dns(layers);
-    let bgp = read_bgp(layers);
+    let bgp = service::read_bgp(layers);
+    let prefixes = layers.list(BGP_PREFIXES, Vec::new());
     let named_upstreams = layers.list(RESOLVER_UPSTREAMS, Vec::new());
     let (resolver, trust_anchor) = read_resolver(layers, &dns, &named_upstreams, &data);
     let policies = layers.list(RESOLVER_POLICIES, vec![POLICY_ZONE.parse().expect("a name")]);
@@ -320,6 +324,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
         control,
         dns,
         bgp,
+        prefixes,
         resolver,
         named_upstreams,
         trust_anchor,
@@ -356,6 +361,8 @@ fn read_dns(layers: &mut Layers<'_>) -> DnsConfig {
         listen: layers.list(DNS_LISTEN, vec![SocketAddr::from(([127, 0, 0, 1], 5300))]),
         anycast: layers.list(DNS_ANYCAST, Vec::new()),
         service: layers.list(DNS_SERVICE, Vec::new()),
+        service_sites: layers.list(DNS_SERVICE_SITES, Vec::new()),
+        drain_file: layers.maybe(DNS_DRAIN_FILE),
         allow_transfer: layers.list(DNS_ALLOW_TRANSFER, loopback()),
         notify: layers.one(DNS_NOTIFY, NotifyMode::default()),
         also_notify: layers.list(DNS_ALSO_NOTIFY, Vec::new()),
@@ -369,24 +376,6 @@ fn read_dns(layers: &mut Layers<'_>) -> DnsConfig {
         tcp: read_tcp(layers),
         rrl: read_rrl(layers),
         tls: read_tls(layers),
-    }
-}
-
-fn read_bgp(layers: &mut Layers<'_>) -> Option<BgpSettings> {
-    let asn = layers.maybe::<Number<1, { u32::MAX - 1 }>>(BGP_AS);
-    let neighbours: Vec<Neighbour> = layers.list(BGP_NEIGHBOURS, Vec::new());
-    let mut known = BTreeSet::new();
-    if let Some(twice) = neighbours.iter().find(|neighbour| !known.insert(neighbour.address)) {
-        layers.blame(BGP_NEIGHBOURS, format!("{} is given twice", twice.address));
-    }
-    match asn {
-        Some(Number(asn)) => (!neighbours.is_empty()).then_some(BgpSettings { asn, neighbours }),
-        None if neighbours.is_empty() => None,
-        None => {
-            let message = "bgp.as is missing: the number that the routers expect of this node, such as 65010";
-            layers.blame(BGP_NEIGHBOURS, message.to_owned());
-            None
-        }
     }
 }
 

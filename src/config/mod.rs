@@ -13,6 +13,7 @@ mod route;
 mod rules;
 mod secret_files;
 mod seed;
+mod service;
 mod settings;
 mod system_resolvers;
 mod value;
@@ -24,9 +25,7 @@ pub use cluster::{ClusterValues, RefusedValues};
 pub use effective::SettingChange;
 pub use error::{ConfigError, ConfigErrors, SettingPlace};
 pub use layers::Overrides;
-pub use load::{
-    BgpSettings, Config, DnsConfig, FIRST_PERSON, FIRST_SETTINGS, GossipConfig, HistoryConfig, HttpConfig, LogConfig,
-};
+pub use load::{Config, DnsConfig, FIRST_PERSON, FIRST_SETTINGS, GossipConfig, HistoryConfig, HttpConfig, LogConfig};
 pub use seed::{GOSSIP_PORT, Seed};
 pub use settings::{Flag, SETTINGS, Setting};
 pub use value::{LogFormat, query_age};

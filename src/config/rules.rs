@@ -5,8 +5,8 @@ use std::net::IpAddr;
 
 use super::layers::Layers;
 use super::settings::{
-    CONTROL, DATA, DECLARED, DNS_ANYCAST, DNS_LISTEN, DNS_SERVICE, GOSSIP_ADVERTISE, GOSSIP_KEY_FILE, GOSSIP_LISTEN,
-    RESOLVER_ROUTES, RESOLVER_UPSTREAMS, ZONES,
+    BGP_PREFIXES, CONTROL, DATA, DECLARED, DNS_ANYCAST, DNS_LISTEN, DNS_SERVICE, DNS_SERVICE_SITES, GOSSIP_ADVERTISE,
+    GOSSIP_KEY_FILE, GOSSIP_LISTEN, RESOLVER_ROUTES, RESOLVER_UPSTREAMS, ZONES,
 };
 use super::{Config, system_resolvers};
 use crate::named_file::open_at_once;
@@ -75,6 +75,12 @@ fn check_dns(config: &Config, layers: &mut Layers<'_>) {
     }
     if config.dns.service.len() > MAX_SERVICE {
         layers.blame(DNS_SERVICE, format!("there can be {MAX_SERVICE} service addresses"));
+    }
+    let plan = config.service_plan();
+    if let Some(problem) = plan.prefix_problem() {
+        layers.blame(BGP_PREFIXES, problem);
+    } else if let Some(problem) = plan.limit_problem() {
+        layers.blame(DNS_SERVICE_SITES, problem);
     }
     if let Some(resolver) = &config.resolver {
         let addresses = config.dns.addresses();

@@ -10,7 +10,7 @@ const IN_DATA: [&str; 4] = ["grapevine.redb", "access.json", "queries", "texts"]
 impl Config {
     /// These files and directories are never a source of a blocklist or a zone.
     pub fn secret_files(&self) -> Vec<PathBuf> {
-        let routers = self.bgp.iter().flat_map(|bgp| &bgp.neighbours).filter_map(|router| router.password.as_ref());
+        let routers = self.bgp.neighbours.iter().filter_map(|router| router.password.as_ref());
         let named = self.gossip.key_file.iter().chain(self.dns.tls.iter().map(|tls| &tls.key)).chain(&self.file);
         let own =
             IN_DATA.map(|entry| self.data.join(entry)).into_iter().chain([self.data.with_file_name(FIRST_SETTINGS)]);

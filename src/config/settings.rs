@@ -60,7 +60,9 @@ settings! {
     CONTROL "control" ("--control" "PATH") ["it is a place on this machine"]: "The socket through which commands reach the node.";
     DNS_LISTEN "dns.listen" ("--dns" "ADDR:PORT" list) ["it is an address of this machine"]: "Addresses on which the node answers DNS over UDP and TCP. It waits for those that no interface has yet.";
     DNS_ANYCAST "dns.anycast" ("--anycast" "ADDR:PORT" list) ["the node opens it at its start"]: "Addresses that several nodes answer at the same time: on one machine by SO_REUSEPORT, on several by routing.";
-    DNS_SERVICE "dns.service" live []: "Service addresses that the cluster holds: one healthy node of their network has each. `grapevine service` manages them.";
+    DNS_SERVICE "dns.service" live []: "Service addresses: virtual IPs that one healthy node of their LAN holds, or anycast addresses that nodes announce by BGP. `grapevine service` manages them.";
+    DNS_SERVICE_SITES "dns.service-sites" live []: "Limits service addresses to some sites, such as 192.0.2.53=berlin,paris. `grapevine service add --site` sets it.";
+    DNS_DRAIN_FILE "dns.drain-file" live ["it is a place on this machine"]: "The node is drained while this file exists: it leaves its service addresses to other nodes.";
     DNS_ALLOW_TRANSFER "dns.allow-transfer" ("--allow-transfer" "NETWORK" list) live []: "Networks that may transfer zones (AXFR, IXFR).";
     DNS_NOTIFY "dns.notify" ("--notify" "MODE") live []: "Which secondaries are notified of changed zones: yes for the zone's name servers and those in also-notify, explicit for the latter alone, or no.";
     DNS_ALSO_NOTIFY "dns.also-notify" ("--also-notify" "ADDR" list) live []: "Secondaries that are notified of every zone, such as 192.0.2.7 or 192.0.2.7:5353.";
@@ -86,8 +88,10 @@ settings! {
     TLS_QUIC "dns.tls.quic" ["it is an address of this machine"]: "Addresses on which the node answers DNS over QUIC, usually on port 853.";
     TLS_CERTIFICATE "dns.tls.certificate" live ["it is a place on this machine"]: "The certificate chain in PEM, the node's own certificate first.";
     TLS_KEY "dns.tls.key" live ["it is a place on this machine"]: "The certificate's private key in PEM.";
-    BGP_AS "bgp.as" ["it describes the machine's network"]: "The number of the autonomous system that this node is in for its routers, such as 65010.";
-    BGP_NEIGHBOURS "bgp.neighbours" ["it describes the machine's network"]: "Routers to which this node announces the service addresses, such as \"198.51.100.1 as 65000\". Further words: password @FILE, multihop, gtsm, bfd, backup, community 65000:1.";
+    BGP_AS "bgp.as" live ["it describes the machine's network"]: "This node's AS number, such as 65010.";
+    BGP_ROUTER_ID "bgp.router-id" live ["it describes the machine's network"]: "This node's BGP identifier, such as 198.51.100.2. By default one of the machine's IPv4 addresses, or a hash of the node's name.";
+    BGP_NEIGHBOURS "bgp.neighbours" live ["it describes the machine's network"]: "Routers to which this node announces the service addresses, such as \"198.51.100.1 as 65000\", \"fe80::1%eth0 as 65000\" or \"interface eth0 as 65000\". Options: password @FILE, multihop, gtsm, source ADDR, next-hop ADDR, hold-time 30s, bfd, bfd-interval 200ms, bfd-multiplier 3, backup, no-probe, community 65000:1.";
+    BGP_PREFIXES "bgp.prefixes" live []: "Covering prefixes, such as 192.0.2.0/24. Each is announced as a whole instead of the service addresses in it.";
     RESOLVER_UPSTREAMS "resolver.upstreams" ("--upstream" "ADDR" list) live []: "Resolvers for names outside the cluster's zones; system stands for those in /etc/resolv.conf, and root for none: the node resolves from the root zone itself. Without any, such names are refused.";
     RESOLVER_ORDER "resolver.order" live []: "Which upstream is asked first: the fastest one, or given for the first one in resolver.upstreams or in a route. The others are asked if it fails.";
     RESOLVER_ROUTES "resolver.routes" live []: "Other resolvers for some domains or networks, such as corp.internal=192.0.2.1 or 10.0.0.0/8=192.0.2.1,192.0.2.2.";

@@ -9,7 +9,6 @@ use tracing_subscriber::EnvFilter;
 
 use super::{Seed, system_resolvers};
 use crate::answer::BlockedReply;
-use crate::bgp::Neighbour;
 use crate::exchange::{NotifyMode, SecondaryAddress};
 use crate::query_store::KeptAddresses;
 use crate::resolver::{UpstreamAddress, UpstreamOrder};
@@ -154,28 +153,6 @@ impl SettingValue for PathBuf {
 
     fn within(self, directory: &Path) -> PathBuf {
         directory.join(self)
-    }
-}
-
-impl SettingValue for Neighbour {
-    fn wanted() -> String {
-        "a router with its AS, such as \"198.51.100.1 as 65000\"".to_owned()
-    }
-
-    fn parse(text: &str) -> Option<Neighbour> {
-        text.parse().ok()
-    }
-
-    fn advice(text: &str) -> Option<String> {
-        text.parse::<Neighbour>().err().map(|error| error.to_string())
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
-    }
-
-    fn within(self, directory: &Path) -> Neighbour {
-        Neighbour { password: self.password.map(|file| directory.join(file)), ..self }
     }
 }
 

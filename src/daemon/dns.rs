@@ -19,7 +19,7 @@ use crate::serve::{CookieRoots, LaterListeners, Listener, ServeConfig, TcpLimits
 
 /// How long a node waits for its first synchronisation before it serves the shared addresses. So a restarted node does
 /// not serve old data there, and a new one does not refuse queries. Without other members it serves after this time.
-const CATCH_UP_TIME: Duration = Duration::from_secs(3);
+pub(super) const CATCH_UP_TIME: Duration = Duration::from_secs(3);
 
 /// The configuration of a node's servers. `streams` are the threads for clients on streams.
 pub(super) fn serve_config(
@@ -94,8 +94,8 @@ pub(super) async fn first_zones(config: &Config, views: &Views, offered: oneshot
 
 /// Waits until this node can serve addresses that it shares with others: a new node after its first synchronisation, a
 /// restarted one after a check with the cluster.
-pub(super) async fn ready_to_share(config: &Config, views: &Views, zones: &Published) {
-    views.wait_for(|view| view.initialised && serves_all(view, zones)).await;
+async fn ready_to_share(config: &Config, views: &Views, zones: &Published) {
+    has_zones(views, zones).await;
     let alone = config.gossip.join.is_empty();
     let caught_up = views.wait_for(|view| view.synced || (alone && view.members.len() == 1));
     let _ = timeout(CATCH_UP_TIME, caught_up).await;
@@ -113,6 +113,11 @@ pub(super) async fn serve_anycast(
         let shared = config.dns.anycast.iter().map(|&address| Listener { address, shared: true }).collect();
         LaterListeners::open(&listeners, shared, true).await;
     }
+}
+
+/// Waits until the node serves the zones of its cluster, in whatever version.
+pub(super) async fn has_zones(views: &Views, zones: &Published) {
+    views.wait_for(|view| view.initialised && serves_all(view, zones)).await;
 }
 
 fn serves_all(view: &View, zones: &Published) -> bool {

@@ -13,12 +13,14 @@ use super::addresses::OwnAddresses;
 use super::keys::NodeKeys;
 use super::log::LogLevel;
 use super::settings::{SettingsInUse, ValuesToUse};
-use super::{addresses, descriptors, dns};
+use super::{addresses, descriptors, dns, service};
+use crate::address_holder::HolderState;
 use crate::config::{Config, Overrides, RefusedValues};
 use crate::device_watch::KnownDevices;
 use crate::exchange::{SecondarySettings, ServedVersions, Updates};
 use crate::query_store::QueryStore;
 use crate::resolver::ResolverSlot;
+use crate::route_announcer::RouteState;
 use crate::secret_files::SecretFiles;
 use crate::serve::{CookieRoots, LiveSettings, ServeConfig};
 
@@ -41,6 +43,8 @@ pub(super) struct Reload {
     pub(super) secondaries: watch::Sender<SecondarySettings>,
     /// The service addresses.
     pub(super) service: watch::Sender<Vec<IpAddr>>,
+    /// The tasks that serve them.
+    pub(super) service_parts: (HolderState, RouteState),
     /// The lease files that tell the devices of clients.
     pub(super) leases: watch::Sender<Vec<PathBuf>>,
     pub(super) devices: Arc<KnownDevices>,
@@ -171,6 +175,7 @@ impl Reload {
         self.secret_files.add(config.secret_files());
         self.secondaries.send_replace(dns::secondaries(&config));
         self.service.send_replace(config.dns.service.clone());
+        service::configure(&self.service_parts.0, &self.service_parts.1, &config);
         self.leases.send_if_modified(|files| {
             let has_changed = *files != config.leases;
             files.clone_from(&config.leases);

@@ -1,5 +1,6 @@
-//! The cluster's common cache: passes questions about other zones to the members that own them.
+//! The shared cache: passes questions about other zones to the members that own them, among those with the same upstreams.
 
+use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,15 +13,15 @@ use tokio_util::sync::CancellationToken;
 use super::supervisor::Ended;
 use crate::admin::inquire;
 use crate::metrics::Metrics;
-use crate::node::View;
+use crate::node::{MemberView, View};
 use crate::ports::{OutgoingInquiry, RecentView, Views};
-use crate::rendezvous::choose_member;
+use crate::rendezvous::{choose_member, weight};
 use crate::resolver::{OwnerRequest, QuestionOwners, SharingMembers};
 use crate::vocabulary::{Inquiry, Reply};
 
 /// The most questions that other members are asked at once. Further ones wait, and after a moment this node asks the
 /// upstreams itself.
-const MAX_ASKED: usize = 128;
+const MAX_ASKED: usize = 512;
 /// An answer that was cached for longer than this came from the owner's memory, so its latency is that of the network.
 const CACHED_MS: u64 = 100;
 /// An owner that answers within this time is always asked, even if an upstream is on the same machine.
@@ -58,7 +59,7 @@ impl CacheSharing {
         let mut members = RecentView::new(self.views);
         let mut distances = HashMap::<SocketAddr, Distance>::new();
         let mut asked = JoinSet::new();
-        let mut known = None;
+        let (mut known, mut sharers) = (None, Vec::new());
         loop {
             let request = tokio::select! {
                 () = stop.cancelled() => return Ok("the common cache"),
@@ -72,16 +73,18 @@ impl CacheSharing {
             };
             let view = members.get().await;
             if !known.replace(Arc::clone(&view)).is_some_and(|known| Arc::ptr_eq(&known, &view)) {
-                self.owners.know(sharing(&view));
+                sharers = sharers_in(&view);
+                let alive = sharers.iter().map(|member| member.name.clone()).collect();
+                self.owners.know(SharingMembers { own: view.name.clone(), alive, at: Instant::now().into_std() });
             }
             if distances.len() > view.members.len() {
                 distances.retain(|address, _| view.members.iter().any(|member| member.gossip == *address));
             }
             // Without an owner the request is dropped, and the resolver asks the upstreams.
-            let Some(owner) = owner(&view, &request) else { continue };
+            let Some(owner) = owner(&sharers, &request) else { continue };
             let distance = distances.entry(owner).or_default();
             let is_far = request.upstream_ms > 0 && distance.latency_ms > request.upstream_ms.max(NEAR_MS);
-            if is_far && distance.skipped < TRY_AGAIN {
+            if is_far && request.relay_attempt.is_none() && distance.skipped < TRY_AGAIN {
                 distance.skipped += 1;
                 self.metrics.owners_passed_over.inc();
                 continue;
@@ -91,22 +94,26 @@ impl CacheSharing {
     }
 }
 
-/// The members that share the questions now.
-fn sharing(view: &View) -> SharingMembers {
-    let live = view.members.iter().filter(|member| member.this_node || member.state.is_active());
-    SharingMembers {
-        own: view.name.clone(),
-        alive: live.map(|member| member.name.clone()).collect(),
-        at: Instant::now().into_std(),
-    }
+/// The live nodes that have this node's upstreams and reach them. Those of members of protocol 5 are unknown.
+fn sharers_in(view: &View) -> Vec<MemberView> {
+    let own = view.members.iter().find(|member| member.this_node).and_then(|own| own.report.as_deref());
+    let shares = |member: &&MemberView| {
+        let (Some(own), Some(report)) = (own, &member.report) else { return member.this_node };
+        let is_failing = report.upstreams.is_some_and(|upstreams| upstreams.is_failing);
+        (member.this_node || member.state.is_active() && own.shares_upstreams_with(report)) && !is_failing
+    };
+    view.members.iter().filter(shares).cloned().collect()
 }
 
-/// The gossip address of the owner, unless that is this node.
-fn owner(view: &Arc<View>, request: &OwnerRequest) -> Option<SocketAddr> {
-    let live = view.members.iter().filter(|member| member.this_node || member.state.is_active());
-    let name = choose_member(&request.question, live.map(|member| member.name.as_str()))?;
-    let owner = view.members.iter().find(|member| member.name == name)?;
-    (!owner.this_node).then_some(owner.gossip)
+/// The gossip address of the owner, unless that is this node. Each attempt to relay goes to the next other member.
+fn owner(sharers: &[MemberView], request: &OwnerRequest) -> Option<SocketAddr> {
+    if let Some(attempt) = request.relay_attempt {
+        let mut others: Vec<&MemberView> = sharers.iter().filter(|member| !member.this_node).collect();
+        others.sort_by_cached_key(|member| Reverse(weight(&request.question, &member.name)));
+        return others.get(attempt.checked_rem(others.len())?).map(|member| member.gossip);
+    }
+    let name = choose_member(&request.question, sharers.iter().map(|member| member.name.as_str()))?;
+    sharers.iter().find(|member| member.name == name && !member.this_node).map(|owner| owner.gossip)
 }
 
 /// Asks the owner, unless the resolver stops waiting. Returns the owner's distance if the answer was in its memory.
@@ -115,11 +122,12 @@ async fn ask(
     owner: SocketAddr,
     request: OwnerRequest,
 ) -> Option<(SocketAddr, u32)> {
-    let OwnerRequest { question, mut reply, .. } = request;
+    let OwnerRequest { question, upstreams, relay_attempt, mut reply, .. } = request;
+    let inquiry = Inquiry::ResolveWith { question, upstreams, is_relay: relay_attempt.is_some() };
     let began = Instant::now();
     let answer = tokio::select! {
         () = reply.closed() => return None,
-        answer = inquire(&members, owner, Inquiry::Resolve(question)) => answer,
+        answer = inquire(&members, owner, inquiry) => answer,
     };
     let Ok(Reply::Resolved(Some(answer))) = answer else { return None };
     let was_cached = answer.age_ms > CACHED_MS;

@@ -159,7 +159,8 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
             Inquiry::Approve { may_delete: false, .. } => Reply::Decided(DecisionOutcome::WouldDelete),
             Inquiry::Approve { .. } => Reply::Decided(DecisionOutcome::Done("deleted".to_owned())),
             Inquiry::Reject(_) => Reply::Decided(DecisionOutcome::Done("restored".to_owned())),
-            Inquiry::Resolve(_) => Reply::Resolved(None),
+            Inquiry::Resolve(_) | Inquiry::ResolveWith { .. } => Reply::Resolved(None),
+            Inquiry::TestUpstreams => Reply::UpstreamsTested(false),
             Inquiry::Flush(_) => Reply::Flushed(0),
             Inquiry::Mirrors => Reply::Mirrors(Vec::new()),
             Inquiry::Edits { .. } | Inquiry::EditWithSerial { .. } => Reply::Edits(Vec::new()),
@@ -176,7 +177,7 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
             }
             Inquiry::Figures(_) => Reply::Figures(NodeFigures::default().encode()),
             Inquiry::FailedLogins { .. } => Reply::FailedLogins(FailedLogins::default()),
-            Inquiry::Drain(_) => Reply::Drained(Ok(())),
+            Inquiry::Drain(_) | Inquiry::DrainWith(_) => Reply::Drained(Ok(())),
             Inquiry::ConsoleHosts => Reply::ConsoleHosts(Default::default()),
             Inquiry::Revoke(_) => Reply::Revoked,
             Inquiry::Remove { .. } => panic!("the node under test has room for its own edits"),

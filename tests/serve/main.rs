@@ -62,7 +62,8 @@ fn what_a_node_asks_itself_is_no_traffic() {
     let server = Running::start(local(false));
     let (at, zone) = (server.address(), "example.".parse().unwrap());
     let ask = || {
-        server.runtime.block_on(ask_itself(at, Some(&zone), |source| server.metrics.own_questions.come_from(source)))
+        let come_from = |sources| server.metrics.own_questions.come_from(sources);
+        server.runtime.block_on(ask_itself(&[at].into(), Some(&zone), come_from))[&at].clone()
     };
     for _ in 0..5 {
         assert_eq!(ask(), Ok(()));

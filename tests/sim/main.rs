@@ -201,8 +201,14 @@ fn service_addresses_have_a_holder_whatever_happens_to_the_nodes() {
 }
 
 #[test]
-fn no_decision_takes_the_last_route_to_an_address_away() {
-    run_small(anycast::run, &["crashes", "machines that hung", "moments without a route"]);
+fn a_node_announces_an_address_only_while_it_can_serve_it() {
+    let expected = [
+        "completed drains",
+        "moments without a route",
+        "restarts with a known fault",
+        "returns for lack of another route",
+    ];
+    run_small(anycast::run, &expected);
 }
 
 /// Runs the seeds of a simulation that has a world of its own. All of these events must have happened.

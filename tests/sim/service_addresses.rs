@@ -38,6 +38,7 @@ struct Machine {
     /// Until then it does not run, and the messages to it wait.
     stopped_until_ms: u64,
     is_up: bool,
+    is_drained: bool,
     /// The addresses of its kernel, and when they end unless they are renewed.
     kernel: BTreeMap<IpAddr, u64>,
     /// The addresses that the node has taken and its kernel does not have yet, and when it gets them.
@@ -68,7 +69,7 @@ struct World {
     sent: VecDeque<(u64, usize, usize, Heartbeat)>,
     /// What machines say about addresses that another one has: arrival, receiver.
     seen: VecDeque<(u64, usize, Sighting)>,
-    /// A member that was taken for a machine outside the cluster.
+    /// A wrong decision of a node.
     mistaken: Option<String>,
     loss: u32,
     /// How long machines take to set an address.
@@ -88,6 +89,7 @@ impl World {
             holder: Holder::new(format!("ns{index}"), 0),
             stopped_until_ms: 0,
             is_up: true,
+            is_drained: false,
             kernel: BTreeMap::new(),
             setting: BTreeMap::new(),
             reported: BTreeSet::new(),
@@ -119,7 +121,7 @@ impl World {
 
     fn begin(&mut self, index: usize) {
         self.machines[index].holder = Holder::new(format!("ns{index}"), self.now_ms);
-        self.machines[index].is_up = true;
+        (self.machines[index].is_up, self.machines[index].is_drained) = (true, false);
         self.machines[index].setting.clear();
         self.machines[index].reported.clear();
         self.event(index, HolderEvent::Addresses(self.addresses.iter().copied().collect()));
@@ -131,8 +133,14 @@ impl World {
 
     fn event(&mut self, index: usize, event: HolderEvent) {
         let now_ms = self.now_ms;
+        if let HolderEvent::Fitness(fitness) = event {
+            self.machines[index].is_drained = fitness == Fitness::Drained;
+        }
         for effect in self.machines[index].holder.handle(event, now_ms) {
             match effect {
+                HolderEffect::Take(address) if self.machines[index].is_drained => {
+                    self.mistaken = Some(format!("ns{index} is drained, and takes {address} at {now_ms} ms"));
+                }
                 HolderEffect::Take(address) => {
                     self.report.count("addresses taken");
                     self.machines[index].setting.insert(address, now_ms + self.setting_ms);
@@ -250,8 +258,9 @@ impl World {
         }
         self.check_clients()?;
         for side in [false, true] {
+            let may_hold = |index: usize| self.runs(index) && !self.machines[index].is_drained;
             let is_inhabited =
-                (0..self.machines.len()).any(|index| self.machines[index].side == side && self.runs(index));
+                (0..self.machines.len()).any(|index| self.machines[index].side == side && may_hold(index));
             for &address in &self.addresses {
                 if !is_inhabited || self.holders(address, side) > 0 {
                     self.missing.remove(&(address, side));

@@ -1,17 +1,16 @@
 //! The messages of BGP, as far as an announcer needs them. Whatever it does not need is skipped.
 
-use std::net::IpAddr;
-
-use super::neighbour::Community;
 use super::notification::Notification;
-use super::session::Preference;
 
 const HEADER: usize = 19;
 /// The longest message (RFC 4271 §4.1).
 const MAX_LENGTH: usize = 4096;
 const MARKER: [u8; 16] = [0xff; 16];
 /// Stands for numbers above 65535 where there is only room for two bytes (RFC 6793).
-const SHORT_AS: u16 = 23456;
+pub(super) const SHORT_AS: u16 = 23456;
+
+/// IPv4 unicast with an IPv6 next hop, in the capability of RFC 8950 §4.
+const V4_OVER_V6: [u8; 6] = [0, 1, 0, 1, 0, 2];
 
 /// The numbers of the kinds of messages.
 mod kind {
@@ -21,12 +20,6 @@ mod kind {
     pub(super) const KEEP_ALIVE: u8 = 4;
     pub(super) const ROUTE_REFRESH: u8 = 5;
 }
-
-/// The preferences within an AS. 100 is the usual one.
-const USUAL_PREFERENCE: u32 = 100;
-const BACKUP_PREFERENCE: u32 = 50;
-/// How much longer the path of a backup looks to other networks.
-const BACKUP_PATH: usize = 4;
 
 /// A received message.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -50,15 +43,8 @@ pub(super) struct Open {
     pub(super) takes_v6: bool,
     /// Whether the sender understands AS numbers of four bytes.
     pub(super) has_long_numbers: bool,
-}
-
-/// The circumstances of an announcement.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Circumstances<'a> {
-    pub(super) own_asn: u32,
-    pub(super) is_internal: bool,
-    pub(super) has_long_numbers: bool,
-    pub(super) communities: &'a [Community],
+    /// Whether the sender accepts IPv4 routes with an IPv6 next hop (RFC 8950).
+    pub(super) has_extended_next_hop: bool,
 }
 
 /// The first message in the bytes and its length, or `None` if it is not complete yet.
@@ -87,6 +73,10 @@ fn message(kind: u8, body: &[u8]) -> Vec<u8> {
     [&MARKER[..], &((HEADER + body.len()) as u16).to_be_bytes(), &[kind], body].concat()
 }
 
+pub(super) fn update(body: &[u8]) -> Vec<u8> {
+    message(kind::UPDATE, body)
+}
+
 pub(super) fn keep_alive() -> Vec<u8> {
     message(kind::KEEP_ALIVE, &[])
 }
@@ -100,6 +90,10 @@ impl Open {
         let families = [(self.takes_v4, 1), (self.takes_v6, 2)].into_iter().filter(|(is_taken, _)| *is_taken);
         let mut abilities: Vec<u8> = families.flat_map(|(_, family)| [1, 4, 0, family, 0, 1]).collect();
         abilities.extend([2, 0]);
+        if self.has_extended_next_hop {
+            abilities.extend([5, 6]);
+            abilities.extend(V4_OVER_V6);
+        }
         if self.has_long_numbers {
             abilities.extend([65, 4]);
             abilities.extend(self.asn.to_be_bytes());
@@ -123,6 +117,7 @@ impl Open {
             takes_v4: false,
             takes_v6: false,
             has_long_numbers: false,
+            has_extended_next_hop: false,
         };
         // Longer parameters begin with a mark, and have lengths of two bytes (RFC 9072).
         let is_wide = length == 255 && rest.first() == Some(&255);
@@ -138,6 +133,7 @@ impl Open {
                         open.takes_v6 |= family == 2;
                     }
                     (1, _) => names_families = true,
+                    (5, triples) => open.has_extended_next_hop |= triples.chunks(6).any(|it| it == V4_OVER_V6),
                     (65, &[a, b, c, d]) => {
                         (open.asn, open.has_long_numbers) = (u32::from_be_bytes([a, b, c, d]), true);
                     }
@@ -170,81 +166,6 @@ impl<'a> Parts<'a> {
     }
 }
 
-/// Announces one address. Its next hop has the same family.
-pub(super) fn announce(address: IpAddr, next_hop: IpAddr, preference: Preference, with: Circumstances<'_>) -> Vec<u8> {
-    const KNOWN: u8 = 0x40;
-    const OPTIONAL: u8 = 0x80;
-    const PASSED_ON: u8 = 0xc0;
-    let hops = match preference {
-        _ if with.is_internal => 0,
-        Preference::Backup => BACKUP_PATH,
-        Preference::Usual | Preference::Leaving => 1,
-    };
-    let path =
-        |number: &[u8]| if hops == 0 { Vec::new() } else { [&[2, hops as u8][..], &number.repeat(hops)].concat() };
-    let (long, short) = (with.own_asn.to_be_bytes(), u16::try_from(with.own_asn).unwrap_or(SHORT_AS).to_be_bytes());
-    let mut attributes = attribute(KNOWN, 1, &[0]);
-    attributes.extend(attribute(KNOWN, 2, &path(if with.has_long_numbers { &long } else { &short })));
-    if let IpAddr::V4(hop) = next_hop {
-        attributes.extend(attribute(KNOWN, 3, &hop.octets()));
-    }
-    if with.is_internal {
-        let preference = match preference {
-            Preference::Usual => USUAL_PREFERENCE,
-            Preference::Backup => BACKUP_PREFERENCE,
-            Preference::Leaving => 0,
-        };
-        attributes.extend(attribute(KNOWN, 5, &preference.to_be_bytes()));
-    }
-    let leaving = (preference == Preference::Leaving).then_some(Community::GRACEFUL_SHUTDOWN);
-    let (mut small, mut large) = (Vec::new(), Vec::new());
-    for community in with.communities.iter().copied().chain(leaving) {
-        match community {
-            Community::Small(number) => small.extend(number.to_be_bytes()),
-            Community::Large(numbers) => large.extend(numbers.into_iter().flat_map(u32::to_be_bytes)),
-        }
-    }
-    if !small.is_empty() {
-        attributes.extend(attribute(PASSED_ON, 8, &small));
-    }
-    let mut v4 = Vec::new();
-    match (address, next_hop) {
-        (IpAddr::V6(address), IpAddr::V6(hop)) => {
-            let reach = [&[0, 2, 1, 16][..], &hop.octets(), &[0, 128], &address.octets()].concat();
-            attributes.extend(attribute(OPTIONAL, 14, &reach));
-        }
-        (IpAddr::V4(address), _) => v4 = [&[32][..], &address.octets()].concat(),
-        (IpAddr::V6(_), IpAddr::V4(_)) => {}
-    }
-    if !with.has_long_numbers && with.own_asn > u16::MAX.into() && !with.is_internal {
-        attributes.extend(attribute(PASSED_ON, 17, &path(&long)));
-    }
-    if !large.is_empty() {
-        attributes.extend(attribute(PASSED_ON, 32, &large));
-    }
-    let length = (attributes.len() as u16).to_be_bytes();
-    message(kind::UPDATE, &[&[0, 0][..], &length, &attributes, &v4].concat())
-}
-
-pub(super) fn withdraw(address: IpAddr) -> Vec<u8> {
-    match address {
-        IpAddr::V4(address) => message(kind::UPDATE, &[&[0, 5, 32][..], &address.octets(), &[0, 0]].concat()),
-        IpAddr::V6(address) => {
-            let unreachable = attribute(0x80, 15, &[&[0, 2, 1, 128][..], &address.octets()].concat());
-            let length = (unreachable.len() as u16).to_be_bytes();
-            message(kind::UPDATE, &[&[0, 0][..], &length, &unreachable].concat())
-        }
-    }
-}
-
-fn attribute(flags: u8, kind: u8, value: &[u8]) -> Vec<u8> {
-    const HAS_LONG_LENGTH: u8 = 0x10;
-    match u8::try_from(value.len()) {
-        Ok(length) => [&[flags, kind, length][..], value].concat(),
-        Err(_) => [&[flags | HAS_LONG_LENGTH, kind][..], &(value.len() as u16).to_be_bytes(), value].concat(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -257,6 +178,7 @@ mod tests {
             takes_v4: true,
             takes_v6: true,
             has_long_numbers: true,
+            has_extended_next_hop: true,
         }
     }
 
@@ -283,23 +205,5 @@ mod tests {
         ] {
             assert_eq!(read(&broken), Err(reason), "{broken:?}");
         }
-    }
-
-    #[test]
-    fn announcements_have_the_bytes_that_routers_expect() {
-        let with = Circumstances { own_asn: 65010, is_internal: false, has_long_numbers: true, communities: &[] };
-        let v4 = announce([192, 0, 2, 53].into(), [10, 0, 0, 1].into(), Preference::Usual, with);
-        let expected = [
-            &MARKER[..],
-            &[0, 48, 2, 0, 0, 0, 20, 0x40, 1, 1, 0, 0x40, 2, 6, 2, 1, 0, 0, 0xfd, 0xf2, 0x40, 3, 4, 10, 0, 0, 1],
-            &[32, 192, 0, 2, 53],
-        ];
-        assert_eq!(v4, expected.concat());
-        let inner = Circumstances { is_internal: true, communities: &[Community::Large([1, 2, 3])], ..with };
-        let v6 = announce([0x2001_u16, 0, 0, 0, 0, 0, 0, 0x53].into(), [0_u16; 8].into(), Preference::Leaving, inner);
-        let has = |part: &[u8]| v6.windows(part.len()).any(|window| window == part);
-        assert!(has(&[0x40, 2, 0]) && has(&[0x40, 5, 4, 0, 0, 0, 0]) && has(&[0xc0, 8, 4, 0xff, 0xff, 0, 0]), "{v6:?}");
-        assert!(has(&[0x80, 14, 38, 0, 2, 1, 16]) && has(&[0xc0, 32, 12, 0, 0, 0, 1]), "{v6:?}");
-        assert_eq!(usize::from(u16::from_be_bytes([v6[16], v6[17]])), v6.len());
     }
 }

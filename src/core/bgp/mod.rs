@@ -1,17 +1,26 @@
-//! Announcing the service addresses to routers by BGP (RFC 4271), so that several nodes answer at one address.
+//! Anycast: announces service addresses to routers by BGP (RFC 4271), so that several nodes answer at one address.
 //!
-//! A node only announces: whatever arrives from a router is read and forgotten. [`Session`] is one side of a session,
-//! [`PathWatch`] notices within a second that the other side is gone (BFD, RFC 5880), and [`Presence`] decides when a node
-//! stops announcing: only while another healthy one has promised to stay.
+//! A node only announces, and discards the routes that it receives. [`Announcer`] decides for each route whether it is
+//! announced. [`Session`] is one side of a BGP session, and [`PathWatch`] one side of a BFD session (RFC 5880).
 
+mod announcer;
+mod community;
 mod message;
 mod neighbour;
 mod notification;
 mod path_watch;
 mod presence;
+mod route_check;
 mod session;
+mod successor;
+mod update;
 
-pub use neighbour::{Community, Neighbour, NeighbourError};
-pub use path_watch::{PathEvent, PathWatch};
-pub use presence::{PROMISE_MS, Presence, Standing};
-pub use session::{Preference, Route, Session, SessionEffect, SessionEvent};
+pub use announcer::{Announcer, AnnouncerEffect, HOLD_DOWN, RouteOffer, Situation};
+pub use community::Community;
+pub use neighbour::{BgpSettings, Neighbour, NeighbourError, RouterAddress};
+pub use path_watch::{BfdTimers, PathEvent, PathWatch};
+pub use presence::{COVER_MS, PROMISE_MS, START_MS, Standing};
+pub use route_check::{DARK_MS, Reached};
+pub use session::{Advertisement, Session, SessionEffect, SessionEnd, SessionEvent, SessionSettings};
+pub use successor::Candidate;
+pub use update::NextHops;

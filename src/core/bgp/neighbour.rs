@@ -1,156 +1,259 @@
-//! A router, as the setting `bgp.neighbours` names it.
+//! A BGP neighbour, as the setting `bgp.neighbours` describes it.
 
 use std::fmt::{self, Display};
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::str::FromStr;
+use std::time::Duration;
+
+use super::community::Community;
+use super::path_watch::BfdTimers;
+
+/// With more communities, an UPDATE could become too long.
+const MAX_COMMUNITIES: usize = 64;
+/// The longest name of an interface (`IFNAMSIZ` without the final zero).
+const MAX_INTERFACE: usize = 15;
+/// The hold times in seconds (RFC 4271 §4.2).
+const HOLD_TIMES: RangeInclusive<u16> = 3..=u16::MAX;
+/// The BFD intervals in milliseconds. The sockets are polled every 10 ms.
+const BFD_INTERVALS: RangeInclusive<u32> = 50..=60_000;
+/// With a multiplier of 1, one lost packet would end the session.
+const BFD_MULTIPLIERS: RangeInclusive<u8> = 2..=u8::MAX;
+
+const OPTIONS: &str = "password @FILE, multihop, gtsm, source, next-hop, hold-time, bfd, bfd-interval, bfd-multiplier, backup, \
+    no-probe and community";
+
+/// The section `bgp` of the settings.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct BgpSettings {
+    /// The node's AS number. 0 if it has no neighbours.
+    pub asn: u32,
+    /// Its BGP identifier, if the operator has chosen one.
+    pub router_id: Option<Ipv4Addr>,
+    /// The routers.
+    pub neighbours: Vec<Neighbour>,
+}
 
 /// A router to which a node announces the service addresses.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Neighbour {
-    /// Its address.
-    pub address: IpAddr,
-    /// The number of its autonomous system.
+    /// Where it is.
+    pub router: RouterAddress,
+    /// Its AS number.
     pub asn: u32,
-    /// The file with the password of the session (RFC 2385).
+    /// The file with the TCP-MD5 password (RFC 2385).
     pub password: Option<PathBuf>,
-    /// Whether there are other routers on the way to it.
+    /// Whether the session is multihop.
     pub is_distant: bool,
-    /// Whether packets only count if no router has passed them on (RFC 5082).
+    /// Whether GTSM is on (RFC 5082).
     pub is_direct_only: bool,
-    /// Whether BFD watches the path.
-    pub has_bfd: bool,
+    /// This node's address in the session. By default the kernel chooses it.
+    pub source: Option<IpAddr>,
+    /// The next hops of the routes, at most one for each family. By default the machine's own addresses.
+    pub next_hops: Vec<IpAddr>,
+    /// The hold time in seconds. By default the shortest one that the router accepts.
+    pub hold_s: Option<u16>,
+    /// The timers of BFD, if it is on.
+    pub bfd: Option<BfdTimers>,
     /// Whether routers prefer other nodes as long as there are any.
     pub is_backup: bool,
-    /// What is attached to the routes.
+    /// Whether withdrawals are verified with probes through this router.
+    pub is_probed: bool,
+    /// The communities of the routes.
     pub communities: Vec<Community>,
 }
 
-/// A mark that routers act upon.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Community {
-    /// Two numbers of two bytes (RFC 1997).
-    Small(u32),
-    /// Three numbers of four bytes (RFC 8092).
-    Large([u32; 3]),
+/// The address of a router.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum RouterAddress {
+    /// An address without an interface.
+    Plain(IpAddr),
+    /// A link-local address on an interface.
+    LinkLocal(Ipv6Addr, String),
+    /// Unnumbered: the one router on an interface.
+    Interface(String),
 }
-
-/// The names of communities that every router knows (RFC 1997, RFC 7999).
-const NAMED: [(&str, u32); 4] =
-    [("no-export", 0xffff_ff01), ("no-advertise", 0xffff_ff02), ("no-peer", 0xffff_ff04), ("blackhole", 0xffff_029a)];
-
-/// With more communities, an announcement could become too long.
-const MAX_COMMUNITIES: usize = 64;
 
 /// The text is no neighbour.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct NeighbourError(String);
 
-impl Community {
-    /// Routers choose another path as soon as they have one (RFC 8326).
-    pub(super) const GRACEFUL_SHUTDOWN: Community = Community::Small(0xffff_0000);
-
-    fn parse(text: &str) -> Option<Community> {
-        if let Some((_, number)) = NAMED.iter().find(|(name, _)| name.eq_ignore_ascii_case(text)) {
-            return Some(Community::Small(*number));
+impl RouterAddress {
+    /// The interface, if the address names one.
+    pub fn interface(&self) -> Option<&str> {
+        match self {
+            RouterAddress::Plain(_) => None,
+            RouterAddress::LinkLocal(_, interface) | RouterAddress::Interface(interface) => Some(interface),
         }
-        let numbers = text.split(':').map(|number| number.parse().ok()).collect::<Option<Vec<u32>>>()?;
-        match numbers[..] {
-            [high, low] => {
-                Some(Community::Small(u32::from(u16::try_from(high).ok()?) << 16 | u32::from(u16::try_from(low).ok()?)))
+    }
+
+    /// The address, unless it has to be discovered.
+    pub fn ip(&self) -> Option<IpAddr> {
+        match self {
+            RouterAddress::Plain(ip) => Some(*ip),
+            RouterAddress::LinkLocal(ip, _) => Some((*ip).into()),
+            RouterAddress::Interface(_) => None,
+        }
+    }
+
+    fn parse<'t>(words: &mut impl Iterator<Item = &'t str>) -> Result<RouterAddress, String> {
+        let interface = |name: &str| {
+            let is_valid = (1..=MAX_INTERFACE).contains(&name.len()) && name.bytes().all(|it| it.is_ascii_graphic());
+            is_valid.then(|| name.to_owned()).ok_or_else(|| format!("{name:?} is not the name of an interface"))
+        };
+        let first = words.next().unwrap_or_default();
+        if first == "interface" {
+            return interface(words.next().unwrap_or_default()).map(RouterAddress::Interface);
+        }
+        let (address, zone) = first.split_once('%').map_or((first, None), |(address, zone)| (address, Some(zone)));
+        match (address.parse::<IpAddr>(), zone) {
+            (Err(_), _) => Err(format!("it begins with the router's address or `interface NAME`, not \"{first}\"")),
+            (Ok(ip), _) if ip.is_unspecified() || ip.is_multicast() => Err(format!("{ip} is the address of no router")),
+            (Ok(ip), None) => Ok(RouterAddress::Plain(ip)),
+            (Ok(IpAddr::V6(ip)), Some(zone)) if ip.is_unicast_link_local() => {
+                Ok(RouterAddress::LinkLocal(ip, interface(zone)?))
             }
-            [a, b, c] => Some(Community::Large([a, b, c])),
-            _ => None,
+            (Ok(ip), Some(_)) => Err(format!("{ip} is not link-local; write it without an interface")),
         }
     }
 }
 
-impl Display for Community {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Community::Small(number) => match NAMED.iter().find(|(_, named)| *named == number) {
-                Some((name, _)) => f.write_str(name),
-                None => write!(f, "{}:{}", number >> 16, number & 0xffff),
-            },
-            Community::Large([a, b, c]) => write!(f, "{a}:{b}:{c}"),
+impl Neighbour {
+    /// Whether a session can continue when its settings change to these.
+    pub fn has_same_session(&self, other: &Neighbour) -> bool {
+        (self.asn, &self.password, self.is_distant, self.is_direct_only, self.source, self.hold_s)
+            == (other.asn, &other.password, other.is_distant, other.is_direct_only, other.source, other.hold_s)
+    }
+
+    fn parse(text: &str) -> Result<Neighbour, String> {
+        let mut words = text.split_whitespace();
+        let router = RouterAddress::parse(&mut words)?;
+        let asn = match (words.next(), words.next().map(str::parse::<u32>)) {
+            (Some("as"), Some(Ok(asn))) if !matches!(asn, 0 | u32::MAX) => asn,
+            _ => return Err(format!("write \"{router} as NUMBER\", with the router's AS number")),
+        };
+        let mut neighbour = Neighbour {
+            router,
+            asn,
+            password: None,
+            is_distant: false,
+            is_direct_only: false,
+            source: None,
+            next_hops: Vec::new(),
+            hold_s: None,
+            bfd: None,
+            is_backup: false,
+            is_probed: true,
+            communities: Vec::new(),
+        };
+        while let Some(word) = words.next() {
+            neighbour.set(word, || words.next().unwrap_or_default())?;
+        }
+        neighbour.contradiction().map_or(Ok(neighbour), |reason| Err(reason.to_owned()))
+    }
+
+    fn set<'t>(&mut self, option: &str, value: impl FnOnce() -> &'t str) -> Result<(), String> {
+        let address = |text: &str| {
+            let address = text.parse::<IpAddr>().ok().filter(|ip| !ip.is_unspecified() && !ip.is_multicast());
+            address.ok_or_else(|| format!("{option} takes an address of this machine"))
+        };
+        match option {
+            "multihop" => self.is_distant = true,
+            "gtsm" => self.is_direct_only = true,
+            "backup" => self.is_backup = true,
+            "no-probe" => self.is_probed = false,
+            "source" => self.source = Some(address(value())?),
+            "next-hop" => self.next_hops.push(address(value())?),
+            "hold-time" => {
+                let seconds = time_in(value(), Duration::from_secs(1)).filter(|it| HOLD_TIMES.contains(it));
+                self.hold_s = Some(seconds.ok_or("hold-time takes 3 to 65535 seconds, such as 30s")?);
+            }
+            "bfd" => self.bfd = Some(self.bfd.unwrap_or_default()),
+            "bfd-interval" => {
+                let millis = time_in(value(), Duration::from_millis(1)).filter(|it| BFD_INTERVALS.contains(it));
+                self.bfd.get_or_insert_default().interval_ms = millis.ok_or("bfd-interval takes 50ms to 60s")?;
+            }
+            "bfd-multiplier" => {
+                let count = value().parse().ok().filter(|it| BFD_MULTIPLIERS.contains(it));
+                self.bfd.get_or_insert_default().multiplier = count.ok_or("bfd-multiplier takes 2 to 255")?;
+            }
+            "password" => {
+                let file = value().strip_prefix('@').filter(|file| !file.is_empty());
+                self.password = Some(file.ok_or("write the password into a file, and `password @FILE`")?.into());
+            }
+            "community" if self.communities.len() == MAX_COMMUNITIES => {
+                return Err(format!("there are more than {MAX_COMMUNITIES} communities"));
+            }
+            "community" => {
+                let community = Community::parse(value());
+                self.communities.push(community.ok_or("a community is such as 65000:1, 65000:1:2 or no-export")?);
+            }
+            _ => return Err(format!("there is no \"{option}\"; the options are {OPTIONS}")),
+        }
+        Ok(())
+    }
+
+    fn contradiction(&self) -> Option<&'static str> {
+        let is_v4 = self.router.ip().is_some_and(|ip| ip.is_ipv4());
+        let hops_v4 = self.next_hops.iter().filter(|hop| hop.is_ipv4()).count();
+        if self.is_distant && self.is_direct_only {
+            Some("multihop and gtsm exclude each other: one is for distant routers")
+        } else if self.is_distant && self.router.interface().is_some() {
+            Some("a link-local or unnumbered session cannot be multihop")
+        } else if self.source.is_some_and(|source| source.is_ipv4() != is_v4) {
+            Some("the source address must be of the same family as the router's")
+        } else {
+            (hops_v4.max(self.next_hops.len() - hops_v4) > 1).then_some("give one next-hop for each address family")
         }
     }
+}
+
+/// A whole number of units: a plain number, or a time such as `30s`.
+fn time_in<T: TryFrom<u128>>(text: &str, unit: Duration) -> Option<T> {
+    let with_unit = || {
+        let nanos = humantime::parse_duration(text).ok()?.as_nanos();
+        nanos.is_multiple_of(unit.as_nanos()).then(|| nanos / unit.as_nanos())
+    };
+    text.parse().ok().or_else(with_unit)?.try_into().ok()
 }
 
 impl FromStr for Neighbour {
     type Err = NeighbourError;
 
     fn from_str(text: &str) -> Result<Neighbour, NeighbourError> {
-        let fail = |message: String| Err(NeighbourError(message));
-        let mut words = text.split_whitespace();
-        let address = words.next().unwrap_or_default();
-        let Ok(address) = address.parse::<IpAddr>() else {
-            return fail(format!("it begins with the router's address, not \"{address}\""));
-        };
-        if address.is_unspecified() || address.is_multicast() {
-            return fail(format!("{address} is the address of no router"));
+        Neighbour::parse(text).map_err(NeighbourError)
+    }
+}
+
+impl Display for RouterAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            RouterAddress::Plain(ip) => ip.fmt(f),
+            RouterAddress::LinkLocal(ip, interface) => write!(f, "{ip}%{interface}"),
+            RouterAddress::Interface(interface) => write!(f, "interface {interface}"),
         }
-        let asn = match (words.next(), words.next().map(str::parse::<u32>)) {
-            (Some("as"), Some(Ok(asn))) if !matches!(asn, 0 | u32::MAX) => asn,
-            _ => return fail(format!("write \"{address} as NUMBER\", with the number of the router's network")),
-        };
-        let mut neighbour = Neighbour {
-            address,
-            asn,
-            password: None,
-            is_distant: false,
-            is_direct_only: false,
-            has_bfd: false,
-            is_backup: false,
-            communities: Vec::new(),
-        };
-        while let Some(word) = words.next() {
-            match word {
-                "multihop" => neighbour.is_distant = true,
-                "gtsm" => neighbour.is_direct_only = true,
-                "bfd" => neighbour.has_bfd = true,
-                "backup" => neighbour.is_backup = true,
-                "password" => {
-                    match words.next().and_then(|file| file.strip_prefix('@')).filter(|file| !file.is_empty()) {
-                        Some(file) => neighbour.password = Some(PathBuf::from(file)),
-                        None => return fail("write the password into a file, and `password @FILE`".to_owned()),
-                    }
-                }
-                "community" if neighbour.communities.len() == MAX_COMMUNITIES => {
-                    return fail(format!("there are more than {MAX_COMMUNITIES} communities"));
-                }
-                "community" => match words.next().and_then(Community::parse) {
-                    Some(community) => neighbour.communities.push(community),
-                    None => return fail("a community is such as 65000:1, 65000:1:2 or no-export".to_owned()),
-                },
-                _ => {
-                    let known = "password @FILE, multihop, gtsm, bfd, backup and community";
-                    return fail(format!("there is no \"{word}\"; the words are {known}"));
-                }
-            }
-        }
-        if neighbour.is_distant && neighbour.is_direct_only {
-            return fail("multihop and gtsm exclude each other: one is for distant routers".to_owned());
-        }
-        Ok(neighbour)
     }
 }
 
 impl Display for Neighbour {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} as {}", self.address, self.asn)?;
-        if let Some(file) = &self.password {
-            write!(f, " password @{}", file.display())?;
-        }
-        let words = [
+        write!(f, "{} as {}", self.router, self.asn)?;
+        self.password.iter().try_for_each(|file| write!(f, " password @{}", file.display()))?;
+        let switches = [
             ("multihop", self.is_distant),
             ("gtsm", self.is_direct_only),
-            ("bfd", self.has_bfd),
+            ("bfd", self.bfd.is_some()),
             ("backup", self.is_backup),
+            ("no-probe", !self.is_probed),
         ];
-        for (word, _) in words.into_iter().filter(|(_, is_set)| *is_set) {
-            write!(f, " {word}")?;
+        switches.iter().filter(|(_, is_set)| *is_set).try_for_each(|(word, _)| write!(f, " {word}"))?;
+        self.source.iter().try_for_each(|source| write!(f, " source {source}"))?;
+        self.next_hops.iter().try_for_each(|hop| write!(f, " next-hop {hop}"))?;
+        self.hold_s.iter().try_for_each(|seconds| write!(f, " hold-time {seconds}s"))?;
+        if let Some(BfdTimers { interval_ms, multiplier }) = self.bfd.filter(|timers| *timers != BfdTimers::default()) {
+            write!(f, " bfd-interval {interval_ms}ms bfd-multiplier {multiplier}")?;
         }
         self.communities.iter().try_for_each(|community| write!(f, " community {community}"))
     }
@@ -164,6 +267,8 @@ mod tests {
     fn neighbours_are_written_as_they_are_read() {
         for text in [
             "198.51.100.1 as 65000",
+            "fe80::1%eth0 as 65000 bfd no-probe hold-time 30s bfd-interval 50ms bfd-multiplier 5",
+            "interface eth0.7 as 65000 source fe80::2 next-hop 192.0.2.1 next-hop 2001:db8::1",
             "2001:db8::1 as 4200000000 password @bgp.key gtsm bfd",
             "198.51.100.1 as 65000 multihop backup community 65000:1 community no-export community 65000:1:4200000000",
         ] {
@@ -184,6 +289,16 @@ mod tests {
             ("198.51.100.1 as 65000 community 70000:1", "a community is"),
             ("198.51.100.1 as 65000 bdf", "there is no \"bdf\""),
             ("198.51.100.1 as 65000 multihop gtsm", "exclude each other"),
+            ("interface eth0 as 65000 multihop", "cannot be multihop"),
+            ("interface", "not the name of an interface"),
+            ("2001:db8::1%eth0 as 65000", "not link-local"),
+            ("198.51.100.1 as 65000 source 2001:db8::1", "same family"),
+            ("198.51.100.1 as 65000 source", "takes an address"),
+            ("198.51.100.1 as 65000 next-hop 192.0.2.1 next-hop 192.0.2.2", "one next-hop"),
+            ("198.51.100.1 as 65000 hold-time 2", "3 to 65535"),
+            ("198.51.100.1 as 65000 hold-time 3500ms", "3 to 65535"),
+            ("198.51.100.1 as 65000 bfd-interval 1ms", "50ms to 60s"),
+            ("198.51.100.1 as 65000 bfd-multiplier 1", "2 to 255"),
         ] {
             let error = text.parse::<Neighbour>().expect_err(text).to_string();
             assert!(error.contains(reason), "{text}: {error}");

@@ -26,6 +26,8 @@ impl Notification {
     pub(super) const SILENCE: Notification = Notification::of(4, 0);
     pub(super) const OUT_OF_ORDER: Notification = Notification::of(5, 0);
     pub(super) const SHUTDOWN: Notification = Notification::of(6, 2);
+    pub(super) const DECONFIGURED: Notification = Notification::of(6, 3);
+    pub(super) const RECONFIGURED: Notification = Notification::of(6, 6);
     pub(super) const PATH_DOWN: Notification = Notification::of(6, 10);
 
     const fn of(code: u8, subcode: u8) -> Notification {
@@ -54,7 +56,7 @@ impl Display for Notification {
             (2, 2) => "the AS number is not the expected one; compare `as` on both sides",
             (2, 3) => "the router id is not valid, or another neighbour has it",
             (2, 4 | 7) => "an option is not supported",
-            (2, 6) => "the hold time is not acceptable",
+            (2, 6) => "the hold time is not acceptable; set the neighbour's hold-time to the router's minimum",
             (2, _) => "the greeting was not accepted",
             (3, _) => "an announcement was not accepted",
             (4, _) => "nothing was heard for the hold time",

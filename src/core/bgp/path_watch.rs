@@ -1,10 +1,7 @@
-//! Notices within a second that a router is gone, and lets it notice the same of this node: BFD in asynchronous mode (RFC 5880).
+//! One side of a BFD session in asynchronous mode (RFC 5880). It detects a dead router, and lets the router detect a dead node.
 
-/// The time between two packets while both sides hear each other. A side is gone after [`MULTIPLIER`] missing ones.
-const INTERVAL_US: u32 = 200_000;
-/// The least time between packets otherwise (RFC 5880 §6.8.3).
+/// The least time between packets while the session is not up (RFC 5880 §6.8.3).
 const SLOW_US: u32 = 1_000_000;
-const MULTIPLIER: u8 = 3;
 const LENGTH: usize = 24;
 /// Parts of the interval, in percent: packets of many nodes shall not come together (RFC 5880 §6.8.7).
 const JITTER: [u64; 5] = [97, 81, 90, 76, 86];
@@ -26,12 +23,27 @@ mod flag {
     pub(super) const MULTIPOINT: u8 = 0x01;
 }
 
+/// The timers of this side.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct BfdTimers {
+    /// The time between packets, in both directions.
+    pub interval_ms: u32,
+    /// The router declares the session down after this many intervals without a packet.
+    pub multiplier: u8,
+}
+
+impl Default for BfdTimers {
+    fn default() -> BfdTimers {
+        BfdTimers { interval_ms: 200, multiplier: 3 }
+    }
+}
+
 /// A change of the path.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum PathEvent {
     /// Both sides hear each other.
     Up,
-    /// They did, and do not any more.
+    /// The path has failed. An administrative shutdown is no failure (RFC 5882 §4.2).
     Down,
 }
 
@@ -41,6 +53,11 @@ pub struct PathWatch {
     own_id: u32,
     other_id: u32,
     state: State,
+    timers: BfdTimers,
+    /// The interval that the router has confirmed. It still counts during a poll sequence (RFC 5880 §6.8.3).
+    confirmed_us: u32,
+    /// Whether the router's last packet had the state AdminDown.
+    is_shut_down: bool,
     /// How the other side sends and wants to be sent, in microseconds.
     other_sends_us: u32,
     other_wants_us: u32,
@@ -48,20 +65,23 @@ pub struct PathWatch {
     heard_ms: u64,
     next_ms: u64,
     sent: usize,
-    /// Whether the other side has to confirm the faster pace.
+    /// Whether the router has to confirm new timers.
     is_polling: bool,
     diagnosis: u8,
 }
 
 impl PathWatch {
     /// A watch that begins now. Its number differs from those of this machine's other watches, and is not 0.
-    pub fn new(own_id: u32, now_ms: u64) -> PathWatch {
+    pub fn new(own_id: u32, timers: BfdTimers, now_ms: u64) -> PathWatch {
         PathWatch {
             own_id,
             other_id: 0,
             state: State::Down,
+            timers,
+            confirmed_us: timers.interval_ms * 1000,
+            is_shut_down: false,
             other_sends_us: 0,
-            other_wants_us: 0,
+            other_wants_us: 1,
             other_multiplier: 0,
             heard_ms: now_ms,
             next_ms: now_ms,
@@ -76,21 +96,39 @@ impl PathWatch {
         self.state == State::Up
     }
 
+    /// Whether an administrator has shut the session down on the router.
+    pub fn is_shut_down(&self) -> bool {
+        self.is_shut_down
+    }
+
+    /// Changes the timers, without ending the session.
+    pub fn set_timers(&mut self, timers: BfdTimers) {
+        if std::mem::replace(&mut self.timers, timers) != timers {
+            (self.is_polling, self.next_ms) = (self.is_up(), 0);
+        }
+    }
+
     /// Returns the packet that is due now, if any, and whether the path has just been lost.
     pub fn tick(&mut self, now_ms: u64) -> (Option<[u8; LENGTH]>, Option<PathEvent>) {
         let mut event = None;
-        let patience_us = u64::from(self.other_multiplier) * u64::from(INTERVAL_US.max(self.other_sends_us));
+        if !self.is_polling {
+            self.confirmed_us = self.interval_us();
+        }
+        let expected_us = self.interval_us().max(self.confirmed_us).max(self.other_sends_us);
+        let patience_us = u64::from(self.other_multiplier) * u64::from(expected_us);
         if self.other_id != 0 && now_ms > self.heard_ms + patience_us / 1000 {
             event = (self.state == State::Up).then_some(PathEvent::Down);
             if self.state != State::Down {
                 (self.state, self.diagnosis) = (State::Down, 1);
             }
-            self.other_id = 0;
+            (self.other_id, self.other_wants_us) = (0, 1);
         }
-        if now_ms < self.next_ms {
+        // A router that requires an interval of 0 wants no periodic packets (RFC 5880 §6.8.7).
+        if now_ms < self.next_ms || self.other_wants_us == 0 {
             return (None, event);
         }
-        let interval_ms = u64::from(self.own_pace_us().max(self.other_wants_us)) / 1000;
+        let own_us = if self.is_up() { self.interval_us().min(self.confirmed_us) } else { self.own_pace_us() };
+        let interval_ms = u64::from(own_us.max(self.other_wants_us)) / 1000;
         self.next_ms = now_ms + interval_ms * JITTER[self.sent % JITTER.len()] / 100;
         self.sent += 1;
         (Some(self.packet(if self.is_polling { flag::POLL } else { 0 })), event)
@@ -104,7 +142,7 @@ impl PathWatch {
         let (flags, other_id, own_id) = (head[1] & 0x3f, word(4), word(8));
         let state = [State::AdminDown, State::Down, State::Init, State::Up][usize::from(head[1] >> 6)];
         let is_broken = head[0] >> 5 != 1
-            || usize::from(head[3]) < LENGTH
+            || !(LENGTH..=packet.len()).contains(&head[3].into())
             || head[2] == 0
             || flags & (flag::MULTIPOINT | flag::HAS_PASSWORD) != 0
             || other_id == 0;
@@ -113,7 +151,11 @@ impl PathWatch {
             return nothing;
         }
         (self.other_id, self.other_multiplier, self.heard_ms) = (other_id, head[2], now_ms);
+        if word(16) < self.other_wants_us {
+            self.next_ms = now_ms;
+        }
         (self.other_sends_us, self.other_wants_us) = (word(12), word(16));
+        self.is_shut_down = state == State::AdminDown;
         if flags & flag::FINAL != 0 {
             self.is_polling = false;
         }
@@ -135,7 +177,7 @@ impl PathWatch {
             }
             (true, false) => {
                 self.diagnosis = 3;
-                Some(PathEvent::Down)
+                (!self.is_shut_down).then_some(PathEvent::Down)
             }
             _ => None,
         };
@@ -148,8 +190,12 @@ impl PathWatch {
         self.packet(0)
     }
 
+    fn interval_us(&self) -> u32 {
+        self.timers.interval_ms * 1000
+    }
+
     fn own_pace_us(&self) -> u32 {
-        if self.is_up() { INTERVAL_US } else { SLOW_US }
+        if self.is_up() { self.interval_us() } else { self.interval_us().max(SLOW_US) }
     }
 
     fn packet(&self, flags: u8) -> [u8; LENGTH] {
@@ -157,10 +203,10 @@ impl PathWatch {
         packet[..4].copy_from_slice(&[
             1 << 5 | self.diagnosis,
             (self.state as u8) << 6 | flags,
-            MULTIPLIER,
+            self.timers.multiplier,
             LENGTH as u8,
         ]);
-        for (at, word) in [(4, self.own_id), (8, self.other_id), (12, self.own_pace_us()), (16, INTERVAL_US)] {
+        for (at, word) in [(4, self.own_id), (8, self.other_id), (12, self.own_pace_us()), (16, self.interval_us())] {
             packet[at..at + 4].copy_from_slice(&word.to_be_bytes());
         }
         packet
@@ -170,6 +216,10 @@ impl PathWatch {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn pair() -> [PathWatch; 2] {
+        [1, 2].map(|id| PathWatch::new(id, BfdTimers::default(), 0))
+    }
 
     /// Two sides, whose packets are lost while `is_cut`. Returns what each has noticed, with the times.
     fn run(sides: &mut [PathWatch; 2], times: std::ops::Range<u64>, is_cut: bool) -> Vec<(usize, PathEvent, u64)> {
@@ -191,7 +241,7 @@ mod tests {
 
     #[test]
     fn both_sides_notice_a_cut_within_a_second_and_find_each_other_again() {
-        let mut sides = [PathWatch::new(1, 0), PathWatch::new(2, 0)];
+        let mut sides = pair();
         let found = run(&mut sides, 0..5000, false);
         assert!(found.len() == 2 && found.iter().all(|(_, event, _)| *event == PathEvent::Up), "{found:?}");
         let lost = run(&mut sides, 5000..7000, true);
@@ -204,8 +254,30 @@ mod tests {
     }
 
     #[test]
+    fn an_administrative_shutdown_is_no_failure_of_the_path() {
+        let mut sides = pair();
+        run(&mut sides, 0..5000, false);
+        let last = sides[1].end();
+        assert_eq!(sides[0].receive(&last, 5000).1, None);
+        assert!(!sides[0].is_up() && sides[0].is_shut_down());
+        assert_eq!(run(&mut sides, 5000..9000, true), []);
+    }
+
+    #[test]
+    fn new_timers_apply_without_a_failure() {
+        let (mut sides, mut now_ms) = (pair(), 5000);
+        run(&mut sides, 0..now_ms, false);
+        for interval_ms in [3000, 50] {
+            sides.iter_mut().for_each(|side| side.set_timers(BfdTimers { interval_ms, multiplier: 3 }));
+            assert_eq!(run(&mut sides, now_ms..now_ms + 20_000, false), []);
+            now_ms += 20_000;
+        }
+        assert_eq!(run(&mut sides, now_ms..now_ms + 160, true).len(), 2);
+    }
+
+    #[test]
     fn packets_that_are_damaged_or_for_somebody_else_change_nothing() {
-        let mut sides = [PathWatch::new(1, 0), PathWatch::new(2, 0)];
+        let mut sides = pair();
         run(&mut sides, 0..5000, false);
         let [own, other] = &mut sides;
         let good = other.packet(0);

@@ -1,199 +1,235 @@
-//! When a node stops announcing the service addresses, and when it begins again.
+//! Decides when a node withdraws one route, and when it announces it again.
 //!
-//! A node that is not well, or that a person has drained, is withdrawn only as long as another one promises again and again to
-//! stay. Whoever promised announces for ten seconds more, whatever happens to it. So two nodes cannot rely on each other, and
-//! the last one stays. Losing sight of the others is no reason to withdraw, and ends every withdrawal.
+//! An unfit node stays withdrawn only while another node keeps promising to announce the addresses. A promise binds for ten
+//! seconds, whatever happens. So two nodes never rely on each other, and the last one stays. A drain needs a promise only to
+//! begin: once the route is withdrawn, it stays so.
 
+use super::route_check::{Reached, RouteCheck};
 use crate::service_address::Fitness;
 
-/// For how long a node stays that has promised to.
+/// For how long a promise binds.
 pub const PROMISE_MS: u64 = 10_000;
-/// For how long another node relies on that, from the moment when it asked. The rest is for clocks, and for routers.
-const COVER_MS: u64 = 3000;
-/// How often it asks.
-const ASK_EVERY_MS: u64 = 1000;
-/// How long routers may take to find other paths, before this one ends.
+/// For how long another node relies on it, from the moment of its request. The rest is for routers to converge.
+pub const COVER_MS: u64 = 3000;
+/// How long a node that starts unfit waits for a promise before it announces the route.
+pub const START_MS: u64 = 4000;
+/// How long routers get to choose other paths before the withdrawal.
 const LEAVING_MS: u64 = 1000;
-/// How long a node must have been well until it announces again after a failure. It doubles with each one.
+/// How long a node must be fit before it announces the route again. It doubles with each failure.
 const SETTLED_MS: u64 = 10_000;
 const MOST_DOUBLINGS: u32 = 5;
-/// A node that did not run for this long may have lost its routers, and promises nothing until it has looked for as long again.
+/// A node that did not run for this long may have lost its sessions, and promises nothing for as long again.
 const PAUSE_MS: u64 = 1000;
 /// How long failures are remembered.
 const FORGET_MS: u64 = 3_600_000;
 
-/// What the node tells its routers.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+/// The state of a route at the routers.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Standing {
-    /// It announces the addresses.
-    #[default]
+    /// It is announced.
     Announced,
-    /// It still announces them, and asks routers to choose other paths.
+    /// It is announced with the lowest preference (RFC 8326).
     Leaving,
-    /// It announces nothing.
+    /// It is withdrawn.
     Withdrawn,
 }
 
-/// One node. Times are in milliseconds from any beginning, and never go back.
+/// The reason why a node announces a route that it wants to withdraw.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Obstacle {
+    Promised,
+    LastNode,
+    NoOtherRoute,
+}
+
+/// The inputs of the decision.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct RouteFacts {
+    pub(super) fitness: Fitness,
+    /// Whether the node withdraws without a promise.
+    pub(super) is_forced: bool,
+    /// The number of drain commands.
+    pub(super) drains: u32,
+    /// Whether probes can be sent, and the self-check passes at any address of the route.
+    pub(super) is_probed: bool,
+    /// Whether a session carries the route.
+    pub(super) is_sent: bool,
+}
+
+/// One route of one node. Times are in milliseconds, and never go back.
 #[derive(Clone, Debug)]
-pub struct Presence {
-    fitness: Fitness,
-    /// Whether a router knows the addresses from this node.
-    is_heard: bool,
+pub(super) struct Presence {
+    facts: RouteFacts,
     standing: Standing,
     since_ms: u64,
-    /// Until then the node stays because it has promised to.
+    /// Whether a drain or a stop has taken effect.
+    is_final: bool,
+    /// The end of this node's promises.
     promised_until_ms: u64,
-    /// Until then another node certainly stays.
+    /// The end of the time in which another node certainly announces the addresses.
     covered_until_ms: u64,
-    next_question_ms: u64,
-    /// When the node looked at its condition for the last time, and since when it has done so without a pause.
-    looked_ms: u64,
+    check: RouteCheck,
+    /// The last update, and the first one since a pause.
+    updated_ms: u64,
     awake_since_ms: u64,
-    well_since_ms: u64,
+    /// The end of the hold-down after a failure.
+    settled_ms: u64,
     failures: u32,
     failed_ms: u64,
 }
 
 impl Presence {
-    /// A node that announces from the beginning.
-    pub fn new(now_ms: u64) -> Presence {
+    /// A new route. It is announced at once only if the node is fit, or has no member to ask.
+    pub(super) fn new(facts: RouteFacts, has_members: bool, now_ms: u64) -> Presence {
         Presence {
-            fitness: Fitness::Fit,
-            is_heard: false,
-            standing: Standing::Announced,
+            facts,
+            standing: if facts.fitness == Fitness::Fit { Standing::Announced } else { Standing::Withdrawn },
             since_ms: now_ms,
+            is_final: false,
             promised_until_ms: 0,
-            covered_until_ms: 0,
-            next_question_ms: now_ms,
-            looked_ms: now_ms,
+            covered_until_ms: if has_members && facts.fitness != Fitness::Fit { now_ms + START_MS } else { 0 },
+            check: RouteCheck::default(),
+            updated_ms: now_ms,
             awake_since_ms: now_ms,
-            well_since_ms: 0,
+            settled_ms: 0,
             failures: 0,
             failed_ms: 0,
         }
     }
 
-    /// What the node tells its routers now.
-    pub fn standing(&self) -> Standing {
+    pub(super) fn standing(&self) -> Standing {
         self.standing
     }
 
-    /// Since when.
-    pub fn since_ms(&self) -> u64 {
-        self.since_ms
-    }
-
-    /// Follows the node's condition and the time. Returns whether the other nodes are to be asked if one of them stays.
-    pub fn look(&mut self, fitness: Fitness, is_heard: bool, now_ms: u64) -> bool {
-        if fitness != self.fitness {
-            if fitness == Fitness::Unfit {
-                let is_first = now_ms >= self.failed_ms + FORGET_MS;
-                (self.failures, self.failed_ms) = (if is_first { 1 } else { self.failures + 1 }, now_ms);
-            }
-            let doublings = self.failures.saturating_sub(1).min(MOST_DOUBLINGS);
-            let pause_ms = if self.fitness == Fitness::Unfit { SETTLED_MS << doublings } else { 0 };
-            (self.fitness, self.next_question_ms, self.well_since_ms) = (fitness, now_ms, now_ms + pause_ms);
-        }
-        if now_ms > self.looked_ms + PAUSE_MS {
-            self.awake_since_ms = now_ms;
-        }
-        (self.is_heard, self.looked_ms) = (is_heard, now_ms);
-        let (is_covered, may_go) = (now_ms < self.covered_until_ms, !self.is_bound(now_ms));
+    /// Follows the facts and the time. If a healthy member is an alternative to the last promise, it gets time to step in.
+    pub(super) fn update(&mut self, facts: RouteFacts, has_alternative: bool, now_ms: u64) {
+        self.follow(facts, now_ms);
+        let is_leaving_for_good = matches!(facts.fitness, Fitness::Drained | Fitness::Stopping);
+        let is_gone = match self.standing {
+            Standing::Withdrawn => !self.is_verifying(),
+            // A session needs a moment to send a route.
+            _ => !facts.is_sent && now_ms >= self.since_ms + LEAVING_MS,
+        };
+        self.is_final = is_leaving_for_good && (self.is_final || is_gone);
+        let waits = has_alternative && self.standing == Standing::Withdrawn && facts.fitness != Fitness::Fit;
+        let is_covered = facts.is_forced || now_ms < self.covered_until_ms + if waits { COVER_MS } else { 0 };
         let next = match self.standing {
+            _ if self.is_final => Standing::Withdrawn,
             _ if self.wants_to_stay(now_ms) || !is_covered => Standing::Announced,
-            Standing::Announced if may_go => Standing::Leaving,
-            Standing::Leaving if now_ms >= self.since_ms + LEAVING_MS => Standing::Withdrawn,
+            Standing::Announced if !self.is_bound(now_ms) => Standing::Leaving,
+            Standing::Leaving if now_ms >= self.since_ms + LEAVING_MS && !self.is_blocked(now_ms) => {
+                Standing::Withdrawn
+            }
+            Standing::Withdrawn if self.heeds_probes() && self.check.is_dark(now_ms) => Standing::Leaving,
             same => same,
         };
-        if next != self.standing {
-            (self.standing, self.since_ms) = (next, now_ms);
+        match (std::mem::replace(&mut self.standing, next), next) {
+            (before, after) if before == after => return,
+            (Standing::Withdrawn, Standing::Leaving) => self.check.fail(now_ms),
+            (_, Standing::Leaving) => self.check.begin(now_ms),
+            (_, Standing::Withdrawn) => self.check.withdraw(now_ms),
+            (_, Standing::Announced) => {}
         }
-        let asks = !self.wants_to_stay(now_ms) && may_go && now_ms >= self.next_question_ms;
-        if asks {
-            self.next_question_ms = now_ms + ASK_EVERY_MS;
-        }
-        asks
+        self.since_ms = now_ms;
     }
 
-    /// Whether the node has promised to stay, and cannot leave yet.
-    pub fn is_bound(&self, now_ms: u64) -> bool {
+    fn follow(&mut self, facts: RouteFacts, now_ms: u64) {
+        let before = std::mem::replace(&mut self.facts, facts);
+        match (before.fitness, facts.fitness) {
+            (Fitness::Fit, Fitness::Unfit) => {
+                let earlier = if now_ms >= self.failed_ms + FORGET_MS { 0 } else { self.failures };
+                (self.failures, self.failed_ms) = (earlier + 1, now_ms);
+            }
+            (Fitness::Unfit, Fitness::Fit) if self.failures > 0 => {
+                self.settled_ms = now_ms + (SETTLED_MS << (self.failures - 1).min(MOST_DOUBLINGS));
+            }
+            (Fitness::Drained, Fitness::Fit) => self.settled_ms = 0,
+            // It needed no promise during the drain, and gets time to obtain one.
+            (Fitness::Drained, Fitness::Unfit) if self.is_final => self.cover(now_ms),
+            _ => {}
+        }
+        if before.drains != facts.drains {
+            self.check.retry();
+        }
+        if now_ms > std::mem::replace(&mut self.updated_ms, now_ms) + PAUSE_MS {
+            self.awake_since_ms = now_ms;
+            if self.standing == Standing::Withdrawn {
+                // It could not renew the promise in the meantime.
+                self.cover(now_ms);
+            }
+        }
+        if self.awake_since_ms == now_ms || self.is_final || !self.heeds_probes() {
+            self.check.resume(now_ms);
+        }
+    }
+
+    /// Whether the node has promised to stay.
+    pub(super) fn is_bound(&self, now_ms: u64) -> bool {
         now_ms < self.promised_until_ms
     }
 
-    /// Another node asks whether this one stays. A promise binds it.
-    pub fn promise(&mut self, now_ms: u64) -> bool {
-        let is_awake = now_ms <= self.looked_ms + PAUSE_MS && now_ms >= self.awake_since_ms + PAUSE_MS;
-        let stays = self.standing == Standing::Announced && self.is_heard && is_awake && self.wants_to_stay(now_ms);
-        if stays {
-            self.promised_until_ms = now_ms + PROMISE_MS;
-        }
-        stays
+    /// Whether the node needs another node's promise now.
+    pub(super) fn needs_promise(&self, now_ms: u64) -> bool {
+        let needs_none = self.wants_to_stay(now_ms) || self.is_final || self.facts.is_forced;
+        !needs_none && !self.is_bound(now_ms + COVER_MS)
     }
 
-    /// Another node has promised to stay, when this one asked at that moment.
-    pub fn promised(&mut self, asked_ms: u64) {
+    /// Whether the node can promise to stay.
+    pub(super) fn can_promise(&self, now_ms: u64) -> bool {
+        let is_awake = now_ms <= self.updated_ms + PAUSE_MS && now_ms >= self.awake_since_ms + PAUSE_MS;
+        self.standing == Standing::Announced && self.facts.is_sent && is_awake && self.wants_to_stay(now_ms)
+    }
+
+    pub(super) fn promise(&mut self, now_ms: u64) {
+        self.promised_until_ms = now_ms + PROMISE_MS;
+    }
+
+    /// Another node has promised to stay, in reply to a request at this time.
+    pub(super) fn cover(&mut self, asked_ms: u64) {
         self.covered_until_ms = self.covered_until_ms.max(asked_ms + COVER_MS);
     }
 
-    /// Whether the node is well, and has been so for long enough. One that never left needs no time for that.
+    /// Takes over the promises of a route whose addresses are in this one now.
+    pub(super) fn inherit(&mut self, other: &Presence) {
+        self.promised_until_ms = self.promised_until_ms.max(other.promised_until_ms);
+    }
+
+    /// Whether a probe of the route is due. It then counts as sent.
+    pub(super) fn takes_probe(&mut self, now_ms: u64) -> bool {
+        self.standing != Standing::Announced && !self.is_final && self.heeds_probes() && self.check.is_due(now_ms)
+    }
+
+    pub(super) fn note_probe(&mut self, reached: Reached, now_ms: u64) {
+        self.check.note(reached, now_ms);
+    }
+
+    /// Whether the route is withdrawn, but the probes have not confirmed another one yet.
+    pub(super) fn is_verifying(&self) -> bool {
+        self.standing == Standing::Withdrawn && !self.is_final && self.heeds_probes() && !self.check.is_settled()
+    }
+
+    /// Why the route is announced against the node's will.
+    pub(super) fn obstacle(&self, now_ms: u64) -> Option<Obstacle> {
+        match self.standing {
+            Standing::Announced if self.wants_to_stay(now_ms) => None,
+            Standing::Announced if self.is_bound(now_ms) => Some(Obstacle::Promised),
+            Standing::Announced => Some(Obstacle::LastNode),
+            Standing::Leaving if self.is_blocked(now_ms) => Some(Obstacle::NoOtherRoute),
+            Standing::Leaving | Standing::Withdrawn => None,
+        }
+    }
+
+    fn is_blocked(&self, now_ms: u64) -> bool {
+        self.heeds_probes() && self.check.blocks(now_ms)
+    }
+
+    /// A return helps no client if the node stops or does not answer.
+    fn heeds_probes(&self) -> bool {
+        self.facts.is_probed && !self.facts.is_forced && self.facts.fitness != Fitness::Stopping
+    }
+
+    /// Whether the node is fit, and past its hold-down. A node that never withdrew has none.
     fn wants_to_stay(&self, now_ms: u64) -> bool {
-        self.fitness == Fitness::Fit && (self.standing == Standing::Announced || now_ms >= self.well_since_ms)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_last_node_stays_and_a_promise_holds() {
-        let [mut a, mut b] = [Presence::new(0), Presence::new(0)];
-        for now_ms in [500, 1000] {
-            assert!(!b.look(Fitness::Fit, true, now_ms) && !a.look(Fitness::Fit, true, now_ms));
-        }
-        assert!(a.look(Fitness::Drained, true, 1200), "it asks at once");
-        assert!(b.promise(1210));
-        a.promised(1200);
-        a.look(Fitness::Drained, true, 1220);
-        assert_eq!(a.standing(), Standing::Leaving);
-        a.look(Fitness::Drained, true, 1220 + LEAVING_MS);
-        assert_eq!(a.standing(), Standing::Withdrawn);
-        // The other one fails. It neither leaves nor promises again, and the first one returns.
-        assert!(!b.look(Fitness::Unfit, true, 2300));
-        assert!(!b.promise(2400) && !a.promise(2400));
-        assert_eq!(b.standing(), Standing::Announced);
-        a.look(Fitness::Drained, true, 1200 + COVER_MS);
-        assert_eq!(a.standing(), Standing::Announced);
-        assert!(b.look(Fitness::Unfit, true, 1210 + PROMISE_MS), "now it may ask");
-    }
-
-    #[test]
-    fn a_node_that_hung_promises_nothing_before_it_knows_its_routers_again() {
-        let mut node = Presence::new(0);
-        node.look(Fitness::Fit, true, 1000);
-        assert!(node.promise(1100) && !node.promise(5000));
-        node.look(Fitness::Fit, true, 5010);
-        assert!(!node.promise(5020));
-        node.look(Fitness::Fit, true, 6010);
-        assert!(node.promise(6020));
-    }
-
-    #[test]
-    fn after_each_failure_a_node_waits_longer() {
-        let mut node = Presence::new(0);
-        let mut now_ms = 0;
-        for pause_ms in [10_000, 20_000, 40_000] {
-            node.look(Fitness::Unfit, true, now_ms);
-            let mut returned_ms = None;
-            let well_ms = now_ms + 5000;
-            while returned_ms.is_none() {
-                now_ms += 100;
-                node.promised(now_ms);
-                node.look(if now_ms < well_ms { Fitness::Unfit } else { Fitness::Fit }, true, now_ms);
-                returned_ms = (now_ms > well_ms && node.standing() == Standing::Announced).then_some(now_ms);
-            }
-            assert_eq!(returned_ms, Some(well_ms + pause_ms));
-        }
+        self.facts.fitness == Fitness::Fit && (self.standing == Standing::Announced || now_ms >= self.settled_ms)
     }
 }

@@ -1,41 +1,65 @@
 //! One side of a session with a router: the state machine of RFC 4271 §8 for a node that connects itself and only announces.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 
-use super::message::{self, Circumstances, Message, Open};
-use super::neighbour::Community;
+use ipnet::IpNet;
+
+use super::community::Community;
+use super::message::{self, Message, Open};
 use super::notification::Notification;
+use super::update::{self, Attributes, NextHops, Preference};
 
-/// A router forgets the routes if it has heard nothing for this long. The connection tells it of a dead process at once, and
-/// BFD of a dead machine.
-const HOLD_S: u16 = 9;
-/// How long the other side may take to answer, and to greet.
+/// The hold times that are offered by default, in seconds: the next one after each refusal.
+const HOLD_TIMES_S: [u16; 4] = [9, 30, 90, 180];
+/// How long a connection attempt may take. Later retransmissions of a SYN would be too far apart.
+const CONNECT_MS: u64 = 3500;
+/// How long the router may take to send its OPEN.
 const GREETING_MS: u64 = 10_000;
 /// The pause before the next attempt. It doubles with each failure.
 const PAUSE_MS: u64 = 1000;
-const MOST_DOUBLINGS: u32 = 5;
+/// The most doublings while the router is unreachable, and while it refuses the session.
+const DOUBLINGS_IF_DOWN: u32 = 1;
+const DOUBLINGS_IF_REFUSED: u32 = 3;
 /// A session that lasted this long was no failure.
 const STABLE_MS: u64 = 60_000;
 
-/// How much routers shall like a route.
+/// The settings that last as long as a session.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Preference {
-    /// Like any other.
-    Usual,
-    /// Only if there is no other one.
-    Backup,
-    /// It ends in a moment, and routers look for another one now.
-    Leaving,
+pub struct SessionSettings {
+    /// This node's AS number.
+    pub own_asn: u32,
+    /// Its BGP identifier.
+    pub router_id: u32,
+    /// The router's AS number.
+    pub neighbour_asn: u32,
+    /// The hold time in seconds, if the operator has chosen one.
+    pub hold_s: Option<u16>,
+    /// Whether the session runs over IPv6, and offers RFC 8950.
+    pub is_v6: bool,
 }
 
-/// A route to an address through this node.
+/// The routes for a router, with their attributes.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Advertisement {
+    /// The prefixes, each with whether it is about to be withdrawn.
+    pub prefixes: BTreeMap<IpNet, bool>,
+    /// Their next hops.
+    pub next_hops: NextHops,
+    /// Whether routers prefer other nodes.
+    pub is_backup: bool,
+    /// Their communities.
+    pub communities: Vec<Community>,
+}
+
+/// The reason why this node ends a session for good (RFC 4486).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Route {
-    /// This node's address for the router, of the same family as the announced one.
-    pub next_hop: IpAddr,
-    /// How much it is preferred.
-    pub preference: Preference,
+pub enum SessionEnd {
+    /// The node stops.
+    Shutdown,
+    /// The neighbour was removed from the configuration.
+    Removed,
+    /// A new session with other settings follows.
+    Reconfigured,
 }
 
 /// Something that happened to the session.
@@ -49,12 +73,14 @@ pub enum SessionEvent<'a> {
     Disconnected(String),
     /// The router has sent these bytes.
     Received(&'a [u8]),
-    /// The addresses to announce have changed.
-    Routes(BTreeMap<IpAddr, Route>),
-    /// The router is gone without a word.
+    /// The routes to announce.
+    Routes(Advertisement),
+    /// BFD has found the router.
+    PathUp,
+    /// BFD has lost the router.
     PathDown,
-    /// The node stops.
-    Stop,
+    /// The session ends for good.
+    End(SessionEnd),
 }
 
 /// Something to be done.
@@ -72,12 +98,12 @@ pub enum SessionEffect {
 #[derive(Clone, Debug)]
 pub struct Session {
     own: Open,
-    neighbour_asn: u32,
-    communities: Vec<Community>,
+    settings: SessionSettings,
     phase: Phase,
     received: Vec<u8>,
-    wanted: BTreeMap<IpAddr, Route>,
-    announced: BTreeMap<IpAddr, Route>,
+    wanted: Advertisement,
+    /// The last UPDATE for each prefix.
+    announced: BTreeMap<IpNet, Vec<u8>>,
     heard_ms: u64,
     next_sign_ms: u64,
     failures: u32,
@@ -103,16 +129,22 @@ enum Phase {
 
 impl Session {
     /// A session that begins at once.
-    pub fn new(own_asn: u32, router_id: u32, neighbour_asn: u32, communities: Vec<Community>, now_ms: u64) -> Session {
-        let own =
-            Open { asn: own_asn, hold_s: HOLD_S, router_id, takes_v4: true, takes_v6: true, has_long_numbers: true };
+    pub fn new(settings: SessionSettings, now_ms: u64) -> Session {
+        let own = Open {
+            asn: settings.own_asn,
+            hold_s: settings.hold_s.unwrap_or(HOLD_TIMES_S[0]),
+            router_id: settings.router_id,
+            takes_v4: true,
+            takes_v6: true,
+            has_long_numbers: true,
+            has_extended_next_hop: settings.is_v6,
+        };
         Session {
             own,
-            neighbour_asn,
-            communities,
+            settings,
             phase: Phase::Pausing(now_ms),
             received: Vec::new(),
-            wanted: BTreeMap::new(),
+            wanted: Advertisement::default(),
             announced: BTreeMap::new(),
             heard_ms: now_ms,
             next_sign_ms: now_ms,
@@ -130,30 +162,40 @@ impl Session {
                 self.phase = Phase::Greeting(now_ms + GREETING_MS);
                 effects.push(SessionEffect::Send(self.own.encode()));
             }
-            SessionEvent::Disconnected(reason) if self.is_connected() => self.fail(reason, now_ms, &mut effects),
+            SessionEvent::Disconnected(reason) if self.is_connected() => {
+                self.fail(reason, DOUBLINGS_IF_DOWN, now_ms, &mut effects);
+            }
             SessionEvent::Received(bytes) if self.is_connected() => {
                 self.received.extend(bytes);
                 self.read(now_ms, &mut effects);
             }
             SessionEvent::Connected | SessionEvent::Disconnected(_) | SessionEvent::Received(_) => {}
+            SessionEvent::Routes(routes) if routes == self.wanted => {}
             SessionEvent::Routes(routes) => {
                 self.wanted = routes;
                 self.announce(&mut effects);
             }
             SessionEvent::PathDown if matches!(self.phase, Phase::Established { .. }) => {
-                self.refuse(Notification::PATH_DOWN, "BFD hears nothing from it any more", now_ms, &mut effects);
+                self.refuse(Notification::PATH_DOWN, "BFD has detected a failure of the path", now_ms, &mut effects);
             }
-            SessionEvent::PathDown => {}
-            SessionEvent::Stop => {
-                if self.is_connected() {
-                    effects.push(SessionEffect::Send(message::notify(&Notification::SHUTDOWN)));
-                    effects.push(SessionEffect::Close);
-                }
-                (self.phase, self.problem) = (Phase::Stopped, Some("this node stops".to_owned()));
-                self.announced.clear();
-            }
+            SessionEvent::PathUp if matches!(self.phase, Phase::Pausing(_)) => self.phase = Phase::Pausing(now_ms),
+            SessionEvent::PathUp | SessionEvent::PathDown => {}
+            SessionEvent::End(end) => self.end(end, &mut effects),
         }
         effects
+    }
+
+    fn end(&mut self, end: SessionEnd, effects: &mut Vec<SessionEffect>) {
+        let (notification, reason) = match end {
+            SessionEnd::Shutdown => (Notification::SHUTDOWN, "this node stops"),
+            SessionEnd::Removed => (Notification::DECONFIGURED, "the neighbour was removed from the configuration"),
+            SessionEnd::Reconfigured => (Notification::RECONFIGURED, "the settings of the session have changed"),
+        };
+        if self.is_connected() {
+            effects.extend([SessionEffect::Send(message::notify(&notification)), SessionEffect::Close]);
+        }
+        (self.phase, self.problem) = (Phase::Stopped, Some(reason.to_owned()));
+        self.announced.clear();
     }
 
     /// When the session was established, if it is.
@@ -161,17 +203,49 @@ impl Session {
         if let Phase::Established { since_ms, .. } = self.phase { Some(since_ms) } else { None }
     }
 
-    /// The addresses that the router has been told.
-    pub fn announced(&self) -> impl Iterator<Item = IpAddr> {
+    /// The negotiated hold time in seconds, if the session is established.
+    pub fn hold_s(&self) -> Option<u16> {
+        if let Phase::Established { router, .. } = &self.phase {
+            Some(router.hold_s.min(self.own.hold_s))
+        } else {
+            None
+        }
+    }
+
+    /// The prefixes that the router has received.
+    pub fn announced(&self) -> impl Iterator<Item = IpNet> {
         self.announced.keys().copied()
     }
 
-    /// Why there is no session, or why an address is not announced in it.
-    pub fn problem(&self) -> Option<String> {
-        let Phase::Established { router, .. } = &self.phase else { return self.problem.clone() };
-        let left_out = self.wanted.keys().find(|address| !takes(router, **address))?;
-        let family = if left_out.is_ipv4() { "IPv4" } else { "IPv6" };
-        Some(format!("the router takes no {family} routes in this session, so {left_out} is not announced to it"))
+    /// Why there is no session.
+    pub fn problem(&self) -> Option<&str> {
+        self.problem.as_deref()
+    }
+
+    /// The prefixes that the established session cannot carry, each with the reason.
+    pub fn left_out(&self) -> Vec<(IpNet, String)> {
+        let Phase::Established { router, .. } = &self.phase else { return Vec::new() };
+        let explain = |prefix: IpNet| {
+            let family = if prefix.addr().is_ipv4() { "IPv4" } else { "IPv6" };
+            let reason = match takes(router, prefix) {
+                false => format!("the router takes no {family} routes in this session"),
+                true if prefix.addr().is_ipv4() => {
+                    "this machine has no IPv4 next hop, and the router has not enabled extended next hops (RFC 8950)"
+                        .to_owned()
+                }
+                true => {
+                    "this machine has no IPv6 next hop; give it an address, or set the neighbour's next-hop".to_owned()
+                }
+            };
+            (prefix, format!("{prefix} is not announced to it, because {reason}"))
+        };
+        self.wanted
+            .prefixes
+            .keys()
+            .copied()
+            .filter(|prefix| !self.announced.contains_key(prefix))
+            .map(explain)
+            .collect()
     }
 
     fn is_connected(&self) -> bool {
@@ -181,18 +255,18 @@ impl Session {
     fn look_at_time(&mut self, now_ms: u64, effects: &mut Vec<SessionEffect>) {
         match &self.phase {
             Phase::Pausing(until_ms) if now_ms >= *until_ms => {
-                self.phase = Phase::Connecting(now_ms + GREETING_MS);
+                self.phase = Phase::Connecting(now_ms + CONNECT_MS);
                 effects.push(SessionEffect::Connect);
             }
             Phase::Connecting(until_ms) if now_ms >= *until_ms => {
                 let reason = "it does not answer: it may want another password, or a firewall is in between";
-                self.fail(reason.to_owned(), now_ms, effects);
+                self.fail(reason.to_owned(), 0, now_ms, effects);
             }
             Phase::Greeting(until_ms) if now_ms >= *until_ms => {
                 self.refuse(Notification::SILENCE, "it does not greet", now_ms, effects);
             }
             Phase::Agreeing(router) | Phase::Established { router, .. } => {
-                let hold_ms = hold_ms(router);
+                let hold_ms = self.hold_ms(router);
                 if hold_ms == 0 {
                     return;
                 }
@@ -229,12 +303,19 @@ impl Session {
 
     fn take(&mut self, message: Message, now_ms: u64, effects: &mut Vec<SessionEffect>) {
         match (message, &self.phase) {
-            (Message::Notification(reason), _) => self.fail(format!("the router refuses: {reason}"), now_ms, effects),
+            (Message::Notification(reason), _) => {
+                if reason == Notification::BAD_HOLD_TIME && self.settings.hold_s.is_none() {
+                    let longer = HOLD_TIMES_S.into_iter().find(|hold_s| *hold_s > self.own.hold_s);
+                    self.failures = if longer.is_some() { 0 } else { self.failures };
+                    self.own.hold_s = longer.unwrap_or(self.own.hold_s);
+                }
+                self.fail(format!("the router refuses: {reason}"), DOUBLINGS_IF_REFUSED, now_ms, effects);
+            }
             (Message::Open(router), Phase::Greeting(_)) => {
                 if let Some((reason, text)) = self.objection(&router) {
                     return self.refuse(reason, &text, now_ms, effects);
                 }
-                self.next_sign_ms = now_ms + hold_ms(&router) / 3;
+                self.next_sign_ms = now_ms + self.hold_ms(&router) / 3;
                 self.phase = Phase::Agreeing(router);
                 effects.push(SessionEffect::Send(message::keep_alive()));
             }
@@ -254,7 +335,7 @@ impl Session {
 
     /// Why there can be no session with a router that greets so.
     fn objection(&self, router: &Open) -> Option<(Notification, String)> {
-        let (own, expected) = (self.own.asn, self.neighbour_asn);
+        let (own, expected) = (self.own.asn, self.settings.neighbour_asn);
         if router.asn != expected {
             let text = format!("it is in AS {}, and not in {expected} as bgp.neighbours says", router.asn);
             return Some((Notification::BAD_AS, text));
@@ -263,39 +344,54 @@ impl Session {
             return Some((Notification::BAD_HOLD_TIME, "its hold time is below 3 s".to_owned()));
         }
         let is_taken = own == expected && router.router_id == self.own.router_id;
-        (router.router_id == 0 || is_taken)
-            .then(|| (Notification::BAD_ROUTER_ID, "it has no router id, or the one of this node".to_owned()))
+        (router.router_id == 0 || is_taken).then(|| {
+            (Notification::BAD_ROUTER_ID, "it has no router id, or that of this node; see bgp.router-id".to_owned())
+        })
     }
 
     /// Tells the router what it does not know yet.
     fn announce(&mut self, effects: &mut Vec<SessionEffect>) {
         let Phase::Established { router, .. } = &self.phase else { return };
-        let with = Circumstances {
-            own_asn: self.own.asn,
-            is_internal: self.own.asn == self.neighbour_asn,
-            has_long_numbers: router.has_long_numbers,
-            communities: &self.communities,
+        let message = |(&prefix, &is_leaving): (&IpNet, &bool)| {
+            let with = Attributes {
+                own_asn: self.own.asn,
+                is_internal: self.own.asn == self.settings.neighbour_asn,
+                has_long_numbers: router.has_long_numbers,
+                has_extended_next_hop: router.has_extended_next_hop && self.own.has_extended_next_hop,
+                next_hops: self.wanted.next_hops,
+                preference: match (is_leaving, self.wanted.is_backup) {
+                    (true, _) => Preference::Leaving,
+                    (false, true) => Preference::Backup,
+                    (false, false) => Preference::Usual,
+                },
+                communities: &self.wanted.communities,
+            };
+            Some((prefix, update::announce(prefix, with).filter(|_| takes(router, prefix))?))
         };
-        for (address, route) in self.wanted.iter().filter(|(address, _)| takes(router, **address)) {
-            if self.announced.get(address) != Some(route) {
-                effects.push(SessionEffect::Send(message::announce(*address, route.next_hop, route.preference, with)));
-                self.announced.insert(*address, *route);
-            }
-        }
-        let gone = self.announced.extract_if(.., |address, _| !self.wanted.contains_key(address));
-        effects.extend(gone.map(|(address, _)| SessionEffect::Send(message::withdraw(address))));
+        let messages: BTreeMap<IpNet, Vec<u8>> = self.wanted.prefixes.iter().filter_map(message).collect();
+        // A covering prefix is announced before the routes that it replaces are withdrawn.
+        let changed = messages.iter().filter(|(prefix, message)| self.announced.get(prefix) != Some(message));
+        effects.extend(changed.map(|(_, message)| SessionEffect::Send(message.clone())));
+        let gone = self.announced.keys().filter(|prefix| !messages.contains_key(prefix));
+        effects.extend(gone.map(|prefix| SessionEffect::Send(update::withdraw(*prefix))));
+        self.announced = messages;
+    }
+
+    /// The time without a message after which the session ends. 0 for never.
+    fn hold_ms(&self, router: &Open) -> u64 {
+        u64::from(router.hold_s.min(self.own.hold_s)) * 1000
     }
 
     /// Ends the session, and tells the router why.
     fn refuse(&mut self, reason: Notification, text: &str, now_ms: u64, effects: &mut Vec<SessionEffect>) {
         effects.push(SessionEffect::Send(message::notify(&reason)));
-        self.fail(text.to_owned(), now_ms, effects);
+        self.fail(text.to_owned(), DOUBLINGS_IF_REFUSED, now_ms, effects);
     }
 
-    fn fail(&mut self, reason: String, now_ms: u64, effects: &mut Vec<SessionEffect>) {
+    fn fail(&mut self, reason: String, doublings: u32, now_ms: u64, effects: &mut Vec<SessionEffect>) {
         let was_stable = self.since_ms().is_some_and(|since_ms| now_ms >= since_ms + STABLE_MS);
-        self.failures = if was_stable { 0 } else { self.failures + 1 };
-        let pause_ms = PAUSE_MS << self.failures.saturating_sub(1).min(MOST_DOUBLINGS);
+        self.failures = if was_stable { 0 } else { self.failures.saturating_add(1) };
+        let pause_ms = PAUSE_MS << self.failures.saturating_sub(1).min(doublings);
         self.phase = Phase::Pausing(now_ms + pause_ms);
         self.problem = Some(reason);
         self.received.clear();
@@ -304,94 +400,9 @@ impl Session {
     }
 }
 
-/// The time without a message after which the session ends. 0 for never.
-fn hold_ms(router: &Open) -> u64 {
-    u64::from(router.hold_s.min(HOLD_S)) * 1000
-}
-
-fn takes(router: &Open, address: IpAddr) -> bool {
-    if address.is_ipv4() { router.takes_v4 } else { router.takes_v6 }
+fn takes(router: &Open, prefix: IpNet) -> bool {
+    if prefix.addr().is_ipv4() { router.takes_v4 } else { router.takes_v6 }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const ROUTER: Open =
-        Open { asn: 65000, hold_s: 90, router_id: 7, takes_v4: true, takes_v6: false, has_long_numbers: true };
-
-    fn connected() -> Session {
-        let mut session = Session::new(65010, 1, 65000, Vec::new(), 0);
-        assert_eq!(session.handle(SessionEvent::Tick, 0), [SessionEffect::Connect]);
-        assert!(matches!(session.handle(SessionEvent::Connected, 1)[..], [SessionEffect::Send(_)]));
-        session
-    }
-
-    fn established() -> Session {
-        let mut session = connected();
-        let greeting = [ROUTER.encode(), message::keep_alive()].concat();
-        // The bytes arrive one by one.
-        for byte in greeting {
-            session.handle(SessionEvent::Received(&[byte]), 2);
-        }
-        assert_eq!(session.since_ms(), Some(2));
-        session
-    }
-
-    fn routes(preference: Preference) -> BTreeMap<IpAddr, Route> {
-        [([192, 0, 2, 53].into(), Route { next_hop: [10, 0, 0, 1].into(), preference })].into()
-    }
-
-    #[test]
-    fn a_router_is_told_what_changes_and_all_of_it_if_it_asks() {
-        let mut session = established();
-        assert_eq!(session.handle(SessionEvent::Routes(routes(Preference::Usual)), 3).len(), 1);
-        assert_eq!(session.handle(SessionEvent::Routes(routes(Preference::Usual)), 4), []);
-        assert_eq!(session.handle(SessionEvent::Routes(routes(Preference::Leaving)), 5).len(), 1);
-        let refresh = [&[0xff; 16][..], &[0, 23, 5, 0, 1, 0, 1]].concat();
-        assert_eq!(session.handle(SessionEvent::Received(&refresh), 6).len(), 1);
-        let gone = session.handle(SessionEvent::Routes(BTreeMap::new()), 7);
-        assert_eq!(gone, [SessionEffect::Send(message::withdraw([192, 0, 2, 53].into()))]);
-        let v6 = [([1_u16; 8].into(), Route { next_hop: [2_u16; 8].into(), preference: Preference::Usual })];
-        assert_eq!(session.handle(SessionEvent::Routes(v6.into()), 8), []);
-        assert!(session.problem().is_some_and(|problem| problem.contains("no IPv6 routes")));
-    }
-
-    #[test]
-    fn whatever_goes_wrong_is_named_and_tried_again_later_each_time() {
-        let other = Open { asn: 64999, ..ROUTER };
-        let refusal = [&[0xff; 16][..], &[0, 26, 3, 6, 2, 4], b"done"].concat();
-        for (bytes, reason) in [
-            (other.encode(), "it is in AS 64999, and not in 65000"),
-            (Open { hold_s: 2, ..ROUTER }.encode(), "below 3 s"),
-            (Open { router_id: 0, ..ROUTER }.encode(), "no router id"),
-            (refusal, "the router refuses: an administrator has switched the session off (code 6/2): \"done\""),
-            (message::keep_alive(), "wrong moment"),
-            (b"HTTP/1.1 400 Bad Request\r\n".to_vec(), "does not understand"),
-        ] {
-            let mut session = connected();
-            let effects = session.handle(SessionEvent::Received(&bytes), 5);
-            assert_eq!(effects.last(), Some(&SessionEffect::Close), "{reason}");
-            assert!(session.problem().is_some_and(|problem| problem.contains(reason)), "{reason}: {session:?}");
-            assert_eq!(session.handle(SessionEvent::Tick, 5 + PAUSE_MS - 1), []);
-            assert_eq!(session.handle(SessionEvent::Tick, 5 + PAUSE_MS), [SessionEffect::Connect]);
-            session.handle(SessionEvent::Disconnected("refused".to_owned()), 2000);
-            assert_eq!(session.handle(SessionEvent::Tick, 2000 + 2 * PAUSE_MS - 1), []);
-            assert_eq!(session.handle(SessionEvent::Tick, 2000 + 2 * PAUSE_MS), [SessionEffect::Connect]);
-        }
-    }
-
-    #[test]
-    fn a_silent_router_is_left_and_a_full_table_is_skipped() {
-        let mut session = established();
-        let update = [&[0xff; 16][..], &[0x10, 0, 2], &[0; 4077]].concat();
-        for round in 0..1000 {
-            assert_eq!(session.handle(SessionEvent::Received(&update), 10 + round), []);
-        }
-        assert!(session.received.len() < 4096);
-        let signs = (1..9).flat_map(|second| session.handle(SessionEvent::Tick, second * 1000)).count();
-        assert!((2..=3).contains(&signs), "{signs}");
-        session.handle(SessionEvent::Tick, 11_000);
-        assert!(session.problem().is_some_and(|problem| problem.contains("for 9 s")));
-    }
-}
+mod tests;

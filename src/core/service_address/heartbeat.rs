@@ -14,9 +14,9 @@ const VERSION: u8 = 1;
 pub enum Fitness {
     /// It answers, and its zones are as new as those of the others.
     Fit,
-    /// It does not answer its own queries, or its zones are old.
+    /// It fails its self-check, its zones are stale, or it cannot resolve.
     Unfit,
-    /// A person wants it to hold nothing.
+    /// An operator has drained it.
     Drained,
     /// It is about to stop.
     Stopping,

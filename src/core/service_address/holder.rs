@@ -45,6 +45,8 @@ pub enum HolderEvent {
     Addresses(BTreeSet<IpAddr>),
     /// The node's fitness has changed.
     Fitness(Fitness),
+    /// Whether the node gives up the addresses that no other node takes.
+    Forced(bool),
     /// Another machine in this network says that it has an address.
     Seen(Sighting),
     /// The addresses that this machine has set and announced. On a busy machine, that can be long after [`HolderEffect::Take`].
@@ -77,6 +79,7 @@ pub enum HolderEffect {
 pub struct Holder {
     name: String,
     fitness: Fitness,
+    is_forced: bool,
     fit_since_ms: u64,
     addresses: BTreeMap<IpAddr, Own>,
     /// The addresses that the machine has.
@@ -176,6 +179,7 @@ impl Holder {
         Holder {
             name,
             fitness: Fitness::Fit,
+            is_forced: false,
             fit_since_ms: now_ms,
             addresses: BTreeMap::new(),
             on_machine: BTreeSet::new(),
@@ -195,6 +199,7 @@ impl Holder {
             HolderEvent::Heard(heartbeat) => self.hear(heartbeat, now_ms),
             HolderEvent::Addresses(addresses) => self.set_addresses(&addresses, now_ms, &mut effects),
             HolderEvent::Fitness(fitness) => self.set_fitness(fitness, now_ms),
+            HolderEvent::Forced(is_forced) => self.is_forced = is_forced,
             HolderEvent::Seen(sighting) => self.see(sighting, now_ms, &mut effects),
             HolderEvent::OnMachine(addresses) => self.on_machine = addresses,
         }
@@ -336,7 +341,7 @@ impl Holder {
     fn successor(&self, address: IpAddr) -> Option<Candidate<'_>> {
         let own = Candidate { name: &self.name, fitness: self.fitness, load: self.load() };
         let holds = self.addresses.get(&address).is_some_and(|own| own.part.claim().is_some());
-        let own = Some(own).filter(|own| !holds && own.fitness != Fitness::Stopping);
+        let own = Some(own).filter(|own| !holds && own.fitness < Fitness::Drained);
         let is_free = |peer: &Candidate<'_>| {
             let part = self.peers.get(peer.name).and_then(|peer| peer.part(address));
             part.is_some_and(|part| part.claim().is_none())
@@ -352,7 +357,11 @@ impl Holder {
         };
         let rival = self.present().filter_map(rival).max();
         match self.addresses[&address].part.clone() {
+            AddressPart::Ready if self.fitness == Fitness::Drained => self.own(address).orphaned_ms = None,
             AddressPart::Ready => self.decide_to_take(address, now_ms, effects),
+            AddressPart::Holds(_) if self.is_forced && self.better_holder(address, now_ms).is_none() => {
+                self.release(address, now_ms, effects);
+            }
             AddressPart::Holds(claim) => match rival {
                 Some(rival) if rival > (claim, self.name.clone()) => {
                     // The other one has to know that clients may have this machine's hardware address.
@@ -471,12 +480,15 @@ impl Holder {
 
     pub(super) fn heartbeat(&self, now_ms: u64) -> Heartbeat {
         let is_busy = self.held().next().is_some();
+        // Nobody must hand an address over to a drained node, or wait for it to take one.
+        let parts = self.addresses.iter().map(|(address, own)| (*address, own.stated_part()));
+        let parts = parts.filter(|(_, part)| self.fitness != Fitness::Drained || part.claim().is_some());
         Heartbeat {
             node: self.name.clone(),
             fitness: self.fitness,
             fit_for_ms: if self.fitness == Fitness::Fit { now_ms - self.fit_since_ms } else { 0 },
             next_ms: if is_busy { BEAT_MS } else { QUIET_BEAT_MS },
-            parts: self.addresses.iter().map(|(address, own)| (*address, own.stated_part())).collect(),
+            parts: parts.collect(),
         }
     }
 }

@@ -58,6 +58,18 @@ fn a_node_alone_takes_the_address_and_keeps_it_whatever_happens() {
 }
 
 #[test]
+fn a_forced_drain_gives_up_the_address_and_a_drained_node_takes_none() {
+    let mut node = One::new();
+    node.run(1200, None);
+    node.holder.handle(HolderEvent::Fitness(Fitness::Drained), node.now_ms);
+    assert!(node.holder.handle(HolderEvent::Forced(true), node.now_ms).contains(&HolderEffect::Release(ADDRESS)));
+    node.holder.handle(HolderEvent::Forced(false), node.now_ms);
+    assert_eq!(node.run(10_000, None), []);
+    node.holder.handle(HolderEvent::Fitness(Fitness::Fit), node.now_ms);
+    assert_eq!(node.run(100, None), [HolderEffect::Take(ADDRESS)]);
+}
+
+#[test]
 fn a_silent_holder_is_replaced_within_half_a_second() {
     let mut node = One::new();
     let holder = Some(beat("ns2", Fitness::Fit, AddressPart::Holds(claim(3))));

@@ -93,13 +93,14 @@ fn the_golden_questions_between_members() {
     golden.value("KeyChange", &key);
     variants!(golden, KeyStep { Accept, SealWith, AcceptOnly, Withdraw });
     variants!(golden, MemberState { Alive, Suspect, Down, Left });
+    let drain = super::Drain { persist: true, force: false };
     variants!(golden, Inquiry {
         Held,
         Settle(zone()),
         Served(zone()),
         Approve { zone: zone(), may_delete: true },
         Reject(zone()),
-        Resolve(question),
+        Resolve(question.clone()),
         Flush(zone()),
         Mirrors,
         Health,
@@ -129,7 +130,11 @@ fn the_golden_questions_between_members() {
         Remove { removal: Removal::Token("ci".to_owned()), who: "ann".to_owned() },
         Report,
         Vitals,
+        DrainWith(drain),
+        ResolveWith { question, upstreams: 70_000, is_relay: true },
+        TestUpstreams,
     });
+    golden.value("Drain", &drain);
     golden.value("Revocations", &revocations);
     golden.value("CredentialId", &CredentialId([7; 16]));
     golden.value("EndedSessions", &ended);
@@ -259,6 +264,11 @@ fn the_golden_answers_between_members() {
         has_bfd: true,
         problem: Some("a reason".to_owned()),
     };
+    let prefixes = vec!["192.0.2.0/24".parse().expect("a prefix")];
+    let router = RouterState { session: session.clone(), interface: Some("eth0".to_owned()), prefixes };
+    let upstreams = UpstreamFacts { fingerprint: 70_000, is_local: true, validates: false, is_failing: true };
+    golden.value("RouterState", &router);
+    golden.value("UpstreamFacts", &upstreams);
     let details = NodeDetails {
         dns: health.dns.clone(),
         problems: health.problems.clone(),
@@ -269,7 +279,7 @@ fn the_golden_answers_between_members() {
         lists: vec![list.clone()],
         service: service.clone(),
         other_machines: vec![other.clone()],
-        routers: vec![session.clone()],
+        routers: vec![router.clone()],
     };
     let report = NodeReport {
         site: "berlin".to_owned(),
@@ -281,6 +291,8 @@ fn the_golden_answers_between_members() {
         uses_tcp: false,
         held: vec![[192, 0, 2, 53].into()],
         announced: vec![[192, 0, 2, 54].into()],
+        in_lan: vec![[192, 0, 2, 53].into()],
+        upstreams: Some(upstreams),
         details_version: 300,
         details: Some(details),
     };
@@ -320,6 +332,7 @@ fn the_golden_answers_between_members() {
         Removed(Ok(Revocations::default())),
         Report(Box::new(report)),
         Vitals(NodeVitals { wall_ms: 1_700_000_000_000, queries: 300 }),
+        UpstreamsTested(true),
     });
     golden.value("RouterSession", &session);
     let found = found_queries();

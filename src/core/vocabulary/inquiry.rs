@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    CredentialUse, EditId, FailedLogins, FoundQueries, HeldFile, KeyChange, KnownEdit, ListState, MemberHealth,
+    CredentialUse, Drain, EditId, FailedLogins, FoundQueries, HeldFile, KeyChange, KnownEdit, ListState, MemberHealth,
     MirrorState, NodeReport, NodeSetting, NodeVitals, OtherMachine, OutsideQuestion, OwnAnswer, QuerySearch,
     RefusedAttempts, Removal, Revocations, RouterSession, ServiceReport, SharedAnswer, Sighting,
 };
@@ -116,6 +116,19 @@ pub enum Inquiry {
     Report,
     /// The member's clock and its number of queries.
     Vitals,
+    /// Drain the member with these options.
+    DrainWith(Drain),
+    /// Like `Resolve`, but only if the member has the same upstreams for the name.
+    ResolveWith {
+        /// The question.
+        question: OutsideQuestion,
+        /// The fingerprint of the upstreams.
+        upstreams: u64,
+        /// Whether they fail for the requesting member, which then has no other source.
+        is_relay: bool,
+    },
+    /// Send a query to the member's default upstreams now.
+    TestUpstreams,
 }
 
 /// The ability to read sealed URLs of lists in the policy zone, and sealed settings.
@@ -203,6 +216,8 @@ pub enum Reply {
     Report(Box<NodeReport>),
     /// Its clock and its number of queries.
     Vitals(NodeVitals),
+    /// Whether an upstream has answered.
+    UpstreamsTested(bool),
 }
 
 /// The outcome of a decision about a held file.

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::{HeldFile, ListState, MirrorState, NodeSetting, OtherMachine, RouterSession, ServiceReport};
+use super::{HeldFile, ListState, MirrorState, NodeSetting, OtherMachine, RouterState, ServiceReport, UpstreamFacts};
 
 /// The site of all nodes without the setting `site`.
 pub const DEFAULT_SITE: &str = "default";
@@ -33,6 +33,10 @@ pub struct NodeReport {
     pub held: Vec<IpAddr>,
     /// The service addresses that it announces to routers.
     pub announced: Vec<IpAddr>,
+    /// The service addresses in its LANs.
+    pub in_lan: Vec<IpAddr>,
+    /// Its upstreams, if it has a resolver.
+    pub upstreams: Option<UpstreamFacts>,
     /// Counts the changes of the details.
     pub details_version: u64,
     /// `None` if they do not fit a datagram. Members then request them.
@@ -61,7 +65,7 @@ pub struct NodeDetails {
     /// The machines outside the cluster that have one of its service addresses.
     pub other_machines: Vec<OtherMachine>,
     /// Its sessions with routers.
-    pub routers: Vec<RouterSession>,
+    pub routers: Vec<RouterState>,
 }
 
 impl NodeDetails {
@@ -69,7 +73,7 @@ impl NodeDetails {
     pub fn is_healthy(&self) -> bool {
         let has_trouble = self.settings.iter().any(|setting| setting.problem.is_some())
             || self.lists.iter().any(|list| list.problem.is_some())
-            || self.routers.iter().any(|session| session.problem.is_some())
+            || self.routers.iter().any(|router| router.session.problem.is_some())
             || self.service.addresses.iter().any(|state| state.is_near && state.problem.is_some());
         let counts =
             [self.problems.len(), self.warnings.len(), self.files.len(), self.mirrors.len(), self.other_machines.len()];
@@ -101,7 +105,16 @@ impl NodeReport {
 
     /// Leaves out the details, or else an address. Returns whether there was any.
     pub fn shorten(&mut self) -> bool {
-        self.details.take().is_some() || self.announced.pop().or_else(|| self.held.pop()).is_some()
+        self.details.take().is_some()
+            || [&mut self.announced, &mut self.held, &mut self.in_lan].into_iter().any(|list| list.pop().is_some())
+    }
+
+    /// Whether this node may use the answers of another one, because both have the same upstreams.
+    pub fn shares_upstreams_with(&self, other: &NodeReport) -> bool {
+        self.upstreams.zip(other.upstreams).is_some_and(|(ours, theirs)| {
+            let are_namesakes = ours.is_local && theirs.is_local && self.site != other.site;
+            ours.fingerprint == theirs.fingerprint && !are_namesakes && (theirs.validates || !ours.validates)
+        })
     }
 
     /// Why the node does not take a service address.

@@ -15,6 +15,19 @@ pub struct OutsideQuestion {
     pub is_validated: bool,
 }
 
+/// The default upstreams of a node, as its report shows them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct UpstreamFacts {
+    /// A hash of their addresses, in any order.
+    pub fingerprint: u64,
+    /// Whether one is on this machine or in its LAN. At another site, that address is another server.
+    pub is_local: bool,
+    /// Whether the node validates their answers.
+    pub validates: bool,
+    /// Whether all of them fail.
+    pub is_failing: bool,
+}
+
 /// The answer of another member.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SharedAnswer {

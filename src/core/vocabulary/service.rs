@@ -3,6 +3,7 @@
 use std::fmt::{self, Display};
 use std::net::{IpAddr, SocketAddr};
 
+use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 /// A node's part in holding the service addresses.
@@ -44,6 +45,27 @@ pub struct RouterSession {
     pub has_bfd: bool,
     /// Why there is no session, or what does not work in it.
     pub problem: Option<String>,
+}
+
+/// A session with the facts that protocol 5 has no fields for.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RouterState {
+    /// The session.
+    pub session: RouterSession,
+    /// The interface of a link-local or unnumbered session.
+    pub interface: Option<String>,
+    /// The covering prefixes that the router has received.
+    pub prefixes: Vec<IpNet>,
+}
+
+/// The options of a drain.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Drain {
+    /// Stay drained after a restart.
+    pub persist: bool,
+    /// Also give up the addresses that no other node serves.
+    pub force: bool,
 }
 
 /// A machine outside the cluster that has a service address too.

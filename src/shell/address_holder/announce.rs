@@ -15,6 +15,10 @@ const ARP: [u8; 6] = [0, 1, 8, 0, 6, 4];
 const EVERYBODY: [u8; 6] = [0xff; 6];
 /// All nodes on the link (RFC 4291 §2.7.1).
 const ALL_NODES: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
+const ALL_ROUTERS: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 2);
+/// FRR learns the address of an unnumbered peer from this. With a lifetime of 0 it offers no route (RFC 4861 §4.2).
+const ROUTER_ADVERTISEMENT: [u8; 16] = [134, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+const ECHO_REQUEST: [u8; 8] = [128, 0, 0, 0, 0, 0, 0, 0];
 /// A neighbour advertisement with the flag that replaces what others know.
 const ADVERTISEMENT: [u8; 8] = [136, 0, 0, 0, 0x20, 0, 0, 0];
 const SOLICITATION: [u8; 8] = [135, 0, 0, 0, 0, 0, 0, 0];
@@ -66,6 +70,19 @@ pub(super) fn probe(address: IpAddr, link: &Link) -> io::Result<()> {
             send_v6(link.index, own, group, &message)
         }
     }
+}
+
+/// Makes this node and the router of an unnumbered link known to each other.
+pub(super) fn greet_router(link: &Link) -> io::Result<()> {
+    let own = link.networks.iter().find_map(|network| match network {
+        IpNet::V6(own) => Some(own.addr()).filter(Ipv6Addr::is_unicast_link_local),
+        IpNet::V4(_) => None,
+    });
+    let Some(own) = own else { return Ok(()) };
+    let hardware = link.hardware.first_chunk::<6>().map(|hardware| [&SOURCE_HARDWARE[..], hardware].concat());
+    send_v6(link.index, own, ALL_NODES, &[&ROUTER_ADVERTISEMENT[..], &hardware.unwrap_or_default()].concat())?;
+    // The reply puts the router into the neighbour table.
+    send_v6(link.index, own, ALL_ROUTERS, &ECHO_REQUEST)
 }
 
 type ArpSide<'a> = (&'a [u8; 6], Ipv4Addr);

@@ -1,41 +1,78 @@
 //! The node's part in holding the service addresses, for requests.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use super::condition::NodeCondition;
+use super::state_files::StateFiles;
 use crate::netlink::links;
-use crate::vocabulary::{OtherMachine, ServiceReport};
+use crate::service_address::{NodeCondition, ServicePlan};
+use crate::vocabulary::{Drain, OtherMachine, ServiceReport};
 
-/// The holder reads the node's condition several times in this time.
+/// The report follows the node's condition within this time.
 const REPORT_TIME: Duration = Duration::from_millis(600);
 
-/// Tells the node's part, and changes its condition.
+/// Reports the node's part, and changes its condition.
 #[derive(Clone, Debug, Default)]
 pub struct HolderState {
+    /// The settings in use.
+    pub plan: watch::Sender<ServicePlan>,
+    /// The setting `dns.drain-file`.
+    pub drain_file: watch::Sender<Option<PathBuf>>,
     /// The part in the addresses of the cluster.
     pub report: watch::Sender<ServiceReport>,
+    /// The service addresses in the node's LANs. They change before `report` does.
+    pub in_lan: watch::Sender<Vec<IpAddr>>,
     /// The machines outside the cluster that have an address which this node holds.
     pub others: watch::Sender<Vec<OtherMachine>>,
     /// The port for heartbeats, once it is open.
     pub port: watch::Sender<Option<u16>>,
     /// The node's condition.
     pub condition: watch::Sender<NodeCondition>,
+    /// Why the node cannot check its drain file.
+    pub drain_file_problem: watch::Sender<Option<String>>,
+    /// The lock keeps the file and the condition of concurrent drains consistent.
+    files: Arc<Mutex<Option<StateFiles>>>,
 }
 
 impl HolderState {
-    /// Hands over all addresses, or lets the node take some again. Returns when the report shows it.
-    pub async fn drain(&self, is_drained: bool) {
-        let mut report = self.report.subscribe();
-        let is_new =
-            self.condition.send_if_modified(|it| std::mem::replace(&mut it.is_drained, is_drained) != is_drained);
-        if is_new && !report.borrow().addresses.is_empty() {
+    /// The state of a node that starts: it is drained if its last drain was persistent.
+    pub fn new(files: StateFiles) -> HolderState {
+        let drain = files.is_drained().then_some(Drain { persist: true, force: false });
+        if drain.is_some() {
+            tracing::warn!("this node is still drained, and serves no service address until `grapevine drain --end`");
+        }
+        let condition = watch::Sender::new(NodeCondition { drain, ..NodeCondition::default() });
+        HolderState { condition, files: Arc::new(Mutex::new(Some(files))), ..HolderState::default() }
+    }
+
+    /// Drains the node, or ends its drain. The options of an earlier drain stay in effect. Returns when the report shows it.
+    pub async fn drain(&self, drain: Option<Drain>) -> Result<(), String> {
+        let (files, mut report) = (self.files.lock().await, self.report.subscribe());
+        if let Some(files) = files.clone().filter(|_| drain.is_none_or(|drain| drain.persist)) {
+            spawn_blocking(move || files.set_drained(drain.is_some())).await.map_err(|error| error.to_string())??;
+        }
+        let before = self.condition.borrow().drain;
+        let Drain { persist, force } = before.unwrap_or_default();
+        let drain = drain.map(|new| Drain { persist: new.persist || persist, force: new.force || force });
+        self.condition.send_modify(|it| (it.drain, it.drains) = (drain, it.drains.wrapping_add(1)));
+        drop(files);
+        match drain {
+            _ if drain == before => {}
+            Some(Drain { persist, force }) => tracing::info!(persist, force, "this node is drained"),
+            None => tracing::info!("the drain of this node has ended"),
+        }
+        if drain != before && !report.borrow().addresses.is_empty() {
             // Another problem can hide the change.
             let _ = timeout(REPORT_TIME, report.changed()).await;
         }
+        let file = self.condition.borrow().drain_file.clone().filter(|_| drain.is_none());
+        file.map_or(Ok(()), |file| Err(format!("the node stays drained while the file {file} exists; remove it")))
     }
 
     /// The node's part, and where other nodes reach it.

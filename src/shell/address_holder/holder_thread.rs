@@ -10,20 +10,22 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use tokio::sync::watch;
 
-use super::condition::NodeCondition;
+use super::anycast::{AnycastHandle, AnycastPorts};
 use super::orders::{HeldAddress, OrderOutcome, Orders, SeenMachine};
 use super::others::Others;
 use super::setter_process::{AddressPermission, NO_PERMISSION};
 use super::trial::owner;
 use crate::gossip::{Opened, Sealer, Secrets};
 use crate::netlink::{Link, gateways, links};
-use crate::service_address::{Fitness, Heartbeat, Holder, HolderEffect, HolderEvent, Introduction, Sighting};
-use crate::vocabulary::{OtherMachine, ServiceReport, ServiceState};
+use crate::service_address::{
+    Fitness, Heartbeat, Holder, HolderEffect, HolderEvent, Introduction, NodeCondition, Sighting,
+};
+use crate::vocabulary::{OtherMachine, ServiceState};
 
 /// How often the holders look at the time.
 const TICK: Duration = Duration::from_millis(20);
 /// The same while there is no service address.
-const IDLE: Duration = Duration::from_millis(500);
+const IDLE: Duration = Duration::from_millis(200);
 /// How often the held addresses are passed on, so that the process knows that the node is well.
 const ORDER_EVERY: Duration = Duration::from_millis(250);
 /// How often the thread looks for interfaces that came or went.
@@ -41,14 +43,14 @@ const MAX_DATAGRAM: usize = 1500;
 
 /// The connections to the rest of the node.
 pub struct HolderPorts {
-    /// The service addresses of the cluster. Nothing is held before the node can answer.
+    /// The virtual IPs in which the node takes part.
     pub addresses: watch::Receiver<Vec<IpAddr>>,
     /// Where each other member receives heartbeats.
     pub peers: watch::Receiver<Arc<BTreeMap<String, Vec<SocketAddr>>>>,
     /// The node's condition.
     pub condition: watch::Receiver<NodeCondition>,
     /// Receives the node's part.
-    pub report: watch::Sender<ServiceReport>,
+    pub report: watch::Sender<Vec<ServiceState>>,
     /// Receives the machines outside the cluster that have an address of this node.
     pub others: watch::Sender<Vec<OtherMachine>>,
 }
@@ -64,6 +66,10 @@ pub struct HolderThread {
     holders: BTreeMap<u32, LinkHolder>,
     wanted: Vec<IpAddr>,
     fitness: Fitness,
+    is_forced: bool,
+    stopping_since: Option<Instant>,
+    has_left: bool,
+    anycast: AnycastPorts,
     /// Why addresses could not be set, and when that is tried again.
     failures: BTreeMap<IpAddr, (String, Instant)>,
     held_since: BTreeMap<IpAddr, u64>,
@@ -92,12 +98,13 @@ impl HolderThread {
         secrets: Arc<Secrets>,
         permission: AddressPermission,
         ports: HolderPorts,
-    ) -> std::io::Result<HolderThread> {
+    ) -> std::io::Result<(HolderThread, AnycastHandle)> {
         let bind = |ip: IpAddr| UdpSocket::bind((ip, port)).or_else(|_| UdpSocket::bind((ip, 0)));
         let socket = bind(Ipv6Addr::UNSPECIFIED.into()).or_else(|_| bind(Ipv4Addr::UNSPECIFIED.into()))?;
         let now = Instant::now();
         let introduction = Introduction { node: name.clone(), cluster: secrets.cluster().to_owned() };
-        Ok(HolderThread {
+        let (anycast, handle) = AnycastPorts::new();
+        let thread = HolderThread {
             name,
             others: Others::new(ports.others.clone()),
             ports,
@@ -107,6 +114,10 @@ impl HolderThread {
             holders: BTreeMap::new(),
             wanted: Vec::new(),
             fitness: Fitness::Fit,
+            is_forced: false,
+            stopping_since: None,
+            has_left: false,
+            anycast,
             failures: BTreeMap::new(),
             held_since: BTreeMap::new(),
             next_orders: Orders::default(),
@@ -115,36 +126,38 @@ impl HolderThread {
             began: now,
             next_look: now,
             next_order: now,
-        })
+        };
+        Ok((thread, handle))
     }
 
-    /// Runs until the node stops and its addresses are with others.
+    /// Runs until the sender of the addresses is dropped.
     pub fn run(mut self) {
         let mut next_tick = Instant::now();
-        let mut leave_until = None;
-        loop {
-            let is_idle = self.holders.is_empty() && self.wanted.is_empty();
+        while self.ports.addresses.has_changed().is_ok() {
+            let is_idle = self.holders.is_empty() && self.wanted.is_empty() && self.anycast.is_idle();
             let _ = self.socket.set_read_timeout(Some(if is_idle { IDLE } else { TICK }));
             self.receive();
             if Instant::now() < next_tick {
                 continue;
             }
             next_tick = Instant::now() + TICK;
-            self.look();
             self.follow_fitness();
+            self.look();
             self.tick();
             if self.fitness == Fitness::Stopping {
-                let end = *leave_until.get_or_insert_with(|| Instant::now() + LEAVE_TIME);
-                // A node that has just started can take them in a moment.
-                let may_come =
-                    !self.ports.peers.borrow().is_empty() && Instant::now() + LEAVE_TIME < end + STARTING_TIME;
-                let needs_time =
-                    |it: &LinkHolder| it.holder.held().next().is_some() && (may_come || it.holder.has_successor());
-                if Instant::now() >= end || !self.holders.values().any(needs_time) {
-                    self.ports.report.send_replace(ServiceReport::default());
-                    return;
-                }
+                self.leave();
             }
+        }
+    }
+
+    /// Gives up the virtual IPs once others have them, or nobody takes them.
+    fn leave(&mut self) {
+        let stopping = self.stopping_since.get_or_insert_with(Instant::now).elapsed();
+        // A node that has just started can take them in a moment.
+        let may_come = !self.ports.peers.borrow().is_empty() && stopping < STARTING_TIME;
+        let needs_time = |it: &LinkHolder| it.holder.held().next().is_some() && (may_come || it.holder.has_successor());
+        if !self.has_left && (stopping >= LEAVE_TIME || !self.holders.values().any(needs_time)) {
+            (self.has_left, self.next_look) = (true, Instant::now());
         }
     }
 
@@ -212,7 +225,9 @@ impl HolderThread {
                 }
                 HolderEffect::Lost(address, hardware) => self.others.lost(address, hardware),
                 HolderEffect::Release(address) => {
-                    tracing::info!(%address, "this node does not hold the service address any more");
+                    let reason = self.ports.condition.borrow().for_virtual_ips().1;
+                    let reason = reason.as_deref().unwrap_or("it has moved to another node, or was removed");
+                    tracing::info!(%address, reason, "this node does not hold the service address any more");
                     self.held_since.remove(&address);
                     self.others.released(address);
                     self.next_order = Instant::now();
@@ -247,6 +262,7 @@ impl HolderThread {
         }
         self.next_look = Instant::now() + LOOK_EVERY;
         self.wanted = self.ports.addresses.borrow_and_update().clone();
+        self.wanted.retain(|_| !self.has_left);
         self.failures.retain(|address, (_, until)| self.wanted.contains(address) && Instant::now() < *until);
         if self.wanted.is_empty() && self.holders.is_empty() {
             return;
@@ -272,8 +288,8 @@ impl HolderThread {
                 |it: &LinkHolder| it.holder.successors().map(|(address, _)| address).eq(addresses.iter().copied());
             let is_new = self.holders.get(&link).is_some_and(|it| !known(it));
             if is_new {
+                self.pass_fitness(link);
                 self.event(link, HolderEvent::Addresses(addresses.clone()));
-                self.event(link, HolderEvent::Fitness(self.fitness));
             }
             if addresses.is_empty() {
                 self.holders.remove(&link);
@@ -296,13 +312,18 @@ impl HolderThread {
     }
 
     fn follow_fitness(&mut self) {
-        let fitness = self.ports.condition.borrow().fitness();
-        if fitness != self.fitness {
-            self.fitness = fitness;
-            for link in self.holders.keys().copied().collect::<Vec<_>>() {
-                self.event(link, HolderEvent::Fitness(fitness));
-            }
+        let condition = self.ports.condition.borrow();
+        let now = (condition.for_virtual_ips().0, condition.is_forced());
+        drop(condition);
+        if now != (self.fitness, self.is_forced) {
+            (self.fitness, self.is_forced) = now;
+            self.holders.keys().copied().collect::<Vec<_>>().into_iter().for_each(|link| self.pass_fitness(link));
         }
+    }
+
+    fn pass_fitness(&mut self, link: u32) {
+        self.event(link, HolderEvent::Fitness(self.fitness));
+        self.event(link, HolderEvent::Forced(self.is_forced));
     }
 
     fn tick(&mut self) {
@@ -312,7 +333,7 @@ impl HolderThread {
         for link in self.holders.keys().copied().collect::<Vec<_>>() {
             self.event(link, HolderEvent::Tick);
         }
-        if Instant::now() >= self.next_order {
+        if Instant::now() >= self.next_order || self.anycast.has_news() {
             self.next_order = Instant::now() + ORDER_EVERY;
             self.order();
             self.tell();
@@ -323,14 +344,17 @@ impl HolderThread {
     fn order(&mut self) {
         let held = self.holders.iter().flat_map(|(link, it)| it.holder.held().map(|address| (address, *link)));
         let hold: Vec<HeldAddress> = held.map(|(address, link)| HeldAddress { address, link }).collect();
-        let orders = Orders { hold, ..std::mem::take(&mut self.next_orders) };
+        let mut orders = Orders { hold, ..std::mem::take(&mut self.next_orders) };
+        self.anycast.add_to(&mut orders);
         if let Err(reason) = self.permission.order(&orders) {
-            orders.hold.iter().for_each(|held| self.fail(held.address, &reason));
-            self.follow_outcome(OrderOutcome::default());
+            let failures = orders.hold.iter().map(|held| (held.address, reason.clone())).collect();
+            self.follow_outcome(OrderOutcome { failures, ..OrderOutcome::default() });
         }
     }
 
-    fn follow_outcome(&mut self, OrderOutcome { set, failures, seen }: OrderOutcome) {
+    fn follow_outcome(&mut self, mut outcome: OrderOutcome) {
+        self.anycast.take_from(&mut outcome);
+        let OrderOutcome { set, failures, seen, .. } = outcome;
         for link in self.holders.keys().copied().collect::<Vec<_>>() {
             let on_link = set.iter().filter(|held| held.link == link).map(|held| held.address);
             self.event(link, HolderEvent::OnMachine(on_link.collect()));
@@ -366,7 +390,7 @@ impl HolderThread {
     fn tell(&self) {
         let parts: BTreeMap<IpAddr, Option<&str>> =
             self.holders.values().flat_map(|it| it.holder.successors()).collect();
-        let reason = self.ports.condition.borrow().reason();
+        let reason = self.ports.condition.borrow().for_virtual_ips().1;
         let state = |address: &IpAddr| {
             let part = parts.get(address);
             let failure = self.failures.get(address).map(|(reason, _)| reason.clone());
@@ -384,12 +408,8 @@ impl HolderThread {
                 },
             }
         };
-        let report = ServiceReport { heartbeats: Vec::new(), addresses: self.wanted.iter().map(state).collect() };
-        self.ports.report.send_if_modified(|known| {
-            let is_new = *known != report;
-            *known = report;
-            is_new
-        });
+        let report = self.wanted.iter().map(state).collect();
+        self.ports.report.send_if_modified(|known| std::mem::replace(known, report) != *known);
     }
 
     /// The port for heartbeats.

@@ -1,27 +1,32 @@
-//! Holds the service addresses on this machine: the shell around [`crate::service_address`], which decides.
+//! Sets the service addresses on this machine: the shell around [`crate::service_address`], which decides.
 //!
 //! ```text
-//! holder ── heartbeats ── the nodes of each network
-//!        ── orders ────── setter: a process that sets, renews, announces and removes addresses, notices other machines that
-//!                         have them, and may do nothing else
+//! holder ── heartbeats ── the nodes of each LAN
+//!        ── orders ────── setter: the only process with CAP_NET_ADMIN and CAP_NET_RAW. It sets and removes addresses, sends
+//!                         ARP and ND messages and route probes, and detects address conflicts
 //! ```
 
 mod announce;
-mod condition;
+mod anycast;
+mod arp_ignore;
 mod holder_state;
 mod holder_thread;
 mod orders;
 mod others;
 mod own_answer;
+mod route_probe;
 mod setter;
 mod setter_process;
+mod state_files;
 mod trial;
 mod watch;
 
-pub use condition::NodeCondition;
+pub use anycast::{AnycastHandle, AnycastOrders, LoopbackAddresses};
 pub use holder_state::HolderState;
 pub use holder_thread::{HolderPorts, HolderThread};
+pub use orders::RouteProbe;
 pub use own_answer::ask_itself;
 pub use setter::run;
-pub use setter_process::{AddressPermission, AddressSetter, LoopbackAddresses};
+pub use setter_process::{AddressPermission, AddressSetter, NO_PERMISSION};
+pub use state_files::StateFiles;
 pub use trial::refusal;

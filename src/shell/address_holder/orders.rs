@@ -1,10 +1,11 @@
 //! The messages between the node and the process that sets its addresses: JSON, one object on each line.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
+use crate::bgp::Reached;
 use crate::service_address::Hardware;
 
 /// All addresses that the node holds now. It repeats this several times a second.
@@ -17,6 +18,20 @@ pub(super) struct Orders {
     pub(super) text: String,
     /// Those for which to ask whether another machine has them.
     pub(super) probe: BTreeSet<IpAddr>,
+    /// The interfaces with unnumbered BGP sessions.
+    pub(super) unnumbered: BTreeSet<u32>,
+    pub(super) route_probes: Vec<RouteProbe>,
+}
+
+/// A DNS query to an anycast address through a router.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RouteProbe {
+    /// The address and port.
+    pub to: SocketAddr,
+    /// An address of this machine that the other sites reach.
+    pub source: IpAddr,
+    /// The number of the router's interface.
+    pub link: u32,
 }
 
 /// An address with the number of its interface.
@@ -35,6 +50,8 @@ pub(super) struct OrderOutcome {
     pub(super) failures: Vec<(IpAddr, String)>,
     /// The machines that say that they have an address of this one.
     pub(super) seen: Vec<SeenMachine>,
+    /// The results of route probes.
+    pub(super) reached: Vec<(IpAddr, Reached)>,
 }
 
 /// A message of another machine that has an address of this one.

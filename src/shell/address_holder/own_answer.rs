@@ -1,10 +1,13 @@
 //! Asks this node's own DNS server, as clients do.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use domain::base::iana::{Rcode, Rtype};
 use domain::base::{Message, MessageBuilder};
+use futures_util::future::join_all;
 use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
@@ -15,37 +18,56 @@ const ANSWER_TIME: Duration = Duration::from_secs(1);
 /// The longest answer. One about an SOA record is far shorter.
 const MAX_ANSWER: usize = 1500;
 
-/// Asks the server at this address over UDP for the SOA record of one of its zones. Without a zone, any answer is right. Fails
-/// with the reason. `come_from` learns the source of the question, and then that there is none any more.
+/// Queries the server at each address over UDP for the SOA record of one of its zones, all at once. Without a zone, any answer
+/// passes. `come_from` receives the sources of the queries, and an empty list at the end.
 pub async fn ask_itself(
-    server: SocketAddr,
+    servers: &BTreeSet<SocketAddr>,
     zone: Option<&Name>,
-    come_from: impl Fn(Option<SocketAddr>),
-) -> Result<(), String> {
-    let ip = match server.ip() {
-        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
-        ip => ip,
+    come_from: impl Fn(Vec<SocketAddr>),
+) -> BTreeMap<SocketAddr, Result<(), String>> {
+    let (mut sources, mut checks) = (Vec::new(), Vec::new());
+    for &server in servers {
+        let socket = connect(server, sources.first().map_or(0, SocketAddr::port)).await;
+        sources.extend(socket.as_ref().ok().and_then(|socket| socket.local_addr().ok()));
+        checks.push(async move { (server, check(server, socket, zone).await) });
+    }
+    come_from(sources);
+    let results = join_all(checks).await;
+    come_from(Vec::new());
+    results.into_iter().collect()
+}
+
+/// A socket on the server's own address, so that no other machine with that address can answer.
+async fn connect(server: SocketAddr, port: u16) -> io::Result<UdpSocket> {
+    let mut own = server;
+    match server.ip() {
+        IpAddr::V4(ip) if ip.is_unspecified() => own.set_ip(Ipv4Addr::LOCALHOST.into()),
+        IpAddr::V6(ip) if ip.is_unspecified() => own.set_ip(Ipv6Addr::LOCALHOST.into()),
+        _ => {}
+    }
+    let with_port = |port| {
+        let mut source = own;
+        source.set_port(port);
+        UdpSocket::bind(source)
     };
+    let socket = match with_port(port).await {
+        Err(error) if error.kind() == io::ErrorKind::AddrInUse => with_port(0).await?,
+        bound => bound?,
+    };
+    socket.connect(own).await.map(|()| socket)
+}
+
+async fn check(server: SocketAddr, socket: io::Result<UdpSocket>, zone: Option<&Name>) -> Result<(), String> {
     let exchange = async {
-        let socket = UdpSocket::bind(SocketAddr::new(
-            if ip.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() },
-            0,
-        ))
-        .await?;
-        socket.connect((ip, server.port())).await?;
-        come_from(Some(socket.local_addr()?));
-        let query = query(zone).ok_or(std::io::ErrorKind::InvalidInput)?;
+        let (socket, query) = (socket?, query(zone).ok_or(io::ErrorKind::InvalidInput)?);
         socket.send(query.as_slice()).await?;
         let mut answer = vec![0; MAX_ANSWER];
         let length = socket.recv(&mut answer).await?;
         answer.truncate(length);
-        Ok::<_, std::io::Error>((query, answer))
+        Ok::<_, io::Error>((query, answer))
     };
     let problem = |reason: String| format!("it does not answer its own queries at {server}: {reason}");
-    let exchanged = timeout(ANSWER_TIME, exchange).await;
-    come_from(None);
-    let (query, answer) = match exchanged {
+    let (query, answer) = match timeout(ANSWER_TIME, exchange).await {
         Ok(exchanged) => exchanged.map_err(|error| problem(error.to_string()))?,
         Err(_) => return Err(problem("no answer within a second".to_owned())),
     };

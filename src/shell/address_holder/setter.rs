@@ -1,5 +1,5 @@
 //! The process that sets the node's service addresses. It alone may change interfaces. From the network, it reads only who else
-//! has these addresses.
+//! has these addresses, and the headers of route probes.
 //!
 //! The kernel removes each address after two seconds unless this process renews it, and this process removes all if the node
 //! ends or hangs. So no machine keeps an address for which it does not answer.
@@ -19,8 +19,10 @@ use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 use rustix::thread::{self, CapabilitySet, CapabilitySets};
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::announce::{announce, probe};
+use super::announce::{announce, greet_router, probe};
+use super::arp_ignore;
 use super::orders::{HeldAddress, OrderOutcome, Orders};
+use super::route_probe::RouteProbes;
 use super::setter_process::{COMMAND, NEEDED, PROGRAM};
 use super::watch::Watches;
 use crate::netlink::{LOOPBACK, Netlink, links};
@@ -31,6 +33,8 @@ const LIFETIME_S: u32 = 2;
 const RENEW_EVERY: Duration = Duration::from_millis(400);
 /// A node that is silent for this long hangs. It sends its orders four times a second.
 const HANG_TIME: Duration = Duration::from_millis(800);
+/// The least time between multicast router advertisements (RFC 4861 §10).
+const GREET_EVERY: Duration = Duration::from_secs(3);
 /// How soon the process is started again if somebody ended it.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -62,7 +66,8 @@ fn work() -> io::Result<()> {
     let mut node = UnixStream::from(rustix::stdio::stdin().try_clone_to_owned()?);
     node.set_read_timeout(Some(HANG_TIME))?;
     let (mut reader, mut line) = (BufReader::new(node.try_clone()?), String::new());
-    let mut setter = Setter { netlink: Netlink::open()?, held: BTreeMap::new(), watches: Watches::default() };
+    let (held, watches, probes, greeted) = Default::default();
+    let mut setter = Setter { netlink: Netlink::open()?, held, watches, probes, greeted };
     let mut told = OrderOutcome::default();
     loop {
         match reader.read_line(&mut line) {
@@ -71,7 +76,7 @@ fn work() -> io::Result<()> {
                 // A line can be incomplete if this process has just taken over from another one.
                 if let Ok(orders) = serde_json::from_str(&line) {
                     let outcome = setter.carry_out(&orders);
-                    if outcome != told || !outcome.seen.is_empty() {
+                    if outcome != told || !outcome.seen.is_empty() || !outcome.reached.is_empty() {
                         // The node may have closed its end since it sent the orders.
                         if writeln!(node, "{}", serde_json::to_string(&outcome)?).is_err() {
                             break;
@@ -96,6 +101,9 @@ struct Setter {
     /// The addresses that are set, with their interfaces and the times of the last renewals.
     held: BTreeMap<IpAddr, (u32, Instant)>,
     watches: Watches,
+    probes: RouteProbes,
+    /// The last greeting on unnumbered links.
+    greeted: Option<Instant>,
 }
 
 impl Setter {
@@ -107,7 +115,7 @@ impl Setter {
         for (address, link) in old.into_iter().filter(|(address, link)| !is_held(address, *link)) {
             self.remove(address, link);
         }
-        let mut outcome = OrderOutcome::default();
+        let (mut outcome, mut is_silent) = (OrderOutcome::default(), None);
         for HeldAddress { address, link } in &orders.hold {
             if self.held.get(address).is_some_and(|(_, renewed)| renewed.elapsed() < RENEW_EVERY) {
                 continue;
@@ -117,9 +125,11 @@ impl Setter {
             }
             if *link == LOOPBACK
                 && address.is_ipv4()
-                && let Err(error) = stay_silent()
+                && let Err(error) = is_silent.get_or_insert_with(|| arp_ignore::ensure(&mut self.netlink))
             {
-                let reason = format!("cannot set {ARP_IGNORE} to 1, so this machine would answer ARP for it: {error}");
+                let reason = format!(
+                    "cannot set net.ipv4.conf.all.arp_ignore to 1, so this machine would answer ARP for {address}: {error}"
+                );
                 outcome.failures.push((*address, reason));
                 continue;
             }
@@ -140,6 +150,16 @@ impl Setter {
         outcome.set = self.held.iter().map(|(&address, &(link, _))| HeldAddress { address, link }).collect();
         let on_cables = outcome.set.iter().filter(|held| held.link != LOOPBACK);
         outcome.seen = self.watches.look(on_cables.map(|held| (held.address, held.link)));
+        outcome.reached = self.probes.exchange(&orders.route_probes);
+        if !orders.unnumbered.is_empty() && self.greeted.is_none_or(|at| at.elapsed() >= GREET_EVERY) {
+            self.greeted = Some(Instant::now());
+            let links = links().unwrap_or_default();
+            // The session reports it if the router stays unknown.
+            links
+                .iter()
+                .filter(|link| orders.unnumbered.contains(&link.index))
+                .for_each(|link| drop(greet_router(link)));
+        }
         outcome
     }
 
@@ -183,15 +203,6 @@ impl Setter {
             self.remove(address, link);
         }
     }
-}
-
-/// Whether machines answer ARP only for the addresses of the interface that was asked, or for all of theirs.
-const ARP_IGNORE: &str = "/proc/sys/net/ipv4/conf/all/arp_ignore";
-
-/// Lets the machine answer ARP only for the addresses of the interface that was asked. An address on the loopback interface is
-/// then reached through routers alone. It stays so, because other programs can rely on it too.
-fn stay_silent() -> io::Result<()> {
-    if std::fs::read_to_string(ARP_IGNORE)?.trim() == "0" { std::fs::write(ARP_IGNORE, "1") } else { Ok(()) }
 }
 
 /// The address by itself, without a network. Programs choose it as their source only if they ask for it.

@@ -1,8 +1,6 @@
 //! The node's end of the process that sets addresses.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, BufReader, Write};
-use std::net::IpAddr;
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
@@ -11,8 +9,7 @@ use std::time::Duration;
 
 use rustix::thread::{self, CapabilitySet, CapabilitySets};
 
-use super::orders::{HeldAddress, OrderOutcome, Orders};
-use crate::netlink::LOOPBACK;
+use super::orders::{OrderOutcome, Orders};
 
 /// The argument that makes this program that process.
 pub(crate) const COMMAND: &str = "hold-addresses";
@@ -65,7 +62,11 @@ impl AddressPermission {
                 started.map_err(|error| format!("the process that sets addresses does not start: {error}"))?,
             );
         }
-        let AddressPermission::Given(setter) = self else { return Ok(()) };
+        let setter = match self {
+            AddressPermission::Given(setter) => setter,
+            AddressPermission::Missing if !orders.hold.is_empty() => return Err(NO_PERMISSION.to_owned()),
+            _ => return Ok(()),
+        };
         if let Err(error) = setter.order(orders) {
             let is_root = rustix::process::geteuid().is_root();
             *self = if is_root { AddressPermission::OnDemand } else { AddressPermission::Missing };
@@ -79,37 +80,10 @@ impl AddressPermission {
         let AddressPermission::Given(setter) = self else { return None };
         setter.outcome()
     }
-
-    /// Keeps these addresses on the loopback interface, where no other machine of the network sees them. This has to be repeated
-    /// several times a second. Returns the result if it has changed.
-    pub fn hold_on_loopback(&mut self, addresses: &[IpAddr]) -> Option<LoopbackAddresses> {
-        let hold = addresses.iter().map(|address| HeldAddress { address: *address, link: LOOPBACK }).collect();
-        let ordered = match self {
-            AddressPermission::Missing => Err(NO_PERMISSION.to_owned()),
-            _ => self.order(&Orders { hold, ..Orders::default() }),
-        };
-        if let Err(reason) = ordered {
-            let failures = addresses.iter().map(|address| (*address, reason.clone())).collect();
-            return Some(LoopbackAddresses { set: BTreeSet::new(), failures });
-        }
-        let OrderOutcome { set, failures, .. } = self.outcome()?;
-        let set = set.iter().map(|held| held.address).collect();
-        Some(LoopbackAddresses { set, failures: failures.into_iter().collect() })
-    }
-}
-
-/// The service addresses on the loopback interface.
-#[derive(Debug, Default)]
-pub struct LoopbackAddresses {
-    /// The addresses that the machine has.
-    pub set: BTreeSet<IpAddr>,
-    /// The addresses that cannot be set, with the reasons.
-    pub failures: BTreeMap<IpAddr, String>,
 }
 
 /// The way out if the node may not set addresses.
-pub(super) const NO_PERMISSION: &str =
-    "it may not set addresses; `sudo grapevine service permit` on that machine allows it";
+pub const NO_PERMISSION: &str = "it may not set addresses; `sudo grapevine service permit` on that machine allows it";
 
 /// The running process. It removes all addresses when this is dropped.
 #[derive(Debug)]

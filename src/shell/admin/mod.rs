@@ -25,6 +25,7 @@ pub mod requests;
 mod routes;
 mod scope;
 mod server;
+mod service_report;
 mod state;
 
 pub use api::access::{AddKeys, AddedRule, SharedKey};
@@ -69,8 +70,7 @@ pub use history_report::{
 };
 pub use login::{Logins, hash_password, misnamed};
 pub use report::{
-    AbsentNode, AddressHolder, DecisionReport, Deleted, HealthReport, LagReport, NodeSession, Overview, Process,
-    ServiceAddress, SoaReport, Status, WaitReport, ZoneReport,
+    DecisionReport, Deleted, HealthReport, LagReport, Overview, Process, SoaReport, Status, WaitReport, ZoneReport,
 };
 pub use reports::{Observations, OwnReport, publish_reports, watch_members};
 pub use routes::route_table;
@@ -78,6 +78,7 @@ pub use server::control::serve;
 pub use server::http::{HttpOptions, bind_http, serve_http};
 pub use server::socket::{ControlSocket, ControlSocketError};
 pub use server::web_certificate::WebCertificates;
+pub use service_report::{Absence, AbsentNode, AddressHolder, NodeSession, ServiceAddress, absences};
 pub use state::{Admin, ClusterKeys, SharedSettings};
 
 pub use crate::update::{PersonRights, RecordsScope, TokenScope};

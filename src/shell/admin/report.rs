@@ -3,13 +3,14 @@
 //! Scripts read them, so fields are only ever added.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use super::service_report::ServiceAddress;
 use crate::node::{View, ZoneView};
-use crate::vocabulary::{HeldOn, MemberHealth, MirrorState, OtherMachine, RouterSession};
+use crate::vocabulary::{HeldOn, MemberHealth, MirrorState};
 use crate::zone::Name;
 
 /// Everything about a node.
@@ -138,92 +139,6 @@ pub struct DecisionReport {
     pub node: String,
     /// The result in words.
     pub outcome: String,
-}
-
-/// A service address, as all nodes see it.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct ServiceAddress {
-    /// The address.
-    pub address: IpAddr,
-    /// The nodes that hold it: one in a network, or two for a moment, and all that announce it to routers.
-    pub holders: Vec<AddressHolder>,
-    /// The node that would take it next.
-    pub next: Option<String>,
-    /// The nodes that do not take it, or only if nobody else can.
-    pub absent: Vec<AbsentNode>,
-    /// The machines outside the cluster that have it too.
-    #[serde(default)]
-    pub others: Vec<OtherMachine>,
-    /// The sessions in which nodes announce it to routers, or would.
-    #[serde(default)]
-    pub routers: Vec<NodeSession>,
-}
-
-/// A node's session with a router.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct NodeSession {
-    /// The node.
-    pub node: String,
-    /// Whether the router has been told the address.
-    pub is_announced: bool,
-    /// The session.
-    #[serde(flatten)]
-    pub session: RouterSession,
-}
-
-impl NodeSession {
-    /// What does not work in the session.
-    pub fn trouble(&self) -> Option<String> {
-        let (node, RouterSession { router, problem, .. }) = (&self.node, &self.session);
-        let what = if self.session.since_ms.is_some() { "has a problem" } else { "has no session" };
-        problem.as_ref().map(|problem| format!("{node} {what} with the router {router}: {problem}"))
-    }
-}
-
-impl ServiceAddress {
-    /// What a person should do about the other machines that have the address.
-    pub fn about_others(&self) -> impl Iterator<Item = String> {
-        let ip = self.address;
-        self.others.iter().map(move |machine| match &machine.node {
-            _ if machine.is_copy => format!(
-                "a copy of the machine that holds {ip} is in the network, with the same hardware address: {machine}; stop the copy, \
-                 or give it another one"
-            ),
-            // Another cluster can have the same names, and a node does not notice itself.
-            Some(node) if self.holders.len() > 1 && self.holders.iter().any(|holder| holder.node == *node) => format!(
-                "{machine} holds {ip} too, because heartbeats are lost: let UDP through between the nodes, at the port after \
-                 that of gossip"
-            ),
-            Some(_) => format!(
-                "a node outside this cluster has the service address {ip} too: {machine}; stop it, or take the address from one \
-                 of the clusters with `grapevine service remove {ip}`"
-            ),
-            None => format!(
-                "another machine has the service address {ip} too, and gets the queries of some clients: {machine}; give it \
-                 another address"
-            ),
-        })
-    }
-}
-
-/// A node that holds a service address.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct AddressHolder {
-    /// Its name.
-    pub node: String,
-    /// Since when, in milliseconds since 1970.
-    pub since_ms: u64,
-}
-
-/// A node that does not take a service address.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct AbsentNode {
-    /// Its name.
-    pub node: String,
-    /// Whether it is in the network of the address.
-    pub is_near: bool,
-    /// The reason.
-    pub problem: String,
 }
 
 /// The state of the cluster for people.

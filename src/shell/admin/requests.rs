@@ -36,10 +36,13 @@ use super::api_request::{ApiCall, ApiRequest, get, post, post_body};
 use super::history_report::{
     BlameReport, ConflictsReport, DiffReport, Dropped, LogReport, RollbackReport, VersionReport,
 };
-use super::report::{DecisionReport, Deleted, ServiceAddress, Status, WaitReport, ZoneReport};
+use super::report::{DecisionReport, Deleted, Status, WaitReport, ZoneReport};
+use super::service_report::ServiceAddress;
 use crate::cluster_state::ListedName;
 use crate::node::{MemberView, ZoneView};
-use crate::vocabulary::{CachedAnswer, ClusterSetting, Decision, FlushReport, ListState, MemberEvent, ResolverReport};
+use crate::vocabulary::{
+    CachedAnswer, ClusterSetting, Decision, Drain, FlushReport, ListState, MemberEvent, ResolverReport,
+};
 use crate::zone::Name;
 
 pub const STATUS: ApiRequest<(), Status> = get("/v1/status", "The node, the cluster, and what needs attention");
@@ -156,6 +159,10 @@ pub const DRAIN: ApiRequest<bool, ()> =
     post_body("/v1/drain", "Hand over the service addresses of this node, or let it take some again");
 pub const DRAIN_MEMBER: ApiRequest<bool, ()> =
     post_body("/v1/members/{name}/drain", "Hand over the service addresses of a member, or let it take some again");
+pub const DRAIN_WITH: ApiRequest<Drain, ()> =
+    post_body("/v1/drain/start", "Drain this node, also across restarts or as the last node");
+pub const DRAIN_MEMBER_WITH: ApiRequest<Drain, ()> =
+    post_body("/v1/members/{name}/drain/start", "Drain a member, also across restarts or as the last node");
 pub const SETTINGS: ApiRequest<(), SettingsReport> =
     get("/v1/settings", "The settings of the cluster, and the nodes that use other values");
 pub const SETTINGS_LOG: ApiRequest<(), Vec<ClusterSetting>> =

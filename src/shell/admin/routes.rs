@@ -102,6 +102,8 @@ pub(super) fn routes() -> Vec<ApiRoute> {
         on(SERVICE_ADDRESSES, Reader, service::service),
         on(DRAIN, Admin, service::drain),
         on(DRAIN_MEMBER, Admin, service::drain_member),
+        on(DRAIN_WITH, Admin, service::drain_with),
+        on(DRAIN_MEMBER_WITH, Admin, service::drain_member_with),
         on(SETTINGS, PolicyReader, settings::settings),
         on(SETTINGS_LOG, PolicyReader, settings::log),
         on(CHANGE_SETTING, Admin, setting_change::change),

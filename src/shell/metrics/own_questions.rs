@@ -11,14 +11,15 @@ use std::sync::{Mutex, PoisonError};
 pub struct OwnQuestions {
     /// 0 while it asks nothing.
     port: AtomicU16,
-    source: Mutex<Option<SocketAddr>>,
+    sources: Mutex<Vec<SocketAddr>>,
 }
 
 impl OwnQuestions {
-    /// Notes the socket of the next question, or that there is none any more.
-    pub fn come_from(&self, source: Option<SocketAddr>) {
-        *self.source.lock().unwrap_or_else(PoisonError::into_inner) = source;
-        self.port.store(source.map_or(0, |source| source.port()), Ordering::Release);
+    /// Notes the sockets of the next queries. Only those with the port of the first one are recognised.
+    pub fn come_from(&self, sources: Vec<SocketAddr>) {
+        let port = sources.first().map_or(0, SocketAddr::port);
+        *self.sources.lock().unwrap_or_else(PoisonError::into_inner) = sources;
+        self.port.store(port, Ordering::Release);
     }
 
     /// Whether a question from this address is one of them.
@@ -28,6 +29,6 @@ impl OwnQuestions {
 
     #[cold]
     fn is_source(&self, source: SocketAddr) -> bool {
-        *self.source.lock().unwrap_or_else(PoisonError::into_inner) == Some(source)
+        self.sources.lock().unwrap_or_else(PoisonError::into_inner).contains(&source)
     }
 }

@@ -46,11 +46,19 @@ impl Link {
 /// The interfaces that are up, without the loopback interface. Addresses without a network do not count: service addresses
 /// are of that kind.
 pub fn links() -> io::Result<Vec<Link>> {
+    let mut links = interfaces()?;
+    links.iter_mut().for_each(|link| link.networks.retain(|network| network.prefix_len() < network.max_prefix_len()));
+    links.retain(|link| link.index != LOOPBACK && !link.networks.is_empty());
+    Ok(links)
+}
+
+/// All interfaces that are up, with all their addresses.
+pub fn interfaces() -> io::Result<Vec<Link>> {
     let mut netlink = Netlink::open()?;
     let mut links = Vec::new();
     for entry in netlink.list(RouteNetlinkMessage::GetLink(LinkMessage::default()))? {
         let RouteNetlinkMessage::NewLink(link) = entry else { continue };
-        if !link.header.flags.contains(LinkFlags::Up) || link.header.flags.contains(LinkFlags::Loopback) {
+        if !link.header.flags.contains(LinkFlags::Up) {
             continue;
         }
         let mut found =
@@ -77,9 +85,8 @@ pub fn links() -> io::Result<Vec<Link>> {
         });
         // On a point-to-point link, only the first one is this machine's.
         let network = local.or(other).and_then(|ip| IpNet::new(ip, address.header.prefix_len).ok());
-        link.networks.extend(network.filter(|network| network.prefix_len() < network.max_prefix_len()));
+        link.networks.extend(network);
     }
-    links.retain(|link| !link.networks.is_empty());
     Ok(links)
 }
 
@@ -113,6 +120,30 @@ pub fn gateways() -> io::Result<Vec<IpAddr>> {
         }
     }
     Ok(found)
+}
+
+/// The kernel's route to an address.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Egress {
+    /// The number of its interface.
+    pub link: u32,
+    /// Whether it leads through a gateway.
+    pub has_gateway: bool,
+}
+
+/// The route to an address, if there is one.
+pub fn route_to(address: IpAddr) -> Option<Egress> {
+    let mut request = RouteMessage::default();
+    request.header.address_family = if address.is_ipv4() { AddressFamily::Inet } else { AddressFamily::Inet6 };
+    request.header.destination_prefix_length = IpNet::from(address).prefix_len();
+    request.attributes.push(RouteAttribute::Destination(address.into()));
+    let found = Netlink::open().ok()?.find(RouteNetlinkMessage::GetRoute(request)).ok()??;
+    let RouteNetlinkMessage::NewRoute(route) = found else { return None };
+    let link =
+        route.attributes.iter().find_map(|it| if let RouteAttribute::Oif(link) = it { Some(*link) } else { None })?;
+    let has_gateway =
+        route.attributes.iter().any(|it| matches!(it, RouteAttribute::Gateway(_) | RouteAttribute::Via(_)));
+    Some(Egress { link, has_gateway })
 }
 
 /// Makes the kernel ask for the hardware address of a machine in a local network: it needs it to send something there. The

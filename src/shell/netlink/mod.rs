@@ -4,6 +4,8 @@ mod links;
 mod neighbours;
 mod socket;
 
-pub use links::{LOOPBACK, Link, ask_for, gateways, hardware_beside, links, machine_with, text_of};
-pub use neighbours::{Neighbour, NeighbourEvents, neighbour_at, neighbours};
+pub use links::{
+    Egress, LOOPBACK, Link, ask_for, gateways, hardware_beside, interfaces, links, machine_with, route_to, text_of,
+};
+pub use neighbours::{Neighbour, NeighbourEvents, neighbour_at, neighbours, routers_on};
 pub use socket::Netlink;

@@ -1,13 +1,15 @@
 //! The neighbour table: which hardware address each address of the local networks has.
 
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::os::fd::AsFd;
 use std::os::unix::net;
 use std::time::Duration;
 
 use netlink_packet_core::{NetlinkMessage, NetlinkPayload};
-use netlink_packet_route::neighbour::{NeighbourAddress, NeighbourAttribute, NeighbourMessage, NeighbourState};
+use netlink_packet_route::neighbour::{
+    NeighbourAddress, NeighbourAttribute, NeighbourFlags, NeighbourMessage, NeighbourState,
+};
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 use netlink_sys::protocols::NETLINK_ROUTE;
 use netlink_sys::{Socket, SocketAddr};
@@ -78,6 +80,21 @@ pub(super) fn hardware_in(neighbour: &NeighbourMessage) -> Option<&[u8]> {
 pub fn neighbours() -> io::Result<Vec<Neighbour>> {
     let entries = Netlink::open()?.list(RouteNetlinkMessage::GetNeighbour(NeighbourMessage::default()))?;
     Ok(entries.into_iter().filter_map(Neighbour::read).collect())
+}
+
+/// The link-local addresses of the routers on an interface. If no neighbour is known to be a router, those of all neighbours.
+pub fn routers_on(link: u32) -> io::Result<Vec<Ipv6Addr>> {
+    let entries = Netlink::open()?.list(RouteNetlinkMessage::GetNeighbour(NeighbourMessage::default()))?;
+    let read = |entry| {
+        let RouteNetlinkMessage::NewNeighbour(neighbour) = entry else { return None };
+        let IpAddr::V6(address) = address_in(&neighbour)? else { return None };
+        let header = neighbour.header;
+        let is_here = header.ifindex == link && is_valid(header.state) && address.is_unicast_link_local();
+        is_here.then_some((address, header.flags.contains(NeighbourFlags::Router)))
+    };
+    let found: Vec<(Ipv6Addr, bool)> = entries.into_iter().filter_map(read).collect();
+    let has_router = found.iter().any(|(_, is_router)| *is_router);
+    Ok(found.into_iter().filter(|(_, is_router)| *is_router == has_router).map(|(address, _)| address).collect())
 }
 
 /// The neighbour with this address on the interface with this number.

@@ -5,7 +5,7 @@
 //! resolver   the `cache`, and stale answers
 //!  ├─ local     names that only have a meaning here, such as that of the encrypted service (`discovery`)
 //!  ├─ merge     equal questions at the same time
-//!  ├─ owner     the member that asks the upstreams for all
+//!  ├─ owner     the member that asks the upstreams for all, or for a node whose upstreams fail (`resolver/members`)
 //!  ├─ route     the upstreams that `route_table` finds for a name: which is asked first, and fail-over
 //!  │   └─ upstream  one upstream resolver, its `latency`, its `health` and its validated answers
 //!  │       ├─ transport  queries over UDP (`plain`, `datagram`), TCP and TLS (`streams`), HTTPS (`requests`), or from the

@@ -20,6 +20,10 @@ pub struct OwnerRequest {
     /// The latency of this node's best upstream in milliseconds, or 0 if it is unknown. An owner that is farther away
     /// is not worth asking.
     pub upstream_ms: u32,
+    /// The fingerprint of this node's upstreams for the question.
+    pub upstreams: u64,
+    /// If they fail, the number of earlier attempts to resolve through another member.
+    pub relay_attempt: Option<usize>,
     /// Receives the answer.
     pub reply: oneshot::Sender<SharedAnswer>,
 }
@@ -29,7 +33,7 @@ pub struct OwnerRequest {
 pub struct SharingMembers {
     /// The name of this node.
     pub own: String,
-    /// The names of all that are alive, with this one.
+    /// The names of the live nodes that have the same upstreams and reach them. This one can be among them.
     pub alive: Vec<String>,
     /// When that was so.
     pub at: Instant,
@@ -63,6 +67,12 @@ impl QuestionOwners {
         let members = self.0.members.load();
         let Some(members) = members.as_ref().filter(|members| members.at.elapsed() < KNOWN_FOR) else { return false };
         choose_member(question, members.alive.iter().map(String::as_str)) == Some(&members.own)
+    }
+
+    /// Whether certainly no other member can resolve for this node.
+    pub(super) fn is_alone(&self) -> bool {
+        let members = self.0.members.load();
+        members.as_ref().is_some_and(|it| it.at.elapsed() < KNOWN_FOR && it.alive.iter().all(|name| *name == it.own))
     }
 
     /// Passes a question on. Fails if too many wait.

@@ -1,13 +1,13 @@
 //! The resolver: a cache in front of the upstreams.
 
+mod members;
+
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use domain::base::iana::Rcode;
 use tokio::runtime::Handle;
-use tokio::sync::oneshot;
-use tokio::time::timeout;
 
 use super::cache::AnswerCache;
 use super::discovery;
@@ -15,7 +15,7 @@ use super::dns64;
 use super::local;
 use super::merge::EqualQuestions;
 use super::message_records;
-use super::owner::{OwnerRequest, QuestionOwners};
+use super::owner::QuestionOwners;
 use super::response::Answer;
 use super::route::Upstreams;
 use super::route_table::RouteTable;
@@ -25,11 +25,9 @@ use super::upstream_reply::UpstreamReply;
 use super::without_ipv6::is_concerned;
 use crate::answer::Deferred;
 use crate::metrics::Metrics;
-use crate::vocabulary::{CachedAnswer, OutsideQuestion, ResolverReport, SharedAnswer, UpstreamReport};
-use crate::zone::{Name as ZoneName, RecordType, is_wire_at_or_below, wire_name_len};
+use crate::vocabulary::{CachedAnswer, OutsideQuestion, ResolverReport, UpstreamReport};
+use crate::zone::{Name as ZoneName, RecordType, is_wire_at_or_below};
 
-/// How long the owner of a question may take. After that this node asks the upstreams itself.
-const OWNER_TIME: Duration = Duration::from_millis(250);
 /// How long a query to upstreams may take in all. Clients repeat theirs after some seconds.
 const BUDGET: Duration = Duration::from_secs(9);
 /// How long it may take if there is a stale answer (RFC 8767 §5).
@@ -119,29 +117,6 @@ impl Resolver {
         }
     }
 
-    /// Answers another member, for which this one asks the upstreams. A failure is no answer: the other member may reach
-    /// more. It also gets none if it needs validated answers, and this one does not validate.
-    pub async fn answer_member(&self, question: OutsideQuestion) -> Option<SharedAnswer> {
-        let (validates, name) = (self.settings.anchors.is_some(), question.name.to_ascii_lowercase());
-        if question.is_validated && !validates || wire_name_len(&name) != Ok(name.len()) {
-            return None;
-        }
-        let question = OutsideQuestion { name: name.into(), is_validated: validates, ..question };
-        // The other member can have IPv6, and its network other names.
-        if self.is_ipv6(&question)
-            || self.has_hints(&question)
-            || self.is_translated(&question)
-            || is_wire_at_or_below(&question.name, local::MULTICAST)
-        {
-            return None;
-        }
-        let answer = match self.known(&question) {
-            Some(answer) => answer,
-            None => self.owned.ask(&question, || self.ask_upstreams(&question)).await,
-        };
-        answer.share()
-    }
-
     /// Replaces an answer that has just expired.
     fn renew(self: &Arc<Self>, key: OutsideQuestion) {
         if self.running.is_asked(&key) {
@@ -158,12 +133,10 @@ impl Resolver {
         if let Some(answer) = self.known(key) {
             return answer;
         }
-        if let Some(answer) = self.ask_owner(key).await {
-            self.metrics.resolved_by_members.inc();
-            let answer = self.translated(key, answer).await;
-            return self.accept(key, answer);
+        match self.ask_owner(key).await {
+            Some(answer) => self.adopt(key, answer).await,
+            None => self.ask_upstreams_or_relay(key).await,
         }
-        self.owned.ask(key, || self.ask_upstreams(key)).await
     }
 
     /// The answer if no other node is needed for it.
@@ -224,23 +197,6 @@ impl Resolver {
         let answer = Arc::new(if self.has_hints(key) { answer.without_ipv6(&key.name) } else { answer });
         self.cache.insert(key.clone(), Arc::clone(&answer));
         answer
-    }
-
-    /// Asks the member that owns the question. `None` if that is this node, or if the owner is passed over because it does
-    /// not answer soon. Names with a route of their own have no owner: other members can have other routes.
-    async fn ask_owner(&self, key: &OutsideQuestion) -> Option<Answer> {
-        if self.is_routed(key) || self.owners.is_own(key) {
-            return None;
-        }
-        let upstreams = self.route(key).1.iter().map(|upstream| upstream.latency_ms());
-        let (reply, answer) = oneshot::channel();
-        let request = OwnerRequest { question: key.clone(), upstream_ms: upstreams.min().unwrap_or(0), reply };
-        let shared = if self.owners.pass_on(request) { timeout(OWNER_TIME, answer).await.ok() } else { None };
-        let Some(shared) = shared else {
-            self.metrics.owners_passed_over.inc();
-            return None;
-        };
-        Answer::from_member(&shared.ok()?, &key.name).filter(|answer| answer.is_fresh(Instant::now()))
     }
 
     /// Asks the upstreams, unless an equal question was answered a moment ago.

@@ -17,6 +17,7 @@ use super::upstream::Upstream;
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
 use crate::metrics::Metrics;
+use crate::rendezvous::weight;
 use crate::zone::RecordType;
 
 /// How long to wait for an upstream before another one is asked too.
@@ -29,6 +30,9 @@ const ROOT_HEDGE_AFTER: Duration = Duration::from_millis(2000);
 const LONGEST_HEDGE: Duration = Duration::from_millis(1000);
 /// How long a client waits if all upstreams are failing. Trials in the background find out when one is back.
 const FAILING_TIME: Duration = Duration::from_millis(1500);
+
+/// After this time, the trial question of a suspect upstream is overdue too.
+const SILENT_TIME: Duration = Duration::from_millis(500);
 
 /// How long upstreams may still take when nobody waits for them any more.
 const LATE_TIME: Duration = Duration::from_secs(9);
@@ -55,6 +59,8 @@ async fn first_of(running: &mut Vec<Asked>) -> (Option<UpstreamReply>, Arc<Upstr
 pub(super) struct Upstreams {
     list: Vec<Arc<Upstream>>,
     order: UpstreamOrder,
+    /// Equal on all nodes with the same upstreams, in any order.
+    pub(super) fingerprint: u64,
 }
 
 impl Deref for Upstreams {
@@ -76,7 +82,13 @@ impl Upstreams {
         // Until there was another answer, upstreams are tried with a question that all of them can answer.
         let trial = Arc::new(Mutex::new(first_question(domain)));
         let upstream = |address| Arc::new(Upstream::new(address, anchors, shared, Arc::clone(&trial)));
-        Upstreams { list: list.iter().map(upstream).collect(), order: shared.order }
+        let fingerprint = list.iter().fold(0, |sum: u64, it| sum.wrapping_add(weight(&it.to_string(), "")));
+        Upstreams { list: list.iter().map(upstream).collect(), order: shared.order, fingerprint }
+    }
+
+    /// Whether none of them seems to answer.
+    pub(super) fn are_silent(&self) -> bool {
+        !self.list.is_empty() && self.list.iter().all(|upstream| upstream.is_silent_for(SILENT_TIME))
     }
 
     /// Asks upstreams until one gives a usable answer. If none does within the time, returns an unusable one, if any.

@@ -94,6 +94,24 @@ impl Upstream {
         reply.ok()
     }
 
+    /// Whether it answers a trial question now.
+    pub(super) async fn test(self: &Arc<Self>) -> bool {
+        match self.try_once().await {
+            None => true,
+            // A resolver for some names refuses the first question.
+            Some(Fault::Unusable(Rcode::REFUSED)) => lock(&self.answered).is_none(),
+            Some(fault) => {
+                self.hear(Heard::Fault(fault));
+                false
+            }
+        }
+    }
+
+    async fn try_once(&self) -> Option<Fault> {
+        let reply = timeout(TRIAL_TIME, self.request(self.trial_question())).await.unwrap_or(Err(Fault::Silent));
+        reply.map_or_else(Some, |reply| reply.fault())
+    }
+
     /// Measures its latency in the background, if that was not done for a while.
     pub(super) fn measure_if_due(self: &Arc<Self>) {
         if lock(&self.latency).begin_measuring(Instant::now()) {
@@ -123,6 +141,11 @@ impl Upstream {
         // the next name.
         let keeps_place = |fault: &Fault| order == UpstreamOrder::Given && *fault == Fault::Unusable(Rcode::REFUSED);
         lock(&self.health).trouble().is_some_and(|trouble| !keeps_place(&trouble.fault))
+    }
+
+    /// Whether it fails, or has answered nothing for this time although queries are overdue.
+    pub(super) fn is_silent_for(&self, time: Duration) -> bool {
+        lock(&self.health).trouble().is_some_and(|trouble| trouble.is_failing || trouble.since.elapsed() >= time)
     }
 
     /// Whether it certainly does not work.
@@ -236,9 +259,7 @@ async fn try_until_back(upstream: Weak<Upstream>) {
         let Some(next) = next else { return };
         sleep_until(next.into()).await;
         let Some(upstream) = upstream.upgrade() else { return };
-        let reply =
-            timeout(TRIAL_TIME, upstream.request(upstream.trial_question())).await.unwrap_or(Err(Fault::Silent));
-        match reply.map_or_else(Some, |reply| reply.fault()) {
+        match upstream.try_once().await {
             None => {
                 upstream.hear(Heard::Answer);
                 return upstream.measure().await;

@@ -1,12 +1,13 @@
 //! The connection to a router. Nothing here waits.
 
 use std::io::{self, ErrorKind, Read, Write};
-use std::net::{IpAddr, Shutdown, SocketAddr};
+use std::net::{IpAddr, Shutdown};
 use std::path::Path;
 
 use socket2::{Domain, Protocol, Socket, Type};
 
 use super::socket_options::{MAX_PASSWORD, set_password, take_direct_packets_only};
+use super::target::Target;
 use crate::bgp::Neighbour;
 use crate::named_file::read_soon;
 
@@ -41,9 +42,9 @@ pub(super) enum News {
 
 impl Connection {
     /// Begins to connect. An error says what a person can do.
-    pub(super) fn start(to: &Neighbour) -> Result<Connection, String> {
+    pub(super) fn start(to: &Neighbour, target: Target) -> Result<Connection, String> {
         let password = to.password.as_deref().map(read_password).transpose()?;
-        let address = SocketAddr::new(to.address, PORT);
+        let address = target.socket(target.ip, PORT);
         let open = || -> io::Result<Socket> {
             let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
             socket.set_nonblocking(true)?;
@@ -54,10 +55,13 @@ impl Connection {
                 socket.set_unicast_hops_v6(HOPS)?
             };
             if to.is_direct_only {
-                take_direct_packets_only(&socket, to.address)?;
+                take_direct_packets_only(&socket, target.ip)?;
             }
             if let Some(password) = &password {
                 set_password(&socket, address, password)?;
+            }
+            if let Some(source) = to.source {
+                socket.bind(&target.socket(source, 0).into())?;
             }
             match socket.connect(&address.into()) {
                 Err(error) if error.raw_os_error() != Some(libc::EINPROGRESS) => Err(error),
@@ -68,9 +72,9 @@ impl Connection {
         Ok(Connection { socket, is_open: false, unsent: Vec::new(), buffer: vec![0; CHUNK].into() })
     }
 
-    /// This machine's address in the connection.
+    /// This machine's address in the connection, once it is open.
     pub(super) fn own_address(&self) -> Option<IpAddr> {
-        self.socket.local_addr().ok()?.as_socket().map(|own| own.ip())
+        self.socket.local_addr().ok().filter(|_| self.is_open)?.as_socket().map(|own| own.ip())
     }
 
     /// Sends what is left, and looks for something new.
@@ -137,7 +141,11 @@ fn explained(error: &io::Error, to: &Neighbour) -> String {
         ErrorKind::TimedOut => {
             format!("it does not answer at port {port}; it may want a password, or a firewall is between")
         }
-        ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable => "there is no way to it".to_owned(),
+        ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable => "it is unreachable".to_owned(),
+        ErrorKind::AddrNotAvailable => match to.source {
+            Some(source) => format!("this machine does not have the source address {source}"),
+            None => "this machine has no source address for it".to_owned(),
+        },
         _ => error.to_string(),
     }
 }

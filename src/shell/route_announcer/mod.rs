@@ -1,17 +1,19 @@
 //! Announces the service addresses to routers: the shell around [`crate::bgp`], which decides.
 //!
 //! ```text
-//! announcer ── BGP over TCP, BFD over UDP ── the routers that the node's file names
-//!           ── orders ── the process that sets addresses, here on the loopback interface
-//! presence  ── "do you stay?" ── the other members
+//! announcer thread ── peer ── BGP over TCP (`connection`), BFD over UDP (`path_link`) ── a router
+//! route state      ── the decisions, for the requests of other members to stay
 //! ```
 
 mod announcer_thread;
 mod connection;
 mod next_hop;
 mod path_link;
-mod shared_presence;
+mod peer;
+mod route_state;
 mod socket_options;
+mod target;
 
-pub use announcer_thread::{AnnouncerPorts, RouteAnnouncer, RouteOffer};
-pub use shared_presence::{Decision, RouteState, SharedPresence};
+pub use announcer_thread::{AnnouncerPorts, RouteAnnouncer, RouterLinks};
+pub use peer::Offers;
+pub use route_state::RouteState;

@@ -1,58 +1,90 @@
-//! This machine's addresses, as routers reach them.
+//! Chooses this machine's addresses for the next hops and for the BGP identifier.
 
 use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use crate::netlink::Link;
+use super::target::is_link_local;
+use crate::bgp::{Neighbour, NextHops};
+use crate::netlink::{LOOPBACK, Link, interfaces};
 
-/// The address to which a router sends packets for a service address. `own` is this machine's in the session.
-pub(super) fn next_hop(for_v4: bool, own: IpAddr, links: &[Link]) -> Option<IpAddr> {
-    if own.is_ipv4() == for_v4 {
-        return Some(own);
+/// The interfaces, without the addresses that other machines have too.
+pub(super) fn own_interfaces(shared: &[IpAddr]) -> Vec<Link> {
+    let mut links = interfaces().unwrap_or_default();
+    for link in &mut links {
+        link.networks.retain(|network| !shared.contains(&network.addr()) && !network.addr().is_loopback());
     }
-    // The other family has its address on the same interface.
-    let link = links.iter().find(|link| link.networks.iter().any(|network| network.addr() == own))?;
-    let is_usable = |network: &&IpNet| match network.addr() {
-        IpAddr::V4(_) => for_v4,
-        IpAddr::V6(ip) => !for_v4 && !ip.is_unicast_link_local(),
-    };
-    link.networks.iter().find(is_usable).map(IpNet::addr)
+    links
 }
 
-/// A number that no other router has: one of the machine's IPv4 addresses, or one made from the node's name.
+/// The next hops in a session from the address `own` that leaves through the interface `egress`.
+pub(super) fn next_hops(neighbour: &Neighbour, own: IpAddr, egress: Option<u32>, links: &[Link]) -> NextHops {
+    let outgoing = links.iter().find(|link| Some(link.index) == egress);
+    let home = links.iter().find(|link| !is_link_local(own) && link.networks.iter().any(|it| it.addr() == own));
+    let mut networks: Vec<&IpNet> = home.into_iter().chain(outgoing).flat_map(|link| &link.networks).collect();
+    networks.sort_by_key(|network| (network.addr() != own, is_host(network)));
+    let global = networks.iter().map(|network| network.addr()).filter(|ip| !is_link_local(*ip));
+    let candidates =
+        neighbour.next_hops.iter().copied().chain(Some(own).filter(|own| !is_link_local(*own))).chain(global);
+    let v4 = candidates.clone().find_map(|ip| if let IpAddr::V4(ip) = ip { Some(ip) } else { None });
+    let v6 = candidates.clone().find_map(|ip| if let IpAddr::V6(ip) = ip { Some(ip) } else { None });
+    // A router may have no route to a /128, and then uses the link-local address.
+    let is_alone = networks.iter().any(|network| is_host(network) && Some(network.addr()) == v6.map(IpAddr::V6));
+    let on_link = std::iter::once(own).chain(outgoing.into_iter().flat_map(|link| &link.networks).map(IpNet::addr));
+    let link_local =
+        on_link.filter(|_| is_link_local(own) || is_alone && !neighbour.is_distant).find_map(|ip| match ip {
+            IpAddr::V6(ip) if ip.is_unicast_link_local() => Some(ip),
+            _ => None,
+        });
+    NextHops { v4, v6, link_local, prefers_v6: is_link_local(own) && !neighbour.next_hops.iter().any(IpAddr::is_ipv4) }
+}
+
+fn is_host(network: &IpNet) -> bool {
+    network.prefix_len() == network.max_prefix_len()
+}
+
+/// One of the machine's IPv4 addresses, or else a hash of the node's name.
 pub(super) fn router_id(name: &str, links: &[Link]) -> u32 {
-    let v4 = links.iter().flat_map(|link| &link.networks).find_map(|network| match network.addr() {
-        IpAddr::V4(ip) => Some(ip.to_bits()),
-        IpAddr::V6(_) => None,
-    });
+    let networks = links.iter().filter(|link| link.index != LOOPBACK).flat_map(|link| &link.networks);
+    let v4 = networks.filter(|network| network.addr().is_ipv4()).min_by_key(|network| is_host(network));
     let bytes = *blake3::hash(name.as_bytes()).as_bytes().first_chunk::<4>().expect("a hash has 32 bytes");
-    v4.unwrap_or(u32::from_be_bytes(bytes).max(1))
+    if let Some(IpNet::V4(v4)) = v4 { v4.addr().to_bits() } else { u32::from_be_bytes(bytes).max(1) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn link(index: u32, networks: &[&str]) -> Link {
+        let networks = networks.iter().map(|network| network.parse().expect("a network")).collect();
+        Link { index, name: format!("eth{index}"), hardware: vec![0; 6], networks }
+    }
+
     #[test]
-    fn each_family_has_its_own_next_hop_on_the_same_interface() {
-        let link = |index, networks: &[&str]| Link {
-            index,
-            name: format!("eth{index}"),
-            hardware: vec![0; 6],
-            networks: networks.iter().map(|network| network.parse().expect("a network")).collect(),
-        };
-        let links = [
-            link(2, &["2001:db8:9::1/64", "192.0.2.9/24"]),
-            link(3, &["198.51.100.7/24", "fe80::1/64", "2001:db8::7/64"]),
-        ];
-        let [v4, v6]: [IpAddr; 2] = ["198.51.100.7", "2001:db8::7"].map(|ip| ip.parse().expect("an address"));
-        for own in [v4, v6] {
-            assert_eq!((next_hop(true, own, &links), next_hop(false, own, &links)), (Some(v4), Some(v6)));
+    fn each_family_has_a_next_hop_on_the_interface_of_the_session() {
+        let dual = ["198.51.100.7/24", "fe80::7/64", "2001:db8::7/64"];
+        let hosts = ["198.51.100.7/32", "fe80::7/64", "2001:db8::7/128"];
+        for (networks, own, options, expected) in [
+            (&dual[..], "198.51.100.7", "", "198.51.100.7 2001:db8::7"),
+            (&dual, "2001:db8::7", "", "198.51.100.7 2001:db8::7"),
+            (&dual, "fe80::7", "", "198.51.100.7 2001:db8::7 fe80::7"),
+            (&dual, "198.51.100.7", "next-hop 2001:db8::8", "198.51.100.7 2001:db8::8"),
+            (&dual[..2], "198.51.100.7", "", "198.51.100.7"),
+            (&dual[1..2], "fe80::7", "", "fe80::7"),
+            (&hosts, "198.51.100.7", "", "198.51.100.7 2001:db8::7 fe80::7"),
+            (&hosts, "198.51.100.7", "multihop", "198.51.100.7 2001:db8::7"),
+        ] {
+            let links = [link(2, &["2001:db8:9::1/64", "192.0.2.9/24"]), link(3, networks)];
+            let neighbour = format!("198.51.100.1 as 65000 {options}").parse().expect("a neighbour");
+            let hops = next_hops(&neighbour, own.parse().expect("an address"), Some(3), &links);
+            let found = [hops.v4.map(IpAddr::V4), hops.v6.map(IpAddr::V6), hops.link_local.map(IpAddr::V6)];
+            assert_eq!(Vec::from_iter(found.iter().flatten().map(IpAddr::to_string)).join(" "), expected);
         }
-        let only_v4 = [link(3, &["198.51.100.7/24"])];
-        assert_eq!(next_hop(false, v4, &only_v4), None);
-        assert_eq!(router_id("ns1", &links), 0xc000_0209);
+    }
+
+    #[test]
+    fn nodes_without_ipv4_have_different_router_ids() {
+        assert_eq!(router_id("ns1", &[link(2, &["2001:db8:9::1/64", "192.0.2.9/24"])]), 0xc000_0209);
         assert_ne!(router_id("ns1", &[]), router_id("ns2", &[]));
     }
 }

@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
 use socket2::{Domain, SockFilter, Socket, Type};
 
+use super::target::Target;
 use crate::bgp::Neighbour;
 
 /// The ports for direct neighbours, and for those behind other routers.
@@ -31,8 +32,8 @@ fn any(is_v4: bool) -> IpAddr {
 
 impl PathReceivers {
     /// Opens the socket for this neighbour, unless it is open.
-    pub(super) fn open_for(&mut self, neighbour: &Neighbour) -> io::Result<()> {
-        let own = SocketAddr::new(any(neighbour.address.is_ipv4()), port(neighbour));
+    pub(super) fn open_for(&mut self, neighbour: &Neighbour, target: Target) -> io::Result<()> {
+        let own = SocketAddr::new(any(target.ip.is_ipv4()), port(neighbour));
         if self.0.iter().any(|socket| socket.local_addr().is_ok_and(|known| known == own)) {
             return Ok(());
         }
@@ -50,10 +51,10 @@ impl PathReceivers {
     }
 
     /// The next packet that has arrived.
-    pub(super) fn receive(&self) -> Option<(IpAddr, Vec<u8>)> {
+    pub(super) fn receive(&self) -> Option<(SocketAddr, Vec<u8>)> {
         let mut buffer = [0; LENGTH];
         let (length, from) = self.0.iter().find_map(|socket| socket.recv_from(&mut buffer).ok())?;
-        Some((from.ip(), buffer[..length].to_vec()))
+        Some((from, buffer[..length].to_vec()))
     }
 }
 
@@ -68,22 +69,28 @@ fn direct_only(is_v4: bool) -> [SockFilter; 4] {
     ]
 }
 
-/// A socket that sends to this neighbour. `number` spreads the ports.
-pub(super) fn sender(to: &Neighbour, number: u32) -> io::Result<UdpSocket> {
-    let socket = Socket::new(Domain::for_address(SocketAddr::new(to.address, 0)), Type::DGRAM, None)?;
-    if to.address.is_ipv4() {
+/// The source address that the kernel chooses for a router now.
+pub(super) fn default_source(target: Target) -> io::Result<IpAddr> {
+    let socket = UdpSocket::bind((any(target.ip.is_ipv4()), 0))?;
+    socket.connect(target.socket(target.ip, DIRECT))?;
+    socket.local_addr().map(|own| own.ip())
+}
+
+/// A socket that sends to this neighbour from the source address. `number` spreads the ports.
+pub(super) fn sender(to: &Neighbour, target: Target, source: IpAddr, number: u32) -> io::Result<UdpSocket> {
+    let router = target.socket(target.ip, port(to));
+    let socket = Socket::new(Domain::for_address(router), Type::DGRAM, None)?;
+    if router.is_ipv4() {
         socket.set_ttl_v4(HOPS)?
     } else {
         socket.set_unicast_hops_v6(HOPS)?
     };
     let count = SOURCES.len() as u32;
     let ports = (0..count).map(|step| SOURCES.start() + ((number.wrapping_add(step)) % count) as u16);
-    let own = any(to.address.is_ipv4());
-    let is_bound = ports.into_iter().any(|port| socket.bind(&SocketAddr::new(own, port).into()).is_ok());
-    if !is_bound {
-        return Err(io::ErrorKind::AddrInUse.into());
-    }
+    let is_taken = |bound: &io::Result<()>| bound.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse);
+    let bound = ports.map(|port| socket.bind(&target.socket(source, port).into())).find(|bound| !is_taken(bound));
+    bound.ok_or(io::ErrorKind::AddrInUse)??;
     socket.set_nonblocking(true)?;
-    socket.connect(&SocketAddr::new(to.address, port(to)).into())?;
+    socket.connect(&router.into())?;
     Ok(socket.into())
 }

@@ -129,7 +129,7 @@ fn clients_of_an_announced_address_get_answers_whichever_site_is_lost() {
 
 #[test]
 #[ignore = "needs root: makes network namespaces"]
-fn the_last_announcers_stay_whatever_is_wrong_with_them() {
+fn the_last_announcer_stays_and_so_do_sites_that_lose_each_other() {
     let world = World::start("b");
     let clients = world.clients();
     // All are drained one after the other. The last one stays, because nobody promises to.
@@ -142,7 +142,9 @@ fn the_last_announcers_stay_whatever_is_wrong_with_them() {
         "{}",
         said(&refused)
     );
-    // Then nobody is left on whom the others could rely, and they return.
+    // The others stay drained. Without the drain, they return.
+    assert!(world.nodes[0].told(&["status"]).contains("192.0.2.53 is announced by ns3\n"));
+    world.nodes.iter().for_each(|node| drop(node.told(&["drain", "--end"])));
     world.await_sessions(2 * SITES);
     // The sites lose each other, and nothing changes.
     for site in 0..SITES {

@@ -1,7 +1,9 @@
 //! Faults: crashes, full disks, clocks, attacks, upgrades and old data.
 
 pub(crate) mod anycast;
+pub(crate) mod anycast_sessions;
 pub(crate) mod anycast_times;
+pub(crate) mod anycast_withdrawal;
 pub(crate) mod attack_table;
 pub(crate) mod attacks;
 pub(crate) mod backups;

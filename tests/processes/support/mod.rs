@@ -5,6 +5,7 @@ pub(crate) mod client;
 pub(crate) mod cluster;
 pub(crate) mod harness;
 pub(crate) mod internet;
+pub(crate) mod lab;
 pub(crate) mod loads;
 pub(crate) mod network;
 pub(crate) mod sites;

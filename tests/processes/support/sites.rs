@@ -1,104 +1,130 @@
-//! Three sites with a network each: a machine for a node, two routers with BIRD and FRR, and a client behind the first one. The
-//! routers know each other by BGP.
+//! Three sites with a network each: a machine for a node, routers with BIRD, FRR and GoBGP, and a client behind the first one.
+//! BIRD and FRR have sessions with all other sites. GoBGP forwards no packets, and passes its routes to BIRD.
 
 use std::fs;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::ops::{Deref, DerefMut};
 
-use super::harness::{Ending, Node, PROGRAM, Scene, run, said, until};
-use super::network::{ip, unique_name};
+use super::harness::{Node, PROGRAM, Scene, run, said};
+use super::lab::Lab;
+use super::network::ip;
 
 pub(crate) const SITES: usize = 3;
 /// The AS of the nodes. Those of the sites' routers follow.
 pub(crate) const NODES_AS: u32 = 65010;
+/// Routers discard routes with this option of a neighbour.
+pub(crate) const FILTERED: &str = "community 64999:1";
+/// An address between the sites, on the machine `far`.
+pub(crate) const BACKBONE: &str = "10.99.0.53";
 
-/// The namespaces and the processes of the routers, which end with this.
-pub(crate) struct Sites {
-    id: String,
-    routers: Vec<Ending>,
-    spaces: Vec<String>,
+/// The machines are `node`, `bird`, `frr`, `gobgp` and `client`, with the number of the site.
+pub(crate) struct Sites(Lab);
+
+/// A routing daemon, with the last part of its address.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Router {
+    Bird = 2,
+    Frr = 3,
+    GoBgp = 4,
 }
 
-/// The last parts of the addresses at a site.
 const NODE: usize = 1;
-const BIRD: usize = 2;
-const FRR: usize = 3;
+const BIRD: usize = Router::Bird as usize;
+const FRR: usize = Router::Frr as usize;
+const GOBGP: usize = Router::GoBgp as usize;
+
+impl Deref for Sites {
+    type Target = Lab;
+
+    fn deref(&self) -> &Lab {
+        &self.0
+    }
+}
+
+impl DerefMut for Sites {
+    fn deref_mut(&mut self) -> &mut Lab {
+        &mut self.0
+    }
+}
+
+impl Router {
+    /// The router of a site as a neighbour in a node's file. Debian's GoBGP has no BFD.
+    pub(crate) fn neighbour(self, site: usize) -> String {
+        let options = match self {
+            Router::Bird => " password @password gtsm bfd",
+            Router::Frr => " bfd",
+            Router::GoBgp => "",
+        };
+        format!("10.{}.0.{} as {}{options}", 90 + site, self as usize, asn_of(site))
+    }
+}
+
+fn asn_of(site: usize) -> u32 {
+    NODES_AS + 1 + site as u32
+}
 
 impl Sites {
-    /// Everything but the nodes. The name is part of the names of its namespaces.
+    /// Everything but the nodes and GoBGP. The name is part of the names of its namespaces.
     pub(crate) fn start(scene: &Scene, name: &str) -> Sites {
-        let id = format!("{}{name}", unique_name());
-        let mut sites = Sites { id, routers: Vec::new(), spaces: Vec::new() };
+        let mut sites = Sites(Lab::new(scene, name));
         let backbone = sites.hub("far");
+        sites.shell("far", &format!("ip addr add {BACKBONE}/24 dev hub"));
         for site in 0..SITES {
-            let lan = sites.hub(&format!("lan{site}"));
+            let (lan, own) = (sites.hub(&format!("lan{site}")), format!("10.{}.0", 90 + site));
             let clients = sites.hub(&format!("desks{site}"));
-            for (machine, last) in [("node", NODE), ("bird", BIRD), ("frr", FRR)] {
-                let space = sites.space(&format!("{machine}{site}"));
-                plug(&space, "eth", &lan, machine, &[&format!("10.{}.0.{last}/24", 90 + site)]);
-                if machine == "node" {
-                    ip(&["-n", &space, "route", "add", "default", "via", &format!("10.{}.0.{BIRD}", 90 + site)]);
+            sites.shell("far", &format!("ip route add {own}.0/24 via {}", far(site, BIRD, "")));
+            for (machine, last) in [("node", NODE), ("bird", BIRD), ("frr", FRR), ("gobgp", GOBGP)] {
+                let name = format!("{machine}{site}");
+                let space = sites.machine(&name);
+                plug(&space, "eth", &lan, machine, &format!("{own}.{last}/24"));
+                if matches!(last, NODE | GOBGP) {
+                    sites.shell(&name, &format!("ip route add default via {own}.{BIRD}"));
                     continue;
                 }
-                plug(&space, "far", &backbone, &format!("{machine}{site}"), &[&far(site, last, "/24")]);
-                let forwards = run("ip", &["netns", "exec", &space, "sysctl", "-qw", "net.ipv4.ip_forward=1"]);
-                assert!(forwards.status.success(), "{}", said(&forwards));
-                for other in (0..SITES).filter(|other| *other != site) {
-                    for network in [90, 80] {
-                        let network = format!("10.{}.0.0/24", network + other);
-                        ip(&["-n", &space, "route", "add", &network, "via", &far(other, BIRD, "")]);
-                    }
-                }
+                plug(&space, "far", &backbone, &name, &far(site, last, "/24"));
+                let route = |other| {
+                    [90, 80].map(|net| format!("; ip route add 10.{}.0.0/24 via {}", net + other, far(other, BIRD, "")))
+                };
+                let routes: String = (0..SITES).filter(|other| *other != site).flat_map(route).collect();
+                // A redirect would outlast the route that caused it.
+                let no_redirects =
+                    ["all", "eth", "far"].map(|it| format!("net.ipv4.conf.{it}.send_redirects=0")).join(" ");
+                sites.shell(&name, &format!("sysctl -qw net.ipv4.ip_forward=1 {no_redirects}{routes}"));
             }
             // Clients are in a network of their own, as the packets to the node go through a router then.
-            let client = sites.space(&format!("client{site}"));
-            plug(&client, "eth", &clients, "client", &[&format!("10.{}.0.9/24", 80 + site)]);
-            let router = sites.name(&format!("bird{site}"));
-            plug(&router, "desks", &clients, "bird", &[&format!("10.{}.0.1/24", 80 + site)]);
-            ip(&["-n", &client, "route", "add", "default", "via", &format!("10.{}.0.1", 80 + site)]);
-            let way = [&format!("10.{}.0.0/24", 80 + site), "via", &format!("10.{}.0.{BIRD}", 90 + site)];
-            ip(&["-n", &sites.name(&format!("frr{site}")), "route", "add", way[0], way[1], way[2]]);
-            sites.start_bird(scene, site);
-            sites.start_frr(scene, site);
+            let (client, desks) = (sites.machine(&format!("client{site}")), format!("10.{}.0", 80 + site));
+            plug(&client, "eth", &clients, "client", &format!("{desks}.9/24"));
+            plug(&sites.name(&format!("bird{site}")), "desks", &clients, "bird", &format!("{desks}.1/24"));
+            sites.shell(&format!("client{site}"), &format!("ip route add default via {desks}.1"));
+            sites.shell(&format!("frr{site}"), &format!("ip route add {desks}.0/24 via {own}.{BIRD}"));
+            sites.start_bird(&format!("bird{site}"), &bird_config(site));
+            sites.start_frr(&format!("frr{site}"), &frr_config(site));
         }
         sites
     }
 
-    /// The name of a namespace: `node`, `bird`, `frr` or `client` with the number of the site.
-    pub(crate) fn name(&self, machine: &str) -> String {
-        format!("{}{machine}", self.id)
+    /// Starts GoBGP at a site.
+    pub(crate) fn add_gobgp(&mut self, site: usize) {
+        let (own, asn) = (format!("10.{}.0", 90 + site), asn_of(site));
+        let neighbour = |last, asn| {
+            format!(
+                "[[neighbors]]\n[neighbors.config]\nneighbor-address = '{own}.{last}'\npeer-as = {asn}\n\
+                 [neighbors.transport.config]\npassive-mode = true\n"
+            )
+        };
+        let global = format!("[global.config]\nas = {asn}\nrouter-id = '{own}.{GOBGP}'\n");
+        self.start_gobgp(&format!("gobgp{site}"), &[global, neighbour(NODE, NODES_AS), neighbour(BIRD, asn)].concat());
     }
 
-    fn space(&mut self, machine: &str) -> String {
-        let name = self.name(machine);
-        ip(&["netns", "add", &name]);
-        ip(&["-n", &name, "link", "set", "lo", "up"]);
-        self.spaces.push(name.clone());
-        name
-    }
-
-    fn hub(&mut self, name: &str) -> String {
-        let space = self.space(name);
-        ip(&["-n", &space, "link", "add", "hub", "type", "bridge"]);
-        ip(&["-n", &space, "link", "set", "hub", "up"]);
-        space
-    }
-
-    /// The node of a site, not started yet. It announces to both routers, and has these further settings.
+    /// The node of a site, not started yet. It announces to BIRD and FRR.
     pub(crate) fn node(&self, scene: &Scene, site: usize) -> Node {
         let mut node = scene.node(&format!("ns{}", site + 1));
-        let (own, asn) = (format!("10.{}.0", 90 + site), NODES_AS + 1 + site as u32);
-        let file = format!(
-            "[bgp]\nas = {NODES_AS}\nneighbours = [\"{own}.{BIRD} as {asn} password @password gtsm bfd\", \"{own}.{FRR} \
-             as {asn} bfd\"]\n"
-        );
         fs::write(node.home.join("password"), "sesame\n").expect("the directory is ours");
-        fs::write(node.home.join("node.toml"), file).expect("the directory is ours");
-        let at = |port: u16| format!("{own}.{NODE}:{port}").parse().expect("an address");
+        configure(&node, "", &[Router::Bird, Router::Frr].map(|router| router.neighbour(site)));
+        let at = |port: u16| format!("10.{}.0.{NODE}:{port}", 90 + site).parse().expect("an address");
         (node.dns, node.gossip) = (at(53), at(7946));
         node.wrapper = ["ip", "netns", "exec", &self.name(&format!("node{site}")), PROGRAM].map(str::to_owned).to_vec();
         let config = node.home.join("node.toml").display().to_string();
-        node.flag("--config", config)
+        node.flag("--config", config).flag("--site", format!("site{site}"))
     }
 
     /// Pulls out the cable between a node and its site, or that between a site and the others, or puts it in again.
@@ -106,15 +132,21 @@ impl Sites {
         ip(&["-n", &self.name(hub), "link", "set", port, if is_in { "up" } else { "down" }]);
     }
 
+    /// The kernel's route to an address on the clients' router of a site. Empty if there is none.
+    pub(crate) fn route(&self, site: usize, address: &str) -> String {
+        let route =
+            run("ip", &["-n", &self.name(&format!("bird{site}")), "route", "show", "match", address, "proto", "bird"]);
+        said(&route)
+    }
+
     /// Whether the clients of a site are led to its own node.
     pub(crate) fn leads_to_own_node(&self, site: usize) -> bool {
-        let route = run("ip", &["-n", &self.name(&format!("bird{site}")), "route", "get", "192.0.2.53"]);
-        said(&route).contains(&format!("via 10.{}.0.{NODE} ", 90 + site))
+        self.route(site, "192.0.2.53").contains(&format!("via 10.{}.0.", 90 + site))
     }
 
     /// The configuration of a BIRD that runs beside the node of a site and announces an address as long as `service` is enabled.
     pub(crate) fn announcing_bird(&self, site: usize, address: &str) -> String {
-        let (own, asn) = (format!("10.{}.0", 90 + site), NODES_AS + 1 + site as u32);
+        let (own, asn) = (format!("10.{}.0", 90 + site), asn_of(site));
         let session = |name: &str, last: usize, more: &str| {
             format!(
                 "protocol bgp {name} {{ local {own}.{NODE} as {NODES_AS}; neighbor {own}.{last} as {asn}; bfd on; {more} connect \
@@ -128,78 +160,56 @@ impl Sites {
             session("router2", FRR, "")
         )
     }
+}
 
-    /// Starts a program on a machine.
-    pub(crate) fn run(&mut self, machine: &str, log: &Path, command: &[&str]) {
-        let log = fs::OpenOptions::new().create(true).append(true).open(log).expect("the log can be written");
-        let child: Child = Command::new("ip")
-            .args(["netns", "exec", &self.name(machine)])
-            .args(command)
-            .stdin(Stdio::null())
-            .stdout(log.try_clone().expect("a file can be shared"))
-            .stderr(log)
-            .spawn()
-            .expect("the program starts");
-        self.routers.push(Ending(child));
-    }
+/// Writes a node's file: these settings, and these neighbours.
+pub(crate) fn configure(node: &Node, settings: &str, neighbours: &[String]) {
+    let file = format!("{settings}\n[bgp]\nas = {NODES_AS}\nneighbours = {neighbours:?}\n");
+    fs::write(node.home.join("node.toml"), file).expect("the directory is ours");
+}
 
-    fn start_bird(&mut self, scene: &Scene, site: usize) {
-        let (own, asn) = (format!("10.{}.0", 90 + site), NODES_AS + 1 + site as u32);
-        let others: String = others(site)
-            .map(|(address, other_asn)| {
-                let protocol = address.replace('.', "_");
-                format!(
-                    "protocol bgp far{protocol} {{ local {} as {asn}; neighbor {address} as {other_asn}; connect delay time 1; \
-                     ipv4 {{ import all; export where source = RTS_BGP; next hop self; }}; }}\n",
-                    far(site, BIRD, "")
-                )
-            })
-            .collect();
-        let config = format!(
-            "router id {own}.{BIRD};\nprotocol device {{ scan time 1; }}\nprotocol bfd {{ }}\n\
-             protocol kernel {{ ipv4 {{ export where source = RTS_BGP; import none; }}; }}\n\
-             protocol bgp node {{ local {own}.{BIRD} as {asn}; neighbor {own}.{NODE} as {NODES_AS}; bfd on; ttl security on; \
-             password \"sesame\"; error wait time 1, 3; connect delay time 1; ipv4 {{ import all; export none; }}; }}\n\
-             protocol bgp twin {{ local {own}.{BIRD} as {asn}; neighbor {own}.{FRR} as {asn}; connect delay time 1; \
-             ipv4 {{ import all; export all; next hop self; }}; }}\n{others}"
-        );
-        let (file, log) = (scene.path(&format!("bird{site}.conf")), scene.path(&format!("bird{site}.log")));
-        fs::write(&file, config).expect("the directory is ours");
-        let socket = scene.path(&format!("bird{site}.ctl"));
-        let command = ["bird", "-f", "-c", &file.display().to_string(), "-s", &socket.display().to_string()];
-        self.run(&format!("bird{site}"), &log, &command);
-    }
+fn bird_config(site: usize) -> String {
+    let (own, asn) = (format!("10.{}.0", 90 + site), asn_of(site));
+    let session = |name: &str, local: &str, remote: &str, remote_asn: u32, options: &str, export: &str| {
+        format!(
+            "protocol bgp {name} {{ local {local} as {asn}; neighbor {remote} as {remote_asn}; direct; connect delay time 1; \
+             connect retry time 1; error wait time 1, 3; {options} ipv4 {{ import where !((64999, 1) ~ bgp_community); \
+             export {export}; next hop self; }}; }}\n"
+        )
+    };
+    let near = |name, last, asn, options, export| {
+        session(name, &format!("{own}.{BIRD}"), &format!("{own}.{last}"), asn, options, export)
+    };
+    let far = |(address, asn): (String, u32)| {
+        session(
+            &format!("far{}", address.replace('.', "_")),
+            &far(site, BIRD, ""),
+            &address,
+            asn,
+            "",
+            "where source = RTS_BGP",
+        )
+    };
+    format!(
+        "router id {own}.{BIRD};\nprotocol device {{ scan time 1; }}\nprotocol bfd {{ }}\n\
+         protocol kernel {{ ipv4 {{ export where source = RTS_BGP; import none; }}; }}\n{}{}{}{}",
+        near("node", NODE, NODES_AS, "bfd on; ttl security on; password \"sesame\";", "none"),
+        near("twin", FRR, asn, "", "all"),
+        near("gobgp", GOBGP, asn, "rr client;", "none"),
+        others(site).map(far).collect::<String>()
+    )
+}
 
-    fn start_frr(&mut self, scene: &Scene, site: usize) {
-        let (own, asn) = (format!("10.{}.0", 90 + site), NODES_AS + 1 + site as u32);
-        let others: String =
-            others(site).map(|(address, other_asn)| format!(" neighbor {address} remote-as {other_asn}\n")).collect();
-        let config = format!(
-            "frr defaults datacenter\nrouter bgp {asn}\n bgp router-id {own}.{FRR}\n no bgp ebgp-requires-policy\n \
-             neighbor {own}.{NODE} remote-as {NODES_AS}\n neighbor {own}.{NODE} bfd\n neighbor {own}.{BIRD} remote-as {asn}\n\
-             {others} address-family ipv4 unicast\n  neighbor {own}.{BIRD} next-hop-self\n exit-address-family\n"
-        );
-        let directory = scene.path(&format!("frr{site}"));
-        fs::create_dir(&directory).expect("the directory is ours");
-        let file = directory.join("conf");
-        fs::write(&file, config).expect("the directory is ours");
-        // Its programs give up the rights of root.
-        let owned = run("chown", &["-R", "frr:frr", &directory.display().to_string()]);
-        assert!(owned.status.success(), "{}", said(&owned));
-        let (shown, log) = (directory.display().to_string(), scene.path(&format!("frr{site}.log")));
-        let zebra = directory.join("zserv");
-        for program in ["zebra", "bfdd", "bgpd"] {
-            let (path, pid) = (format!("/usr/lib/frr/{program}"), format!("{shown}/{program}.pid"));
-            let bfd = format!("{shown}/bfdd.sock");
-            let mut command = vec![&path[..], "-f", file.to_str().expect("a name"), "-i", &pid, "--vty_socket", &shown];
-            command.extend(["-z", zebra.to_str().expect("a name"), "-A", "127.0.0.1"]);
-            if program == "bfdd" {
-                command.extend(["--bfdctl", &bfd]);
-            }
-            self.run(&format!("frr{site}"), &log, &command);
-            until("the router's main process", || zebra.exists());
-        }
-    }
+fn frr_config(site: usize) -> String {
+    let (own, asn) = (format!("10.{}.0", 90 + site), asn_of(site));
+    let others: String = others(site).map(|(address, asn)| format!(" neighbor {address} remote-as {asn}\n")).collect();
+    format!(
+        "frr defaults datacenter\nbgp community-list standard filtered permit 64999:1\nroute-map node deny 10\n \
+         match community filtered\nroute-map node permit 20\nrouter bgp {asn}\n bgp router-id {own}.{FRR}\n \
+         no bgp ebgp-requires-policy\n neighbor {own}.{NODE} remote-as {NODES_AS}\n neighbor {own}.{NODE} bfd\n \
+         neighbor {own}.{BIRD} remote-as {asn}\n{others} address-family ipv4 unicast\n  neighbor {own}.{BIRD} next-hop-self\n  \
+         neighbor {own}.{NODE} route-map node in\n exit-address-family\n"
+    )
 }
 
 /// The address of a router between the sites.
@@ -210,24 +220,12 @@ fn far(site: usize, last: usize, length: &str) -> String {
 /// The routers of other sites, with their AS.
 fn others(site: usize) -> impl Iterator<Item = (String, u32)> {
     let others = (0..SITES).filter(move |other| *other != site);
-    others.flat_map(|other| [BIRD, FRR].map(|last| (far(other, last, ""), NODES_AS + 1 + other as u32)))
+    others.flat_map(|other| [BIRD, FRR].map(|last| (far(other, last, ""), asn_of(other))))
 }
 
-fn plug(space: &str, device: &str, hub: &str, port: &str, addresses: &[&str]) {
+fn plug(space: &str, device: &str, hub: &str, port: &str, address: &str) {
     ip(&["-n", space, "link", "add", device, "type", "veth", "peer", "name", port, "netns", hub]);
     ip(&["-n", hub, "link", "set", port, "master", "hub", "up"]);
-    for address in addresses {
-        ip(&["-n", space, "addr", "add", address, "dev", device]);
-    }
+    ip(&["-n", space, "addr", "add", address, "dev", device]);
     ip(&["-n", space, "link", "set", device, "up"]);
-}
-
-impl Drop for Sites {
-    fn drop(&mut self) {
-        self.routers.clear();
-        for space in &self.spaces {
-            // A namespace that was not created cannot be deleted.
-            let _ = run("ip", &["netns", "del", space]);
-        }
-    }
 }

@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::os::fd::AsFd;
 use std::sync::mpsc;
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
@@ -32,6 +32,18 @@ pub(crate) struct Client {
 impl Client {
     /// A client in this namespace.
     pub(crate) fn start(space: &str, server: IpAddr) -> Client {
+        Client::asking(space, server, |_| b"\x03www\x07example\x04test\0\0\x01\0\x01".to_vec())
+    }
+
+    /// One that asks for a new name below `corp.example` each time.
+    pub(crate) fn resolving(space: &str, server: IpAddr) -> Client {
+        Client::asking(space, server, |number| {
+            let label = format!("{number}-{}", UNIX_EPOCH.elapsed().unwrap_or_default().as_secs());
+            [&[label.len() as u8], label.as_bytes(), b"\x04corp\x07example\0\0\x01\0\x01"].concat()
+        })
+    }
+
+    fn asking(space: &str, server: IpAddr, question: fn(usize) -> Vec<u8>) -> Client {
         let space = format!("/run/netns/{space}");
         let (stop, stopped) = mpsc::channel();
         let thread = std::thread::spawn(move || {
@@ -39,7 +51,7 @@ impl Client {
             move_into_link_name_space(space.as_fd(), Some(LinkNameSpaceType::Network)).expect("root may enter it");
             let any: IpAddr = if server.is_ipv4() { [0, 0, 0, 0].into() } else { [0_u16; 8].into() };
             let socket = UdpSocket::bind((any, 0)).expect("a port is free");
-            ask(&socket, (server, 53).into(), &stopped)
+            ask(&socket, (server, 53).into(), question, &stopped)
         });
         Client { stop, thread }
     }
@@ -51,8 +63,12 @@ impl Client {
     }
 }
 
-fn ask(socket: &UdpSocket, server: SocketAddr, stopped: &mpsc::Receiver<()>) -> Noticed {
-    let question = b"\x03www\x07example\x04test\0\0\x01\0\x01";
+fn ask(
+    socket: &UdpSocket,
+    server: SocketAddr,
+    question: fn(usize) -> Vec<u8>,
+    stopped: &mpsc::Receiver<()>,
+) -> Noticed {
     let (mut waiting, mut answers) = (BTreeMap::<u16, Instant>::new(), vec![Instant::now()]);
     let (mut sent, mut lost, mut next, mut end) = (0, 0, Instant::now(), None);
     let mut buffer = [0; 1500];
@@ -71,14 +87,15 @@ fn ask(socket: &UdpSocket, server: SocketAddr, stopped: &mpsc::Receiver<()>) -> 
             lost += usize::from(waiting.insert(id, now).is_some());
             let header = [&id.to_be_bytes()[..], &[1, 0, 0, 1, 0, 0, 0, 0, 0, 0]].concat();
             // While the machine's neighbour is unknown, the system may refuse to send.
-            let _ = socket.send_to(&[&header[..], question].concat(), server);
+            let _ = socket.send_to(&[header, question(sent)].concat(), server);
         }
         socket.set_read_timeout(Some(Duration::from_millis(1))).expect("a valid time");
         if let Ok(length) = socket.recv(&mut buffer)
             && length > 12
             && buffer[3] & 15 == 0
-            && waiting.remove(&u16::from_be_bytes([buffer[0], buffer[1]])).is_some()
+            && let Some(asked) = waiting.remove(&u16::from_be_bytes([buffer[0], buffer[1]]))
         {
+            lost += usize::from(asked.elapsed() > PATIENCE);
             answers.push(Instant::now());
         }
     }

@@ -3,10 +3,11 @@
 use std::fmt::{Display, Write};
 
 use crate::admin::report::{LagReport, Status};
+use crate::admin::service_report::NodeSession;
 use crate::metrics::{AnswerCounts, Metrics};
 use crate::node::ZoneView;
 use crate::signing::SigningPlan;
-use crate::vocabulary::{MemberState, ResolverReport, RouterSession, UpstreamReport};
+use crate::vocabulary::{MemberState, ResolverReport, UpstreamReport};
 
 /// One number of each zone: name, help and value.
 type ZoneGauge = (&'static str, &'static str, fn(&ZoneView) -> u64);
@@ -104,12 +105,18 @@ pub(in crate::admin) fn render(
     gauge(&mut page, "service_address_other_machines", help, others);
     // The sessions are the same for each address.
     let sessions = status.overview.service.first().into_iter().flat_map(|address| &address.routers);
-    let own = sessions.filter(|it| it.node == status.view.name).map(|it| &it.session);
-    let of = |session: &RouterSession| format!("{{router=\"{}\"}}", session.router);
-    let established = own.clone().map(|session| (of(session), u64::from(session.since_ms.is_some())));
+    let own = sessions.filter(|it| it.node == status.view.name);
+    let of = |it: &NodeSession| format!("{{router={}}}", label(&it.router()));
+    let established = own.clone().map(|it| (of(it), u64::from(it.session.since_ms.is_some())));
     gauge(&mut page, "router_session_established", "1 if the BGP session with the router is established.", established);
-    let announced = own.map(|session| (of(session), session.announced.len() as u64));
+    let announced = own.clone().map(|it| (of(it), it.session.announced.len() as u64));
     gauge(&mut page, "router_session_announced", "Service addresses that the router has been told.", announced);
+    gauge(
+        &mut page,
+        "router_bfd_up",
+        "1 if the BFD session with the router is up.",
+        own.map(|it| (of(it), u64::from(it.session.has_bfd))),
+    );
     if let Some(resolver) = resolver {
         resolver_gauges(&mut page, resolver);
     }

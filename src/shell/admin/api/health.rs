@@ -38,7 +38,8 @@ impl Admin {
 
     /// The warnings about addresses, upstreams and the certificate.
     pub(in crate::admin) fn warnings(&self) -> Vec<String> {
-        [self.missing_addresses(), self.failing_upstreams(), Vec::from_iter(self.expiring_certificate())].concat()
+        let others = self.expiring_certificate().into_iter().chain(self.service.drain_file_problem.borrow().clone());
+        [self.missing_addresses(), self.failing_upstreams(), others.collect()].concat()
     }
 
     fn expiring_certificate(&self) -> Option<String> {

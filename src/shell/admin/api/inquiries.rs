@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 use super::clocks::wall_ms;
 use super::files::{MAX_FILES_TOLD, Stopped, cut, not_refreshed, served};
 use crate::admin::state::Admin;
-use crate::vocabulary::{Decision, Inquiry, NodeReport, NodeVitals, Reply};
+use crate::vocabulary::{Decision, Drain, Inquiry, NodeReport, NodeVitals, Reply};
 
 /// Answers the inquiries of other members until `stop` is cancelled.
 pub async fn answer_members(
@@ -58,6 +58,14 @@ impl Admin {
                 Some(resolver) => resolver.answer_member(question).await,
                 None => None,
             }),
+            Inquiry::ResolveWith { question, upstreams, is_relay } => Reply::Resolved(match resolver {
+                Some(resolver) => resolver.answer_member_with(question, upstreams, is_relay).await,
+                None => None,
+            }),
+            Inquiry::TestUpstreams => Reply::UpstreamsTested(match resolver {
+                Some(resolver) => resolver.test_upstreams().await,
+                None => false,
+            }),
             Inquiry::Flush(name) => Reply::Flushed(resolver.map_or(0, |resolver| resolver.flush(&name))),
             Inquiry::Mirrors => Reply::Mirrors(not_refreshed(&self.mirrors)),
             Inquiry::Lists => Reply::Lists(self.lists.borrow().to_vec()),
@@ -88,11 +96,11 @@ impl Admin {
             Inquiry::Queries(search) => Reply::Queries(self.search_queries(search).await.map_err(|_| Stopped)?),
             Inquiry::Figures(search) => Reply::Figures(self.query_figures(search).await.map_err(|_| Stopped)?.encode()),
             Inquiry::FailedLogins { client, name } => Reply::FailedLogins(self.logins.failed(wall_ms(), client, &name)),
-            Inquiry::Drain(is_drained) => {
-                self.service.drain(is_drained).await;
-                Reply::Drained(Ok(()))
+            Inquiry::Drain(is_drained) => Reply::Drained(self.service.drain(is_drained.then(Drain::default)).await),
+            Inquiry::DrainWith(drain) => Reply::Drained(self.service.drain(Some(drain)).await),
+            Inquiry::Routers => {
+                Reply::Routers(self.routes.sessions.borrow().iter().map(|it| it.session.clone()).collect())
             }
-            Inquiry::Routers => Reply::Routers(self.routes.sessions.borrow().clone()),
             Inquiry::Stay(addresses) => Reply::Stays(self.routes.stays(&addresses)),
             Inquiry::Revoke(revocations) => {
                 self.apply_revocations(&revocations).await;

@@ -26,7 +26,7 @@ impl HandlerState {
     pub(in crate::admin) fn overview(&self, status: &Status, facts: ClusterFacts) -> (Overview, Overview) {
         let view = &status.view;
         let ((unused, settings), lists) = (self.other_settings(&facts), self.failing_lists(&facts));
-        let (service, clocks) = (service::addresses(view, &facts), facts.clocks());
+        let (service, clocks) = (service::addresses(view, &facts, &self.admin.service.plan.borrow()), facts.clocks());
         let ClusterFacts { health, lags, unreachable, .. } = facts;
         let reserved: BTreeSet<String> = unused.iter().chain(&lists).cloned().collect();
         let mut notices = Vec::new();

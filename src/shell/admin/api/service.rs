@@ -1,36 +1,42 @@
 //! Who holds the service addresses, and who would take them next.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use futures_util::future::join_all;
 
 use super::access::read;
 use super::members::{inquire, others};
 use crate::address_holder::refusal;
 use crate::admin::error::ApiError;
-use crate::admin::report::{AbsentNode, AddressHolder, NodeSession, ServiceAddress};
 use crate::admin::reports::{ClusterFacts, Refresh};
+use crate::admin::service_report::{Absence, AbsentNode, AddressHolder, NodeSession, ServiceAddress, absences};
 use crate::admin::state::{Ctx, HandlerState};
+use crate::cluster_state::elements;
 use crate::node::View;
-use crate::vocabulary::{Inquiry, OTHER_VERSION, OtherMachine, Reply, RouterSession, ServiceReport};
+use crate::service_address::{ServicePlan, SiteLimit};
+use crate::vocabulary::{Drain, Inquiry, OTHER_VERSION, OtherMachine, Reply, RouterState, ServiceReport};
 
 pub(in crate::admin) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAddress>> {
     let view = shared.view().await;
     // Commands wait on this for a handover.
     let refresh =
         if shared.admin.service.report.borrow().addresses.is_empty() { Refresh::Nobody } else { Refresh::Everybody };
-    Json(addresses(&view, &shared.admin.cluster_facts(&view, refresh).await))
+    let facts = shared.admin.cluster_facts(&view, refresh).await;
+    Json(addresses(&view, &facts, &shared.admin.service.plan.borrow()))
 }
 
-/// Hands over all addresses of this node, or lets it take some again.
+/// Drains this node, or ends its drain.
 pub(in crate::admin) async fn drain(State(shared): Ctx, body: Bytes) -> Result<Json<()>, ApiError> {
-    let is_drained: bool = read(&body)?;
-    shared.admin.service.drain(is_drained).await;
-    Ok(Json(()))
+    shared.drain(None, read::<bool>(&body)?.then(Drain::default)).await
+}
+
+pub(in crate::admin) async fn drain_with(State(shared): Ctx, body: Bytes) -> Result<Json<()>, ApiError> {
+    shared.drain(None, Some(read(&body)?)).await
 }
 
 /// The same for a member with this name.
@@ -39,25 +45,19 @@ pub(in crate::admin) async fn drain_member(
     Path(name): Path<String>,
     body: Bytes,
 ) -> Result<Json<()>, ApiError> {
-    let (is_drained, view) = (read(&body)?, shared.view().await);
-    if name == view.name {
-        shared.admin.service.drain(is_drained).await;
-        return Ok(Json(()));
-    }
-    let Some(member) = others(&view).find(|member| member.name == name) else {
-        let message = format!("no member that runs is named {name:?}");
-        return Err(ApiError::new(StatusCode::NOT_FOUND, message));
-    };
-    let refused = match inquire(&shared.admin.members, member.gossip, Inquiry::Drain(is_drained)).await {
-        Ok(Reply::Drained(Ok(()))) => return Ok(Json(())),
-        Ok(Reply::Drained(Err(reason))) | Err(reason) => reason,
-        Ok(_) => OTHER_VERSION.to_owned(),
-    };
-    Err(ApiError::new(StatusCode::BAD_GATEWAY, format!("{name} does not hand over its addresses: {refused}")))
+    shared.drain(Some(name), read::<bool>(&body)?.then(Drain::default)).await
+}
+
+pub(in crate::admin) async fn drain_member_with(
+    State(shared): Ctx,
+    Path(name): Path<String>,
+    body: Bytes,
+) -> Result<Json<()>, ApiError> {
+    shared.drain(Some(name), Some(read(&body)?)).await
 }
 
 /// The state of each address, from the reports of all live nodes.
-pub(in crate::admin) fn addresses(view: &View, facts: &ClusterFacts) -> Vec<ServiceAddress> {
+pub(in crate::admin) fn addresses(view: &View, facts: &ClusterFacts, plan: &ServicePlan) -> Vec<ServiceAddress> {
     let (own, others): (Vec<_>, Vec<_>) = facts.details().partition(|(node, _)| **node == view.name);
     if own.iter().all(|(_, details)| details.service.addresses.is_empty()) {
         return Vec::new();
@@ -65,32 +65,77 @@ pub(in crate::admin) fn addresses(view: &View, facts: &ClusterFacts) -> Vec<Serv
     let nodes = own.iter().chain(&others);
     let reports = nodes.clone().map(|(node, details)| ((*node).clone(), details.service.clone()));
     let mut addresses = joined(reports, nodes.flat_map(|(_, details)| details.other_machines.iter().cloned()));
-    let sessions =
-        facts.details().flat_map(|(node, details)| details.routers.iter().map(move |session| (node, session)));
-    let mut sessions: Vec<(&String, &RouterSession)> = sessions.collect();
-    sessions.sort_by_key(|(node, session)| (*node, session.router));
+    let sessions = facts.details().flat_map(|(node, details)| details.routers.iter().map(move |state| (node, state)));
+    let mut sessions: Vec<(&String, &RouterState)> = sessions.collect();
+    sessions.sort_by_key(|(node, state)| (*node, state.session.router, &state.interface));
     for address in &mut addresses {
-        let of_address = |&(node, session): &(&String, &RouterSession)| NodeSession {
+        let of_address = |&(node, state): &(&String, &RouterState)| NodeSession {
             node: node.clone(),
-            is_announced: session.announced.contains(&address.address),
-            session: session.clone(),
+            is_announced: state.session.announced.contains(&address.address),
+            interface: state.interface.clone(),
+            prefixes: state.prefixes.iter().map(ToString::to_string).collect(),
+            session: state.session.clone(),
         };
         address.routers = sessions.iter().map(of_address).collect();
         address.holders.sort_by(|a, b| a.node.cmp(&b.node));
+        address.sites = plan.sites(address.address).into_iter().map(str::to_owned).collect();
+        address.prefix = plan.prefix(address.address).map(|prefix| prefix.to_string());
+        let mut reports = view.members.iter().filter(|it| !it.is_forgotten()).filter_map(|it| it.report.as_ref());
+        address.is_virtual_ip = reports.any(|report| report.in_lan.contains(&address.address));
     }
     addresses
 }
 
 impl HandlerState {
+    /// Drains a member or this node. `None` ends the drain.
+    async fn drain(&self, member: Option<String>, drain: Option<Drain>) -> Result<Json<()>, ApiError> {
+        let view = self.view().await;
+        let Some(name) = member.filter(|name| *name != view.name) else {
+            let drained = self.admin.service.drain(drain).await;
+            return drained.map(Json).map_err(|reason| ApiError::new(StatusCode::CONFLICT, reason));
+        };
+        let Some(member) = others(&view).find(|member| member.name == name) else {
+            let message = format!("no member that runs is named {name:?}");
+            return Err(ApiError::new(StatusCode::NOT_FOUND, message));
+        };
+        let options = drain.filter(|drain| *drain != Drain::default());
+        let inquiry = options.map_or(Inquiry::Drain(drain.is_some()), Inquiry::DrainWith);
+        let (status, reason) = match inquire(&self.admin.members, member.gossip, inquiry).await {
+            Ok(Reply::Drained(Ok(()))) => return Ok(Json(())),
+            Ok(Reply::Drained(Err(reason))) => (StatusCode::CONFLICT, reason),
+            Ok(_) => (StatusCode::BAD_GATEWAY, OTHER_VERSION.to_owned()),
+            Err(reason) => (StatusCode::BAD_GATEWAY, reason),
+        };
+        Err(ApiError::new(status, format!("{name}: {reason}")))
+    }
+
     /// Checks new service addresses. An error says why one of them cannot be used.
     pub(in crate::admin) async fn try_service_addresses(&self, new: Vec<IpAddr>) -> Result<(), String> {
         let view = self.view().await;
         let members = view.members.iter().map(|member| (member.name.clone(), member.gossip.ip()));
         let members: Vec<(String, IpAddr)> = members.collect();
-        let announces = self.admin.routes.has_routers;
-        let refused = move || new.into_iter().find_map(|address| refusal(address, &members, announces));
-        let refused = tokio::task::spawn_blocking(refused).await.map_err(|error| error.to_string())?;
-        refused.map_or(Ok(()), Err)
+        let (announces, plan) = (self.admin.routes.has_routers(), self.admin.service.plan.borrow().clone());
+        // Each check of a LAN address waits a second for another machine to answer.
+        let checks = new.into_iter().map(|address| {
+            let (members, announces) = (members.clone(), announces || plan.prefix(address).is_some());
+            tokio::task::spawn_blocking(move || refusal(address, &members, announces))
+        });
+        let mut refusals = join_all(checks).await.into_iter();
+        refusals.find_map(|refused| refused.unwrap_or_else(|error| Some(error.to_string()))).map_or(Ok(()), Err)
+    }
+
+    /// The sites in a new value of `dns.service-sites` that no node is at, as losses for clients.
+    pub(in crate::admin) async fn unknown_sites(&self, value: Option<&str>, before: Option<&str>) -> Vec<String> {
+        let (view, before) = (self.view().await, elements(before).unwrap_or_default());
+        let known: BTreeSet<&str> = view.members.iter().map(|member| member.site.as_str()).collect();
+        let new = elements(value).into_iter().flatten().filter(|element| !before.contains(element));
+        let sites: BTreeSet<String> =
+            new.filter_map(|it| SiteLimit::parse(it.as_str()?)).flat_map(|it| it.sites).collect();
+        let unknown = sites.into_iter().filter(|site| !known.iter().any(|known| known.eq_ignore_ascii_case(site)));
+        let shown = Vec::from_iter(known.iter().copied()).join(", ");
+        unknown
+            .map(|site| format!("no node is at the site {site}, so none serves the address there (sites: {shown})"))
+            .collect()
     }
 }
 
@@ -102,14 +147,7 @@ fn joined(
     let mut found: BTreeMap<IpAddr, ServiceAddress> = BTreeMap::new();
     for (node, report) in reports {
         for state in report.addresses {
-            let new = || ServiceAddress {
-                address: state.address,
-                holders: Vec::new(),
-                next: None,
-                absent: Vec::new(),
-                others: Vec::new(),
-                routers: Vec::new(),
-            };
+            let new = || ServiceAddress::new(state.address);
             let address = found.entry(state.address).or_insert_with(new);
             if let Some(since_ms) = state.held_since_ms {
                 address.holders.push(AddressHolder { node: node.clone(), since_ms });
@@ -140,18 +178,24 @@ pub(in crate::admin) fn notices(addresses: &[ServiceAddress]) -> Vec<String> {
         notices.push(format!("no node holds the service address {}", address.address));
     }
     notices.extend(addresses.iter().flat_map(ServiceAddress::about_others));
-    // A node has the same problem with each address.
-    let problems = addresses.iter().flat_map(|address| &address.absent).filter(|absent| absent.is_near);
-    let holds = |node: &str| addresses.iter().flat_map(|address| &address.holders).any(|holder| holder.node == node);
-    let describe = |AbsentNode { node, problem, .. }: &AbsentNode| {
-        let what = if holds(node) {
-            "holds service addresses only because no other can"
+    for address in addresses.iter().filter(|address| address.is_virtual_ip) {
+        notices.extend(address.routers.iter().filter(|it| it.is_announced).map(|NodeSession { node, .. }| {
+            format!(
+                "{node} announces the virtual IP {} by BGP; upgrade it, or compare its bgp.prefixes",
+                address.address
+            )
+        }));
+    }
+    let describe = |absence: Absence<'_>| {
+        let which = absence.addresses.unwrap_or_else(|| "service addresses".to_owned());
+        let what = if absence.holds {
+            format!("holds {which} only because no other can")
         } else {
-            "does not hold service addresses"
+            format!("does not hold {which}")
         };
-        format!("{node} {what}: {problem}")
+        format!("{} {what}: {}", absence.node, absence.problem)
     };
-    let mut problems: Vec<String> = problems.map(describe).collect();
+    let mut problems: Vec<String> = absences(addresses).into_iter().filter(|it| it.is_near).map(describe).collect();
     problems.extend(addresses.iter().flat_map(|address| &address.routers).filter_map(NodeSession::trouble));
     problems.sort();
     problems.dedup();

@@ -171,8 +171,9 @@ export function open(main) {
   /** @param {import("./types").NodeSession} it */
   function session(it) {
     const condition = it.since_ms === null ? "away" : it.problem ? "late" : "well";
-    return make("p", { class: "say", "data-key": `${it.node} ${it.router}` }, make("span", { class: `state ${condition}`, role: "img", "aria-label": words.condition[condition] }), " ",
-      it.since_ms === null ? words.noSession(it.node, it.router) : words.announces(it.node, it.router, it.announced, ago(it.since_ms, now())), it.problem && ` ${it.problem}`);
+    const router = !it.interface ? it.router : it.router === "::" ? it.interface : `${it.router}%${it.interface}`;
+    return make("p", { class: "say", "data-key": `${it.node} ${router}` }, make("span", { class: `state ${condition}`, role: "img", "aria-label": words.condition[condition] }), " ",
+      it.since_ms === null ? words.noSession(it.node, router) : words.announces(it.node, router, it.announced, ago(it.since_ms, now())), it.problem && ` ${it.problem}`);
   }
 
   function show() {

@@ -9,7 +9,9 @@ use super::observation::{Sample, epoch_of};
 use crate::admin::api::members::{ANSWER_TIME, inquire};
 use crate::admin::state::Admin;
 use crate::node::{MemberView, PROTOCOL, View};
-use crate::vocabulary::{DEFAULT_SITE, Inquiry, NodeDetails, NodeReport, NodeVitals, OTHER_VERSION, Reply};
+use crate::vocabulary::{
+    DEFAULT_SITE, Inquiry, NodeDetails, NodeReport, NodeVitals, OTHER_VERSION, Reply, RouterState,
+};
 use crate::wall_clock::wall_ms;
 
 /// After this time the connection to a member may be closed, and a first request would measure its handshake.
@@ -109,7 +111,10 @@ impl Admin {
                 Ok(Reply::Lists(lists)) => details.lists = lists,
                 Ok(Reply::Service(service)) => details.service = service,
                 Ok(Reply::OtherMachines(machines)) => details.other_machines = machines,
-                Ok(Reply::Routers(routers)) => details.routers = routers,
+                Ok(Reply::Routers(routers)) => {
+                    let state = |session| RouterState { session, interface: None, prefixes: Vec::new() };
+                    details.routers = routers.into_iter().map(state).collect();
+                }
                 Ok(Reply::Abilities(known)) => capabilities = known,
                 Err(reason) if reason != OTHER_VERSION => return None,
                 _ => {}

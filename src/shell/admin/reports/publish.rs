@@ -1,5 +1,6 @@
 //! Builds this node's report, and hands it to membership when it changes.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -109,9 +110,11 @@ impl Admin {
             other_machines: self.service.others.borrow().clone(),
             routers: self.routes.sessions.borrow().clone(),
         };
+        let in_lan = self.service.in_lan.borrow().clone();
         let held = details.service.addresses.iter().filter(|state| state.held_since_ms.is_some());
-        let held: Vec<IpAddr> = held.map(|state| state.address).collect();
-        let (held, announced) = if self.routes.has_routers { (Vec::new(), held) } else { (held, Vec::new()) };
+        let held = held.map(|state| state.address).filter(|address| in_lan.contains(address)).collect();
+        let announced: BTreeSet<IpAddr> = details.routers.iter().flat_map(|it| it.session.announced.clone()).collect();
+        let upstreams = self.resolver.get().map(|resolver| resolver.upstream_facts(&self.own_report.links()));
         NodeReport {
             site: self.own_report.site.clone(),
             release: self.process.version.clone(),
@@ -121,7 +124,9 @@ impl Admin {
             is_healthy: details.is_healthy(),
             uses_tcp,
             held,
-            announced,
+            announced: announced.into_iter().collect(),
+            in_lan,
+            upstreams,
             details_version: 0,
             details: Some(details),
         }

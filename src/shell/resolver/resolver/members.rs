@@ -1,0 +1,201 @@
+//! The resolver's work with other members: the shared cache, and resolution through a member while the upstreams fail here.
+//!
+//! Answers pass only between nodes with the same upstreams for the name.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use super::{BUDGET, Resolver};
+use crate::netlink::Link;
+use crate::rendezvous::weight;
+use crate::resolver::local;
+use crate::resolver::owner::OwnerRequest;
+use crate::resolver::response::Answer;
+use crate::resolver::route::Upstreams;
+use crate::vocabulary::{OutsideQuestion, SharedAnswer, UpstreamFacts};
+use crate::zone::{is_wire_at_or_below, wire_name_len};
+
+/// How long the owner of a question may take. After that this node asks the upstreams itself.
+const OWNER_TIME: Duration = Duration::from_millis(250);
+/// How long a member may take to resolve for this node, and how many are tried.
+const RELAY_TIME: Duration = Duration::from_millis(1500);
+const RELAY_ATTEMPTS: usize = 2;
+/// How often a waiting query checks whether the upstreams have become silent.
+const CHECK_EVERY: Duration = Duration::from_millis(200);
+
+impl Resolver {
+    /// Answers another member, for which this one asks the upstreams. A failure is no answer: the other member may reach
+    /// more. It also gets none if it needs validated answers, and this one does not validate.
+    pub async fn answer_member(&self, question: OutsideQuestion) -> Option<SharedAnswer> {
+        let question =
+            self.of_member(question).filter(|question| !self.is_adapted(question) && !self.is_routed(question))?;
+        self.answer_as_owner(&question).await.share()
+    }
+
+    /// The same if the member has these upstreams for the question. A relay also gets the answers that this node would adapt.
+    pub async fn answer_member_with(
+        &self,
+        question: OutsideQuestion,
+        fingerprint: u64,
+        is_relay: bool,
+    ) -> Option<SharedAnswer> {
+        let question = self.of_member(question)?;
+        let upstreams = Some(self.route(&question).1).filter(|it| self.fingerprint(it) == fingerprint)?;
+        if !self.is_adapted(&question) {
+            let answer = self.answer_as_owner(&question).await;
+            if !answer.is_withheld {
+                return answer.share();
+            }
+        }
+        if !is_relay {
+            return None;
+        }
+        let reply = self.ask_within(upstreams, &question, Instant::now() + BUDGET).await?;
+        Answer::new(&reply, &question.name)?.share()
+    }
+
+    /// A member's question as the cache knows it.
+    fn of_member(&self, question: OutsideQuestion) -> Option<OutsideQuestion> {
+        let (validates, name) = (self.settings.anchors.is_some(), question.name.to_ascii_lowercase());
+        let is_valid = wire_name_len(&name) == Ok(name.len()) && !is_wire_at_or_below(&name, local::MULTICAST);
+        (is_valid && (validates || !question.is_validated)).then(|| OutsideQuestion {
+            name: name.into(),
+            is_validated: validates,
+            ..question
+        })
+    }
+
+    /// Whether this node adapts the answer to its own network. The other member's can have IPv6.
+    fn is_adapted(&self, question: &OutsideQuestion) -> bool {
+        self.is_ipv6(question) || self.has_hints(question) || self.is_translated(question)
+    }
+
+    async fn answer_as_owner(&self, question: &OutsideQuestion) -> Arc<Answer> {
+        match self.known(question) {
+            Some(answer) => answer,
+            None => self.owned.ask(question, || self.ask_upstreams(question)).await,
+        }
+    }
+
+    /// Asks the member that owns the question. `None` if that is this node, or if the owner is passed over because it does
+    /// not answer soon. Names with a route of their own have no owner.
+    pub(super) async fn ask_owner(&self, key: &OutsideQuestion) -> Option<Answer> {
+        if self.is_routed(key) || self.owners.is_own(key) || self.route(key).1.are_silent() {
+            return None;
+        }
+        self.ask_member(key, None, OWNER_TIME).await.unwrap_or_else(|| {
+            self.metrics.owners_passed_over.inc();
+            None
+        })
+    }
+
+    /// Asks the upstreams. While they are silent, a member with the same upstreams resolves for this node.
+    pub(super) async fn ask_upstreams_or_relay(&self, key: &OutsideQuestion) -> Arc<Answer> {
+        let (upstreams, mut own) = (self.route(key).1, pin!(self.owned.ask(key, || self.ask_upstreams(key))));
+        if self.owners.is_alone() {
+            return own.await;
+        }
+        if upstreams.are_silent() {
+            return match self.relay(key).await {
+                Some(answer) => answer,
+                None => own.await,
+            };
+        }
+        let mut relayed = pin!(async {
+            while !upstreams.are_silent() {
+                sleep(CHECK_EVERY).await;
+            }
+            self.relay(key).await
+        });
+        tokio::select! {
+            biased;
+            answer = &mut own => match answer.is_failure() && upstreams.are_silent() {
+                true => relayed.await.unwrap_or(answer),
+                false => answer,
+            },
+            answer = &mut relayed => match answer {
+                Some(answer) => answer,
+                None => own.await,
+            },
+        }
+    }
+
+    async fn relay(&self, key: &OutsideQuestion) -> Option<Arc<Answer>> {
+        for attempt in 0..RELAY_ATTEMPTS {
+            if let Some(Some(answer)) = self.ask_member(key, Some(attempt), RELAY_TIME).await {
+                return Some(Box::pin(self.adopt(key, answer)).await);
+            }
+        }
+        None
+    }
+
+    /// The answer of a member, if it has one. `None` if it does not reply in time.
+    async fn ask_member(
+        &self,
+        key: &OutsideQuestion,
+        relay_attempt: Option<usize>,
+        time: Duration,
+    ) -> Option<Option<Answer>> {
+        let ((reply, answer), upstreams) = (oneshot::channel(), self.route(key).1);
+        let upstream_ms = upstreams.iter().map(|upstream| upstream.latency_ms()).min().unwrap_or(0);
+        let upstreams = self.fingerprint(upstreams);
+        if !self.owners.pass_on(OwnerRequest { question: key.clone(), upstream_ms, upstreams, relay_attempt, reply }) {
+            return None;
+        }
+        let shared = timeout(time, answer).await.ok()?.ok();
+        Some(shared.and_then(|it| Answer::from_member(&it, &key.name)).filter(|it| it.is_fresh(Instant::now())))
+    }
+
+    /// Caches the answer of a member.
+    pub(super) async fn adopt(&self, key: &OutsideQuestion, answer: Answer) -> Arc<Answer> {
+        self.metrics.resolved_by_members.inc();
+        self.accept(key, self.translated(key, answer).await)
+    }
+
+    /// Private root servers are part of the upstream `root`.
+    fn fingerprint(&self, upstreams: &Upstreams) -> u64 {
+        let roots = self.settings.root.servers.iter().filter(|_| upstreams.iter().any(|upstream| upstream.is_root()));
+        roots.fold(upstreams.fingerprint, |sum, server| sum.wrapping_add(weight(&server.to_string(), "")))
+    }
+
+    fn default_upstreams(&self) -> &Upstreams {
+        self.routes.find(&[0]).1
+    }
+
+    /// Whether all default upstreams fail.
+    pub fn is_failing(&self) -> bool {
+        let upstreams = self.default_upstreams();
+        self.settings.is_without_system
+            || !upstreams.is_empty() && upstreams.iter().all(|upstream| upstream.is_failing())
+    }
+
+    /// The default upstreams, for the report of a machine with these links.
+    pub fn upstream_facts(&self, links: &[Link]) -> UpstreamFacts {
+        let mut addresses = self.settings.upstreams.iter().map(|upstream| upstream.socket.ip());
+        UpstreamFacts {
+            fingerprint: self.fingerprint(self.default_upstreams()),
+            is_local: addresses.any(|ip| ip.is_loopback() || links.iter().any(|link| link.reaches(ip))),
+            validates: self.settings.anchors.is_some(),
+            is_failing: self.is_failing(),
+        }
+    }
+
+    /// Whether a default upstream answers a query now.
+    pub async fn test_upstreams(&self) -> bool {
+        let mut tests = JoinSet::new();
+        for upstream in self.default_upstreams().iter().cloned() {
+            tests.spawn_on(async move { upstream.test().await }, &self.runtime);
+        }
+        while let Some(has_passed) = tests.join_next().await {
+            if has_passed.unwrap_or(false) {
+                return true;
+            }
+        }
+        false
+    }
+}

@@ -1,0 +1,51 @@
+//! The state of a node's announcements that requests can read, and the decisions that other members can bind.
+
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Instant;
+
+use tokio::sync::watch;
+
+use crate::bgp::{Announcer, BgpSettings};
+use crate::vocabulary::RouterState;
+
+/// A handle to that state.
+#[derive(Clone, Debug)]
+pub struct RouteState {
+    /// The settings in use.
+    pub settings: watch::Sender<BgpSettings>,
+    /// The sessions with the routers.
+    pub sessions: watch::Sender<Vec<RouterState>>,
+    announcer: Arc<Mutex<Announcer>>,
+    began: Instant,
+}
+
+impl Default for RouteState {
+    fn default() -> RouteState {
+        let (settings, sessions, announcer) = Default::default();
+        RouteState { settings, sessions, announcer, began: Instant::now() }
+    }
+}
+
+impl RouteState {
+    /// Whether the node has BGP neighbours.
+    pub fn has_routers(&self) -> bool {
+        !self.settings.borrow().neighbours.is_empty()
+    }
+
+    /// Calls the announcer with the present time on its clock.
+    pub fn with<T>(&self, call: impl FnOnce(&mut Announcer, u64) -> T) -> T {
+        let mut announcer = self.announcer.lock().unwrap_or_else(PoisonError::into_inner);
+        call(&mut announcer, self.now_ms())
+    }
+
+    /// The time on that clock.
+    pub fn now_ms(&self) -> u64 {
+        self.began.elapsed().as_millis() as u64
+    }
+
+    /// Whether this node promises to keep announcing these addresses.
+    pub fn stays(&self, addresses: &[IpAddr]) -> bool {
+        self.with(|announcer, now_ms| announcer.promise(addresses, now_ms))
+    }
+}
