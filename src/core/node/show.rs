@@ -3,7 +3,7 @@
 use super::node::Node;
 use super::{MemberView, View, ZoneView};
 use crate::membership::{Identity, Member};
-use crate::replica::ZoneReplica;
+use crate::replica::{SettingKind, ZoneReplica, ZoneState, settings_of};
 use crate::vocabulary::{MemberState, Now};
 use crate::zone::{Name, Zone};
 
@@ -82,6 +82,13 @@ impl Node {
         MemberView { in_sync, protocol: member.identity.protocol(), ..view.with_report(member.report().cloned()) }
     }
 
+    /// The cluster removes the members of its own catalog zones itself, which is no drift.
+    fn drift(&self, origin: &Name, state: &ZoneState) -> usize {
+        let replica = &self.state.replica;
+        let drift = replica.drift(state);
+        if drift > 0 && settings_of(replica.served(), SettingKind::Catalog, origin).is_empty() { drift } else { 0 }
+    }
+
     fn zones(&self, now: Now) -> Vec<ZoneView> {
         let live = 1 + self.state.membership.alive_count();
         let mut zones: Vec<ZoneView> =
@@ -121,7 +128,7 @@ impl Node {
             live,
             shadowed: zone.shadowed(),
             contested: state.contested_count(),
-            drift: self.state.replica.drift(state),
+            drift: self.drift(origin, state),
             conflicts,
             quarantined: zone.quarantined(),
             ambiguous: zone.ambiguous(),

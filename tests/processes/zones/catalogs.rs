@@ -162,6 +162,7 @@ fn an_outer_cluster_answers_for_all_zones_and_holds_no_keys() {
     until("a second zone", || serial(outer.dns, "internal.example").is_some());
     publish(&["internal.example", "--remove"]);
     until("its end", || serial(outer.dns, "internal.example").is_none());
+    until("no drift", || inner.zone("edge.catalog.invalid").is_some_and(|catalog| catalog["drift"] == 0));
     publish(&["--remove", "--yes"]);
     assert!(!inner.told(&["tsig", "list"]).contains("edge"));
     assert!(!inner.told(&["access", "list"]).contains("edge"));
