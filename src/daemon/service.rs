@@ -8,30 +8,29 @@
 mod anycast;
 mod drain_file;
 mod members;
+mod part;
 mod roles;
 mod self_check;
 mod upstreams;
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use self::anycast::Anycast;
 use self::members::MemberWatch;
+pub(super) use self::part::ServicePart;
+use self::part::publish;
 use self::roles::Roles;
 use self::self_check::SelfChecks;
-use crate::address_holder::{AddressPermission, HolderPorts, HolderState, HolderThread, StateFiles};
+use crate::address_holder::{AddressPermission, HolderPorts, HolderState, HolderThread};
 use crate::config::Config;
-use crate::gossip::Secrets;
-use crate::metrics::Metrics;
-use crate::ports::{OutgoingInquiry, Published, Views};
-use crate::resolver::ResolverSlot;
 use crate::route_announcer::RouteState;
 use crate::serve::{LaterListeners, Listener};
 use crate::service_address::{Freshness, Role};
@@ -43,31 +42,6 @@ const TICK: Duration = Duration::from_millis(100);
 const PEERS_TIME: Duration = Duration::from_millis(1500);
 /// How long others may take to take over the addresses. A node that announces them can have promised to stay for ten seconds.
 const LEAVE_TIME: Duration = Duration::from_secs(15);
-
-/// The connections to the rest of the node.
-pub(super) struct ServicePart {
-    pub(super) name: String,
-    pub(super) site: String,
-    pub(super) gossip_port: u16,
-    /// Whether the node joins a cluster or has been in one.
-    pub(super) has_peers: bool,
-    pub(super) secrets: Arc<Secrets>,
-    pub(super) files: StateFiles,
-    pub(super) handle: HolderState,
-    pub(super) routes: RouteState,
-    pub(super) views: Views,
-    pub(super) zones: Arc<Published>,
-    pub(super) resolver: Arc<ResolverSlot>,
-    pub(super) members: mpsc::Sender<OutgoingInquiry>,
-    /// The addresses where the node answers DNS, and the port of the service addresses.
-    pub(super) dns: Vec<SocketAddr>,
-    pub(super) dns_port: u16,
-    /// The addresses of `dns.anycast`.
-    pub(super) static_anycast: Vec<IpAddr>,
-    /// Opens sockets for further ones.
-    pub(super) listeners: mpsc::Sender<LaterListeners>,
-    pub(super) metrics: Arc<Metrics>,
-}
 
 /// Applies the settings for service addresses and BGP.
 pub(super) fn configure(handle: &HolderState, routes: &RouteState, config: &Config) {
@@ -81,11 +55,6 @@ pub(super) async fn leave(handle: HolderState) {
     handle.condition.send_modify(|condition| condition.is_stopping = true);
     let has_none = |report: &ServiceReport| report.addresses.iter().all(|it| it.held_since_ms.is_none());
     let _ = timeout(LEAVE_TIME, handle.report.subscribe().wait_for(has_none)).await;
-}
-
-/// Replaces a value, and notifies its receivers only if it differs.
-fn publish<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
-    sender.send_if_modified(|known| std::mem::replace(known, value) != *known);
 }
 
 impl ServicePart {

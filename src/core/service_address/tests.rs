@@ -66,7 +66,7 @@ fn a_forced_drain_gives_up_the_address_and_a_drained_node_takes_none() {
     node.holder.handle(HolderEvent::Forced(false), node.now_ms);
     assert_eq!(node.run(10_000, None), []);
     node.holder.handle(HolderEvent::Fitness(Fitness::Fit), node.now_ms);
-    assert_eq!(node.run(100, None), [HolderEffect::Take(ADDRESS)]);
+    assert_eq!(node.holder.held().collect::<Vec<_>>(), [ADDRESS]);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::members::Members;
-use super::{ServicePart, publish};
+use super::part::{ServicePart, publish};
 use crate::address_holder::{AnycastHandle, AnycastOrders, HolderState, RouteProbe};
 use crate::admin::inquire;
 use crate::bgp::{AnnouncerEffect, COVER_MS, Candidate, RouteOffer, Situation};

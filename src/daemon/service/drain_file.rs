@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
-use super::publish;
+use super::part::publish;
 use crate::address_holder::HolderState;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);

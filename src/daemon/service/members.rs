@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{ServicePart, publish};
+use super::part::{ServicePart, publish};
 use crate::address_holder::{HolderState, NO_PERMISSION};
 use crate::admin::inquire;
 use crate::bgp::{Candidate, HOLD_DOWN};

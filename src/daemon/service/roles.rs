@@ -9,7 +9,7 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, sleep};
 
 use super::members::Members;
-use super::{ServicePart, publish};
+use super::part::{ServicePart, publish};
 use crate::address_holder::StateFiles;
 use crate::netlink::{Link, links};
 use crate::route_announcer::RouteState;

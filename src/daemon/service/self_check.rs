@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use super::ServicePart;
+use super::part::ServicePart;
 use crate::address_holder::{AnycastHandle, HolderState, LoopbackAddresses, ask_itself};
 use crate::metrics::Metrics;
 use crate::ports::Published;

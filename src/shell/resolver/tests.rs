@@ -1,6 +1,7 @@
 //! The resolver with upstreams that the test controls.
 
 mod fail_over;
+mod members;
 mod old_servers;
 mod routes;
 mod scripted_server;

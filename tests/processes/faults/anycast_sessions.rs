@@ -88,7 +88,11 @@ impl Link {
 
     /// Waits until the router gets answers at all addresses.
     fn await_answers(&self) {
-        for address in ADDRESSES {
+        self.await_answers_at(&ADDRESSES);
+    }
+
+    fn await_answers_at(&self, addresses: &[&str]) {
+        for address in addresses {
             wait_for("an answer through the router", || {
                 let dig =
                     format!("dig +short +tries=1 +time=1 @{address} www.example.test || true; ip route; ip -6 route");
@@ -275,4 +279,61 @@ fn the_packaged_service_announces_ipv4_under_its_restrictions() {
     );
     let priorities = said(&run("ps", &["-L", "-o", "nice=", "-p", &link.node.id()]));
     assert!(priorities.lines().any(|nice| Some(nice) != priorities.lines().next()), "{priorities}");
+}
+
+/// The code blocks of a language in a section of the manual.
+fn manual(section: &str, language: &str) -> Vec<&'static str> {
+    let text =
+        include_str!("../../../docs/anycast.md").split("\n## ").find(|it| it.starts_with(section)).expect("a section");
+    text.split("```").skip(1).step_by(2).filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()
+}
+
+impl Link {
+    /// Starts the node with the file in a section of the manual, and runs its commands.
+    fn follow_manual(&mut self, section: &str) {
+        fs::write(self.node.home.join("node.toml"), manual(section, "toml").concat()).expect("the directory is ours");
+        fs::write(self.node.home.join("bgp.key"), "sesame").expect("the directory is ours");
+        self.node.start();
+        for command in manual(section, "console").concat().lines().filter_map(|line| line.strip_prefix("$ grapevine "))
+        {
+            self.node.told(&Vec::from_iter(command.split(' ')));
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
+fn the_examples_of_the_manual_work_as_they_are_written() {
+    let lan = [
+        "ip addr add 198.51.100.1/24 dev eth; ip addr add 2001:db8::1/64 dev eth",
+        "ip addr add 198.51.100.2/24 dev eth; ip addr add 2001:db8::2/64 dev eth",
+    ];
+    let kernel = "router id 198.51.100.1; protocol device { } protocol kernel { ipv4 { export all; }; } protocol kernel { ipv6 { export all; }; }\n";
+    let mut link = Link::new("q", lan);
+    link.follow_manual("A virtual IP in a LAN");
+    link.await_answers_at(&["198.51.100.53"]);
+
+    let (section, mut link) = ("Three sites with BGP", Link::new("r", lan));
+    link.lab.start_bird("router", &[kernel, manual(section, "bird")[0]].concat());
+    link.follow_manual(section);
+    link.await_answers_at(&["192.0.2.53"]);
+    link.await_bfd();
+    link.lab.stop("router");
+    link.await_notice("has no session");
+    link.lab.shell("router", "ip route flush proto bird");
+    link.lab.start_frr("router", manual(section, "frr")[0]);
+    link.await_answers_at(&["192.0.2.53"]);
+    link.await_bfd();
+    link.lab.stop("router");
+    link.lab.start_gobgp("router", manual(section, "gobgp")[0]);
+    until("the route", || link.lab.shell("router", "gobgp global rib || true").contains("192.0.2.53/32"));
+
+    let mut link = Link::new("s", lan);
+    link.lab.shell("router", "ip addr add 198.18.0.1/32 dev lo");
+    link.lab.shell("node", "ip route add default via 198.51.100.1");
+    let provider = "protocol direct { ipv4; ipv6; interface \"eth\"; } protocol bgp { local 198.18.0.1 as 65000; neighbor 198.51.100.2 as 65010; multihop; \
+        password \"sesame\"; ipv4 { import where net.len <= 24; export none; }; ipv6 { import where net.len <= 48; export none; }; }";
+    link.lab.start_bird("router", &[kernel, provider].concat());
+    link.follow_manual("A provider that accepts only a /24");
+    link.await_answers_at(&["203.0.113.53", "203.0.113.54", "2001:db8:53::53"]);
 }

@@ -188,7 +188,8 @@ impl Resolver {
     /// Whether a default upstream answers a query now.
     pub async fn test_upstreams(&self) -> bool {
         let mut tests = JoinSet::new();
-        for upstream in self.default_upstreams().iter().cloned() {
+        for upstream in self.default_upstreams().iter() {
+            let upstream = Arc::clone(upstream);
             tests.spawn_on(async move { upstream.test().await }, &self.runtime);
         }
         while let Some(has_passed) = tests.join_next().await {
