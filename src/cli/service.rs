@@ -15,12 +15,13 @@ use super::shared_settings::change_as;
 use super::table::{Alignment, TextTable};
 use crate::admin::{ChangeSetting, ControlClient, NodeSession, ServiceAddress, absences, requests};
 use crate::cluster_state::elements;
-use crate::service_address::SiteLimit;
+use crate::service_address::{ServicePlan, SiteLimit};
 
 /// The setting with the addresses.
 const SETTING: &str = "dns.service";
-/// The setting with their site limits.
+/// The settings with their site limits and covering prefixes.
 const SITES: &str = "dns.service-sites";
+const PREFIXES: &str = "bgp.prefixes";
 /// The part of the package's service that lets the node set addresses, and where systemd reads it.
 const DROP_IN: &str = "/usr/share/grapevine/service-addresses.conf";
 const DROP_IN_DIRECTORY: &str = "/etc/systemd/system/grapevine.service.d";
@@ -73,7 +74,7 @@ pub(super) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
     match command {
         ServiceCommand::Add(args) => add(args),
         ServiceCommand::Remove(args) => {
-            let known = addresses(value_of(&args.control.client()?, SETTING)?.as_deref());
+            let known = plan_of(&args.control.client()?)?.addresses;
             if let Some(unknown) = args.addresses.iter().find(|address| !known.contains(address)) {
                 let message = format!("{unknown} is no service address; `grapevine service list` shows all");
                 return Err(CommandFailure::say(Exit::No, message));
@@ -88,42 +89,57 @@ pub(super) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
 /// Sets the site limits first, so that no other site serves a new address for a moment.
 fn add(AddArgs { addresses: args, site, all_sites }: &AddArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
-    let known = addresses(value_of(&client, SETTING)?.as_deref());
-    let limits = elements(value_of(&client, SITES)?.as_deref()).into_iter().flatten();
+    let request = ChangeSetting { add: texts(&args.addresses), ..ChangeSetting::of(SETTING) };
+    let mut plan = plan_of(&client)?;
     // The limit of a removed address stays in the setting, so that an undo restores it. A new address does not inherit it.
-    let is_replaced =
-        |address| args.addresses.contains(address) && (*all_sites || !site.is_empty() || !known.contains(address));
-    let old: Vec<SiteLimit> = limits.filter_map(|element| SiteLimit::parse(element.as_str()?)).collect();
-    let old = texts(&old.iter().filter(|limit| is_replaced(&limit.address)).collect::<Vec<_>>());
-    let limited = args.addresses.iter().filter(|_| !site.is_empty());
-    let new = texts(
-        &limited.map(|&address| SiteLimit { address, sites: site.iter().cloned().collect() }).collect::<Vec<_>>(),
-    );
-    let set_limits = |add: &[String], remove: &[String]| {
-        let request = ChangeSetting { add: add.to_vec(), remove: remove.to_vec(), ..ChangeSetting::of(SITES) };
-        change_as(&client, &args.confirm, &request)
+    let is_replaced = |address| {
+        args.addresses.contains(address) && (*all_sites || !site.is_empty() || !plan.addresses.contains(address))
     };
-    if old != new {
-        for node in set_limits(&new, &old)?.others {
-            let reason = node.problem.as_deref().unwrap_or("its file has another value");
-            print(&format!("{} ignores the site limits: {reason}\n", node.node))?;
-        }
+    let old: Vec<SiteLimit> = plan.limits.iter().filter(|limit| is_replaced(&limit.address)).cloned().collect();
+    let limited = args.addresses.iter().filter(|_| !site.is_empty());
+    let new: Vec<SiteLimit> =
+        limited.map(|&address| SiteLimit { address, sites: site.iter().cloned().collect() }).collect();
+    if old == new {
+        return edit(args, &request);
     }
-    let added = edit(args, &ChangeSetting { add: texts(&args.addresses), ..ChangeSetting::of(SETTING) });
-    if added.is_err() && old != new {
-        set_limits(&old, &new)?;
+    // A refused command must not leave its first step behind.
+    plan.addresses.extend(&args.addresses);
+    if plan.limit_problem().is_none() {
+        ask(client.send(requests::CHANGE_SETTING.with(&ChangeSetting { dry_run: true, ..request.clone() })))?;
     }
-    added
+    plan.limits.retain(|limit| !old.contains(limit));
+    plan.limits.extend(new.iter().cloned());
+    if let Some(problem) = plan.limit_problem() {
+        return Err(CommandFailure::say(Exit::Refused, problem));
+    }
+    let set_limits = |add: &[SiteLimit], remove: &[SiteLimit]| {
+        change_as(
+            &client,
+            &args.confirm,
+            &ChangeSetting { add: texts(add), remove: texts(remove), ..ChangeSetting::of(SITES) },
+        )
+    };
+    for node in set_limits(&new, &old)?.others {
+        let reason = node.problem.as_deref().unwrap_or("its file has another value");
+        print(&format!("{} ignores the site limits: {reason}\n", node.node))?;
+    }
+    edit(args, &request).or_else(|refusal| set_limits(&old, &new).and(Err(refusal)))
+}
+
+/// The cluster's settings for service addresses.
+fn plan_of(client: &ControlClient) -> Result<ServicePlan, CommandFailure> {
+    let settings = ask(client.send(requests::SETTINGS))?.settings;
+    let value = |key| settings.iter().find(|setting| setting.key == key).and_then(|setting| setting.value.as_deref());
+    let list = |key| elements(value(key)).into_iter().flatten().filter_map(|it| it.as_str().map(str::to_owned));
+    Ok(ServicePlan {
+        addresses: addresses(value(SETTING)),
+        limits: list(SITES).filter_map(|text| SiteLimit::parse(&text)).collect(),
+        prefixes: list(PREFIXES).filter_map(|text| text.parse().ok()).collect(),
+    })
 }
 
 fn texts(values: &[impl ToString]) -> Vec<String> {
     values.iter().map(ToString::to_string).collect()
-}
-
-/// The cluster's value of a setting.
-fn value_of(client: &ControlClient, key: &str) -> Result<Option<String>, CommandFailure> {
-    let setting = ask(client.send(requests::SETTINGS))?.settings.into_iter().find(|setting| setting.key == key);
-    Ok(setting.and_then(|setting| setting.value))
 }
 
 fn addresses(value: Option<&str>) -> Vec<IpAddr> {

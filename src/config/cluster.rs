@@ -119,10 +119,6 @@ impl Config {
         }
         let removed = self.dns.service.iter().filter(|address| !new.dns.service.contains(address));
         losses.extend(removed.map(|address| format!("clients that ask {address} get no answers any more")));
-        let is_used = |prefix: &&IpNet| new.dns.service.iter().any(|address| prefix.contains(address));
-        let removed = self.prefixes.iter().filter(|prefix| !new.prefixes.contains(prefix)).filter(is_used);
-        losses
-            .extend(removed.map(|prefix| format!("routers that accept only {prefix} lose the route to its addresses")));
         losses.extend(
             left_out(&self.dns.allow_transfer, &new.dns.allow_transfer)
                 .map(|network| format!("{network} may not transfer zones any more")),

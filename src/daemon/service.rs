@@ -47,7 +47,8 @@ const LEAVE_TIME: Duration = Duration::from_secs(15);
 pub(super) fn configure(handle: &HolderState, routes: &RouteState, config: &Config) {
     publish(&handle.plan, config.service_plan());
     publish(&handle.drain_file, config.dns.drain_file.clone());
-    publish(&routes.settings, config.bgp.clone());
+    // The content of a password file may have changed.
+    routes.settings.send_replace(config.bgp.clone());
 }
 
 /// Hands over the addresses of a node that is about to stop. It takes no time if there are none.
@@ -88,7 +89,8 @@ impl ServicePart {
         let mut tasks = JoinSet::new();
         let watch = MemberWatch::new(self, Freshness::new(self.has_peers), started, peers_in);
         let members = watch.start(&mut tasks).await;
-        tasks.spawn(SelfChecks::new(self, &machine, held.clone()).run());
+        let (checks, on_trial) = SelfChecks::new(self, &machine, held.clone());
+        tasks.spawn(checks.run());
         tasks.spawn(upstreams::watch(self.resolver.clone(), handle.clone(), members.clone(), self.members.clone()));
         drain_file::start(handle.clone(), &mut tasks).await;
         let mut anycast = Anycast::start(self, machine)?;
@@ -100,14 +102,13 @@ impl ServicePart {
                 self.open_listeners(&listening).await;
             }
             let now = roles.update(&plan, &members);
-            let in_lan: Vec<_> = plan.addresses.iter().copied().filter(|it| now[it] == Role::VirtualIp).collect();
             if members.has_all_peers || began.elapsed() >= PEERS_TIME || !virtual_ips.borrow().is_empty() {
-                publish(&virtual_ips, in_lan.clone());
+                publish(&virtual_ips, plan.addresses.iter().copied().filter(|it| now[it] == Role::VirtualIp).collect());
             }
-            anycast.update(&now, &members);
+            anycast.update(&now, &members, &on_trial.borrow());
             let states = held.borrow().clone();
             let state = |address: &IpAddr| state_of(*address, &now[address], &states, &anycast);
-            publish(&handle.in_lan, in_lan);
+            publish(&handle.in_lan, roles.in_lan(&plan));
             publish(
                 &handle.report,
                 ServiceReport { heartbeats: Vec::new(), addresses: plan.addresses.iter().map(state).collect() },

@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::supervisor::Ended;
 use crate::admin::inquire;
 use crate::metrics::Metrics;
+use crate::netlink::route_to;
 use crate::node::{MemberView, View};
 use crate::ports::{OutgoingInquiry, RecentView, Views};
 use crate::rendezvous::{choose_member, weight};
@@ -81,7 +82,7 @@ impl CacheSharing {
                 distances.retain(|address, _| view.members.iter().any(|member| member.gossip == *address));
             }
             // Without an owner the request is dropped, and the resolver asks the upstreams.
-            let Some(owner) = owner(&sharers, &request) else { continue };
+            let Some(owner) = owner(&view, &sharers, &request) else { continue };
             let distance = distances.entry(owner).or_default();
             let is_far = request.upstream_ms > 0 && distance.latency_ms > request.upstream_ms.max(NEAR_MS);
             if is_far && request.relay_attempt.is_none() && distance.skipped < TRY_AGAIN {
@@ -106,9 +107,13 @@ fn sharers_in(view: &View) -> Vec<MemberView> {
 }
 
 /// The gossip address of the owner, unless that is this node. Each attempt to relay goes to the next other member.
-fn owner(sharers: &[MemberView], request: &OwnerRequest) -> Option<SocketAddr> {
+fn owner(view: &View, sharers: &[MemberView], request: &OwnerRequest) -> Option<SocketAddr> {
     if let Some(attempt) = request.relay_attempt {
-        let mut others: Vec<&MemberView> = sharers.iter().filter(|member| !member.this_node).collect();
+        // At another site, the address of a server on this machine or in its LAN is that of another server.
+        let is_local = request.route.iter().any(|ip| route_to(*ip).is_none_or(|egress| !egress.has_gateway));
+        let site = view.members.iter().find(|member| member.this_node).map(|own| &own.site);
+        let is_usable = |member: &&MemberView| !member.this_node && (!is_local || Some(&member.site) == site);
+        let mut others: Vec<&MemberView> = sharers.iter().filter(is_usable).collect();
         others.sort_by_cached_key(|member| Reverse(weight(&request.question, &member.name)));
         return others.get(attempt.checked_rem(others.len())?).map(|member| member.gossip);
     }

@@ -183,7 +183,7 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
             Inquiry::Remove { .. } => panic!("the node under test has room for its own edits"),
             Inquiry::Report | Inquiry::Vitals => panic!("the member knows only protocol 5"),
             Inquiry::Routers => Reply::Routers(Vec::new()),
-            Inquiry::Stay(_) => Reply::Stays(false),
+            Inquiry::Stay(_) | Inquiry::StayFor(..) => Reply::Stays(false),
             Inquiry::Service => Reply::Service(Default::default()),
             Inquiry::OtherMachines => Reply::OtherMachines(Vec::new()),
             Inquiry::Clock => {

@@ -9,9 +9,13 @@ use super::presence::{Obstacle, Presence, RouteFacts, Standing};
 use super::route_check::Reached;
 use super::successor::{Candidate, Successor};
 use crate::service_address::{NodeCondition, Role};
+use crate::vocabulary::Impairment;
 
 /// The problem of a node that is fit again, and waits before it announces a route.
 pub const HOLD_DOWN: &str = "it is in hold-down after a failure";
+
+/// How long a route that has moved to other sites stays announced, until those announce it.
+const MOVE_MS: u64 = 3000;
 
 /// The inputs of the decisions.
 #[derive(Clone, Copy, Debug)]
@@ -31,8 +35,8 @@ pub struct Situation<'a> {
 /// Something to be done.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum AnnouncerEffect {
-    /// Ask this member for a promise to announce these addresses.
-    Ask(SocketAddr, Vec<IpAddr>),
+    /// Ask this member for a promise to announce these addresses, which this node serves with this impairment.
+    Ask(SocketAddr, Vec<IpAddr>, Impairment),
     /// Send a probe to this address through the routers.
     Probe(IpAddr),
 }
@@ -44,6 +48,8 @@ pub struct RouteOffer {
     pub addresses: Vec<IpAddr>,
     /// Its state.
     pub standing: Standing,
+    /// Whether it has the lowest preference.
+    pub is_last_resort: bool,
     /// Whether the withdrawal may still be reverted, because no probe has found another route.
     pub is_verifying: bool,
     /// Why the node withdraws it, or wants to.
@@ -54,6 +60,8 @@ pub struct RouteOffer {
 #[derive(Clone, Debug, Default)]
 pub struct Announcer {
     routes: BTreeMap<IpNet, Route>,
+    /// The routes that have moved to other sites, each with its end.
+    moved: BTreeMap<IpNet, (RouteOffer, u64)>,
     /// The addresses that pass the self-check.
     answering: BTreeSet<IpAddr>,
     virtual_ips: BTreeSet<IpAddr>,
@@ -82,7 +90,7 @@ impl Announcer {
             if route.presence.needs_promise(now_ms)
                 && let Some(member) = route.successor.next(&route.addresses, members, now_ms)
             {
-                effects.push(AnnouncerEffect::Ask(member, route.addresses.clone()));
+                effects.push(AnnouncerEffect::Ask(member, route.addresses.clone(), route.presence.impairment()));
             }
             if route.presence.takes_probe(now_ms) {
                 effects.push(AnnouncerEffect::Probe(route.addresses[0]));
@@ -114,15 +122,24 @@ impl Announcer {
             former.for_each(|route| presence.inherit(&route.presence));
             self.routes.insert(prefix, Route { addresses, presence, successor, reason: None });
         }
+        for (prefix, route) in before.into_iter().filter(|(_, route)| route.presence.standing() != Standing::Withdrawn)
+        {
+            if let Some(Role::Excluded(reason)) = situation.roles.get(&route.addresses[0]) {
+                let (standing, problem) = (Standing::Leaving, Some(reason.clone()));
+                let offer = RouteOffer { standing, is_last_resort: true, problem, ..route.offer(now_ms) };
+                self.moved.insert(prefix, (offer, now_ms + MOVE_MS));
+            }
+        }
+        self.moved.retain(|_, (_, until_ms)| now_ms < *until_ms);
     }
 
     /// Answers a member that asks whether this node keeps announcing these addresses. A yes binds it.
-    pub fn promise(&mut self, addresses: &[IpAddr], now_ms: u64) -> bool {
+    pub fn promise(&mut self, addresses: &[IpAddr], to: Impairment, now_ms: u64) -> bool {
         // Nodes of protocol 5 ask for all service addresses.
         let asked: Vec<&IpAddr> = addresses.iter().filter(|address| !self.virtual_ips.contains(address)).collect();
         let stays = |address: &&IpAddr| {
             let route = self.routes.values().find(|route| route.addresses.contains(address));
-            self.answering.contains(address) && route.is_some_and(|route| route.presence.can_promise(now_ms))
+            self.answering.contains(address) && route.is_some_and(|route| route.presence.can_promise(to, now_ms))
         };
         if asked.is_empty() || !asked.iter().all(stays) {
             return false;
@@ -154,7 +171,8 @@ impl Announcer {
 
     /// The present decisions.
     pub fn offers(&self, now_ms: u64) -> BTreeMap<IpNet, RouteOffer> {
-        self.routes.iter().map(|(prefix, route)| (*prefix, route.offer(now_ms))).collect()
+        let moved = self.moved.iter().map(|(prefix, (offer, _))| (*prefix, offer.clone()));
+        moved.chain(self.routes.iter().map(|(prefix, route)| (*prefix, route.offer(now_ms)))).collect()
     }
 }
 
@@ -173,6 +191,7 @@ impl Route {
         RouteOffer {
             addresses: self.addresses.clone(),
             standing,
+            is_last_resort: self.presence.is_last_resort(),
             is_verifying: self.presence.is_verifying(),
             problem: self.reason.clone().or_else(hold_down).map(|reason| reason + obstacle),
         }
@@ -185,6 +204,7 @@ impl Situation<'_> {
         let (fitness, reason) = self.condition.for_anycast(addresses);
         let facts = RouteFacts {
             fitness,
+            impairment: self.condition.impairment(addresses),
             is_forced: self.condition.is_forced(),
             drains: self.condition.drains,
             is_probed: self.can_probe

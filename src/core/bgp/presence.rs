@@ -1,11 +1,12 @@
 //! Decides when a node withdraws one route, and when it announces it again.
 //!
 //! An unfit node stays withdrawn only while another node keeps promising to announce the addresses. A promise binds for ten
-//! seconds, whatever happens. So two nodes never rely on each other, and the last one stays. A drain needs a promise only to
-//! begin: once the route is withdrawn, it stays so.
+//! seconds, whatever happens. So two nodes never rely on each other, and the last one stays. If no node is fit, the least
+//! impaired ones stay. A drain needs a promise only to begin: once the route is withdrawn, it stays so.
 
 use super::route_check::{Reached, RouteCheck};
 use crate::service_address::Fitness;
+use crate::vocabulary::Impairment;
 
 /// For how long a promise binds.
 pub const PROMISE_MS: u64 = 10_000;
@@ -13,6 +14,8 @@ pub const PROMISE_MS: u64 = 10_000;
 pub const COVER_MS: u64 = 3000;
 /// How long a node that starts unfit waits for a promise before it announces the route.
 pub const START_MS: u64 = 4000;
+/// How long a node looks for another promise before it concludes that it has to stay.
+const SEARCH_MS: u64 = 1500;
 /// How long routers get to choose other paths before the withdrawal.
 const LEAVING_MS: u64 = 1000;
 /// How long a node must be fit before it announces the route again. It doubles with each failure.
@@ -28,7 +31,7 @@ const FORGET_MS: u64 = 3_600_000;
 pub enum Standing {
     /// It is announced.
     Announced,
-    /// It is announced with the lowest preference (RFC 8326).
+    /// It is still announced, while routers choose other paths (RFC 8326).
     Leaving,
     /// It is withdrawn.
     Withdrawn,
@@ -46,6 +49,7 @@ pub(super) enum Obstacle {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct RouteFacts {
     pub(super) fitness: Fitness,
+    pub(super) impairment: Impairment,
     /// Whether the node withdraws without a promise.
     pub(super) is_forced: bool,
     /// The number of drain commands.
@@ -64,10 +68,14 @@ pub(super) struct Presence {
     since_ms: u64,
     /// Whether a drain or a stop has taken effect.
     is_final: bool,
+    /// Whether a session has carried the route since the last drain command. Its loss then does not complete the drain.
+    was_sent: bool,
     /// The end of this node's promises.
     promised_until_ms: u64,
     /// The end of the time in which another node certainly announces the addresses.
     covered_until_ms: u64,
+    /// Until then a withdrawn route stays so without a promise, because the node could not ask for one yet.
+    grace_until_ms: u64,
     check: RouteCheck,
     /// The last update, and the first one since a pause.
     updated_ms: u64,
@@ -86,8 +94,10 @@ impl Presence {
             standing: if facts.fitness == Fitness::Fit { Standing::Announced } else { Standing::Withdrawn },
             since_ms: now_ms,
             is_final: false,
+            was_sent: false,
             promised_until_ms: 0,
-            covered_until_ms: if has_members && facts.fitness != Fitness::Fit { now_ms + START_MS } else { 0 },
+            covered_until_ms: 0,
+            grace_until_ms: if has_members { now_ms + START_MS } else { 0 },
             check: RouteCheck::default(),
             updated_ms: now_ms,
             awake_since_ms: now_ms,
@@ -104,15 +114,18 @@ impl Presence {
     /// Follows the facts and the time. If a healthy member is an alternative to the last promise, it gets time to step in.
     pub(super) fn update(&mut self, facts: RouteFacts, has_alternative: bool, now_ms: u64) {
         self.follow(facts, now_ms);
-        let is_leaving_for_good = matches!(facts.fitness, Fitness::Drained | Fitness::Stopping);
-        let is_gone = match self.standing {
-            Standing::Withdrawn => !self.is_verifying(),
-            // A session needs a moment to send a route.
-            _ => !facts.is_sent && now_ms >= self.since_ms + LEAVING_MS,
+        self.finalise(now_ms);
+        // A node that does not answer helps nobody by returning early.
+        let wait_ms = if has_alternative && facts.fitness != Fitness::Fit || facts.impairment == Impairment::Total {
+            COVER_MS
+        } else {
+            0
         };
-        self.is_final = is_leaving_for_good && (self.is_final || is_gone);
-        let waits = has_alternative && self.standing == Standing::Withdrawn && facts.fitness != Fitness::Fit;
-        let is_covered = facts.is_forced || now_ms < self.covered_until_ms + if waits { COVER_MS } else { 0 };
+        let until_ms = match self.standing {
+            Standing::Withdrawn => self.covered_until_ms.max(self.grace_until_ms) + wait_ms,
+            _ => self.covered_until_ms,
+        };
+        let is_covered = facts.is_forced || now_ms < until_ms;
         let next = match self.standing {
             _ if self.is_final => Standing::Withdrawn,
             _ if self.wants_to_stay(now_ms) || !is_covered => Standing::Announced,
@@ -128,9 +141,21 @@ impl Presence {
             (Standing::Withdrawn, Standing::Leaving) => self.check.fail(now_ms),
             (_, Standing::Leaving) => self.check.begin(now_ms),
             (_, Standing::Withdrawn) => self.check.withdraw(now_ms),
-            (_, Standing::Announced) => {}
+            (_, Standing::Announced) => self.check.retry(),
         }
         self.since_ms = now_ms;
+        self.finalise(now_ms);
+    }
+
+    /// Lets a drain or a stop take effect once the route is gone.
+    fn finalise(&mut self, now_ms: u64) {
+        let is_gone = match self.standing {
+            Standing::Withdrawn => !self.is_verifying(),
+            // A session needs a moment to send a route.
+            _ => !self.was_sent && now_ms >= self.since_ms + LEAVING_MS,
+        };
+        self.is_final =
+            matches!(self.facts.fitness, Fitness::Drained | Fitness::Stopping) && (self.is_final || is_gone);
     }
 
     fn follow(&mut self, facts: RouteFacts, now_ms: u64) {
@@ -145,18 +170,16 @@ impl Presence {
             }
             (Fitness::Drained, Fitness::Fit) => self.settled_ms = 0,
             // It needed no promise during the drain, and gets time to obtain one.
-            (Fitness::Drained, Fitness::Unfit) if self.is_final => self.cover(now_ms),
+            (Fitness::Drained, Fitness::Unfit) if self.is_final => self.grace_until_ms = now_ms + COVER_MS,
             _ => {}
         }
         if before.drains != facts.drains {
             self.check.retry();
         }
+        self.was_sent =
+            facts.is_sent || self.was_sent && (before.drains, before.fitness) == (facts.drains, facts.fitness);
         if now_ms > std::mem::replace(&mut self.updated_ms, now_ms) + PAUSE_MS {
-            self.awake_since_ms = now_ms;
-            if self.standing == Standing::Withdrawn {
-                // It could not renew the promise in the meantime.
-                self.cover(now_ms);
-            }
+            (self.awake_since_ms, self.grace_until_ms) = (now_ms, now_ms + COVER_MS);
         }
         if self.awake_since_ms == now_ms || self.is_final || !self.heeds_probes() {
             self.check.resume(now_ms);
@@ -170,14 +193,26 @@ impl Presence {
 
     /// Whether the node needs another node's promise now.
     pub(super) fn needs_promise(&self, now_ms: u64) -> bool {
-        let needs_none = self.wants_to_stay(now_ms) || self.is_final || self.facts.is_forced;
-        !needs_none && !self.is_bound(now_ms + COVER_MS)
+        !self.wants_to_stay(now_ms) && !self.is_final && !self.facts.is_forced
     }
 
-    /// Whether the node can promise to stay.
-    pub(super) fn can_promise(&self, now_ms: u64) -> bool {
+    /// Whether the node can promise to stay, to a node with this impairment.
+    pub(super) fn can_promise(&self, to: Impairment, now_ms: u64) -> bool {
         let is_awake = now_ms <= self.updated_ms + PAUSE_MS && now_ms >= self.awake_since_ms + PAUSE_MS;
-        self.standing == Standing::Announced && self.facts.is_sent && is_awake && self.wants_to_stay(now_ms)
+        let has_to_stay = now_ms >= self.covered_until_ms + SEARCH_MS
+            && !self.facts.is_forced
+            && self.facts.fitness != Fitness::Stopping;
+        let stays = self.wants_to_stay(now_ms) || has_to_stay && self.facts.impairment < to;
+        self.standing == Standing::Announced && self.facts.is_sent && is_awake && stays
+    }
+
+    pub(super) fn impairment(&self) -> Impairment {
+        self.facts.impairment
+    }
+
+    /// Whether routers should use the route only if there is no other.
+    pub(super) fn is_last_resort(&self) -> bool {
+        self.standing != Standing::Announced || self.facts.fitness != Fitness::Fit
     }
 
     pub(super) fn promise(&mut self, now_ms: u64) {
@@ -212,7 +247,7 @@ impl Presence {
     pub(super) fn obstacle(&self, now_ms: u64) -> Option<Obstacle> {
         match self.standing {
             Standing::Announced if self.wants_to_stay(now_ms) => None,
-            Standing::Announced if self.is_bound(now_ms) => Some(Obstacle::Promised),
+            Standing::Announced if self.facts.is_forced || now_ms < self.covered_until_ms => Some(Obstacle::Promised),
             Standing::Announced => Some(Obstacle::LastNode),
             Standing::Leaving if self.is_blocked(now_ms) => Some(Obstacle::NoOtherRoute),
             Standing::Leaving | Standing::Withdrawn => None,

@@ -41,7 +41,7 @@ pub struct SessionSettings {
 /// The routes for a router, with their attributes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Advertisement {
-    /// The prefixes, each with whether it is about to be withdrawn.
+    /// The prefixes, each with whether it gets the lowest preference.
     pub prefixes: BTreeMap<IpNet, bool>,
     /// Their next hops.
     pub next_hops: NextHops,
@@ -352,15 +352,16 @@ impl Session {
     /// Tells the router what it does not know yet.
     fn announce(&mut self, effects: &mut Vec<SessionEffect>) {
         let Phase::Established { router, .. } = &self.phase else { return };
-        let message = |(&prefix, &is_leaving): (&IpNet, &bool)| {
+        let message = |(&prefix, &is_last_resort): (&IpNet, &bool)| {
             let with = Attributes {
                 own_asn: self.own.asn,
                 is_internal: self.own.asn == self.settings.neighbour_asn,
                 has_long_numbers: router.has_long_numbers,
                 has_extended_next_hop: router.has_extended_next_hop && self.own.has_extended_next_hop,
                 next_hops: self.wanted.next_hops,
-                preference: match (is_leaving, self.wanted.is_backup) {
-                    (true, _) => Preference::Leaving,
+                preference: match (is_last_resort, self.wanted.is_backup) {
+                    (true, true) => Preference::LastResortBackup,
+                    (true, false) => Preference::LastResort,
                     (false, true) => Preference::Backup,
                     (false, false) => Preference::Usual,
                 },

@@ -17,6 +17,8 @@ pub struct Candidate {
     pub gossip: SocketAddr,
     /// The addresses that it announces without a problem, by its last report. `None` if it has none.
     pub offers: Option<Vec<IpAddr>>,
+    /// All addresses that it announces.
+    pub announced: Vec<IpAddr>,
     /// The addresses that it has withdrawn only for a hold-down. It returns when nobody promises to announce them.
     pub held_down: Vec<IpAddr>,
 }
@@ -43,10 +45,11 @@ impl Successor {
             _ => {}
         }
         let has_all = |offers: &Vec<IpAddr>| addresses.iter().all(|address| offers.contains(address));
-        let likely: Vec<&Candidate> = members.iter().filter(|it| it.offers.as_ref().is_none_or(has_all)).collect();
+        let healthy = Vec::from_iter(members.iter().filter(|it| it.offers.as_ref().is_none_or(has_all)));
+        let impaired = Vec::from_iter(members.iter().filter(|it| has_all(&it.announced)));
+        let likely = [healthy, impaired].into_iter().find(|members| !members.is_empty());
         // A report can be late.
-        let (asked, pause_ms) =
-            if likely.is_empty() { (members.iter().collect(), UNLIKELY_MS) } else { (likely, LIKELY_MS) };
+        let (asked, pause_ms) = likely.map_or_else(|| (members.iter().collect(), UNLIKELY_MS), |it| (it, LIKELY_MS));
         let member = asked.get(self.turn.checked_rem(asked.len())?)?;
         (self.turn, self.next_ms) = (self.turn.wrapping_add(1), now_ms + pause_ms);
         Some(member.gossip)

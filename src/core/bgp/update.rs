@@ -44,7 +44,9 @@ pub(super) enum Preference {
     Usual,
     Backup,
     /// Below that of a backup, also for routers that ignore GRACEFUL_SHUTDOWN.
-    Leaving,
+    LastResort,
+    /// Backups stay behind if all sites are a last resort.
+    LastResortBackup,
 }
 
 /// The attributes of a route.
@@ -65,7 +67,8 @@ impl Preference {
         match self {
             Preference::Usual => (100, 1),
             Preference::Backup => (50, 4),
-            Preference::Leaving => (0, 5),
+            Preference::LastResort => (0, 5),
+            Preference::LastResortBackup => (0, 8),
         }
     }
 }
@@ -97,7 +100,7 @@ pub(super) fn announce(prefix: IpNet, with: Attributes<'_>) -> Option<Vec<u8>> {
     if with.is_internal {
         attributes.extend(attribute(WELL_KNOWN, code::LOCAL_PREF, &local_pref.to_be_bytes()));
     }
-    let leaving = (with.preference == Preference::Leaving).then_some(Community::GRACEFUL_SHUTDOWN);
+    let leaving = (local_pref == 0).then_some(Community::GRACEFUL_SHUTDOWN);
     let (mut small, mut large) = (Vec::new(), Vec::new());
     for community in with.communities.iter().copied().chain(leaving) {
         match community {
@@ -182,7 +185,7 @@ mod tests {
         let internal = Attributes {
             is_internal: true,
             next_hops: NextHops { v6: Some(Ipv6Addr::LOCALHOST), ..NextHops::default() },
-            preference: Preference::Leaving,
+            preference: Preference::LastResort,
             communities: &[Community::Large([1, 2, 3])],
             ..EXTERNAL
         };
@@ -208,7 +211,7 @@ mod tests {
 
     #[test]
     fn a_leaving_route_is_worse_than_a_backup() {
-        let [backup, leaving] = [Preference::Backup, Preference::Leaving].map(Preference::values);
+        let [backup, leaving] = [Preference::Backup, Preference::LastResort].map(Preference::values);
         assert!(leaving.0 < backup.0 && leaving.1 > backup.1);
     }
 }

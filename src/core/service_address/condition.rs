@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::Fitness;
-use crate::vocabulary::Drain;
+use crate::vocabulary::{Drain, Impairment};
 
 /// A self-check has failed after this many unanswered queries in a row.
 const FAILURES: u32 = 3;
@@ -57,6 +57,11 @@ impl SelfCheck {
 }
 
 impl NodeCondition {
+    /// Whether a command or the drain file has drained the node.
+    pub fn is_drained(&self) -> bool {
+        self.drain.is_some() || self.drain_file.is_some()
+    }
+
     /// Whether the node gives up addresses that no other node takes.
     pub fn is_forced(&self) -> bool {
         self.drain.is_some_and(|drain| drain.force)
@@ -70,6 +75,15 @@ impl NodeCondition {
     /// The same for the anycast addresses of one route.
     pub fn for_anycast(&self, addresses: &[IpAddr]) -> (Fitness, Option<String>) {
         self.with_check(addresses.iter().find_map(|address| self.anycast_checks.get(address)?.failure()))
+    }
+
+    /// How badly the node serves these anycast addresses, whether it is drained or not.
+    pub fn impairment(&self, addresses: &[IpAddr]) -> Impairment {
+        match self.outdated.is_some() || self.unresolved.is_some() {
+            _ if addresses.iter().any(|address| self.answers_at(*address) == Some(false)) => Impairment::Total,
+            true => Impairment::Partial,
+            false => Impairment::None,
+        }
     }
 
     /// The verdict of the self-check at an anycast address.

@@ -385,6 +385,10 @@ impl Holder {
                         own.since_ms = now_ms;
                     }
                     self.announce(address, now_ms, effects);
+                    if rival.is_some() && effects.last() == Some(&HolderEffect::Announce(address)) {
+                        // A rival that gets no heartbeats would take this node for a foreign machine.
+                        effects.push(HolderEffect::Defend(address));
+                    }
                     let own = self.own(address);
                     if own.is_settled(now_ms) {
                         own.others.watch(address, now_ms, effects);

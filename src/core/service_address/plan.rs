@@ -81,10 +81,13 @@ impl ServicePlan {
             (Some(prefix), _) if has_routers => Role::Anycast(prefix),
             (Some(prefix), _) => Role::Excluded(format!("it has no BGP neighbour to announce {prefix} to")),
             (None, Place::OwnLan) => Role::VirtualIp,
+            (None, Place::RoutedFirst) if !has_routers => Role::Excluded(format!(
+                "{address} was anycast before it joined that network; restart it to make the address a virtual IP"
+            )),
             _ if !has_routers => Role::Excluded(format!("it has no address in the network of {address}")),
             (None, Place::LanOf(node)) => Role::RemoteVirtualIp(node.to_owned()),
             (None, Place::Undecided) => Role::Undecided,
-            (None, Place::Routed) => Role::Anycast(address.into()),
+            (None, Place::Routed | Place::RoutedFirst) => Role::Anycast(address.into()),
         }
     }
 

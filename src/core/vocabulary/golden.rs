@@ -133,7 +133,9 @@ fn the_golden_questions_between_members() {
         DrainWith(drain),
         ResolveWith { question, upstreams: 70_000, is_relay: true },
         TestUpstreams,
+        StayFor(vec![[192, 0, 2, 53].into()], Impairment::Total),
     });
+    variants!(golden, Impairment { None, Partial, Total });
     golden.value("Drain", &drain);
     golden.value("Revocations", &revocations);
     golden.value("CredentialId", &CredentialId([7; 16]));
@@ -292,6 +294,7 @@ fn the_golden_answers_between_members() {
         held: vec![[192, 0, 2, 53].into()],
         announced: vec![[192, 0, 2, 54].into()],
         in_lan: vec![[192, 0, 2, 53].into()],
+        is_drained: false,
         upstreams: Some(upstreams),
         details_version: 300,
         details: Some(details),

@@ -5,9 +5,9 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    CredentialUse, Drain, EditId, FailedLogins, FoundQueries, HeldFile, KeyChange, KnownEdit, ListState, MemberHealth,
-    MirrorState, NodeReport, NodeSetting, NodeVitals, OtherMachine, OutsideQuestion, OwnAnswer, QuerySearch,
-    RefusedAttempts, Removal, Revocations, RouterSession, ServiceReport, SharedAnswer, Sighting,
+    CredentialUse, Drain, EditId, FailedLogins, FoundQueries, HeldFile, Impairment, KeyChange, KnownEdit, ListState,
+    MemberHealth, MirrorState, NodeReport, NodeSetting, NodeVitals, OtherMachine, OutsideQuestion, OwnAnswer,
+    QuerySearch, RefusedAttempts, Removal, Revocations, RouterSession, ServiceReport, SharedAnswer, Sighting,
 };
 use crate::zone::{Name, RecordType};
 
@@ -129,6 +129,8 @@ pub enum Inquiry {
     },
     /// Send a query to the member's default upstreams now.
     TestUpstreams,
+    /// Like `Stay`, from a node with this impairment. The member need only be better than that.
+    StayFor(Vec<IpAddr>, Impairment),
 }
 
 /// The ability to read sealed URLs of lists in the policy zone, and sealed settings.

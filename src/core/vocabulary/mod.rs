@@ -77,7 +77,7 @@ pub use resolution::{
 pub use revocation::{CredentialId, EndedSessions, Removal, Revocations};
 pub use saved_text::{has_only_returns, is_utf16, legible, packed_with, text_of};
 pub use secret_url::{HIDDEN, HIDDEN_IN_RECORDS, SEAL_MARK, is_sealed_url, shown_url, without_secrets};
-pub use service::{Drain, OtherMachine, RouterSession, RouterState, ServiceReport, ServiceState};
+pub use service::{Drain, Impairment, OtherMachine, RouterSession, RouterState, ServiceReport, ServiceState};
 pub use shell_words::{shell_word, shell_words};
 pub use time_zone::TimeZone;
 pub use wait::{Spread, Wait, WaitFor};

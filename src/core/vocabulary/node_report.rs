@@ -35,6 +35,8 @@ pub struct NodeReport {
     pub announced: Vec<IpAddr>,
     /// The service addresses in its LANs.
     pub in_lan: Vec<IpAddr>,
+    /// Whether it is drained.
+    pub is_drained: bool,
     /// Its upstreams, if it has a resolver.
     pub upstreams: Option<UpstreamFacts>,
     /// Counts the changes of the details.

@@ -58,6 +58,17 @@ pub struct RouterState {
     pub prefixes: Vec<IpNet>,
 }
 
+/// How badly a node serves an anycast address. A node can rely on one that serves it better.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum Impairment {
+    /// Its answers are right.
+    None,
+    /// Its zones are stale, or it cannot resolve.
+    Partial,
+    /// It fails its self-check.
+    Total,
+}
+
 /// The options of a drain.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]

@@ -76,8 +76,8 @@ impl Anycast {
         })
     }
 
-    /// Makes the decisions, and carries them out.
-    pub(super) fn update(&mut self, roles: &BTreeMap<IpAddr, Role>, members: &Members) {
+    /// Makes the decisions, and carries them out. The virtual IPs `on_trial` are put on the loopback interface too.
+    pub(super) fn update(&mut self, roles: &BTreeMap<IpAddr, Role>, members: &Members, on_trial: &[IpAddr]) {
         while let Some(reply) = self.replies.try_join_next() {
             if let Ok(request) = reply {
                 self.asked.remove(&request);
@@ -101,14 +101,22 @@ impl Anycast {
         self.offers = offers;
         for effect in effects {
             match effect {
-                AnnouncerEffect::Ask(member, addresses) => self.ask((member, addresses)),
+                AnnouncerEffect::Ask(member, addresses, impairment) => {
+                    // Members of protocol 5 have no report.
+                    let inquiry = match members.live.iter().any(|it| it.gossip == member && it.offers.is_some()) {
+                        true => Inquiry::StayFor(addresses.clone(), impairment),
+                        false => Inquiry::Stay(addresses.clone()),
+                    };
+                    self.ask((member, addresses), inquiry);
+                }
                 AnnouncerEffect::Probe(address) => self.probe(address, members, &links),
             }
         }
         self.note_served(&sent);
         // Withdrawn addresses stay on the machine: packets can be on their way, and the self-check needs them.
         let anycast = roles.iter().filter(|(_, role)| matches!(role, Role::Anycast(_))).map(|(address, _)| *address);
-        let addresses = anycast.chain(self.served.keys().copied()).collect::<BTreeSet<_>>().into_iter().collect();
+        let addresses =
+            anycast.chain(self.served.keys().chain(on_trial).copied()).collect::<BTreeSet<_>>().into_iter().collect();
         publish(&self.machine.orders, AnycastOrders { addresses, unnumbered: links.unnumbered });
         let offers = self.for_sessions(roles);
         let has_left = condition.is_stopping && self.may_stop(is_bound, members);
@@ -138,14 +146,14 @@ impl Anycast {
         self.served.retain(|_, (_, last)| last.elapsed() < AFTERGLOW);
     }
 
-    fn ask(&mut self, request: Request) {
+    fn ask(&mut self, request: Request, inquiry: Inquiry) {
         if self.asked.len() >= MAX_ASKED || !self.asked.insert(request.clone()) {
             return;
         }
         let (inquiries, routes, asked_ms) = (self.inquiries.clone(), self.routes.clone(), self.routes.now_ms());
         self.replies.spawn(async move {
             let (member, addresses) = &request;
-            let reply = inquire(&inquiries, *member, Inquiry::Stay(addresses.clone()));
+            let reply = inquire(&inquiries, *member, inquiry);
             if let Ok(Ok(Reply::Stays(true))) = timeout(Duration::from_millis(COVER_MS), reply).await {
                 routes.with(|announcer, _| announcer.note_promise(*member, addresses, asked_ms));
             }

@@ -171,7 +171,15 @@ impl MemberWatch {
             (None, _) => (None, Vec::new()),
         };
         let (is_live, is_forgotten) = (member.state.is_active(), member.is_forgotten());
-        MemberLans { name: member.name.clone(), is_live, is_forgotten, known: known.unwrap_or_default(), in_lan }
+        let announced = member.report.as_ref().map(|report| report.announced.clone()).unwrap_or_default();
+        MemberLans {
+            announced,
+            name: member.name.clone(),
+            is_live,
+            is_forgotten,
+            known: known.unwrap_or_default(),
+            in_lan,
+        }
     }
 }
 
@@ -193,5 +201,6 @@ fn candidate(member: &MemberView) -> Candidate {
     });
     let states = gossiped(member).into_iter().flat_map(|report| &report.addresses);
     let held_down = states.filter(|state| state.problem.as_deref() == Some(HOLD_DOWN)).map(|state| state.address);
-    Candidate { gossip: member.gossip, offers, held_down: held_down.collect() }
+    let announced = member.report.as_ref().map(|report| report.announced.clone()).unwrap_or_default();
+    Candidate { gossip: member.gossip, offers, announced, held_down: held_down.collect() }
 }

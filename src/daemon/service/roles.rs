@@ -1,4 +1,4 @@
-//! Finds this node's role for each service address, and keeps the LAN addresses of other members on disk.
+//! Finds this node's role for each service address, and keeps the known LAN addresses on disk.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -13,7 +13,7 @@ use super::part::{ServicePart, publish};
 use crate::address_holder::StateFiles;
 use crate::netlink::{Link, links};
 use crate::route_announcer::RouteState;
-use crate::service_address::{Lans, Role, ServicePlan};
+use crate::service_address::{Lans, MemberLans, Place, Role, ServicePlan};
 
 /// How often the machine's interfaces are read.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -35,7 +35,14 @@ impl Roles {
         let (to_save, changes) = watch::channel(saved.clone());
         tasks.spawn(save(part.files.clone(), changes));
         let (site, routes) = (part.site.clone(), part.routes.clone());
-        Roles { site, routes, lans: Lans::new(saved), to_save, links: Vec::new(), next_look: Instant::now() }
+        Roles {
+            site,
+            routes,
+            lans: Lans::new(part.name.clone(), saved),
+            to_save,
+            links: Vec::new(),
+            next_look: Instant::now(),
+        }
     }
 
     /// The role for each address of the plan.
@@ -44,14 +51,21 @@ impl Roles {
             (self.links, self.next_look) = (links().unwrap_or_default(), Instant::now() + LOOK_EVERY);
         }
         let is_on_link = |address: &IpAddr| self.links.iter().any(|link| link.reaches(*address));
-        let on_link: Vec<IpAddr> = plan.addresses.iter().copied().filter(is_on_link).collect();
-        self.lans.update(&plan.addresses, &on_link, &members.lans, self.routes.now_ms());
+        let in_lan = plan.addresses.iter().copied().filter(is_on_link).collect();
+        let announced = self.routes.sessions.borrow().iter().flat_map(|it| it.session.announced.clone()).collect();
+        let own = MemberLans { is_live: true, in_lan, announced, ..MemberLans::default() };
+        self.lans.update(&plan.addresses, &own, &members.lans, self.routes.now_ms());
+        publish(&self.to_save, self.lans.to_save());
         let has_routers = self.routes.has_routers();
-        if has_routers {
-            publish(&self.to_save, self.lans.remote().clone());
-        }
         let role = |&address| (address, plan.role(address, &self.site, self.lans.place(address), has_routers));
         plan.addresses.iter().map(role).collect()
+    }
+
+    /// The virtual IPs in this node's LANs, also those that are limited to other sites.
+    pub(super) fn in_lan(&self, plan: &ServicePlan) -> Vec<IpAddr> {
+        let is_in_lan =
+            |address: &IpAddr| self.lans.place(*address) == Place::OwnLan && plan.prefix(*address).is_none();
+        plan.addresses.iter().copied().filter(is_in_lan).collect()
     }
 }
 
@@ -59,7 +73,7 @@ async fn save(files: StateFiles, mut changes: watch::Receiver<BTreeMap<IpAddr, S
     while changes.changed().await.is_ok() {
         let (files, addresses) = (files.clone(), changes.borrow_and_update().clone());
         if let Ok(Err(error)) = spawn_blocking(move || files.set_lan_addresses(&addresses)).await {
-            tracing::warn!(%error, "cannot store the virtual IPs of other LANs; after a restart this node may announce them");
+            tracing::warn!(%error, "cannot store which addresses are virtual IPs; after a restart they may be announced by BGP");
             sleep(RETRY).await;
             changes.mark_changed();
         }

@@ -74,7 +74,9 @@ impl AnycastPorts {
 
     pub(super) fn add_to(&mut self, orders: &mut Orders) {
         let wanted = self.orders.borrow_and_update();
-        orders.hold.extend(wanted.addresses.iter().map(|&address| HeldAddress { address, link: LOOPBACK }));
+        let free =
+            Vec::from_iter(wanted.addresses.iter().filter(|it| orders.hold.iter().all(|held| held.address != **it)));
+        orders.hold.extend(free.into_iter().map(|&address| HeldAddress { address, link: LOOPBACK }));
         orders.unnumbered.clone_from(&wanted.unnumbered);
         orders.route_probes.extend(std::iter::from_fn(|| self.probes.try_recv().ok()));
     }

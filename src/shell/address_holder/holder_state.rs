@@ -80,6 +80,7 @@ impl HolderState {
         let networks = self.port.borrow().map(|port| (port, links().unwrap_or_default()));
         let heartbeats = networks.into_iter().flat_map(|(port, links)| {
             let addresses = links.into_iter().flat_map(|link| link.networks);
+            let addresses = addresses.filter(|it| !matches!(it.addr(), IpAddr::V6(ip) if ip.is_unicast_link_local()));
             addresses.map(move |network| SocketAddr::new(network.addr(), port))
         });
         ServiceReport { heartbeats: heartbeats.collect(), ..self.report.borrow().clone() }

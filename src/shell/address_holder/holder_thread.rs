@@ -246,7 +246,10 @@ impl HolderThread {
         let reached = names.into_iter().filter_map(|name| {
             let source = self.sources.get(&(link, name.to_owned()));
             let known = source.into_iter().chain(peers.get(name).into_iter().flatten());
-            known.copied().find(|address| it.link.reaches(address.ip()))
+            // Every link has the network of link-local addresses.
+            let is_link_local =
+                |address: &SocketAddr| matches!(address.ip(), IpAddr::V6(ip) if ip.is_unicast_link_local());
+            known.copied().find(|address| it.link.reaches(address.ip()) && !is_link_local(address))
         });
         for to in reached.collect::<Vec<_>>() {
             let datagram = self.sealer.seal(to, &payload);

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 /// An empty file that exists during a persistent drain.
 const DRAINED: &str = "drained";
-/// A line for each virtual IP in the LAN of another member: the address, and the member's name.
+/// A line for each virtual IP: the address, and the name of a node in its LAN.
 const LAN_ADDRESSES: &str = "lan-addresses";
 
 /// The files of one node. All methods block.

@@ -1,5 +1,6 @@
 //! The owner of a question: the member that asks the upstreams about it for the whole cluster.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -22,6 +23,8 @@ pub struct OwnerRequest {
     pub upstream_ms: u32,
     /// The fingerprint of this node's upstreams for the question.
     pub upstreams: u64,
+    /// Their addresses, if the question has a route of its own.
+    pub route: Vec<IpAddr>,
     /// If they fail, the number of earlier attempts to resolve through another member.
     pub relay_attempt: Option<usize>,
     /// Receives the answer.
@@ -73,6 +76,11 @@ impl QuestionOwners {
     pub(super) fn is_alone(&self) -> bool {
         let members = self.0.members.load();
         members.as_ref().is_some_and(|it| it.at.elapsed() < KNOWN_FOR && it.alive.iter().all(|name| *name == it.own))
+    }
+
+    /// Whether another member could resolve for this node when that was last checked.
+    pub(super) fn has_others(&self) -> bool {
+        self.0.members.load().as_ref().is_some_and(|it| it.alive.iter().any(|name| *name != it.own))
     }
 
     /// Passes a question on. Fails if too many wait.

@@ -4,6 +4,7 @@ mod members;
 
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use domain::base::iana::Rcode;
@@ -49,6 +50,8 @@ pub struct Resolver {
     owned: EqualQuestions<OutsideQuestion, Arc<Answer>>,
     /// Passes questions to the members that own them.
     owners: QuestionOwners,
+    /// Whether a member has ever resolved in place of the default upstreams.
+    is_relayed: AtomicBool,
     /// Renews answers for threads that must not wait.
     runtime: Handle,
     metrics: Arc<Metrics>,
@@ -64,9 +67,9 @@ impl Resolver {
         let owners = owners.into();
         let routes = RouteTable::new(&settings, metrics.clone());
         let cache = AnswerCache::new(settings.cache_bytes);
-        let (running, owned) = Default::default();
+        let (running, owned, is_relayed) = Default::default();
         let runtime = Handle::current();
-        Arc::new(Resolver { settings, routes, cache, running, owned, owners, runtime, metrics })
+        Arc::new(Resolver { settings, routes, cache, running, owned, owners, is_relayed, runtime, metrics })
     }
 
     /// Its settings.

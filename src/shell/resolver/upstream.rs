@@ -1,5 +1,6 @@
 //! One upstream resolver, with its latency, its health and its validated answers.
 
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -230,6 +231,10 @@ impl Upstream {
             failed: self.failed.load(Ordering::Relaxed),
             problem,
         }
+    }
+
+    pub(super) fn ip(&self) -> IpAddr {
+        self.address.socket.ip()
     }
 
     /// Whether it asks the name servers of each domain itself, which takes longer for a new name.

@@ -26,6 +26,7 @@ const CLOSED: &str = "the router has closed the connection; it may not know this
 pub(super) struct Connection {
     socket: Socket,
     is_open: bool,
+    password: Option<blake3::Hash>,
     unsent: Vec<u8>,
     /// Room for what is read. Its memory is reused.
     buffer: Box<[u8]>,
@@ -69,7 +70,14 @@ impl Connection {
             }
         };
         let socket = open().map_err(|error| explained(&error, to))?;
-        Ok(Connection { socket, is_open: false, unsent: Vec::new(), buffer: vec![0; CHUNK].into() })
+        let password = password.as_deref().map(blake3::hash);
+        Ok(Connection { socket, is_open: false, password, unsent: Vec::new(), buffer: vec![0; CHUNK].into() })
+    }
+
+    /// Whether the neighbour's file has another password now.
+    pub(super) fn has_other_password(&self, to: &Neighbour) -> bool {
+        let password = to.password.as_deref().and_then(|file| read_password(file).ok());
+        password.is_some_and(|password| Some(blake3::hash(&password)) != self.password)
     }
 
     /// This machine's address in the connection, once it is open.

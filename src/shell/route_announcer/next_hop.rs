@@ -23,20 +23,21 @@ pub(super) fn next_hops(neighbour: &Neighbour, own: IpAddr, egress: Option<u32>,
     let home = links.iter().find(|link| !is_link_local(own) && link.networks.iter().any(|it| it.addr() == own));
     let mut networks: Vec<&IpNet> = home.into_iter().chain(outgoing).flat_map(|link| &link.networks).collect();
     networks.sort_by_key(|network| (network.addr() != own, is_host(network)));
-    let global = networks.iter().map(|network| network.addr()).filter(|ip| !is_link_local(*ip));
-    let candidates =
-        neighbour.next_hops.iter().copied().chain(Some(own).filter(|own| !is_link_local(*own))).chain(global);
+    // The router of a link-local session need not reach the machine's other addresses.
+    let global =
+        networks.iter().map(|it| it.addr()).filter(|ip| !is_link_local(*ip) && (ip.is_ipv4() || !is_link_local(own)));
+    let candidates = neighbour.next_hops.iter().copied().chain([own]).chain(global);
     let v4 = candidates.clone().find_map(|ip| if let IpAddr::V4(ip) = ip { Some(ip) } else { None });
     let v6 = candidates.clone().find_map(|ip| if let IpAddr::V6(ip) = ip { Some(ip) } else { None });
-    // A router may have no route to a /128, and then uses the link-local address.
+    // FRR accepts a /128 that is in none of its networks only beside a link-local address.
     let is_alone = networks.iter().any(|network| is_host(network) && Some(network.addr()) == v6.map(IpAddr::V6));
-    let on_link = std::iter::once(own).chain(outgoing.into_iter().flat_map(|link| &link.networks).map(IpNet::addr));
-    let link_local =
-        on_link.filter(|_| is_link_local(own) || is_alone && !neighbour.is_distant).find_map(|ip| match ip {
-            IpAddr::V6(ip) if ip.is_unicast_link_local() => Some(ip),
-            _ => None,
-        });
-    NextHops { v4, v6, link_local, prefers_v6: is_link_local(own) && !neighbour.next_hops.iter().any(IpAddr::is_ipv4) }
+    let on_link = outgoing.into_iter().flat_map(|link| &link.networks).map(IpNet::addr);
+    let link_local = candidates.chain(on_link.filter(|_| is_alone && !neighbour.is_distant)).find_map(|ip| match ip {
+        IpAddr::V6(ip) if ip.is_unicast_link_local() => Some(ip),
+        _ => None,
+    });
+    let prefers_v6 = is_link_local(own) && !neighbour.next_hops.iter().any(IpAddr::is_ipv4);
+    NextHops { v4, v6: v6.filter(|ip| !ip.is_unicast_link_local()), link_local, prefers_v6 }
 }
 
 fn is_host(network: &IpNet) -> bool {
@@ -67,7 +68,8 @@ mod tests {
         for (networks, own, options, expected) in [
             (&dual[..], "198.51.100.7", "", "198.51.100.7 2001:db8::7"),
             (&dual, "2001:db8::7", "", "198.51.100.7 2001:db8::7"),
-            (&dual, "fe80::7", "", "198.51.100.7 2001:db8::7 fe80::7"),
+            (&dual, "fe80::7", "", "198.51.100.7 fe80::7"),
+            (&hosts, "198.51.100.7", "next-hop fe80::7", "198.51.100.7 fe80::7"),
             (&dual, "198.51.100.7", "next-hop 2001:db8::8", "198.51.100.7 2001:db8::8"),
             (&dual[..2], "198.51.100.7", "", "198.51.100.7"),
             (&dual[1..2], "fe80::7", "", "fe80::7"),

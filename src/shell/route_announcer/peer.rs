@@ -55,8 +55,8 @@ pub(super) struct Peer {
     began_ms: u64,
     /// When the session was established, on the wall clock.
     since_ms: Option<u64>,
-    /// The routes in the log.
-    logged: BTreeMap<IpNet, Standing>,
+    /// The routes in the log, each with whether it has the lowest preference.
+    logged: BTreeMap<IpNet, bool>,
 }
 
 #[derive(Debug)]
@@ -94,7 +94,8 @@ impl Peer {
     /// The same neighbour with new settings. The BGP session is reset only if they concern the connection or the OPEN.
     pub(super) fn reconfigured(mut self, neighbour: Neighbour, own_asn: u32, router_id: u32, now_ms: u64) -> Peer {
         let settings = session_settings(&neighbour, own_asn, router_id);
-        if settings != self.settings || !self.neighbour.has_same_session(&neighbour) {
+        let has_old_password = self.connection.as_ref().is_some_and(|it| it.has_other_password(&neighbour));
+        if settings != self.settings || has_old_password || !self.neighbour.has_same_session(&neighbour) {
             self.event(SessionEvent::End(SessionEnd::Reconfigured), now_ms);
             (self.settings, self.session) = (settings, Session::new(settings, now_ms));
         }
@@ -182,7 +183,7 @@ impl Peer {
         }
         let routes = offers.routes.iter().filter(|(_, offer)| offer.standing != Standing::Withdrawn);
         let advertisement = Advertisement {
-            prefixes: routes.map(|(prefix, offer)| (*prefix, offer.standing == Standing::Leaving)).collect(),
+            prefixes: routes.map(|(prefix, offer)| (*prefix, offer.is_last_resort)).collect(),
             next_hops: self.next_hops,
             is_backup: self.neighbour.is_backup,
             communities: self.neighbour.communities.clone(),
@@ -240,16 +241,16 @@ impl Peer {
     /// Logs each change of the routes that the router has, with its reason.
     fn log_routes(&mut self, offers: &Offers) {
         let router = &self.neighbour.router;
-        let standing = |prefix| Some((prefix, offers.routes.get(&prefix)?.standing));
-        let now: BTreeMap<IpNet, Standing> = self.session.announced().filter_map(standing).collect();
+        let preference = |prefix| Some((prefix, offers.routes.get(&prefix)?.is_last_resort));
+        let now: BTreeMap<IpNet, bool> = self.session.announced().filter_map(preference).collect();
         let problem = |prefix: &IpNet| offers.routes.get(prefix).and_then(|offer| offer.problem.as_deref());
-        for (prefix, standing) in now.iter().filter(|(prefix, standing)| self.logged.get(prefix) != Some(standing)) {
+        for (prefix, is_last_resort) in now.iter().filter(|(prefix, it)| self.logged.get(prefix) != Some(it)) {
             let reason = problem(prefix).unwrap_or("the node can serve it");
-            match standing {
-                Standing::Leaving => {
+            match is_last_resort {
+                true => {
                     tracing::info!(%prefix, %router, reason, "the route is announced with the lowest preference")
                 }
-                _ => tracing::info!(%prefix, %router, reason, "the route is announced"),
+                false => tracing::info!(%prefix, %router, reason, "the route is announced"),
             }
         }
         for prefix in self.logged.keys().filter(|prefix| !now.contains_key(prefix)) {
@@ -314,6 +315,9 @@ impl Peer {
         let late_bfd = || match &self.bfd {
             _ if now_ms < self.bfd_fine_ms + BFD_LATE_MS => None,
             Some(bfd) if bfd.watch.is_shut_down() => Some("BFD is shut down on the router"),
+            _ if self.neighbour.is_direct_only => Some(
+                "BFD is not up; enable it on the router. FRR with ttl-security sends multihop BFD, so remove gtsm or bfd",
+            ),
             _ => Some("BFD is not up; enable it on the router, or remove the word bfd"),
         };
         of_bgp.or_else(|| self.bfd_error.clone()).or_else(|| late_bfd().map(str::to_owned))

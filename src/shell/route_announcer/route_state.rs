@@ -7,7 +7,7 @@ use std::time::Instant;
 use tokio::sync::watch;
 
 use crate::bgp::{Announcer, BgpSettings};
-use crate::vocabulary::RouterState;
+use crate::vocabulary::{Impairment, RouterState};
 
 /// A handle to that state.
 #[derive(Clone, Debug)]
@@ -44,8 +44,8 @@ impl RouteState {
         self.began.elapsed().as_millis() as u64
     }
 
-    /// Whether this node promises to keep announcing these addresses.
-    pub fn stays(&self, addresses: &[IpAddr]) -> bool {
-        self.with(|announcer, now_ms| announcer.promise(addresses, now_ms))
+    /// Whether this node promises to keep announcing these addresses, to a node with this impairment.
+    pub fn stays(&self, addresses: &[IpAddr], to: Impairment) -> bool {
+        self.with(|announcer, now_ms| announcer.promise(addresses, to, now_ms))
     }
 }

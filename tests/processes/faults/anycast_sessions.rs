@@ -185,6 +185,15 @@ fn a_host_with_only_host_addresses_announces_covering_prefixes_to_its_provider()
     assert!(refused.contains("192.0.2.0/24 is announced as a whole"), "{refused}");
     let refused = said(&link.node.ctl(&["service", "add", "192.0.2.53", "--site", "defualt"]));
     assert!(refused.contains("no node is at the site defualt"), "{refused}");
+    let changes = || link.node.told(&["settings", "log"]).lines().count();
+    let before = changes();
+    for refused in [&["198.51.100.1", "192.0.2.53", "192.0.2.54", "127.0.0.9"][..], &["192.0.2.54", "--site", "other"]]
+    {
+        assert!(
+            !link.node.ctl(&[&["service", "add", "--yes", "--site", "default"], refused].concat()).status.success()
+        );
+    }
+    assert_eq!(changes(), before, "a refused command has changed a setting");
     link.node.told(&["service", "add", "192.0.2.54", "--site", "default"]);
 }
 

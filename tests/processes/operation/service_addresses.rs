@@ -303,3 +303,24 @@ fn takeover_times() {
         measure(server, &scene, &net, &mut nodes, Some(&mut keepalived));
     }
 }
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
+fn a_node_that_has_failed_at_a_virtual_ip_is_tested_there_before_it_counts_as_healthy() {
+    let (scene, net) = (Scene::new(), Net::new(NODES));
+    let shell = |index: usize, commands: &str| {
+        let output = run("ip", &["netns", "exec", &net.spaces[index], "sh", "-ec", commands]);
+        assert!(output.status.success(), "{}", said(&output));
+    };
+    let nodes = cluster(&scene, &net);
+    nodes[0].told(&["service", "add", V4]);
+    let first = await_one_holder(&net, V4);
+    let chain = "add table inet t; add chain inet t c { type filter hook input priority 0; }";
+    shell(first, &format!("nft '{chain}; add rule inet t c ip daddr {V4} udp dport 53 drop'"));
+    wait_for("another holder", || holder(&net, V4).filter(|now| *now != first).ok_or("none"));
+    let is_unfit = || nodes[first].told(&["service", "list"]).contains("does not answer its own queries");
+    std::thread::sleep(Duration::from_secs(3));
+    assert!(is_unfit(), "it counts as healthy without a test");
+    shell(first, "nft delete table inet t");
+    until("its test to pass", || !is_unfit());
+}

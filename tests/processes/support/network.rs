@@ -43,6 +43,9 @@ impl Net {
         for (index, space) in net.spaces.iter().enumerate() {
             let port = format!("port{index}");
             ip(&["netns", "add", space]);
+            // Machines have other interfaces too, and each has a link-local address.
+            ip(&["-n", space, "link", "add", "up0", "up", "type", "veth", "peer", "name", "up1"]);
+            ip(&["-n", space, "link", "set", "up1", "up"]);
             ip(&["-n", space, "link", "add", "eth", "type", "veth", "peer", "name", &port, "netns", &net.hub]);
             ip(&["-n", &net.hub, "link", "set", &port, "master", "bridge", "up"]);
             ip(&["-n", space, "addr", "add", &format!("{}/24", address(index, 0).ip()), "dev", "eth"]);

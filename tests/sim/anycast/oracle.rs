@@ -4,6 +4,7 @@
 //! 2. The address has an announcer within a bound while any node that is not drained could serve it.
 //! 3. A node that has found that it cannot serve it stops announcing within 15 s if a healthy one is in contact. It does not
 //!    return while the fault lasts, also not after a restart.
+//!    A node that does not answer also leaves it to one that answers and has to stay.
 //! 4. A completed drain holds.
 //! 5. No node announces a virtual IP, or an address of other sites.
 //! 6. A node whose withdrawal leaves only filtered routes returns.
@@ -13,6 +14,7 @@ use std::net::IpAddr;
 
 use grapevine::bgp::{COVER_MS, DARK_MS, START_MS, Standing};
 use grapevine::service_address::Fitness;
+use grapevine::vocabulary::Impairment;
 
 use super::site::Site;
 use super::world::{VIRTUAL_IP, World};
@@ -83,7 +85,7 @@ impl Oracle {
             }
         }
         for (index, site) in world.sites.iter().enumerate() {
-            let is_needed = !has_announcer && !site.is_drained() && may_serve(world, site, address);
+            let is_needed = !has_announcer && !site.condition.is_drained() && may_serve(world, site, address);
             if lasted(&mut self.needed, (index, address), is_needed, now_ms) > NO_ROUTE_MS {
                 return Err(format!("nobody announces {address}, although {} could", site.name));
             }
@@ -104,7 +106,12 @@ impl Oracle {
         }
         let mut longest_ms = 0;
         for (other_index, other) in world.sites.iter().enumerate().filter(|(other, _)| *other != index) {
-            let is_healthy = may_serve(world, other, address) && other.condition.for_anycast(&route).0 == Fitness::Fit;
+            let is_better = other.announces(address, now_ms)
+                && !other.condition.is_forced()
+                && other.condition.impairment(&route) < Impairment::Total
+                && site.condition.impairment(&route) == Impairment::Total;
+            let is_healthy = may_serve(world, other, address)
+                && (is_better || other.condition.for_anycast(&route).0 == Fitness::Fit);
             let is_in_contact = !site.faults.is_cut_off && other.is_connected(now_ms);
             let key = (pair, other_index);
             // An old fault counts until its repair, so a node must not forget it.
@@ -122,7 +129,7 @@ impl Oracle {
 
     fn check_drain(&mut self, world: &mut World, pair @ (index, address): Pair) -> Result<(), String> {
         let site = &world.sites[index];
-        if !site.is_drained() {
+        if !site.condition.is_drained() {
             self.drained.remove(&pair);
         } else if self.drained.contains(&pair) && site.announces(address, world.now_ms) {
             return Err(format!("{} is drained, and announces {address} again", site.name));

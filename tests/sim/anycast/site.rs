@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use grapevine::bgp::{Announcer, RouteOffer, Standing};
-use grapevine::service_address::{Fitness, Freshness, Lans, NodeCondition};
+use grapevine::service_address::{Freshness, Lans, NodeCondition};
 use grapevine::vocabulary::Drain;
 use ipnet::IpNet;
 
@@ -52,7 +52,7 @@ impl Site {
         self.condition =
             NodeCondition { drain, drain_file: self.condition.drain_file.take(), ..NodeCondition::default() };
         (self.announcer, self.offers) = Default::default();
-        (self.freshness, self.lans) = (Freshness::new(true), Lans::new(self.lans.remote().clone()));
+        (self.freshness, self.lans) = (Freshness::new(true), Lans::new(self.name.clone(), self.lans.to_save()));
         (self.started_ms, self.faults.lost_until_ms) = (at_ms, at_ms);
     }
 
@@ -81,9 +81,5 @@ impl Site {
     /// Whether clients can get here.
     pub(super) fn is_reached(&self, address: IpAddr, now_ms: u64) -> bool {
         self.announces(address, now_ms) && !self.faults.is_filtered
-    }
-
-    pub(super) fn is_drained(&self) -> bool {
-        self.condition.for_anycast(&[]).0 == Fitness::Drained
     }
 }

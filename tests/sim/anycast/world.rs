@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use grapevine::bgp::{AnnouncerEffect, Candidate, HOLD_DOWN, Reached, Situation, Standing};
+use grapevine::bgp::{AnnouncerEffect, Candidate, HOLD_DOWN, Reached, Situation};
 use grapevine::service_address::{MemberLans, Role, ServicePlan, SiteLimit, SyncFacts, UpstreamTest, unresolved};
-use grapevine::vocabulary::Drain;
+use grapevine::vocabulary::{Drain, Impairment};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -29,7 +29,7 @@ pub(super) const VIRTUAL_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 53));
 
 /// A message on its way to a site.
 enum Message {
-    Request { from: usize, addresses: Vec<IpAddr>, asked_ms: u64 },
+    Request { from: usize, addresses: Vec<IpAddr>, impairment: Impairment, asked_ms: u64 },
     Promise { from: usize, addresses: Vec<IpAddr>, asked_ms: u64 },
     ProbeResult(IpAddr, Reached),
 }
@@ -62,7 +62,7 @@ pub(crate) fn run(seed: u64) -> Result<Report, String> {
         for index in (0..world.sites.len()).filter(|index| world.sites[*index].runs(world.now_ms)).collect::<Vec<_>>() {
             world.run_node(index);
         }
-        oracle.check(&mut world).map_err(|error| format!("seed {seed}, at {} ms: {error}", world.now_ms))?;
+        oracle.check(&mut world).map_err(|error| format!("seed {seed}: at {} ms, {error}", world.now_ms))?;
     }
     Ok(world.report)
 }
@@ -127,6 +127,7 @@ impl World {
                 ("drains", false)
             }
             9 => {
+                condition.drains += 1;
                 condition.drain_file = condition.drain_file.is_none().then(|| "drain".to_owned());
                 ("drain files", false)
             }
@@ -155,8 +156,8 @@ impl World {
         for (_, to, message) in self.messages.extract_if(.., |(at_ms, ..)| *at_ms <= now_ms).collect::<Vec<_>>() {
             let is_connected = |from: usize| [from, to].iter().all(|index| self.sites[*index].is_connected(now_ms));
             match message {
-                Message::Request { from, addresses, asked_ms } if is_connected(from) => {
-                    let stays = self.sites[to].announcer.promise(&addresses, now_ms);
+                Message::Request { from, addresses, impairment, asked_ms } if is_connected(from) => {
+                    let stays = self.sites[to].announcer.promise(&addresses, impairment, now_ms);
                     let reply = stays.then_some(Message::Promise { from: to, addresses, asked_ms });
                     reply.into_iter().for_each(|reply| self.send(from, reply));
                 }
@@ -190,7 +191,8 @@ impl World {
             let addresses = self.plan.addresses.iter().copied();
             let (offers, held_down) =
                 (addresses.clone().filter(is_offered).collect(), addresses.filter(is_held_down).collect());
-            Candidate { gossip: gossip(other), offers: Some(offers), held_down }
+            let announced = self.plan.addresses.iter().copied().filter(|it| site.announces(*it, now_ms)).collect();
+            Candidate { gossip: gossip(other), offers: Some(offers), announced, held_down }
         };
         let members: Vec<Candidate> = contacts.iter().map(candidate).collect();
         let site = &mut self.sites[index];
@@ -207,10 +209,18 @@ impl World {
         }
         for effect in effects {
             match effect {
-                AnnouncerEffect::Ask(member, addresses) => {
+                AnnouncerEffect::Ask(member, addresses, impairment) => {
                     let to = contacts.iter().copied().find(|other| gossip(*other) == member);
                     to.into_iter().for_each(|to| {
-                        self.send(to, Message::Request { from: index, addresses: addresses.clone(), asked_ms: now_ms })
+                        self.send(
+                            to,
+                            Message::Request {
+                                from: index,
+                                addresses: addresses.clone(),
+                                impairment,
+                                asked_ms: now_ms,
+                            },
+                        )
                     });
                 }
                 AnnouncerEffect::Probe(address) => {
@@ -254,18 +264,19 @@ impl World {
         let in_lan = |index| Vec::from_iter((index == 0).then_some(VIRTUAL_IP));
         let report = |&other: &usize| {
             let (name, known) = (self.sites[other].name.clone(), self.plan.addresses.clone());
-            MemberLans { name, is_live: true, is_forgotten: false, known, in_lan: in_lan(other) }
+            MemberLans { name, is_live: true, is_forgotten: false, known, in_lan: in_lan(other), announced: Vec::new() }
         };
         let members: Vec<MemberLans> = contacts.iter().map(report).collect();
         let (site, plan) = (&mut self.sites[index], &self.plan);
-        site.lans.update(&plan.addresses, &in_lan(index), &members, self.now_ms);
+        let own = MemberLans { in_lan: in_lan(index), ..MemberLans::default() };
+        site.lans.update(&plan.addresses, &own, &members, self.now_ms - site.started_ms);
         plan.addresses.iter().map(|&it| (it, plan.role(it, &site.name, site.lans.place(it), true))).collect()
     }
 
     /// Where the router of a site sends a probe. `None` if it has no route, or nobody answers.
     fn route(&self, index: usize, address: IpAddr) -> Option<Reached> {
         let (site, now_ms) = (&self.sites[index], self.now_ms);
-        let is_usual = |it: &&Site| it.offer(address).is_some_and(|offer| offer.standing == Standing::Announced);
+        let is_usual = |it: &&Site| it.offer(address).is_some_and(|offer| !offer.is_last_resort);
         let others = self.sites.iter().filter(|other| other.name != site.name && other.is_reached(address, now_ms));
         let best = others.max_by_key(|other| (is_usual(other), !other.faults.broken.contains(&address)));
         match best {

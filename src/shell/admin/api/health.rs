@@ -78,6 +78,9 @@ impl Admin {
             });
             let problems = problems.collect::<Option<Vec<_>>>()?.join(", ");
             Some(match upstreams[0].domain.as_str() {
+                "." if resolver.is_relayed() => {
+                    format!("other members resolve for it, because its upstreams fail: {problems}")
+                }
                 "." => format!("names outside the zones do not resolve: {problems}"),
                 domain => format!("names below {domain} do not resolve: {problems}"),
             })

@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 use super::clocks::wall_ms;
 use super::files::{MAX_FILES_TOLD, Stopped, cut, not_refreshed, served};
 use crate::admin::state::Admin;
-use crate::vocabulary::{Decision, Drain, Inquiry, NodeReport, NodeVitals, Reply};
+use crate::vocabulary::{Decision, Drain, Impairment, Inquiry, NodeReport, NodeVitals, Reply};
 
 /// Answers the inquiries of other members until `stop` is cancelled.
 pub async fn answer_members(
@@ -101,7 +101,8 @@ impl Admin {
             Inquiry::Routers => {
                 Reply::Routers(self.routes.sessions.borrow().iter().map(|it| it.session.clone()).collect())
             }
-            Inquiry::Stay(addresses) => Reply::Stays(self.routes.stays(&addresses)),
+            Inquiry::Stay(addresses) => Reply::Stays(self.routes.stays(&addresses, Impairment::None)),
+            Inquiry::StayFor(addresses, impairment) => Reply::Stays(self.routes.stays(&addresses, impairment)),
             Inquiry::Revoke(revocations) => {
                 self.apply_revocations(&revocations).await;
                 Reply::Revoked

@@ -44,6 +44,7 @@ pub(super) mod resolver;
 pub(super) mod revocation;
 pub(super) mod sealed_urls;
 pub(super) mod service;
+mod service_losses;
 pub(super) mod session;
 pub(super) mod setting_change;
 pub(super) mod settings;

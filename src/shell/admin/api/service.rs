@@ -1,6 +1,6 @@
 //! Who holds the service addresses, and who would take them next.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use axum::Json;
@@ -16,9 +16,8 @@ use crate::admin::error::ApiError;
 use crate::admin::reports::{ClusterFacts, Refresh};
 use crate::admin::service_report::{Absence, AbsentNode, AddressHolder, NodeSession, ServiceAddress, absences};
 use crate::admin::state::{Ctx, HandlerState};
-use crate::cluster_state::elements;
 use crate::node::View;
-use crate::service_address::{ServicePlan, SiteLimit};
+use crate::service_address::ServicePlan;
 use crate::vocabulary::{Drain, Inquiry, OTHER_VERSION, OtherMachine, Reply, RouterState, ServiceReport};
 
 pub(in crate::admin) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAddress>> {
@@ -122,20 +121,6 @@ impl HandlerState {
         });
         let mut refusals = join_all(checks).await.into_iter();
         refusals.find_map(|refused| refused.unwrap_or_else(|error| Some(error.to_string()))).map_or(Ok(()), Err)
-    }
-
-    /// The sites in a new value of `dns.service-sites` that no node is at, as losses for clients.
-    pub(in crate::admin) async fn unknown_sites(&self, value: Option<&str>, before: Option<&str>) -> Vec<String> {
-        let (view, before) = (self.view().await, elements(before).unwrap_or_default());
-        let known: BTreeSet<&str> = view.members.iter().map(|member| member.site.as_str()).collect();
-        let new = elements(value).into_iter().flatten().filter(|element| !before.contains(element));
-        let sites: BTreeSet<String> =
-            new.filter_map(|it| SiteLimit::parse(it.as_str()?)).flat_map(|it| it.sites).collect();
-        let unknown = sites.into_iter().filter(|site| !known.iter().any(|known| known.eq_ignore_ascii_case(site)));
-        let shown = Vec::from_iter(known.iter().copied()).join(", ");
-        unknown
-            .map(|site| format!("no node is at the site {site}, so none serves the address there (sites: {shown})"))
-            .collect()
     }
 }
 

@@ -22,8 +22,6 @@ use crate::vocabulary::{ClusterSetting, HIDDEN, ValueSource};
 pub const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
 /// The setting whose new values are tried before they are stored.
 pub(super) const SERVICE: &str = "dns.service";
-/// The setting whose values name sites.
-const SERVICE_SITES: &str = "dns.service-sites";
 /// The longest value. Hundreds of routes fit.
 const MAX_VALUE: usize = 16 << 10;
 /// How long to wait until all live nodes use a new value. New upstreams are tried for two seconds.
@@ -242,9 +240,7 @@ impl HandlerState {
         if is_known || words.is_some() || last.is_none() {
             let checked = self.admin.settings.check(key, words, used.as_deref());
             let mut checked = checked.map_err(|reason| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, reason))?;
-            if key == SERVICE_SITES {
-                checked.losses.extend(self.unknown_sites(Some(&checked.value), before.as_deref()).await);
-            }
+            checked.losses.extend(self.service_losses(key, &checked.value).await);
             if !accept_loss && !checked.losses.is_empty() {
                 let message = format!("nothing was changed, because {}", checked.losses.join("; "));
                 let status = StatusCode::from_u16(WOULD_LOSE).expect("a valid status");

@@ -182,7 +182,10 @@ export function open(main) {
     const addresses = (state.overview.service ?? []).map(address => address.address);
     // The sessions are the same for each address.
     const routers = state.overview.service?.[0]?.routers ?? [];
-    const holder = (/** @type {string} */ element) => make("small", {}, " ", state.overview.service?.find(address => address.address === element)?.holders.map(it => it.node).join(", ") || words.nobody);
+    const holder = (/** @type {string} */ element) => {
+      const address = state.overview.service?.find(it => it.address === element);
+      return make("small", {}, " ", address?.holders.map(it => it.node).join(", ") || words.nobody, address?.sites?.length ? ` ${words.onlyAt(address.sites)}` : "");
+    };
     const members = [...state.members].sort((a, b) => Number(conditionOf(b) === "away") - Number(conditionOf(a) === "away") || a.name.localeCompare(b.name, "en", { numeric: true }));
     renew(main, make("h1", { class: "title" }, words.clusterTitle(state.members.length, addresses)), make("p", { class: "lead" }, words.underlined),
       make("section", { id: "nodes" }, make("h2", {}, words.nodes), make("table", { class: "rows" },

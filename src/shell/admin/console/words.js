@@ -76,6 +76,7 @@ export const words = {
   theNodes: "The nodes",
   everybody: "everybody",
   everybodyTitle: "Everybody",
+  onlyAt: (/** @type {string[]} */ sites) => `(only at ${sites.join(", ")})`,
   nobody: "nobody",
   anybody: "anybody",
   someClient: "a client",

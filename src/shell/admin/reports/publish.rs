@@ -126,6 +126,7 @@ impl Admin {
             held,
             announced: announced.into_iter().collect(),
             in_lan,
+            is_drained: self.service.condition.borrow().is_drained(),
             upstreams,
             details_version: 0,
             details: Some(details),

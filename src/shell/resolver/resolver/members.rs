@@ -4,6 +4,7 @@
 
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
@@ -128,10 +129,16 @@ impl Resolver {
     async fn relay(&self, key: &OutsideQuestion) -> Option<Arc<Answer>> {
         for attempt in 0..RELAY_ATTEMPTS {
             if let Some(Some(answer)) = self.ask_member(key, Some(attempt), RELAY_TIME).await {
+                self.is_relayed.fetch_or(!self.is_routed(key), Ordering::Relaxed);
                 return Some(Box::pin(self.adopt(key, answer)).await);
             }
         }
         None
+    }
+
+    /// Whether other members have resolved for this node, and some can still do so.
+    pub fn is_relayed(&self) -> bool {
+        self.is_relayed.load(Ordering::Relaxed) && self.owners.has_others()
     }
 
     /// The answer of a member, if it has one. `None` if it does not reply in time.
@@ -143,12 +150,14 @@ impl Resolver {
     ) -> Option<Option<Answer>> {
         let ((reply, answer), upstreams) = (oneshot::channel(), self.route(key).1);
         let upstream_ms = upstreams.iter().map(|upstream| upstream.latency_ms()).min().unwrap_or(0);
-        let upstreams = self.fingerprint(upstreams);
-        if !self.owners.pass_on(OwnerRequest { question: key.clone(), upstream_ms, upstreams, relay_attempt, reply }) {
+        let route = upstreams.iter().filter(|_| self.is_routed(key)).map(|upstream| upstream.ip()).collect();
+        let (question, upstreams) = (key.clone(), self.fingerprint(upstreams));
+        if !self.owners.pass_on(OwnerRequest { question, upstream_ms, upstreams, route, relay_attempt, reply }) {
             return None;
         }
-        let shared = timeout(time, answer).await.ok()?.ok();
-        Some(shared.and_then(|it| Answer::from_member(&it, &key.name)).filter(|it| it.is_fresh(Instant::now())))
+        let answer = timeout(time, answer).await.ok()?.ok().and_then(|shared| Answer::from_member(&shared, &key.name));
+        // An answer with a TTL of 0 is never fresh.
+        Some(answer.filter(|answer| relay_attempt.is_some() || answer.is_fresh(Instant::now())))
     }
 
     /// Caches the answer of a member.

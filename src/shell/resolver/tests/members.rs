@@ -46,3 +46,21 @@ async fn a_relay_gets_the_answers_that_the_member_withholds_from_its_own_clients
     assert!(member.answer_member_with(question.clone(), fingerprint, true).await.is_some());
     assert!(member.answer_member_with(question, fingerprint ^ 1, true).await.is_none());
 }
+
+#[tokio::test]
+async fn a_member_resolves_for_a_node_with_silent_upstreams_even_if_the_answer_cannot_be_cached() {
+    let (silent, upstream) =
+        (ScriptedUpstream::start(0, Duration::ZERO).await, ScriptedUpstream::start(0, Duration::ZERO).await);
+    silent.is_silent.store(true, Ordering::Relaxed);
+    let (member, (owners, mut requests)) = (upstream.resolver(), mpsc::channel::<OwnerRequest>(8));
+    tokio::spawn(async move {
+        while let Some(request) = requests.recv().await {
+            if request.relay_attempt.is_some() {
+                let _ = request.reply.send(member.answer_member(request.question).await.unwrap());
+            }
+        }
+    });
+    let began = Instant::now();
+    assert_eq!(ask(&silent.resolver_with(Vec::new(), owners), "www.example.net.").await.1, Some(0));
+    assert!(began.elapsed() < Duration::from_secs(3), "it has waited for its own upstream");
+}
