@@ -49,11 +49,14 @@ pub(super) fn run(args: &DrainArgs) -> Result<Exit, CommandFailure> {
         |address: &ServiceAddress| address.absent.iter().find(|it| it.node == own).map(|it| it.problem.clone());
     let kept: Vec<&ServiceAddress> = addresses.iter().filter(|address| holds(address, &own)).collect();
     if let Some(first) = kept.first() {
+        // The node's problem begins with its drain, and ends with the obstacle.
+        let problem = problem(first).unwrap_or_default();
+        let obstacle = problem.rsplit_once("; ").map(|(_, last)| last).filter(|last| !last.starts_with('`'));
         let message = format!(
-            "no other node takes {}, so this one keeps answering there ({}). It stays drained, and leaves once another node \
+            "no other node takes {}, so this one keeps answering there{}. This node stays drained, and leaves once another one \
              takes over; `grapevine drain --force` leaves now",
             shown(kept.iter().copied()),
-            problem(first).unwrap_or_default()
+            obstacle.map(|obstacle| format!(": {obstacle}")).unwrap_or_default()
         );
         return Err(CommandFailure::say(Exit::No, message));
     }

@@ -104,8 +104,13 @@ fn add(AddArgs { addresses: args, site, all_sites }: &AddArgs) -> Result<Exit, C
     }
     // A refused command must not leave its first step behind.
     plan.addresses.extend(&args.addresses);
-    if plan.limit_problem().is_none() {
-        ask(client.send(requests::CHANGE_SETTING.with(&ChangeSetting { dry_run: true, ..request.clone() })))?;
+    let single = texts(&Vec::from_iter(args.addresses.iter().filter(|address| plan.prefix(**address).is_none())));
+    if !single.is_empty() {
+        ask(client.send(requests::CHANGE_SETTING.with(&ChangeSetting {
+            add: single,
+            dry_run: true,
+            ..request.clone()
+        })))?;
     }
     plan.limits.retain(|limit| !old.contains(limit));
     plan.limits.extend(new.iter().cloned());

@@ -62,10 +62,12 @@ impl ServicePart {
     /// Serves the addresses from the moment when there is one and the node has its zones.
     pub(super) async fn run(self, permission: AddressPermission, stop: CancellationToken) {
         let started = Instant::now();
+        // A node that learns of its first address from the cluster is catching up at that moment.
+        let freshness = Freshness::new(self.has_peers && !self.handle.plan.borrow().addresses.is_empty());
         let serve = async {
             let _ = self.handle.plan.subscribe().wait_for(|plan| !plan.addresses.is_empty()).await;
             super::dns::has_zones(&self.views, &self.zones).await;
-            if let Err(error) = self.serve(permission, started).await {
+            if let Err(error) = self.serve(permission, freshness, started).await {
                 tracing::error!(%error, "this node cannot serve the service addresses");
             }
             std::future::pending::<()>().await;
@@ -74,7 +76,7 @@ impl ServicePart {
     }
 
     /// Returns only if a thread cannot be started. The threads end when this future is dropped.
-    async fn serve(&self, permission: AddressPermission, started: Instant) -> io::Result<()> {
+    async fn serve(&self, permission: AddressPermission, freshness: Freshness, started: Instant) -> io::Result<()> {
         let handle = &self.handle;
         let ((virtual_ips, addresses), (peers_in, peers)) =
             (watch::channel(Vec::new()), watch::channel(Arc::default()));
@@ -87,7 +89,7 @@ impl ServicePart {
         std::thread::Builder::new().name("addresses".to_owned()).spawn(move || holder.run())?;
 
         let mut tasks = JoinSet::new();
-        let watch = MemberWatch::new(self, Freshness::new(self.has_peers), started, peers_in);
+        let watch = MemberWatch::new(self, freshness, started, peers_in);
         let members = watch.start(&mut tasks).await;
         let (checks, on_trial) = SelfChecks::new(self, &machine, held.clone());
         tasks.spawn(checks.run());
@@ -102,13 +104,14 @@ impl ServicePart {
                 self.open_listeners(&listening).await;
             }
             let now = roles.update(&plan, &members);
+            let in_lan: Vec<IpAddr> = plan.addresses.iter().copied().filter(|it| now[it] == Role::VirtualIp).collect();
             if members.has_all_peers || began.elapsed() >= PEERS_TIME || !virtual_ips.borrow().is_empty() {
-                publish(&virtual_ips, plan.addresses.iter().copied().filter(|it| now[it] == Role::VirtualIp).collect());
+                publish(&virtual_ips, in_lan.clone());
             }
             anycast.update(&now, &members, &on_trial.borrow());
             let states = held.borrow().clone();
             let state = |address: &IpAddr| state_of(*address, &now[address], &states, &anycast);
-            publish(&handle.in_lan, roles.in_lan(&plan));
+            publish(&handle.in_lan, in_lan);
             publish(
                 &handle.report,
                 ServiceReport { heartbeats: Vec::new(), addresses: plan.addresses.iter().map(state).collect() },

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::supervisor::Ended;
 use crate::admin::inquire;
 use crate::metrics::Metrics;
-use crate::netlink::route_to;
+use crate::netlink::is_local;
 use crate::node::{MemberView, View};
 use crate::ports::{OutgoingInquiry, RecentView, Views};
 use crate::rendezvous::{choose_member, weight};
@@ -110,7 +110,7 @@ fn sharers_in(view: &View) -> Vec<MemberView> {
 fn owner(view: &View, sharers: &[MemberView], request: &OwnerRequest) -> Option<SocketAddr> {
     if let Some(attempt) = request.relay_attempt {
         // At another site, the address of a server on this machine or in its LAN is that of another server.
-        let is_local = request.route.iter().any(|ip| route_to(*ip).is_none_or(|egress| !egress.has_gateway));
+        let is_local = request.route.iter().copied().any(is_local);
         let site = view.members.iter().find(|member| member.this_node).map(|own| &own.site);
         let is_usable = |member: &&MemberView| !member.this_node && (!is_local || Some(&member.site) == site);
         let mut others: Vec<&MemberView> = sharers.iter().filter(is_usable).collect();

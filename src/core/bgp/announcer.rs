@@ -8,6 +8,7 @@ use ipnet::IpNet;
 use super::presence::{Obstacle, Presence, RouteFacts, Standing};
 use super::route_check::Reached;
 use super::successor::{Candidate, Successor};
+use super::update::Demotion;
 use crate::service_address::{NodeCondition, Role};
 use crate::vocabulary::Impairment;
 
@@ -48,8 +49,8 @@ pub struct RouteOffer {
     pub addresses: Vec<IpAddr>,
     /// Its state.
     pub standing: Standing,
-    /// Whether it has the lowest preference.
-    pub is_last_resort: bool,
+    /// Why routers should avoid it.
+    pub demotion: Option<Demotion>,
     /// Whether the withdrawal may still be reverted, because no probe has found another route.
     pub is_verifying: bool,
     /// Why the node withdraws it, or wants to.
@@ -126,7 +127,8 @@ impl Announcer {
         {
             if let Some(Role::Excluded(reason)) = situation.roles.get(&route.addresses[0]) {
                 let (standing, problem) = (Standing::Leaving, Some(reason.clone()));
-                let offer = RouteOffer { standing, is_last_resort: true, problem, ..route.offer(now_ms) };
+                let offer =
+                    RouteOffer { standing, demotion: Some(Demotion::LastResort), problem, ..route.offer(now_ms) };
                 self.moved.insert(prefix, (offer, now_ms + MOVE_MS));
             }
         }
@@ -191,7 +193,7 @@ impl Route {
         RouteOffer {
             addresses: self.addresses.clone(),
             standing,
-            is_last_resort: self.presence.is_last_resort(),
+            demotion: self.presence.demotion(),
             is_verifying: self.presence.is_verifying(),
             problem: self.reason.clone().or_else(hold_down).map(|reason| reason + obstacle),
         }
@@ -201,7 +203,7 @@ impl Route {
 impl Situation<'_> {
     /// The facts about the route with these addresses, and the reason if the node is not fit for it.
     fn facts(&self, addresses: &[IpAddr]) -> (RouteFacts, Option<String>) {
-        let (fitness, reason) = self.condition.for_anycast(addresses);
+        let (fitness, reason) = self.condition.for_addresses(addresses);
         let facts = RouteFacts {
             fitness,
             impairment: self.condition.impairment(addresses),

@@ -23,4 +23,4 @@ pub use presence::{COVER_MS, PROMISE_MS, START_MS, Standing};
 pub use route_check::{DARK_MS, Reached};
 pub use session::{Advertisement, Session, SessionEffect, SessionEnd, SessionEvent, SessionSettings};
 pub use successor::Candidate;
-pub use update::NextHops;
+pub use update::{Demotion, NextHops};

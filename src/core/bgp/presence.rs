@@ -5,6 +5,7 @@
 //! impaired ones stay. A drain needs a promise only to begin: once the route is withdrawn, it stays so.
 
 use super::route_check::{Reached, RouteCheck};
+use super::update::Demotion;
 use crate::service_address::Fitness;
 use crate::vocabulary::Impairment;
 
@@ -206,13 +207,18 @@ impl Presence {
         self.standing == Standing::Announced && self.facts.is_sent && is_awake && stays
     }
 
+    /// The impairment in a request for a promise. A node that has to leave can rely on one that is equally impaired.
     pub(super) fn impairment(&self) -> Impairment {
-        self.facts.impairment
+        match (self.facts.impairment, self.facts.fitness) {
+            (Impairment::Partial, Fitness::Drained | Fitness::Stopping) => Impairment::Total,
+            (impairment, _) => impairment,
+        }
     }
 
-    /// Whether routers should use the route only if there is no other.
-    pub(super) fn is_last_resort(&self) -> bool {
-        self.standing != Standing::Announced || self.facts.fitness != Fitness::Fit
+    pub(super) fn demotion(&self) -> Option<Demotion> {
+        let is_usual = self.standing == Standing::Announced && self.facts.fitness == Fitness::Fit;
+        let is_silent = self.facts.impairment == Impairment::Total;
+        (!is_usual).then_some(if is_silent { Demotion::Unanswered } else { Demotion::LastResort })
     }
 
     pub(super) fn promise(&mut self, now_ms: u64) {

@@ -7,7 +7,7 @@ use ipnet::IpNet;
 use super::community::Community;
 use super::message::{self, Message, Open};
 use super::notification::Notification;
-use super::update::{self, Attributes, NextHops, Preference};
+use super::update::{self, Attributes, Demotion, NextHops};
 
 /// The hold times that are offered by default, in seconds: the next one after each refusal.
 const HOLD_TIMES_S: [u16; 4] = [9, 30, 90, 180];
@@ -41,8 +41,8 @@ pub struct SessionSettings {
 /// The routes for a router, with their attributes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Advertisement {
-    /// The prefixes, each with whether it gets the lowest preference.
-    pub prefixes: BTreeMap<IpNet, bool>,
+    /// The prefixes, each with its demotion.
+    pub prefixes: BTreeMap<IpNet, Option<Demotion>>,
     /// Their next hops.
     pub next_hops: NextHops,
     /// Whether routers prefer other nodes.
@@ -108,6 +108,8 @@ pub struct Session {
     next_sign_ms: u64,
     failures: u32,
     problem: Option<String>,
+    /// The last NOTIFICATION of an attempt. Routers close connections for a while after one.
+    refusal: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -150,6 +152,7 @@ impl Session {
             next_sign_ms: now_ms,
             failures: 0,
             problem: None,
+            refusal: None,
         }
     }
 
@@ -163,7 +166,8 @@ impl Session {
                 effects.push(SessionEffect::Send(self.own.encode()));
             }
             SessionEvent::Disconnected(reason) if self.is_connected() => {
-                self.fail(reason, DOUBLINGS_IF_DOWN, now_ms, &mut effects);
+                let earlier = self.refusal.as_ref().map(|refusal| format!("; before that: {refusal}"));
+                self.fail(reason + &earlier.unwrap_or_default(), DOUBLINGS_IF_DOWN, now_ms, &mut effects);
             }
             SessionEvent::Received(bytes) if self.is_connected() => {
                 self.received.extend(bytes);
@@ -321,7 +325,7 @@ impl Session {
             }
             (Message::KeepAlive, Phase::Agreeing(router)) => {
                 self.phase = Phase::Established { router: router.clone(), since_ms: now_ms };
-                self.problem = None;
+                (self.problem, self.refusal) = (None, None);
                 self.announce(effects);
             }
             (Message::RouteRefresh, Phase::Established { .. }) => {
@@ -352,19 +356,15 @@ impl Session {
     /// Tells the router what it does not know yet.
     fn announce(&mut self, effects: &mut Vec<SessionEffect>) {
         let Phase::Established { router, .. } = &self.phase else { return };
-        let message = |(&prefix, &is_last_resort): (&IpNet, &bool)| {
+        let message = |(&prefix, &demotion): (&IpNet, &Option<Demotion>)| {
             let with = Attributes {
                 own_asn: self.own.asn,
                 is_internal: self.own.asn == self.settings.neighbour_asn,
                 has_long_numbers: router.has_long_numbers,
                 has_extended_next_hop: router.has_extended_next_hop && self.own.has_extended_next_hop,
                 next_hops: self.wanted.next_hops,
-                preference: match (is_last_resort, self.wanted.is_backup) {
-                    (true, true) => Preference::LastResortBackup,
-                    (true, false) => Preference::LastResort,
-                    (false, true) => Preference::Backup,
-                    (false, false) => Preference::Usual,
-                },
+                is_backup: self.wanted.is_backup,
+                demotion,
                 communities: &self.wanted.communities,
             };
             Some((prefix, update::announce(prefix, with).filter(|_| takes(router, prefix))?))
@@ -393,6 +393,9 @@ impl Session {
         let was_stable = self.since_ms().is_some_and(|since_ms| now_ms >= since_ms + STABLE_MS);
         self.failures = if was_stable { 0 } else { self.failures.saturating_add(1) };
         let pause_ms = PAUSE_MS << self.failures.saturating_sub(1).min(doublings);
+        if doublings == DOUBLINGS_IF_REFUSED && self.since_ms().is_none() {
+            self.refusal = Some(reason.clone());
+        }
         self.phase = Phase::Pausing(now_ms + pause_ms);
         self.problem = Some(reason);
         self.received.clear();

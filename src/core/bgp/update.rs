@@ -38,15 +38,14 @@ pub struct NextHops {
     pub prefers_v6: bool,
 }
 
-/// The preference of a route.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Preference {
-    Usual,
-    Backup,
-    /// Below that of a backup, also for routers that ignore GRACEFUL_SHUTDOWN.
+/// Why routers should avoid a route. Any such route is worse than that of a backup, also for routers that ignore
+/// GRACEFUL_SHUTDOWN.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Demotion {
+    /// The node answers, but is leaving or unfit.
     LastResort,
-    /// Backups stay behind if all sites are a last resort.
-    LastResortBackup,
+    /// The node fails its self-check.
+    Unanswered,
 }
 
 /// The attributes of a route.
@@ -57,18 +56,20 @@ pub(super) struct Attributes<'a> {
     pub(super) has_long_numbers: bool,
     pub(super) has_extended_next_hop: bool,
     pub(super) next_hops: NextHops,
-    pub(super) preference: Preference,
+    pub(super) is_backup: bool,
+    pub(super) demotion: Option<Demotion>,
     pub(super) communities: &'a [Community],
 }
 
-impl Preference {
+impl Attributes<'_> {
     /// The LOCAL_PREF for iBGP, and the length of the AS path for eBGP.
-    fn values(self) -> (u32, u8) {
-        match self {
-            Preference::Usual => (100, 1),
-            Preference::Backup => (50, 4),
-            Preference::LastResort => (0, 5),
-            Preference::LastResortBackup => (0, 8),
+    fn preference(&self) -> (u32, u8) {
+        match (self.demotion, self.is_backup) {
+            (None, false) => (100, 1),
+            (None, true) => (50, 4),
+            (Some(Demotion::LastResort), false) => (2, 5),
+            (Some(Demotion::LastResort), true) => (1, 6),
+            (Some(Demotion::Unanswered), _) => (0, 7),
         }
     }
 }
@@ -86,7 +87,7 @@ pub(super) fn announce(prefix: IpNet, with: Attributes<'_>) -> Option<Vec<u8>> {
     let (hops, is_v4) = (with.next_hops, prefix.addr().is_ipv4());
     let v6_hop = hops.v6_field().filter(|_| !is_v4 || with.has_extended_next_hop);
     let v4_hop = hops.v4.filter(|_| is_v4 && !(hops.prefers_v6 && v6_hop.is_some()));
-    let (local_pref, length) = with.preference.values();
+    let (local_pref, length) = with.preference();
     let path = |number: &[u8]| match with.is_internal {
         true => Vec::new(),
         false => [&[2, length][..], &number.repeat(length.into())].concat(),
@@ -100,7 +101,7 @@ pub(super) fn announce(prefix: IpNet, with: Attributes<'_>) -> Option<Vec<u8>> {
     if with.is_internal {
         attributes.extend(attribute(WELL_KNOWN, code::LOCAL_PREF, &local_pref.to_be_bytes()));
     }
-    let leaving = (local_pref == 0).then_some(Community::GRACEFUL_SHUTDOWN);
+    let leaving = with.demotion.map(|_| Community::GRACEFUL_SHUTDOWN);
     let (mut small, mut large) = (Vec::new(), Vec::new());
     for community in with.communities.iter().copied().chain(leaving) {
         match community {
@@ -167,7 +168,8 @@ mod tests {
         has_long_numbers: true,
         has_extended_next_hop: false,
         next_hops: NextHops { v4: Some(Ipv4Addr::new(10, 0, 0, 1)), v6: None, link_local: None, prefers_v6: false },
-        preference: Preference::Usual,
+        is_backup: false,
+        demotion: None,
         communities: &[],
     };
 
@@ -185,7 +187,7 @@ mod tests {
         let internal = Attributes {
             is_internal: true,
             next_hops: NextHops { v6: Some(Ipv6Addr::LOCALHOST), ..NextHops::default() },
-            preference: Preference::LastResort,
+            demotion: Some(Demotion::Unanswered),
             communities: &[Community::Large([1, 2, 3])],
             ..EXTERNAL
         };
@@ -210,8 +212,10 @@ mod tests {
     }
 
     #[test]
-    fn a_leaving_route_is_worse_than_a_backup() {
-        let [backup, leaving] = [Preference::Backup, Preference::LastResort].map(Preference::values);
-        assert!(leaving.0 < backup.0 && leaving.1 > backup.1);
+    fn each_demotion_makes_a_route_worse_than_any_better_backup() {
+        let (last, dead) = (Some(Demotion::LastResort), Some(Demotion::Unanswered));
+        let ranks = [(None, false), (None, true), (last, false), (last, true), (dead, false)];
+        let ranks = ranks.map(|(demotion, is_backup)| Attributes { demotion, is_backup, ..EXTERNAL }.preference());
+        assert!(ranks.windows(2).all(|pair| pair[0].0 > pair[1].0 && pair[0].1 < pair[1].1), "{ranks:?}");
     }
 }

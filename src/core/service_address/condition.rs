@@ -20,10 +20,10 @@ pub struct NodeCondition {
     pub drains: u32,
     /// The path of the drain file, while it exists.
     pub drain_file: Option<String>,
-    /// The self-check at the node's own address and at the virtual IPs that it holds.
-    pub lan_check: SelfCheck,
-    /// The self-check at each anycast address, also while it is withdrawn.
-    pub anycast_checks: BTreeMap<IpAddr, SelfCheck>,
+    /// The self-check at the node's own address. It stands in for the virtual IPs that the node does not hold.
+    pub own_check: SelfCheck,
+    /// The self-check at each service address, also after the node has withdrawn from it.
+    pub checks: BTreeMap<IpAddr, SelfCheck>,
     /// Why its zones may be stale.
     pub outdated: Option<String>,
     /// Why it cannot resolve names that another member can.
@@ -69,12 +69,12 @@ impl NodeCondition {
 
     /// The fitness for virtual IPs, with the reason unless it is fit.
     pub fn for_virtual_ips(&self) -> (Fitness, Option<String>) {
-        self.with_check(self.lan_check.failure())
+        self.with_check(self.own_check.failure())
     }
 
-    /// The same for the anycast addresses of one route.
-    pub fn for_anycast(&self, addresses: &[IpAddr]) -> (Fitness, Option<String>) {
-        self.with_check(addresses.iter().find_map(|address| self.anycast_checks.get(address)?.failure()))
+    /// The same for some addresses, such as those of one route.
+    pub fn for_addresses(&self, addresses: &[IpAddr]) -> (Fitness, Option<String>) {
+        self.with_check(addresses.iter().find_map(|address| self.checks.get(address)?.failure()))
     }
 
     /// How badly the node serves these anycast addresses, whether it is drained or not.
@@ -86,9 +86,9 @@ impl NodeCondition {
         }
     }
 
-    /// The verdict of the self-check at an anycast address.
+    /// The verdict of the self-check at a service address.
     pub fn answers_at(&self, address: IpAddr) -> Option<bool> {
-        self.anycast_checks.get(&address)?.passes()
+        self.checks.get(&address)?.passes()
     }
 
     fn with_check(&self, failure: Option<&str>) -> (Fitness, Option<String>) {

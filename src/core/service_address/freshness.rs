@@ -10,7 +10,7 @@ pub struct SyncFacts<'a> {
     pub problem: Option<&'a str>,
     /// Whether another member is alive.
     pub has_members: bool,
-    /// Whether a member is down or has left.
+    /// Whether a member is down.
     pub misses_members: bool,
     /// Whether the node has compared its zones with a member's.
     pub has_compared: bool,
@@ -43,8 +43,8 @@ impl Freshness {
             self.last_problem_ms = now_ms;
         } else {
             // Under constant edits, no member may ever be seen with the same versions.
-            let is_quiet =
-                now_ms >= self.last_problem_ms + STALE_AFTER_MS && (facts.has_compared || !facts.has_members);
+            let is_quiet = now_ms >= self.last_problem_ms + STALE_AFTER_MS
+                && (facts.has_compared || !facts.has_members && !is_isolated);
             self.has_caught_up |= !self.has_peers || facts.has_equal || is_quiet;
         }
         if !self.has_caught_up {

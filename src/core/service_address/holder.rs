@@ -47,6 +47,8 @@ pub enum HolderEvent {
     Fitness(Fitness),
     /// Whether the node gives up the addresses that no other node takes.
     Forced(bool),
+    /// The addresses at which the node fails its self-check. It holds them only if no other node takes part.
+    Failing(BTreeSet<IpAddr>),
     /// Another machine in this network says that it has an address.
     Seen(Sighting),
     /// The addresses that this machine has set and announced. On a busy machine, that can be long after [`HolderEffect::Take`].
@@ -80,6 +82,7 @@ pub struct Holder {
     name: String,
     fitness: Fitness,
     is_forced: bool,
+    failing: BTreeSet<IpAddr>,
     fit_since_ms: u64,
     addresses: BTreeMap<IpAddr, Own>,
     /// The addresses that the machine has.
@@ -180,6 +183,7 @@ impl Holder {
             name,
             fitness: Fitness::Fit,
             is_forced: false,
+            failing: BTreeSet::new(),
             fit_since_ms: now_ms,
             addresses: BTreeMap::new(),
             on_machine: BTreeSet::new(),
@@ -200,6 +204,7 @@ impl Holder {
             HolderEvent::Addresses(addresses) => self.set_addresses(&addresses, now_ms, &mut effects),
             HolderEvent::Fitness(fitness) => self.set_fitness(fitness, now_ms),
             HolderEvent::Forced(is_forced) => self.is_forced = is_forced,
+            HolderEvent::Failing(addresses) => self.failing = addresses,
             HolderEvent::Seen(sighting) => self.see(sighting, now_ms, &mut effects),
             HolderEvent::OnMachine(addresses) => self.on_machine = addresses,
         }
@@ -341,7 +346,7 @@ impl Holder {
     fn successor(&self, address: IpAddr) -> Option<Candidate<'_>> {
         let own = Candidate { name: &self.name, fitness: self.fitness, load: self.load() };
         let holds = self.addresses.get(&address).is_some_and(|own| own.part.claim().is_some());
-        let own = Some(own).filter(|own| !holds && own.fitness < Fitness::Drained);
+        let own = Some(own).filter(|own| !holds && own.fitness != Fitness::Stopping && !self.declines(address));
         let is_free = |peer: &Candidate<'_>| {
             let part = self.peers.get(peer.name).and_then(|peer| peer.part(address));
             part.is_some_and(|part| part.claim().is_none())
@@ -357,7 +362,7 @@ impl Holder {
         };
         let rival = self.present().filter_map(rival).max();
         match self.addresses[&address].part.clone() {
-            AddressPart::Ready if self.fitness == Fitness::Drained => self.own(address).orphaned_ms = None,
+            AddressPart::Ready if self.stands_back(address) => self.own(address).orphaned_ms = None,
             AddressPart::Ready => self.decide_to_take(address, now_ms, effects),
             AddressPart::Holds(_) if self.is_forced && self.better_holder(address, now_ms).is_none() => {
                 self.release(address, now_ms, effects);
@@ -410,6 +415,16 @@ impl Holder {
                 }
             }
         }
+    }
+
+    /// Whether no node must hand the address over to this one, or wait for it to take the address.
+    fn declines(&self, address: IpAddr) -> bool {
+        self.fitness == Fitness::Drained || self.failing.contains(&address)
+    }
+
+    /// Whether the node does not take the address even if it has no holder.
+    fn stands_back(&self, address: IpAddr) -> bool {
+        self.fitness == Fitness::Drained || self.declines(address) && self.others(address).next().is_some()
     }
 
     fn own(&mut self, address: IpAddr) -> &mut Own {
@@ -466,9 +481,10 @@ impl Holder {
 
     /// The node that should have an address of this one: a fitter one, or the one that it belongs to.
     fn better_holder(&self, address: IpAddr, now_ms: u64) -> Option<String> {
-        if self.fitness != Fitness::Fit {
+        let fitness = if self.declines(address) { self.fitness.max(Fitness::Drained) } else { self.fitness };
+        if fitness != Fitness::Fit {
             let best = self.others(address).min_by_key(|other| order(address, other))?;
-            return (best.fitness < self.fitness).then(|| best.name.to_owned());
+            return (best.fitness < fitness).then(|| best.name.to_owned());
         }
         if now_ms < self.addresses[&address].since_ms + SETTLED_MS {
             return None;
@@ -484,9 +500,8 @@ impl Holder {
 
     pub(super) fn heartbeat(&self, now_ms: u64) -> Heartbeat {
         let is_busy = self.held().next().is_some();
-        // Nobody must hand an address over to a drained node, or wait for it to take one.
         let parts = self.addresses.iter().map(|(address, own)| (*address, own.stated_part()));
-        let parts = parts.filter(|(_, part)| self.fitness != Fitness::Drained || part.claim().is_some());
+        let parts = parts.filter(|(address, part)| !self.declines(*address) || part.claim().is_some());
         Heartbeat {
             node: self.name.clone(),
             fitness: self.fitness,

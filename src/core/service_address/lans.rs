@@ -18,7 +18,7 @@ pub enum Place<'a> {
     LanOf(&'a str),
     /// Not all live members have reported yet.
     Undecided,
-    /// In a network that this node got while the address was announced by BGP. It stays anycast.
+    /// In a network that this node got after the address was announced by BGP. It stays anycast.
     RoutedFirst,
     /// In the LAN of no member.
     Routed,
@@ -47,8 +47,9 @@ pub struct Lans {
     name: String,
     /// The addresses in this node's LANs.
     own: BTreeMap<IpAddr, OwnLan>,
-    /// The addresses that were announced by BGP before this node got an interface in their network.
-    late: BTreeSet<IpAddr>,
+    /// The addresses that were announced by BGP while this node had no interface in their network.
+    routed: BTreeSet<IpAddr>,
+    on_link: Vec<IpAddr>,
     /// The addresses in the LANs of other members. They stay while the member is down.
     remote: BTreeMap<IpAddr, String>,
     /// The end of the wait for reports. `None` after it.
@@ -73,14 +74,14 @@ impl Lans {
     /// Follows the service addresses, the present interfaces and routes of this node, and the other members.
     pub fn update(&mut self, addresses: &[IpAddr], own: &MemberLans, members: &[MemberLans], now_ms: u64) {
         self.own.retain(|address, lan| addresses.contains(address) && now_ms < lan.until_ms);
-        self.late.clear();
-        for &address in own.in_lan.iter().filter(|address| addresses.contains(address)) {
-            // A VPN or a container bridge on one machine must not withdraw an anycast address everywhere.
-            let is_announced = members.iter().chain([own]).any(|it| it.is_live && it.announced.contains(&address));
-            if is_announced && self.waits.contains_key(&address) && !self.own.contains_key(&address) {
-                self.late.insert(address);
-                continue;
-            }
+        self.routed.retain(|address| addresses.contains(address));
+        // A VPN or a container bridge on one machine must not withdraw an anycast address everywhere.
+        let announced = members.iter().chain([own]).filter(|it| it.is_live).flat_map(|it| &it.announced);
+        self.routed.extend(announced.filter(|it| !own.in_lan.contains(it) && !self.own.contains_key(it)));
+        self.on_link.clone_from(&own.in_lan);
+        for &address in
+            own.in_lan.iter().filter(|address| addresses.contains(address) && !self.routed.contains(address))
+        {
             let lan = self.own.entry(address).or_insert(OwnLan { since_ms: now_ms, until_ms: 0 });
             lan.until_ms = lan.until_ms.max(now_ms + LEAST_MEMORY_MS.max(now_ms - lan.since_ms));
         }
@@ -106,7 +107,7 @@ impl Lans {
         match (self.remote.get(&address), self.waits.get(&address)) {
             _ if self.own.contains_key(&address) => Place::OwnLan,
             (Some(witness), _) => Place::LanOf(witness),
-            _ if self.late.contains(&address) => Place::RoutedFirst,
+            _ if self.on_link.contains(&address) => Place::RoutedFirst,
             (None, Some(None)) => Place::Routed,
             (None, _) => Place::Undecided,
         }
@@ -133,10 +134,16 @@ mod tests {
     #[test]
     fn a_new_interface_does_not_turn_an_announced_address_into_a_virtual_ip() {
         let lans = &mut Lans::default();
-        assert_eq!(update(lans, false, false, 0), Place::Routed);
+        assert_eq!(update(lans, false, true, 0), Place::Routed);
         assert_eq!(update(lans, true, true, 1000), Place::RoutedFirst);
-        assert_eq!(update(lans, true, false, 2000), Place::OwnLan);
-        assert_eq!(update(lans, false, false, 2000 + LEAST_MEMORY_MS), Place::Routed, "it was a short-lived one");
+        assert_eq!(update(lans, true, false, 2000), Place::RoutedFirst, "also during an outage of the routers");
+    }
+
+    #[test]
+    fn a_short_lived_lan_is_forgotten_soon() {
+        let lans = &mut Lans::default();
+        assert_eq!(update(lans, true, false, 0), Place::OwnLan);
+        assert_eq!(update(lans, false, false, LEAST_MEMORY_MS), Place::Routed);
     }
 
     #[test]

@@ -84,7 +84,9 @@ impl ServicePlan {
             (None, Place::RoutedFirst) if !has_routers => Role::Excluded(format!(
                 "{address} was anycast before it joined that network; restart it to make the address a virtual IP"
             )),
-            _ if !has_routers => Role::Excluded(format!("it has no address in the network of {address}")),
+            _ if !has_routers => {
+                Role::Excluded(format!("it has no address in the network of {address}, and no BGP neighbour"))
+            }
             (None, Place::LanOf(node)) => Role::RemoteVirtualIp(node.to_owned()),
             (None, Place::Undecided) => Role::Undecided,
             (None, Place::Routed | Place::RoutedFirst) => Role::Anycast(address.into()),

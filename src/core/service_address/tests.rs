@@ -70,6 +70,21 @@ fn a_forced_drain_gives_up_the_address_and_a_drained_node_takes_none() {
 }
 
 #[test]
+fn an_address_that_fails_its_self_check_goes_to_any_other_node_and_is_taken_only_as_a_last_resort() {
+    let mut node = One::new();
+    node.run(1200, None);
+    node.holder.handle(HolderEvent::Failing([ADDRESS].into()), node.now_ms);
+    node.run(300, Some(beat("ns2", Fitness::Unfit, AddressPart::Ready)));
+    assert_eq!(
+        node.run(1000, Some(beat("ns2", Fitness::Unfit, AddressPart::Holds(claim(2))))),
+        [HolderEffect::Release(ADDRESS)]
+    );
+    assert_eq!(node.holder.heartbeat(node.now_ms).parts, []);
+    assert_eq!(node.run(3000, Some(beat("ns2", Fitness::Unfit, AddressPart::Ready))), []);
+    assert_eq!(node.run(1000, None), [HolderEffect::Take(ADDRESS)]);
+}
+
+#[test]
 fn a_silent_holder_is_replaced_within_half_a_second() {
     let mut node = One::new();
     let holder = Some(beat("ns2", Fitness::Fit, AddressPart::Holds(claim(3))));

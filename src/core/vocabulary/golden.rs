@@ -134,6 +134,7 @@ fn the_golden_questions_between_members() {
         ResolveWith { question, upstreams: 70_000, is_relay: true },
         TestUpstreams,
         StayFor(vec![[192, 0, 2, 53].into()], Impairment::Total),
+        TryAddresses(vec![[192, 0, 2, 53].into()]),
     });
     variants!(golden, Impairment { None, Partial, Total });
     golden.value("Drain", &drain);
@@ -336,6 +337,7 @@ fn the_golden_answers_between_members() {
         Report(Box::new(report)),
         Vitals(NodeVitals { wall_ms: 1_700_000_000_000, queries: 300 }),
         UpstreamsTested(true),
+        AddressesTried(Err("a reason".to_owned())),
     });
     golden.value("RouterSession", &session);
     let found = found_queries();

@@ -131,6 +131,8 @@ pub enum Inquiry {
     TestUpstreams,
     /// Like `Stay`, from a node with this impairment. The member need only be better than that.
     StayFor(Vec<IpAddr>, Impairment),
+    /// Check new service addresses against the member's interfaces and LANs.
+    TryAddresses(Vec<IpAddr>),
 }
 
 /// The ability to read sealed URLs of lists in the policy zone, and sealed settings.
@@ -220,6 +222,8 @@ pub enum Reply {
     Vitals(NodeVitals),
     /// Whether an upstream has answered.
     UpstreamsTested(bool),
+    /// Why one of the addresses cannot be a service address.
+    AddressesTried(Result<(), String>),
 }
 
 /// The outcome of a decision about a held file.

@@ -102,12 +102,12 @@ impl Anycast {
         for effect in effects {
             match effect {
                 AnnouncerEffect::Ask(member, addresses, impairment) => {
-                    // Members of protocol 5 have no report.
-                    let inquiry = match members.live.iter().any(|it| it.gossip == member && it.offers.is_some()) {
-                        true => Inquiry::StayFor(addresses.clone(), impairment),
-                        false => Inquiry::Stay(addresses.clone()),
-                    };
-                    self.ask((member, addresses), inquiry);
+                    // Members of protocol 5 have no report, and announce no covering prefix.
+                    if members.live.iter().any(|it| it.gossip == member && it.offers.is_some()) {
+                        self.ask((member, addresses.clone()), Inquiry::StayFor(addresses, impairment));
+                    } else if self.offers.contains_key(&addresses[0].into()) {
+                        self.ask((member, addresses.clone()), Inquiry::Stay(addresses));
+                    }
                 }
                 AnnouncerEffect::Probe(address) => self.probe(address, members, &links),
             }

@@ -20,7 +20,9 @@ use crate::ports::{OutgoingInquiry, RecentView, Views};
 use crate::service_address::{Freshness, MemberLans, SyncFacts};
 use crate::vocabulary::{Inquiry, MemberState, Reply, ServiceReport, ServiceState};
 
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// For this long after the first address, members are asked at every look. Nodes that begin together spread the addresses.
+const FIRST_TIME: Duration = Duration::from_secs(2);
 /// How often a member without details in its report is asked: while its last reply is incomplete, and otherwise.
 const ASK_SOON: Duration = Duration::from_secs(1);
 const ASK_AGAIN: Duration = Duration::from_secs(30);
@@ -40,6 +42,8 @@ pub(super) struct Members {
     pub(super) lans: Vec<MemberLans>,
     /// The live ones whose upstreams are not known to fail, each with whether it has those of this node.
     pub(super) resolvers: Vec<(SocketAddr, bool)>,
+    /// Whether a member may resolve that cannot be asked: it is down, or of protocol 5.
+    pub(super) has_untested_resolver: bool,
     /// Whether the heartbeat addresses of all live ones are known.
     pub(super) has_all_peers: bool,
 }
@@ -73,10 +77,11 @@ impl MemberWatch {
         let mut recent = RecentView::new(views);
         let (sender, members) = watch::channel(Arc::new(self.read(&*recent.get().await)));
         tasks.spawn(async move {
-            let mut last = None;
+            let (mut last, began) = (None, Instant::now());
             loop {
                 let view = recent.get().await;
-                if self.ask(&view).await || last.as_ref().is_none_or(|last| !Arc::ptr_eq(last, &view)) {
+                let soon = if began.elapsed() < FIRST_TIME { Duration::ZERO } else { ASK_SOON };
+                if self.ask(&view, soon).await || last.as_ref().is_none_or(|last| !Arc::ptr_eq(last, &view)) {
                     sender.send_replace(Arc::new(self.read(&view)));
                 }
                 last = Some(view);
@@ -91,7 +96,7 @@ impl MemberWatch {
         let facts = SyncFacts {
             problem: view.problems.first().map(String::as_str),
             has_members: live(view).next().is_some(),
-            misses_members: view.missing().next().is_some(),
+            misses_members: view.missing().any(|member| member.state == MemberState::Down),
             has_compared: view.synced,
             has_equal: live(view).any(|member| member.in_sync),
         };
@@ -102,14 +107,14 @@ impl MemberWatch {
     }
 
     /// Asks the members whose reports lack their state. Returns whether any was asked.
-    async fn ask(&mut self, view: &View) -> bool {
+    async fn ask(&mut self, view: &View, soon: Duration) -> bool {
         self.replies.retain(|name, _| view.members.iter().any(|it| it.name == *name && !it.is_forgotten()));
         let addresses = self.handle.plan.borrow().addresses.clone();
         let is_due = |member: &&MemberView| {
             let is_complete = |reply: &ServiceReport| addresses.iter().all(|it| known(reply).contains(it));
             let last = self.replies.get(&member.name);
             gossiped(member).is_none_or(|report| report.addresses.is_empty())
-                && last.is_none_or(|(at, reply)| at.elapsed() >= if is_complete(reply) { ASK_AGAIN } else { ASK_SOON })
+                && last.is_none_or(|(at, reply)| at.elapsed() >= if is_complete(reply) { ASK_AGAIN } else { soon })
         };
         let inquiries = &self.inquiries;
         let ask = async |member: &MemberView| {
@@ -152,6 +157,10 @@ impl MemberWatch {
             live: live(view).map(candidate).collect(),
             lans: others().map(|member| self.lans_of(member)).collect(),
             resolvers: live(view).filter_map(resolver).collect(),
+            has_untested_resolver: others().any(|member| match member.report {
+                Some(_) => member.state == MemberState::Down && resolver(member).is_some(),
+                None => member.state != MemberState::Left,
+            }),
             has_all_peers,
         }
     }

@@ -13,7 +13,7 @@ use super::part::{ServicePart, publish};
 use crate::address_holder::StateFiles;
 use crate::netlink::{Link, links};
 use crate::route_announcer::RouteState;
-use crate::service_address::{Lans, MemberLans, Place, Role, ServicePlan};
+use crate::service_address::{Lans, MemberLans, Role, ServicePlan};
 
 /// How often the machine's interfaces are read.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -59,13 +59,6 @@ impl Roles {
         let has_routers = self.routes.has_routers();
         let role = |&address| (address, plan.role(address, &self.site, self.lans.place(address), has_routers));
         plan.addresses.iter().map(role).collect()
-    }
-
-    /// The virtual IPs in this node's LANs, also those that are limited to other sites.
-    pub(super) fn in_lan(&self, plan: &ServicePlan) -> Vec<IpAddr> {
-        let is_in_lan =
-            |address: &IpAddr| self.lans.place(*address) == Place::OwnLan && plan.prefix(*address).is_none();
-        plan.addresses.iter().copied().filter(is_in_lan).collect()
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A virtual IP that has failed is tried on the loopback interface, where it gets no queries of other machines, until it passes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,8 +28,6 @@ pub(super) struct SelfChecks {
     port: u16,
     virtual_ips: watch::Receiver<Vec<ServiceState>>,
     loopback: watch::Receiver<LoopbackAddresses>,
-    /// The virtual IPs that have failed, with the reasons.
-    failed: BTreeMap<IpAddr, String>,
     on_trial: watch::Sender<Vec<IpAddr>>,
     began: Instant,
     zones: Arc<Published>,
@@ -46,7 +44,6 @@ impl SelfChecks {
     ) -> (SelfChecks, watch::Receiver<Vec<IpAddr>>) {
         let (on_trial, wanted) = watch::channel(Vec::new());
         let checks = SelfChecks {
-            failed: BTreeMap::new(),
             on_trial,
             began: Instant::now(),
             own: part.dns.first().copied(),
@@ -73,36 +70,30 @@ impl SelfChecks {
     async fn check(&mut self) {
         let LoopbackAddresses { set, failures } = self.loopback.borrow_and_update().clone();
         let (port, states) = (self.port, self.virtual_ips.borrow().clone());
-        let at = |ip: IpAddr| SocketAddr::new(ip, port);
-        let held = states.iter().filter(|state| state.held_since_ms.is_some()).map(|state| at(state.address));
-        let lan: Vec<SocketAddr> = held.chain(self.own.filter(|_| !states.is_empty())).collect();
-        let servers: BTreeSet<SocketAddr> = set.iter().copied().map(at).chain(lan.iter().copied()).collect();
+        let (at, own) = (|ip: &IpAddr| SocketAddr::new(*ip, port), self.own.filter(|_| !states.is_empty()));
+        let held = states.iter().filter(|state| state.held_since_ms.is_some()).map(|state| state.address);
+        let here: BTreeSet<IpAddr> = held.chain(set).filter(|address| !failures.contains_key(address)).collect();
+        let servers = here.iter().map(at).chain(own).collect();
         let results =
             ask_itself(&servers, self.zone().as_ref(), |from| self.metrics.own_questions.come_from(from)).await;
-        let has_passed = |address: &IpAddr| results.get(&at(*address)).is_some_and(Result::is_ok);
-        let is_tried =
-            |address: &IpAddr| states.iter().any(|it| it.address == *address) && !failures.contains_key(address);
-        self.failed.retain(|address, _| is_tried(address) && !has_passed(address));
-        let lan_result = lan.iter().try_for_each(|server| results[server].clone());
-        let lan_result = lan_result.and(self.failed.values().next().cloned().map_or(Ok(()), Err));
+        let is_virtual_ip = |address: &IpAddr| states.iter().any(|state| state.address == *address);
         self.handle.condition.send_if_modified(|condition| {
-            let before = (condition.lan_check.clone(), condition.anycast_checks.clone());
-            condition.lan_check.note(lan_result);
-            condition.anycast_checks.retain(|address, _| set.contains(address) || failures.contains_key(address));
-            let answered = set.iter().filter(|it| !failures.contains_key(it)).map(|it| (it, results[&at(*it)].clone()));
-            for (address, result) in
-                answered.chain(failures.iter().map(|(address, reason)| (address, Err(reason.clone()))))
-            {
-                condition.anycast_checks.entry(*address).or_default().note(result);
+            let before = (condition.own_check.clone(), condition.checks.clone());
+            condition.own_check.note(own.map_or(Ok(()), |own| results[&own].clone()));
+            // A virtual IP that cannot be tried gets another chance.
+            condition.checks.retain(|it, _| here.contains(it) || is_virtual_ip(it) != failures.contains_key(it));
+            let unset =
+                failures.iter().filter(|(it, _)| !is_virtual_ip(it)).map(|(it, reason)| (it, Err(reason.clone())));
+            for (address, result) in here.iter().map(|it| (it, results[&at(it)].clone())).chain(unset) {
+                condition.checks.entry(*address).or_default().note(result);
             }
-            (&condition.lan_check, &condition.anycast_checks) != (&before.0, &before.1)
+            (&condition.own_check, &condition.checks) != (&before.0, &before.1)
         });
-        if self.handle.condition.borrow().lan_check.passes() == Some(false) {
-            let held = lan.iter().filter(|server| Some(**server) != self.own);
-            self.failed.extend(held.filter_map(|server| Some((server.ip(), results[server].clone().err()?))));
-        }
-        let is_due = self.began.elapsed().as_millis() % TRIAL_EVERY_MS < TRIAL_MS;
-        publish(&self.on_trial, self.failed.keys().copied().filter(|_| is_due).collect());
+        let (condition, is_due) =
+            (self.handle.condition.borrow(), self.began.elapsed().as_millis() % TRIAL_EVERY_MS < TRIAL_MS);
+        let failed =
+            states.iter().map(|state| state.address).filter(|it| is_due && condition.answers_at(*it) == Some(false));
+        publish(&self.on_trial, failed.collect());
     }
 
     /// A zone that every client may query.

@@ -40,9 +40,12 @@ pub(super) async fn watch(
             });
             let test = |(member, is_relay)| async move {
                 let reply = timeout(TEST_TIME, inquire(inquiries, member, Inquiry::TestUpstreams)).await;
-                UpstreamTest { is_relay, has_passed: matches!(reply, Ok(Ok(Reply::UpstreamsTested(true)))) }
+                let has_passed =
+                    if let Ok(Ok(Reply::UpstreamsTested(has_passed))) = reply { Some(has_passed) } else { None };
+                UpstreamTest { is_relay, has_passed }
             };
             tests = join_all(chosen.map(test)).await;
+            tests.extend(members.has_untested_resolver.then_some(UpstreamTest { is_relay: false, has_passed: None }));
         }
         let reason = unresolved(&tests).filter(|_| is_failing());
         handle.condition.send_if_modified(|it| std::mem::replace(&mut it.unresolved, reason) != it.unresolved);

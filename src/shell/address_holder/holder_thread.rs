@@ -67,6 +67,7 @@ pub struct HolderThread {
     wanted: Vec<IpAddr>,
     fitness: Fitness,
     is_forced: bool,
+    failing: BTreeSet<IpAddr>,
     stopping_since: Option<Instant>,
     has_left: bool,
     anycast: AnycastPorts,
@@ -115,6 +116,7 @@ impl HolderThread {
             wanted: Vec::new(),
             fitness: Fitness::Fit,
             is_forced: false,
+            failing: BTreeSet::new(),
             stopping_since: None,
             has_left: false,
             anycast,
@@ -225,7 +227,7 @@ impl HolderThread {
                 }
                 HolderEffect::Lost(address, hardware) => self.others.lost(address, hardware),
                 HolderEffect::Release(address) => {
-                    let reason = self.ports.condition.borrow().for_virtual_ips().1;
+                    let reason = self.reason(address);
                     let reason = reason.as_deref().unwrap_or("it has moved to another node, or was removed");
                     tracing::info!(%address, reason, "this node does not hold the service address any more");
                     self.held_since.remove(&address);
@@ -317,9 +319,10 @@ impl HolderThread {
     fn follow_fitness(&mut self) {
         let condition = self.ports.condition.borrow();
         let now = (condition.for_virtual_ips().0, condition.is_forced());
+        let failing = self.wanted.iter().copied().filter(|it| condition.answers_at(*it) == Some(false)).collect();
         drop(condition);
-        if now != (self.fitness, self.is_forced) {
-            (self.fitness, self.is_forced) = now;
+        if now != (self.fitness, self.is_forced) || failing != self.failing {
+            ((self.fitness, self.is_forced), self.failing) = (now, failing);
             self.holders.keys().copied().collect::<Vec<_>>().into_iter().for_each(|link| self.pass_fitness(link));
         }
     }
@@ -327,6 +330,7 @@ impl HolderThread {
     fn pass_fitness(&mut self, link: u32) {
         self.event(link, HolderEvent::Fitness(self.fitness));
         self.event(link, HolderEvent::Forced(self.is_forced));
+        self.event(link, HolderEvent::Failing(self.failing.clone()));
     }
 
     fn tick(&mut self) {
@@ -389,11 +393,16 @@ impl HolderThread {
         self.next_look = Instant::now();
     }
 
+    /// Why the node would rather not hold an address.
+    fn reason(&self, address: IpAddr) -> Option<String> {
+        let condition = self.ports.condition.borrow();
+        condition.for_virtual_ips().1.or_else(|| condition.for_addresses(&[address]).1)
+    }
+
     /// Reports the node's part.
     fn tell(&self) {
         let parts: BTreeMap<IpAddr, Option<&str>> =
             self.holders.values().flat_map(|it| it.holder.successors()).collect();
-        let reason = self.ports.condition.borrow().for_virtual_ips().1;
         let state = |address: &IpAddr| {
             let part = parts.get(address);
             let failure = self.failures.get(address).map(|(reason, _)| reason.clone());
@@ -405,7 +414,7 @@ impl HolderThread {
                 is_near: part.is_some() || failure.is_some() || may_not,
                 problem: match part {
                     _ if failure.is_some() => failure,
-                    Some(_) => reason.clone(),
+                    Some(_) => self.reason(*address),
                     None if may_not => Some(NO_PERMISSION.to_owned()),
                     None => Some(format!("it has no address in the network of {address}")),
                 },

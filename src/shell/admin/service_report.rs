@@ -78,6 +78,14 @@ impl ServiceAddress {
         ServiceAddress { address, holders, next, absent, others, routers, sites, prefix, is_virtual_ip }
     }
 
+    /// Whether a name is that of a member, other than the only holder.
+    fn is_other_member(&self, node: &str) -> bool {
+        match self.holders.iter().any(|holder| holder.node == node) {
+            true => self.holders.len() > 1,
+            false => self.absent.iter().any(|absent| absent.node == node),
+        }
+    }
+
     /// What a person should do about the other machines that have the address.
     pub fn about_others(&self) -> impl Iterator<Item = String> {
         let ip = self.address;
@@ -87,7 +95,7 @@ impl ServiceAddress {
                  or give it another one"
             ),
             // Another cluster can have the same names, and a node does not notice itself.
-            Some(node) if self.holders.len() > 1 && self.holders.iter().any(|holder| holder.node == *node) => format!(
+            Some(node) if self.is_other_member(node) => format!(
                 "{machine} holds {ip} too, because heartbeats are lost: let UDP through between the nodes, at the port after \
                  that of gossip"
             ),

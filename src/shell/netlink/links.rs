@@ -146,6 +146,11 @@ pub fn route_to(address: IpAddr) -> Option<Egress> {
     Some(Egress { link, has_gateway })
 }
 
+/// Whether an address may be on this machine or on one of its links: no gateway leads to it.
+pub fn is_local(address: IpAddr) -> bool {
+    route_to(address).is_none_or(|egress| !egress.has_gateway)
+}
+
 /// Makes the kernel ask for the hardware address of a machine in a local network: it needs it to send something there. The
 /// datagram is dropped at the other end.
 pub fn ask_for(address: IpAddr) -> io::Result<()> {

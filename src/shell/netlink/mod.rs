@@ -5,7 +5,8 @@ mod neighbours;
 mod socket;
 
 pub use links::{
-    Egress, LOOPBACK, Link, ask_for, gateways, hardware_beside, interfaces, links, machine_with, route_to, text_of,
+    Egress, LOOPBACK, Link, ask_for, gateways, hardware_beside, interfaces, is_local, links, machine_with, route_to,
+    text_of,
 };
 pub use neighbours::{Neighbour, NeighbourEvents, neighbour_at, neighbours, routers_on};
 pub use socket::Netlink;

@@ -3,8 +3,8 @@
 mod members;
 
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use domain::base::iana::Rcode;
@@ -52,6 +52,8 @@ pub struct Resolver {
     owners: QuestionOwners,
     /// Whether a member has ever resolved in place of the default upstreams.
     is_relayed: AtomicBool,
+    /// Whether a default upstream is on this machine or on its link, with the time of that check.
+    locality: Mutex<Option<(Instant, bool)>>,
     /// Renews answers for threads that must not wait.
     runtime: Handle,
     metrics: Arc<Metrics>,
@@ -67,9 +69,9 @@ impl Resolver {
         let owners = owners.into();
         let routes = RouteTable::new(&settings, metrics.clone());
         let cache = AnswerCache::new(settings.cache_bytes);
-        let (running, owned, is_relayed) = Default::default();
+        let (running, owned, is_relayed, locality) = Default::default();
         let runtime = Handle::current();
-        Arc::new(Resolver { settings, routes, cache, running, owned, owners, is_relayed, runtime, metrics })
+        Arc::new(Resolver { settings, routes, cache, running, owned, owners, is_relayed, locality, runtime, metrics })
     }
 
     /// Its settings.

@@ -19,9 +19,6 @@ const CHUNK: usize = 65_536;
 /// The most bytes that a router may leave unread. An announcement has about 60.
 const MAX_UNSENT: usize = 1 << 20;
 
-/// BIRD does this for a minute after each error, unless its `error wait time` is shorter.
-const CLOSED: &str = "the router has closed the connection; it may not know this node, or pause after an error";
-
 #[derive(Debug)]
 pub(super) struct Connection {
     socket: Socket,
@@ -99,7 +96,11 @@ impl Connection {
         }
         self.send(&[]);
         match self.socket.read(&mut self.buffer) {
-            Ok(0) => News::Ended(CLOSED.to_owned()),
+            // BIRD does this for a minute after each error, unless its `error wait time` is shorter.
+            Ok(0) => News::Ended(format!(
+                "the router has closed the connection; it may pause after an error, or not know this node's address{}",
+                self.own_address().map(|own| format!(" {own} (the option source sets another)")).unwrap_or_default()
+            )),
             Ok(length) => News::Received(self.buffer[..length].to_vec()),
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => News::Nothing,
             Err(error) => News::Ended(explained(&error, to)),

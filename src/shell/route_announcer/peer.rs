@@ -26,6 +26,8 @@ const BFD_WAIT_MS: u64 = 2500;
 const BFD_LATE_MS: u64 = 5000;
 /// FRR restarts BFD when a session is established. In this time, the state Down from the router is no failure.
 const BFD_RESTART_MS: u64 = 500;
+/// The most different failures that are logged until a session is established.
+const MAX_LOGGED: usize = 16;
 /// How often AdminDown is sent. If all are lost, the router takes the end of BFD for a failure.
 const ADMIN_DOWNS: usize = 3;
 
@@ -55,7 +57,9 @@ pub(super) struct Peer {
     began_ms: u64,
     /// When the session was established, on the wall clock.
     since_ms: Option<u64>,
-    /// The routes in the log, each with whether it has the lowest preference.
+    /// The failures in the log since the last established session.
+    logged_failures: BTreeSet<String>,
+    /// The routes in the log, each with whether it is demoted.
     logged: BTreeMap<IpNet, bool>,
 }
 
@@ -83,6 +87,7 @@ impl Peer {
             bfd_fine_ms: now_ms,
             began_ms: now_ms,
             since_ms: None,
+            logged_failures: BTreeSet::new(),
             logged: BTreeMap::new(),
         }
     }
@@ -183,7 +188,7 @@ impl Peer {
         }
         let routes = offers.routes.iter().filter(|(_, offer)| offer.standing != Standing::Withdrawn);
         let advertisement = Advertisement {
-            prefixes: routes.map(|(prefix, offer)| (*prefix, offer.is_last_resort)).collect(),
+            prefixes: routes.map(|(prefix, offer)| (*prefix, offer.demotion)).collect(),
             next_hops: self.next_hops,
             is_backup: self.neighbour.is_backup,
             communities: self.neighbour.communities.clone(),
@@ -219,13 +224,17 @@ impl Peer {
             }
         }
         let (router, reason) = (&self.neighbour.router, self.session.problem().unwrap_or_default());
+        let is_news =
+            !reason.is_empty() && self.logged_failures.len() < MAX_LOGGED && !self.logged_failures.contains(reason);
         match (self.since_ms, self.session.hold_s()) {
             (None, Some(hold_time_s)) => {
                 self.since_ms = Some(wall_ms());
+                self.logged_failures.clear();
                 tracing::info!(%router, hold_time_s, "the session with the router is established");
             }
             (Some(_), None) => {
                 self.since_ms = None;
+                self.logged_failures.insert(reason.to_owned());
                 match is_planned {
                     true => tracing::info!(%router, reason, "the session with the router has ended"),
                     false => tracing::warn!(%router, reason, "the session with the router has ended"),
@@ -234,6 +243,10 @@ impl Peer {
                     tracing::info!(%prefix, %router, reason, "the route is withdrawn");
                 }
             }
+            (None, None) if is_news && !is_planned => {
+                self.logged_failures.insert(reason.to_owned());
+                tracing::warn!(%router, reason, "there is no session with the router");
+            }
             _ => {}
         }
     }
@@ -241,14 +254,14 @@ impl Peer {
     /// Logs each change of the routes that the router has, with its reason.
     fn log_routes(&mut self, offers: &Offers) {
         let router = &self.neighbour.router;
-        let preference = |prefix| Some((prefix, offers.routes.get(&prefix)?.is_last_resort));
+        let preference = |prefix| Some((prefix, offers.routes.get(&prefix)?.demotion.is_some()));
         let now: BTreeMap<IpNet, bool> = self.session.announced().filter_map(preference).collect();
         let problem = |prefix: &IpNet| offers.routes.get(prefix).and_then(|offer| offer.problem.as_deref());
         for (prefix, is_last_resort) in now.iter().filter(|(prefix, it)| self.logged.get(prefix) != Some(it)) {
             let reason = problem(prefix).unwrap_or("the node can serve it");
             match is_last_resort {
                 true => {
-                    tracing::info!(%prefix, %router, reason, "the route is announced with the lowest preference")
+                    tracing::info!(%prefix, %router, reason, "the route is announced with a low preference")
                 }
                 false => tracing::info!(%prefix, %router, reason, "the route is announced"),
             }

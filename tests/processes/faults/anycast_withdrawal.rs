@@ -244,6 +244,8 @@ fn drain_without_gossip(world: &mut World, site: usize) -> Noticed {
 
 fn virtual_ip_beside_bgp(world: &mut World, site: usize) -> Noticed {
     let (address, other) = (format!("10.{}.0.53", 90 + site), (site + 1) % SITES);
+    let refused = said(&world.nodes[other].ctl(&["service", "add", &format!("10.{}.0.3", 90 + site)]));
+    assert!(refused.contains("is in use: the machine"), "{refused}");
     world.nodes[other].told(&["service", "add", &address]);
     let has_it =
         |world: &World, site| world.sites.shell(&format!("node{site}"), "ip -o addr").contains(&format!(" {address}/"));

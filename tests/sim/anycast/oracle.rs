@@ -95,7 +95,7 @@ impl Oracle {
 
     fn check_withdrawal(&mut self, world: &mut World, pair @ (index, address): Pair) -> Result<(), String> {
         let (site, now_ms, route) = (&world.sites[index], world.now_ms, route_of(world, address));
-        let has_found = site.runs(now_ms) && site.condition.for_anycast(&route).0 != Fitness::Fit;
+        let has_found = site.runs(now_ms) && site.condition.for_addresses(&route).0 != Fitness::Fit;
         let is_stale = site.faults.is_disk_full;
         let is_broken = |address: &IpAddr| site.faults.broken.contains(address);
         let is_known = |address: &IpAddr| is_broken(address) && site.condition.answers_at(*address) == Some(false);
@@ -111,7 +111,7 @@ impl Oracle {
                 && other.condition.impairment(&route) < Impairment::Total
                 && site.condition.impairment(&route) == Impairment::Total;
             let is_healthy = may_serve(world, other, address)
-                && (is_better || other.condition.for_anycast(&route).0 == Fitness::Fit);
+                && (is_better || other.condition.for_addresses(&route).0 == Fitness::Fit);
             let is_in_contact = !site.faults.is_cut_off && other.is_connected(now_ms);
             let key = (pair, other_index);
             // An old fault counts until its repair, so a node must not forget it.

@@ -235,10 +235,12 @@ impl World {
     fn follow_condition(&mut self, index: usize, contacts: &[usize]) {
         let own = &self.sites[index].faults;
         let test = |other: &usize| {
-            let other = &self.sites[*other].faults;
-            UpstreamTest { is_relay: other.upstreams == own.upstreams, has_passed: !other.are_upstreams_dead }
+            let (is_in_contact, other) = (contacts.contains(other), &self.sites[*other].faults);
+            let has_passed = is_in_contact.then_some(!other.are_upstreams_dead);
+            UpstreamTest { is_relay: other.upstreams == own.upstreams, has_passed }
         };
-        let tests: Vec<UpstreamTest> = contacts.iter().filter(|_| own.are_upstreams_dead).map(test).collect();
+        let tests: Vec<UpstreamTest> =
+            (0..self.sites.len()).filter(|it| *it != index && own.are_upstreams_dead).map(|it| test(&it)).collect();
         let (has_members, is_disk_full) = (!contacts.is_empty(), own.is_disk_full);
         let site = &mut self.sites[index];
         let uptime_ms = self.now_ms - site.started_ms;
@@ -256,7 +258,7 @@ impl World {
             (site.freshness.outdated(facts, uptime_ms), unresolved(&tests));
         for address in self.plan.addresses.iter().filter(|_| self.now_ms.is_multiple_of(500)) {
             let result = if site.faults.broken.contains(address) { Err("no answer".to_owned()) } else { Ok(()) };
-            site.condition.anycast_checks.entry(*address).or_default().note(result);
+            site.condition.checks.entry(*address).or_default().note(result);
         }
     }
 
@@ -276,7 +278,7 @@ impl World {
     /// Where the router of a site sends a probe. `None` if it has no route, or nobody answers.
     fn route(&self, index: usize, address: IpAddr) -> Option<Reached> {
         let (site, now_ms) = (&self.sites[index], self.now_ms);
-        let is_usual = |it: &&Site| it.offer(address).is_some_and(|offer| !offer.is_last_resort);
+        let is_usual = |it: &&Site| it.offer(address).is_some_and(|offer| offer.demotion.is_none());
         let others = self.sites.iter().filter(|other| other.name != site.name && other.is_reached(address, now_ms));
         let best = others.max_by_key(|other| (is_usual(other), !other.faults.broken.contains(&address)));
         match best {

@@ -34,7 +34,7 @@ fn established() -> Session {
 
 fn routes(prefix: &str, is_leaving: bool) -> SessionEvent<'static> {
     SessionEvent::Routes(Advertisement {
-        prefixes: [(prefix.parse().expect("a prefix"), is_leaving)].into(),
+        prefixes: [(prefix.parse().expect("a prefix"), is_leaving.then_some(Demotion::LastResort))].into(),
         next_hops: NextHops { v4: Some([10, 0, 0, 1].into()), ..NextHops::default() },
         ..Advertisement::default()
     })
@@ -104,6 +104,10 @@ fn whatever_goes_wrong_is_named_and_tried_again_later_each_time() {
         assert_eq!(session.handle(SessionEvent::Tick, 5 + PAUSE_MS - 1), []);
         assert_eq!(session.handle(SessionEvent::Tick, 5 + PAUSE_MS), [SessionEffect::Connect]);
         session.handle(SessionEvent::Disconnected("refused".to_owned()), 2000);
+        assert!(
+            session.problem().is_some_and(|problem| problem.contains(reason)),
+            "the cause is forgotten: {session:?}"
+        );
         assert_eq!(session.handle(SessionEvent::Tick, 2000 + 2 * PAUSE_MS - 1), []);
         assert_eq!(session.handle(SessionEvent::Tick, 2000 + 2 * PAUSE_MS), [SessionEffect::Connect]);
     }

@@ -97,6 +97,7 @@ impl Admin {
             Inquiry::Figures(search) => Reply::Figures(self.query_figures(search).await.map_err(|_| Stopped)?.encode()),
             Inquiry::FailedLogins { client, name } => Reply::FailedLogins(self.logins.failed(wall_ms(), client, &name)),
             Inquiry::Drain(is_drained) => Reply::Drained(self.service.drain(is_drained.then(Drain::default)).await),
+            Inquiry::TryAddresses(addresses) => Reply::AddressesTried(self.try_for_member(addresses).await),
             Inquiry::DrainWith(drain) => Reply::Drained(self.service.drain(Some(drain)).await),
             Inquiry::Routers => {
                 Reply::Routers(self.routes.sessions.borrow().iter().map(|it| it.session.clone()).collect())

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use axum::Json;
 use axum::body::Bytes;
@@ -10,15 +11,19 @@ use axum::http::StatusCode;
 use futures_util::future::join_all;
 
 use super::access::read;
-use super::members::{inquire, others};
+use super::members::{MemberReply, inquire, others};
 use crate::address_holder::refusal;
 use crate::admin::error::ApiError;
 use crate::admin::reports::{ClusterFacts, Refresh};
 use crate::admin::service_report::{Absence, AbsentNode, AddressHolder, NodeSession, ServiceAddress, absences};
-use crate::admin::state::{Ctx, HandlerState};
+use crate::admin::state::{Admin, Ctx, HandlerState};
 use crate::node::View;
 use crate::service_address::ServicePlan;
 use crate::vocabulary::{Drain, Inquiry, OTHER_VERSION, OtherMachine, Reply, RouterState, ServiceReport};
+
+/// How long a member may take to check new addresses, and the most that it checks.
+const TRIAL_TIME: Duration = Duration::from_secs(3);
+const MAX_TRIED: usize = 32;
 
 pub(in crate::admin) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAddress>> {
     let view = shared.view().await;
@@ -114,14 +119,39 @@ impl HandlerState {
         let members = view.members.iter().map(|member| (member.name.clone(), member.gossip.ip()));
         let members: Vec<(String, IpAddr)> = members.collect();
         let (announces, plan) = (self.admin.routes.has_routers(), self.admin.service.plan.borrow().clone());
-        // Each check of a LAN address waits a second for another machine to answer.
-        let checks = new.into_iter().map(|address| {
-            let (members, announces) = (members.clone(), announces || plan.prefix(address).is_some());
-            tokio::task::spawn_blocking(move || refusal(address, &members, announces))
-        });
-        let mut refusals = join_all(checks).await.into_iter();
-        refusals.find_map(|refused| refused.unwrap_or_else(|error| Some(error.to_string()))).map_or(Ok(()), Err)
+        let checks = new.iter().map(|address| (*address, announces || plan.prefix(*address).is_some()));
+        try_here(checks, &members).await?;
+        if new.is_empty() {
+            return Ok(());
+        }
+        // An address can be in the LAN of another site.
+        for MemberReply { node, reply, .. } in self.ask_each(&view, &Inquiry::TryAddresses(new), TRIAL_TIME).await {
+            if let Ok(Reply::AddressesTried(Err(reason))) = reply {
+                return Err(format!("on {node}: {reason}"));
+            }
+        }
+        Ok(())
     }
+}
+
+impl Admin {
+    /// Checks the addresses that another member wants to add, as far as this node would hold them as virtual IPs.
+    pub(super) async fn try_for_member(&self, mut addresses: Vec<IpAddr>) -> Result<(), String> {
+        let plan = self.service.plan.borrow().clone();
+        addresses.retain(|address| !plan.addresses.contains(address) && plan.prefix(*address).is_none());
+        try_here(addresses.into_iter().take(MAX_TRIED).map(|address| (address, true)), &[]).await
+    }
+}
+
+/// Checks addresses on this machine, each with whether it may be outside the machine's LANs.
+async fn try_here(addresses: impl Iterator<Item = (IpAddr, bool)>, members: &[(String, IpAddr)]) -> Result<(), String> {
+    // Each check of a LAN address waits a second for another machine to answer.
+    let checks = addresses.map(|(address, may_be_routed)| {
+        let members = members.to_vec();
+        tokio::task::spawn_blocking(move || refusal(address, &members, may_be_routed))
+    });
+    let mut refusals = join_all(checks).await.into_iter();
+    refusals.find_map(|refused| refused.unwrap_or_else(|error| Some(error.to_string()))).map_or(Ok(()), Err)
 }
 
 /// One state for each address, from the reports of the nodes, and the other machines that they have noticed.

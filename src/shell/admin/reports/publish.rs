@@ -114,7 +114,7 @@ impl Admin {
         let held = details.service.addresses.iter().filter(|state| state.held_since_ms.is_some());
         let held = held.map(|state| state.address).filter(|address| in_lan.contains(address)).collect();
         let announced: BTreeSet<IpAddr> = details.routers.iter().flat_map(|it| it.session.announced.clone()).collect();
-        let upstreams = self.resolver.get().map(|resolver| resolver.upstream_facts(&self.own_report.links()));
+        let upstreams = self.resolver.get().map(|resolver| resolver.upstream_facts());
         NodeReport {
             site: self.own_report.site.clone(),
             release: self.process.version.clone(),

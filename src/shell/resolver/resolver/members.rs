@@ -3,8 +3,8 @@
 //! Answers pass only between nodes with the same upstreams for the name.
 
 use std::pin::pin;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::{BUDGET, Resolver};
-use crate::netlink::Link;
+use crate::netlink::is_local;
 use crate::rendezvous::weight;
 use crate::resolver::local;
 use crate::resolver::owner::OwnerRequest;
@@ -26,6 +26,8 @@ const OWNER_TIME: Duration = Duration::from_millis(250);
 /// How long a member may take to resolve for this node, and how many are tried.
 const RELAY_TIME: Duration = Duration::from_millis(1500);
 const RELAY_ATTEMPTS: usize = 2;
+/// How long it is cached whether the upstreams are local.
+const LOCALITY_TIME: Duration = Duration::from_secs(5);
 /// How often a waiting query checks whether the upstreams have become silent.
 const CHECK_EVERY: Duration = Duration::from_millis(200);
 
@@ -183,12 +185,14 @@ impl Resolver {
             || !upstreams.is_empty() && upstreams.iter().all(|upstream| upstream.is_failing())
     }
 
-    /// The default upstreams, for the report of a machine with these links.
-    pub fn upstream_facts(&self, links: &[Link]) -> UpstreamFacts {
-        let mut addresses = self.settings.upstreams.iter().map(|upstream| upstream.socket.ip());
+    /// The default upstreams, for the node's report.
+    pub fn upstream_facts(&self) -> UpstreamFacts {
+        let mut locality = self.locality.lock().unwrap_or_else(PoisonError::into_inner);
+        locality.take_if(|(checked, _)| checked.elapsed() >= LOCALITY_TIME);
+        let check = || self.default_upstreams().iter().any(|upstream| !upstream.is_root() && is_local(upstream.ip()));
         UpstreamFacts {
             fingerprint: self.fingerprint(self.default_upstreams()),
-            is_local: addresses.any(|ip| ip.is_loopback() || links.iter().any(|link| link.reaches(ip))),
+            is_local: locality.get_or_insert_with(|| (Instant::now(), check())).1,
             validates: self.settings.anchors.is_some(),
             is_failing: self.is_failing(),
         }

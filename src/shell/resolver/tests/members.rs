@@ -41,7 +41,7 @@ async fn a_relay_gets_the_answers_that_the_member_withholds_from_its_own_clients
         checking_disabled: false,
         is_validated: false,
     };
-    let fingerprint = member.upstream_facts(&[]).fingerprint;
+    let fingerprint = member.upstream_facts().fingerprint;
     assert!(member.answer_member_with(question.clone(), fingerprint, false).await.is_none());
     assert!(member.answer_member_with(question.clone(), fingerprint, true).await.is_some());
     assert!(member.answer_member_with(question, fingerprint ^ 1, true).await.is_none());
