@@ -10,7 +10,7 @@ use crate::operation::refusals::SmallDisk;
 use crate::support::harness::*;
 use crate::support::loads::{LARGE_ZONE, large_zone};
 use crate::support::sites::{BACKBONE, FILTERED, Router, SITES, Sites, configure};
-use crate::support::steady_client::{Client, Noticed};
+use crate::support::steady_client::{Client, Noticed, PACE};
 
 const ROUTERS: [Router; SITES] = [Router::Bird, Router::Frr, Router::GoBgp];
 /// A router can drop a packet in the moment when it replaces a route.
@@ -41,10 +41,12 @@ pub(super) struct World {
     _upstream: Node,
     sites: Sites,
     scene: Scene,
+    /// The time between the queries for new names. A debug build beside other tests cannot resolve 200 a second.
+    resolving_pace: Duration,
 }
 
 impl World {
-    pub(super) fn start(name: &str) -> World {
+    pub(super) fn start(name: &str, resolving_pace: Duration) -> World {
         let scene = Scene::new();
         let mut sites = Sites::start(&scene, name);
         sites.add_gobgp(2);
@@ -62,7 +64,7 @@ impl World {
         let nodes = start_nodes((0..SITES).map(node));
         nodes[0].told(&["settings", "set", "resolver.upstreams", BACKBONE]);
         nodes[0].told(&["service", "add", ADDRESS]);
-        let world = World { nodes, _upstream: upstream, sites, scene };
+        let world = World { nodes, _upstream: upstream, sites, scene, resolving_pace };
         (0..SITES).for_each(|site| world.await_route(site, true));
         world
     }
@@ -149,7 +151,11 @@ fn failed_self_check(world: &mut World, site: usize) -> Noticed {
 
 /// Cuts a site off its upstream while its clients resolve new names.
 fn cut_upstream(world: &World, site: usize, until_then: impl FnOnce()) -> Noticed {
-    let client = Client::resolving(&world.sites.name(&format!("client{site}")), ADDRESS.parse().expect("an address"));
+    let client = Client::resolving(
+        &world.sites.name(&format!("client{site}")),
+        ADDRESS.parse().expect("an address"),
+        world.resolving_pace,
+    );
     sleep(Duration::from_secs(1));
     world.sites.drop_incoming("far", &[&format!("ip saddr {}", world.nodes[site].dns.ip())]);
     until("the node to notice", || said(&world.nodes[site].ctl(&["status"])).contains("does not answer"));
@@ -307,7 +313,7 @@ fn filtered_routes(world: &mut World, site: usize) -> Noticed {
 
 /// Runs some situations, each at the next site.
 fn run_situations(name: &str, numbers: [usize; 3]) {
-    let mut world = World::start(name);
+    let mut world = World::start(name, 20 * PACE);
     for (site, number) in numbers.into_iter().enumerate() {
         let (title, situation) = SITUATIONS[number];
         println!("{title}, with {:?}: {:?}", ROUTERS[site], situation(&mut world, site));
@@ -337,7 +343,7 @@ fn stale_nodes_backups_and_virtual_ips_attract_no_clients() {
 fn withdrawal_times() {
     println!("| situation | BIRD | FRR | GoBGP |\n| --- | ---: | ---: | ---: |");
     for (title, situation) in SITUATIONS {
-        let mut world = World::start("w");
+        let mut world = World::start("w", PACE);
         let cell = |site| {
             let Noticed { lost, longest_gap, .. } = situation(&mut world, site);
             format!("{lost} / {} ms", longest_gap.as_millis())

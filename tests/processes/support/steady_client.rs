@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 /// The time between two queries.
-const PACE: Duration = Duration::from_millis(5);
+pub(crate) const PACE: Duration = Duration::from_millis(5);
 /// An answer that takes longer is lost.
 const PATIENCE: Duration = Duration::from_secs(2);
 
@@ -32,18 +32,18 @@ pub(crate) struct Client {
 impl Client {
     /// A client in this namespace.
     pub(crate) fn start(space: &str, server: IpAddr) -> Client {
-        Client::asking(space, server, |_| b"\x03www\x07example\x04test\0\0\x01\0\x01".to_vec())
+        Client::asking(space, server, PACE, |_| b"\x03www\x07example\x04test\0\0\x01\0\x01".to_vec())
     }
 
-    /// One that asks for a new name below `corp.example` each time.
-    pub(crate) fn resolving(space: &str, server: IpAddr) -> Client {
-        Client::asking(space, server, |number| {
+    /// One that asks for a new name below `corp.example` each time, at this pace.
+    pub(crate) fn resolving(space: &str, server: IpAddr, pace: Duration) -> Client {
+        Client::asking(space, server, pace, |number| {
             let label = format!("{number}-{}", UNIX_EPOCH.elapsed().unwrap_or_default().as_secs());
             [&[label.len() as u8], label.as_bytes(), b"\x04corp\x07example\0\0\x01\0\x01"].concat()
         })
     }
 
-    fn asking(space: &str, server: IpAddr, question: fn(usize) -> Vec<u8>) -> Client {
+    fn asking(space: &str, server: IpAddr, pace: Duration, question: fn(usize) -> Vec<u8>) -> Client {
         let space = format!("/run/netns/{space}");
         let (stop, stopped) = mpsc::channel();
         let thread = std::thread::spawn(move || {
@@ -51,7 +51,7 @@ impl Client {
             move_into_link_name_space(space.as_fd(), Some(LinkNameSpaceType::Network)).expect("root may enter it");
             let any: IpAddr = if server.is_ipv4() { [0, 0, 0, 0].into() } else { [0_u16; 8].into() };
             let socket = UdpSocket::bind((any, 0)).expect("a port is free");
-            ask(&socket, (server, 53).into(), question, &stopped)
+            ask(&socket, (server, 53).into(), pace, question, &stopped)
         });
         Client { stop, thread }
     }
@@ -66,6 +66,7 @@ impl Client {
 fn ask(
     socket: &UdpSocket,
     server: SocketAddr,
+    pace: Duration,
     question: fn(usize) -> Vec<u8>,
     stopped: &mpsc::Receiver<()>,
 ) -> Noticed {
@@ -82,7 +83,7 @@ fn ask(
         }
         if end.is_none() && now >= next {
             sent += 1;
-            next += PACE;
+            next += pace;
             let id = sent as u16;
             lost += usize::from(waiting.insert(id, now).is_some());
             let header = [&id.to_be_bytes()[..], &[1, 0, 0, 1, 0, 0, 0, 0, 0, 0]].concat();
