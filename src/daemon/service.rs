@@ -144,7 +144,9 @@ fn state_of(address: IpAddr, role: &Role, virtual_ips: &[ServiceState], anycast:
             ..waiting
         },
         Role::Undecided => waiting,
-        Role::RemoteVirtualIp(node) => excluded(format!("{address} is a virtual IP in the LAN of {node}")),
+        Role::RemoteVirtualIp(node) => excluded(format!(
+            "{address} is a virtual IP in the LAN of {node}; to announce it by BGP, add it to bgp.prefixes"
+        )),
         Role::Excluded(reason) => excluded(reason.clone()),
     }
 }

@@ -13,7 +13,6 @@ use tokio_util::sync::CancellationToken;
 use super::supervisor::Ended;
 use crate::admin::inquire;
 use crate::metrics::Metrics;
-use crate::netlink::is_local;
 use crate::node::{MemberView, View};
 use crate::ports::{OutgoingInquiry, RecentView, Views};
 use crate::rendezvous::{choose_member, weight};
@@ -109,10 +108,9 @@ fn sharers_in(view: &View) -> Vec<MemberView> {
 /// The gossip address of the owner, unless that is this node. Each attempt to relay goes to the next other member.
 fn owner(view: &View, sharers: &[MemberView], request: &OwnerRequest) -> Option<SocketAddr> {
     if let Some(attempt) = request.relay_attempt {
-        // At another site, the address of a server on this machine or in its LAN is that of another server.
-        let is_local = request.route.iter().copied().any(is_local);
+        // The names of a route are those of one site, and its address can be another server elsewhere.
         let site = view.members.iter().find(|member| member.this_node).map(|own| &own.site);
-        let is_usable = |member: &&MemberView| !member.this_node && (!is_local || Some(&member.site) == site);
+        let is_usable = |member: &&MemberView| !member.this_node && (!request.is_routed || Some(&member.site) == site);
         let mut others: Vec<&MemberView> = sharers.iter().filter(is_usable).collect();
         others.sort_by_cached_key(|member| Reverse(weight(&request.question, &member.name)));
         return others.get(attempt.checked_rem(others.len())?).map(|member| member.gossip);

@@ -125,8 +125,15 @@ impl Announcer {
         }
         for (prefix, route) in before.into_iter().filter(|(_, route)| route.presence.standing() != Standing::Withdrawn)
         {
-            if let Some(Role::Excluded(reason)) = situation.roles.get(&route.addresses[0]) {
-                let (standing, problem) = (Standing::Leaving, Some(reason.clone()));
+            let problem = match situation.roles.get(&route.addresses[0]) {
+                Some(Role::Excluded(reason)) => Some(reason.clone()),
+                Some(Role::RemoteVirtualIp(node)) => {
+                    Some(format!("the address is in a LAN of {node}, and so a virtual IP"))
+                }
+                _ => None,
+            };
+            if problem.is_some() {
+                let standing = Standing::Leaving;
                 let offer =
                     RouteOffer { standing, demotion: Some(Demotion::LastResort), problem, ..route.offer(now_ms) };
                 self.moved.insert(prefix, (offer, now_ms + MOVE_MS));

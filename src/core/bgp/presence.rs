@@ -17,6 +17,8 @@ pub const COVER_MS: u64 = 3000;
 pub const START_MS: u64 = 4000;
 /// How long a node looks for another promise before it concludes that it has to stay.
 const SEARCH_MS: u64 = 1500;
+/// A route whose session was lost within this time before a drain file appeared counts as announced.
+const RESET_MS: u64 = 60_000;
 /// How long routers get to choose other paths before the withdrawal.
 const LEAVING_MS: u64 = 1000;
 /// How long a node must be fit before it announces the route again. It doubles with each failure.
@@ -71,6 +73,7 @@ pub(super) struct Presence {
     is_final: bool,
     /// Whether a session has carried the route since the last drain command. Its loss then does not complete the drain.
     was_sent: bool,
+    sent_ms: Option<u64>,
     /// The end of this node's promises.
     promised_until_ms: u64,
     /// The end of the time in which another node certainly announces the addresses.
@@ -96,6 +99,7 @@ impl Presence {
             since_ms: now_ms,
             is_final: false,
             was_sent: false,
+            sent_ms: None,
             promised_until_ms: 0,
             covered_until_ms: 0,
             grace_until_ms: if has_members { now_ms + START_MS } else { 0 },
@@ -177,8 +181,12 @@ impl Presence {
         if before.drains != facts.drains {
             self.check.retry();
         }
-        self.was_sent =
-            facts.is_sent || self.was_sent && (before.drains, before.fitness) == (facts.drains, facts.fitness);
+        self.sent_ms = if facts.is_sent { Some(now_ms) } else { self.sent_ms };
+        self.was_sent = match self.sent_ms {
+            _ if before.drains != facts.drains => facts.is_sent,
+            Some(sent_ms) if before.fitness != facts.fitness => now_ms < sent_ms + RESET_MS,
+            _ => self.was_sent || facts.is_sent,
+        };
         if now_ms > std::mem::replace(&mut self.updated_ms, now_ms) + PAUSE_MS {
             (self.awake_since_ms, self.grace_until_ms) = (now_ms, now_ms + COVER_MS);
         }

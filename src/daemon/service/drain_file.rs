@@ -45,7 +45,7 @@ async fn check(handle: &HolderState) {
             (Some(file), None) => tracing::info!(file, "the drain file is gone"),
             _ => return std::mem::replace(&mut condition.drain_file, file) != condition.drain_file,
         }
-        (condition.drain_file, condition.drains) = (file, condition.drains.wrapping_add(1));
+        condition.drain_file = file;
         true
     });
 }

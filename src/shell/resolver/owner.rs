@@ -1,6 +1,5 @@
 //! The owner of a question: the member that asks the upstreams about it for the whole cluster.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -23,8 +22,8 @@ pub struct OwnerRequest {
     pub upstream_ms: u32,
     /// The fingerprint of this node's upstreams for the question.
     pub upstreams: u64,
-    /// Their addresses, if the question has a route of its own.
-    pub route: Vec<IpAddr>,
+    /// Whether the question has a route of its own.
+    pub is_routed: bool,
     /// If they fail, the number of earlier attempts to resolve through another member.
     pub relay_attempt: Option<usize>,
     /// Receives the answer.

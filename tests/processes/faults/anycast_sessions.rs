@@ -172,7 +172,7 @@ fn a_host_with_only_host_addresses_announces_covering_prefixes_to_its_provider()
         "neighbor 10.0.0.2 as 65010; ipv4 { import where net.len = 24; export none; }; ipv6 { import where net.len = 48; export none; };",
     ]);
     link.start(&["10.0.0.1 as 65000"]);
-    link.node.told(&["settings", "set", "bgp.prefixes", "192.0.2.0/24", "2001:db8:53::/48"]);
+    link.node.told(&["settings", "set", "bgp.prefixes", "192.0.2.0/24", "2001:db8:53::/48", "--yes"]);
     link.await_answers();
     link.await_healthy();
     assert_eq!(link.sessions()[0]["prefixes"], serde_json::json!(["192.0.2.0/24", "2001:db8:53::/48"]));

@@ -342,12 +342,18 @@ fn stale_nodes_backups_and_virtual_ips_attract_no_clients() {
 #[ignore = "measures: scripts/takeover runs it"]
 fn withdrawal_times() {
     println!("| situation | BIRD | FRR | GoBGP |\n| --- | ---: | ---: | ---: |");
-    for (title, situation) in SITUATIONS {
-        let mut world = World::start("w", PACE);
+    let row = |name: &str, (title, situation): &(&str, Situation)| {
+        let mut world = World::start(name, PACE);
         let cell = |site| {
             let Noticed { lost, longest_gap, .. } = situation(&mut world, site);
             format!("{lost} / {} ms", longest_gap.as_millis())
         };
         println!("| {title} | {} |", Vec::from_iter((0..SITES).map(cell)).join(" | "));
-    }
+    };
+    // The situations mostly wait.
+    std::thread::scope(|scope| {
+        for (name, some) in ["u", "v", "w"].into_iter().zip(SITUATIONS.chunks(3)) {
+            scope.spawn(move || some.iter().for_each(|situation| row(name, situation)));
+        }
+    });
 }

@@ -127,7 +127,6 @@ impl World {
                 ("drains", false)
             }
             9 => {
-                condition.drains += 1;
                 condition.drain_file = condition.drain_file.is_none().then(|| "drain".to_owned());
                 ("drain files", false)
             }

@@ -47,12 +47,18 @@ fn loss_of(address: IpAddr, old: &ServicePlan, new: &ServicePlan, reports: &[&No
     if let Some(prefix) = new.prefix(address).filter(|_| is_held) {
         return Some(format!("{address} stops being a virtual IP in its LAN, because {prefix} is announced by BGP"));
     }
+    let is_announced = reports.iter().any(|report| report.announced.contains(&address));
+    if let Some(prefix) =
+        new.prefix(address).filter(|new| is_announced && *new != old.prefix(address).unwrap_or(address.into()))
+    {
+        return Some(format!("routers that do not accept {prefix} lose the route to {address}"));
+    }
     let can_serve = |report: &&NodeReport| match is_held {
         _ if report.is_drained || !new.allows(address, &report.site) => false,
         true => report.in_lan.contains(&address),
         false => routers(report).iter().any(|router| router.session.since_ms.is_some()),
     };
-    let is_served = is_held || reports.iter().any(|report| report.announced.contains(&address));
+    let is_served = is_held || is_announced;
     (is_served && old.sites(address) != new.sites(address) && !reports.iter().any(can_serve))
         .then(|| format!("no node of the new sites can serve {address} now"))
 }

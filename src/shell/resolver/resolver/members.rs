@@ -2,9 +2,10 @@
 //!
 //! Answers pass only between nodes with the same upstreams for the name.
 
+use std::fs;
 use std::pin::pin;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, LazyLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
@@ -26,10 +27,16 @@ const OWNER_TIME: Duration = Duration::from_millis(250);
 /// How long a member may take to resolve for this node, and how many are tried.
 const RELAY_TIME: Duration = Duration::from_millis(1500);
 const RELAY_ATTEMPTS: usize = 2;
-/// How long it is cached whether the upstreams are local.
+/// How long it is cached that no upstream is local.
 const LOCALITY_TIME: Duration = Duration::from_secs(5);
 /// How often a waiting query checks whether the upstreams have become silent.
 const CHECK_EVERY: Duration = Duration::from_millis(200);
+
+/// Identifies the loopback interface of this process: that of one network namespace in one running kernel.
+static LOOPBACK_ID: LazyLock<u64> = LazyLock::new(|| {
+    let namespace = fs::read_link("/proc/self/ns/net").unwrap_or_default();
+    weight(&fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default(), &namespace.to_string_lossy())
+});
 
 impl Resolver {
     /// Answers another member, for which this one asks the upstreams. A failure is no answer: the other member may reach
@@ -152,9 +159,9 @@ impl Resolver {
     ) -> Option<Option<Answer>> {
         let ((reply, answer), upstreams) = (oneshot::channel(), self.route(key).1);
         let upstream_ms = upstreams.iter().map(|upstream| upstream.latency_ms()).min().unwrap_or(0);
-        let route = upstreams.iter().filter(|_| self.is_routed(key)).map(|upstream| upstream.ip()).collect();
+        let is_routed = self.is_routed(key);
         let (question, upstreams) = (key.clone(), self.fingerprint(upstreams));
-        if !self.owners.pass_on(OwnerRequest { question, upstream_ms, upstreams, route, relay_attempt, reply }) {
+        if !self.owners.pass_on(OwnerRequest { question, upstream_ms, upstreams, is_routed, relay_attempt, reply }) {
             return None;
         }
         let answer = timeout(time, answer).await.ok()?.ok().and_then(|shared| Answer::from_member(&shared, &key.name));
@@ -168,10 +175,11 @@ impl Resolver {
         self.accept(key, self.translated(key, answer).await)
     }
 
-    /// Private root servers are part of the upstream `root`.
+    /// Private root servers are part of the upstream `root`, and the machine is part of a loopback address.
     fn fingerprint(&self, upstreams: &Upstreams) -> u64 {
         let roots = self.settings.root.servers.iter().filter(|_| upstreams.iter().any(|upstream| upstream.is_root()));
-        roots.fold(upstreams.fingerprint, |sum, server| sum.wrapping_add(weight(&server.to_string(), "")))
+        let machine = if upstreams.iter().any(|upstream| upstream.ip().is_loopback()) { *LOOPBACK_ID } else { 0 };
+        roots.fold(upstreams.fingerprint ^ machine, |sum, server| sum.wrapping_add(weight(&server.to_string(), "")))
     }
 
     fn default_upstreams(&self) -> &Upstreams {
@@ -188,7 +196,8 @@ impl Resolver {
     /// The default upstreams, for the node's report.
     pub fn upstream_facts(&self) -> UpstreamFacts {
         let mut locality = self.locality.lock().unwrap_or_else(PoisonError::into_inner);
-        locality.take_if(|(checked, _)| checked.elapsed() >= LOCALITY_TIME);
+        // The address of a local server must not count as a distant one while its link is down.
+        locality.take_if(|(checked, is_local)| !*is_local && checked.elapsed() >= LOCALITY_TIME);
         let check = || self.default_upstreams().iter().any(|upstream| !upstream.is_root() && is_local(upstream.ip()));
         UpstreamFacts {
             fingerprint: self.fingerprint(self.default_upstreams()),
