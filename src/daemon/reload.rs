@@ -20,7 +20,7 @@ use crate::device_watch::KnownDevices;
 use crate::exchange::{SecondarySettings, ServedVersions, Updates};
 use crate::query_store::QueryStore;
 use crate::resolver::ResolverSlot;
-use crate::route_announcer::RouteState;
+use crate::route_announcer::{RouteState, read_password};
 use crate::secret_files::SecretFiles;
 use crate::serve::{CookieRoots, LiveSettings, ServeConfig};
 
@@ -116,6 +116,9 @@ impl Reload {
                 return tracing::error!("nothing was reloaded: the configuration is wrong:{list}");
             }
         };
+        if let Some(problem) = self.unreadable_password(&config) {
+            return tracing::error!("nothing was reloaded: {problem}");
+        }
         let mut changed = Vec::new();
         match self.keys.reload(&config) {
             Ok(None) => {}
@@ -143,6 +146,12 @@ impl Reload {
         if !fixed.is_empty() {
             tracing::warn!("restart this node to change {}", fixed.join(", "));
         }
+    }
+
+    /// A new password file that cannot be read would end a working BGP session.
+    fn unreadable_password(&self, config: &Config) -> Option<String> {
+        let changed = config.bgp.neighbours.iter().filter(|neighbour| !self.last.bgp.neighbours.contains(neighbour));
+        changed.filter_map(|neighbour| neighbour.password.as_deref()).find_map(|file| read_password(file).err())
     }
 
     /// Uses these settings of the cluster.

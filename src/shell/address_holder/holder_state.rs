@@ -53,6 +53,11 @@ impl HolderState {
 
     /// Drains the node, or ends its drain. The options of an earlier drain stay in effect. Returns when the report shows it.
     pub async fn drain(&self, drain: Option<Drain>) -> Result<(), String> {
+        if let Some(file) = self.condition.borrow().drain_file.as_ref().filter(|_| drain.is_none()) {
+            return Err(format!(
+                "nothing was changed: the node stays drained while the file {file} exists; remove it first"
+            ));
+        }
         let (files, mut report) = (self.files.lock().await, self.report.subscribe());
         if let Some(files) = files.clone().filter(|_| drain.is_none_or(|drain| drain.persist)) {
             spawn_blocking(move || files.set_drained(drain.is_some())).await.map_err(|error| error.to_string())??;
@@ -71,8 +76,7 @@ impl HolderState {
             // Another problem can hide the change.
             let _ = timeout(REPORT_TIME, report.changed()).await;
         }
-        let file = self.condition.borrow().drain_file.clone().filter(|_| drain.is_none());
-        file.map_or(Ok(()), |file| Err(format!("the node stays drained while the file {file} exists; remove it")))
+        Ok(())
     }
 
     /// The node's part, and where other nodes reach it.

@@ -10,6 +10,9 @@ pub fn refusal(address: IpAddr, members: &[(String, IpAddr)], announces: bool) -
     if matches!(address, IpAddr::V6(ip) if ip.is_unicast_link_local()) {
         return Some(format!("{address} only has a meaning on one cable; take an address of your network"));
     }
+    if address.to_canonical() != address {
+        return Some(format!("{address} is an IPv4-mapped address; write {}", address.to_canonical()));
+    }
     let links = links().unwrap_or_default();
     let owner = owner(address, &links, &gateways().unwrap_or_default(), members);
     if let Some(owner) = owner {

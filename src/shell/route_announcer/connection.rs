@@ -126,7 +126,8 @@ impl Connection {
     }
 }
 
-fn read_password(file: &Path) -> Result<Vec<u8>, String> {
+/// The TCP-MD5 password in a file. An error names the file.
+pub fn read_password(file: &Path) -> Result<Vec<u8>, String> {
     let shown = file.display();
     let text = read_soon(file, MAX_PASSWORD as u64 + 2).map_err(|error| format!("cannot read {shown}: {error}"))?;
     let password = text.trim_ascii_end();

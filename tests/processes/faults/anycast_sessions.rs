@@ -224,6 +224,9 @@ fn a_reload_resets_only_the_sessions_that_have_changed() {
     assert!(birdc("show protocols all bgp2").contains("/30\n"));
     link.reload(&["10.0.0.1 as 65000 bfd backup"]);
     until("the end of the other session", || birdc("show protocols bgp2").contains("de-configured"));
+    link.reload(&["10.0.0.1 as 65000 bfd password @missing"]);
+    until("its refusal", || link.node.log().contains("nothing was reloaded: cannot read"));
+    link.write(&["10.0.0.1 as 65000 bfd"]);
     sleep(Duration::from_secs(2));
     assert_eq!(link.sessions()[0]["since_ms"], first);
 

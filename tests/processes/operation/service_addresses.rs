@@ -55,6 +55,7 @@ fn clients_of_a_service_address_get_answers_whichever_machine_is_lost() {
         ("10.98.0.4", "is in use: the machine"),
         ("10.98.0.255", "stands for the network"),
         ("127.0.0.1", "cannot move"),
+        ("::ffff:10.98.0.60", "write 10.98.0.60"),
     ] {
         let output = nodes[0].ctl(&["service", "add", refused]);
         assert!(!output.status.success() && said(&output).contains(reason), "{refused}: {}", said(&output));
