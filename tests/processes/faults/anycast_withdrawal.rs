@@ -85,6 +85,11 @@ impl World {
         until("the reload", || reloads() > before);
     }
 
+    /// The number of nodes with failing upstreams, in the status of one.
+    fn failing_upstreams(&self, site: usize) -> usize {
+        self.nodes[site].status()["overview"]["notices"].to_string().matches("does not answer").count()
+    }
+
     fn client(&self, site: usize) -> Client {
         Client::start(&self.sites.name(&format!("client{site}")), ADDRESS.parse().expect("an address"))
     }
@@ -158,7 +163,7 @@ fn cut_upstream(world: &World, site: usize, until_then: impl FnOnce()) -> Notice
     );
     sleep(Duration::from_secs(1));
     world.sites.drop_incoming("far", &[&format!("ip saddr {}", world.nodes[site].dns.ip())]);
-    until("the node to notice", || said(&world.nodes[site].ctl(&["status"])).contains("does not answer"));
+    until("the node to notice", || world.failing_upstreams(site) > 0);
     until_then();
     client.end()
 }
@@ -168,9 +173,7 @@ fn dead_shared_upstreams(world: &mut World, site: usize) -> Noticed {
     assert!(world.sites.leads_to_own_node(site) && noticed.lost < noticed.sent / 10, "{noticed:?}");
     // All sites have the fault now.
     world.sites.drop_incoming("far", &["th dport 53"]);
-    until("all to notice", || {
-        said(&world.nodes[site].ctl(&["status", "--all"])).matches("does not answer").count() == SITES
-    });
+    until("all to notice", || world.failing_upstreams(site) == SITES);
     sleep(COVER);
     assert!((0..SITES).all(|site| world.sites.leads_to_own_node(site)));
     world.sites.drop_incoming("far", &[]);
@@ -343,9 +346,8 @@ fn stale_nodes_backups_and_virtual_ips_attract_no_clients() {
 fn withdrawal_times() {
     println!("| situation | BIRD | FRR | GoBGP |\n| --- | ---: | ---: | ---: |");
     let row = |name: &str, (title, situation): &(&str, Situation)| {
-        let mut world = World::start(name, PACE);
         let cell = |site| {
-            let Noticed { lost, longest_gap, .. } = situation(&mut world, site);
+            let Noticed { lost, longest_gap, .. } = situation(&mut World::start(name, PACE), site);
             format!("{lost} / {} ms", longest_gap.as_millis())
         };
         println!("| {title} | {} |", Vec::from_iter((0..SITES).map(cell)).join(" | "));
