@@ -10,7 +10,7 @@ use crate::vocabulary::Drain;
 
 /// How long the handover of a virtual IP may take.
 const HANDOVER_TIME: Duration = Duration::from_secs(5);
-/// The same for a route: the node's promise to stay, the lowest preference, and the probes.
+/// The same for a route: the node's promise to stay, a low preference, and the probes.
 const WITHDRAWAL_TIME: Duration = Duration::from_secs(16);
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 

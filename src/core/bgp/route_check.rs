@@ -37,7 +37,7 @@ pub(super) struct RouteCheck {
 }
 
 impl RouteCheck {
-    /// The route has the lowest preference from now on.
+    /// The route has a low preference from now on.
     pub(super) fn begin(&mut self, now_ms: u64) {
         (self.last, self.changed_ms) = (None, now_ms);
     }

@@ -345,17 +345,12 @@ fn stale_nodes_backups_and_virtual_ips_attract_no_clients() {
 #[ignore = "measures: scripts/takeover runs it"]
 fn withdrawal_times() {
     println!("| situation | BIRD | FRR | GoBGP |\n| --- | ---: | ---: | ---: |");
-    let row = |name: &str, (title, situation): &(&str, Situation)| {
+    // One at a time: a debug build needs more than half a core to resolve at this pace, and loses queries without it.
+    for (title, situation) in SITUATIONS {
         let cell = |site| {
-            let Noticed { lost, longest_gap, .. } = situation(&mut World::start(name, PACE), site);
+            let Noticed { lost, longest_gap, .. } = situation(&mut World::start("u", PACE), site);
             format!("{lost} / {} ms", longest_gap.as_millis())
         };
         println!("| {title} | {} |", Vec::from_iter((0..SITES).map(cell)).join(" | "));
-    };
-    // The situations mostly wait.
-    std::thread::scope(|scope| {
-        for (name, some) in ["u", "v", "w"].into_iter().zip(SITUATIONS.chunks(3)) {
-            scope.spawn(move || some.iter().for_each(|situation| row(name, situation)));
-        }
-    });
+    }
 }
