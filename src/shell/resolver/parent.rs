@@ -75,7 +75,7 @@ impl Resolver {
 
     /// An answer that may come from a cache.
     async fn look_up(&self, name: &Name, rtype: RecordType) -> Option<Message<Vec<u8>>> {
-        let answer = self.answer_member(question(name, rtype)).await?;
+        let answer = self.answer_own(question(name, rtype)).await?;
         Message::from_octets(answer.message).ok()
     }
 }

@@ -42,8 +42,12 @@ impl Resolver {
     /// Answers another member, for which this one asks the upstreams. A failure is no answer: the other member may reach
     /// more. It also gets none if it needs validated answers, and this one does not validate.
     pub async fn answer_member(&self, question: OutsideQuestion) -> Option<SharedAnswer> {
-        let question =
-            self.of_member(question).filter(|question| !self.is_adapted(question) && !self.is_routed(question))?;
+        self.answer_own(self.of_member(question).filter(|question| !self.is_routed(question))?).await
+    }
+
+    /// The same for a question of this node, which can also be about a name with a route of its own.
+    pub(in crate::resolver) async fn answer_own(&self, question: OutsideQuestion) -> Option<SharedAnswer> {
+        let question = self.of_member(question).filter(|question| !self.is_adapted(question))?;
         self.answer_as_owner(&question).await.share()
     }
 
