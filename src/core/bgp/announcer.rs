@@ -29,7 +29,7 @@ pub struct Situation<'a> {
     pub sent: &'a BTreeSet<IpAddr>,
     /// The other live members.
     pub members: &'a [Candidate],
-    /// Whether it has a router to send probes through.
+    /// Whether an established session allows route probes.
     pub can_probe: bool,
 }
 

@@ -29,7 +29,7 @@ pub enum Place<'a> {
 pub struct MemberLans {
     /// Its name.
     pub name: String,
-    /// Whether it is alive.
+    /// Whether the member is alive.
     pub is_live: bool,
     /// Whether an operator has removed it from the cluster.
     pub is_forgotten: bool,

@@ -11,12 +11,12 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::members::Members;
-use super::part::{ServicePart, publish};
+use super::part::ServicePart;
 use crate::address_holder::{AnycastHandle, AnycastOrders, HolderState, RouteProbe};
 use crate::admin::inquire;
 use crate::bgp::{AnnouncerEffect, COVER_MS, Candidate, RouteOffer, Situation};
 use crate::netlink::route_to;
-use crate::ports::OutgoingInquiry;
+use crate::ports::{OutgoingInquiry, publish};
 use crate::route_announcer::{AnnouncerPorts, Offers, RouteAnnouncer, RouteState, RouterLinks};
 use crate::service_address::Role;
 use crate::vocabulary::{Inquiry, Reply};
@@ -87,7 +87,7 @@ impl Anycast {
             self.routes.with(|announcer, now_ms| announcer.note_probe(address, reached, now_ms));
         }
         let (condition, links) = (self.handle.condition.borrow().clone(), self.links.borrow().clone());
-        let sent = self.routes.sessions.borrow().iter().flat_map(|it| it.session.announced.clone()).collect();
+        let sent = self.routes.announced();
         let situation = Situation {
             roles,
             condition: &condition,
@@ -173,7 +173,7 @@ impl Anycast {
         }
     }
 
-    /// Since when the node serves an address, on the wall clock.
+    /// The Unix time in milliseconds at which the node began to serve an address.
     pub(super) fn since_ms(&self, address: IpAddr) -> Option<u64> {
         self.served.get(&address).map(|(since_ms, _)| *since_ms)
     }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
-use super::part::publish;
 use crate::address_holder::HolderState;
+use crate::ports::publish;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 

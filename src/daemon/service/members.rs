@@ -10,13 +10,13 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::part::{ServicePart, publish};
+use super::part::ServicePart;
 use crate::address_holder::{HolderState, NO_PERMISSION};
 use crate::admin::inquire;
 use crate::bgp::{Candidate, HOLD_DOWN};
 use crate::daemon::dns::CATCH_UP_TIME;
 use crate::node::{MemberView, PROTOCOL, View};
-use crate::ports::{OutgoingInquiry, RecentView, Views};
+use crate::ports::{OutgoingInquiry, RecentView, Views, publish};
 use crate::service_address::{Freshness, MemberLans, SyncFacts};
 use crate::vocabulary::{Inquiry, MemberState, Reply, ServiceReport, ServiceState};
 

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 
 use crate::address_holder::{HolderState, StateFiles};
 use crate::gossip::Secrets;
@@ -36,9 +36,4 @@ pub(in crate::daemon) struct ServicePart {
     /// Opens sockets for further ones.
     pub(in crate::daemon) listeners: mpsc::Sender<LaterListeners>,
     pub(in crate::daemon) metrics: Arc<Metrics>,
-}
-
-/// Replaces a value, and notifies its receivers only if it differs.
-pub(super) fn publish<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
-    sender.send_if_modified(|known| std::mem::replace(known, value) != *known);
 }

@@ -9,9 +9,10 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, sleep};
 
 use super::members::Members;
-use super::part::{ServicePart, publish};
+use super::part::ServicePart;
 use crate::address_holder::StateFiles;
 use crate::netlink::{Link, links};
+use crate::ports::publish;
 use crate::route_announcer::RouteState;
 use crate::service_address::{Lans, MemberLans, Role, ServicePlan};
 
@@ -52,7 +53,7 @@ impl Roles {
         }
         let is_on_link = |address: &IpAddr| self.links.iter().any(|link| link.reaches(*address));
         let in_lan = plan.addresses.iter().copied().filter(is_on_link).collect();
-        let announced = self.routes.sessions.borrow().iter().flat_map(|it| it.session.announced.clone()).collect();
+        let announced = self.routes.announced();
         let own = MemberLans { is_live: true, in_lan, announced, ..MemberLans::default() };
         self.lans.update(&plan.addresses, &own, &members.lans, self.routes.now_ms());
         publish(&self.to_save, self.lans.to_save());

@@ -10,10 +10,10 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use super::part::{ServicePart, publish};
+use super::part::ServicePart;
 use crate::address_holder::{AnycastHandle, HolderState, LoopbackAddresses, ask_itself};
 use crate::metrics::Metrics;
-use crate::ports::Published;
+use crate::ports::{Published, publish};
 use crate::vocabulary::ServiceState;
 use crate::zone::{Name, Zone};
 

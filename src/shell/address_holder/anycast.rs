@@ -8,6 +8,7 @@ use tokio::sync::{mpsc, watch};
 use super::orders::{HeldAddress, OrderOutcome, Orders, RouteProbe};
 use crate::bgp::Reached;
 use crate::netlink::LOOPBACK;
+use crate::ports::publish;
 
 /// The most probes, and the most results, that wait. A lost one is followed by the next.
 const MAX_WAITING: usize = 256;
@@ -88,7 +89,7 @@ impl AnycastPorts {
             set: outcome.set.iter().filter(|held| held.link == LOOPBACK).map(|held| held.address).collect(),
             failures: outcome.failures.extract_if(.., |(address, _)| wanted.contains(address)).collect(),
         };
-        self.loopback.send_if_modified(|known| std::mem::replace(known, now) != *known);
+        publish(&self.loopback, now);
         for result in outcome.reached.drain(..) {
             let _ = self.reached.try_send(result);
         }

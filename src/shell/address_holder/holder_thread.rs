@@ -17,6 +17,7 @@ use super::setter_process::{AddressPermission, NO_PERMISSION};
 use super::trial::owner;
 use crate::gossip::{Opened, Sealer, Secrets};
 use crate::netlink::{Link, gateways, links};
+use crate::ports::publish;
 use crate::service_address::{
     Fitness, Heartbeat, Holder, HolderEffect, HolderEvent, Introduction, NodeCondition, Sighting,
 };
@@ -421,7 +422,7 @@ impl HolderThread {
             }
         };
         let report = self.wanted.iter().map(state).collect();
-        self.ports.report.send_if_modified(|known| std::mem::replace(known, report) != *known);
+        publish(&self.ports.report, report);
     }
 
     /// The port for heartbeats.

@@ -63,7 +63,7 @@ impl NodeSession {
         }
     }
 
-    /// What does not work in the session.
+    /// The session's problem, as a message for operators.
     pub fn trouble(&self) -> Option<String> {
         let (node, router, problem) = (&self.node, self.router(), &self.session.problem);
         let what = if self.session.since_ms.is_some() { "has a problem" } else { "has no session" };
@@ -86,7 +86,7 @@ impl ServiceAddress {
         }
     }
 
-    /// What a person should do about the other machines that have the address.
+    /// A message with the remedy for each address conflict.
     pub fn about_others(&self) -> impl Iterator<Item = String> {
         let ip = self.address;
         self.others.iter().map(move |machine| match &machine.node {
@@ -140,7 +140,7 @@ pub struct Absence<'a> {
     pub problem: &'a str,
     /// Whether the node is meant to serve the addresses.
     pub is_near: bool,
-    /// Whether it serves them all the same.
+    /// Whether the node serves the addresses despite the problem.
     pub holds: bool,
     /// The addresses, unless they are all service addresses.
     pub addresses: Option<String>,

@@ -127,7 +127,7 @@ pub fn gateways() -> io::Result<Vec<IpAddr>> {
 pub struct Egress {
     /// The number of its interface.
     pub link: u32,
-    /// Whether it leads through a gateway.
+    /// Whether the route has a gateway.
     pub has_gateway: bool,
 }
 

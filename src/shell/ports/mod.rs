@@ -12,3 +12,8 @@ pub use requests::{
     InspectionRequest, OutgoingInquiry, SettleRequest, VersionRequest,
 };
 pub use views::{RecentView, ViewReply, Views};
+
+/// Replaces a value, and notifies its receivers only if it differs.
+pub fn publish<T: PartialEq>(sender: &tokio::sync::watch::Sender<T>, value: T) {
+    sender.send_if_modified(|known| std::mem::replace(known, value) != *known);
+}

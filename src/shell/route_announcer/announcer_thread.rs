@@ -14,6 +14,7 @@ use super::next_hop::{own_interfaces, router_id};
 use super::path_link::PathReceivers;
 use super::peer::{Offers, Peer};
 use crate::bgp::{BgpSettings, SessionEnd};
+use crate::ports::publish;
 use crate::vocabulary::RouterState;
 
 /// How often the thread polls its sockets, and how often it looks for settings while it has no neighbour.
@@ -120,11 +121,11 @@ impl RouteAnnouncer {
     fn report(&self, offers: &Offers, now_ms: u64) {
         let carried: BTreeSet<IpNet> = self.peers.iter().flat_map(Peer::announced).collect();
         let sessions = self.peers.iter().map(|peer| peer.report(offers, &carried, now_ms)).collect();
-        self.ports.sessions.send_if_modified(|known| std::mem::replace(known, sessions) != *known);
+        publish(&self.ports.sessions, sessions);
         let links = RouterLinks {
             unnumbered: self.peers.iter().filter_map(Peer::unnumbered_link).collect(),
             probed: self.peers.iter().filter_map(Peer::probed_link).collect(),
         };
-        self.ports.links.send_if_modified(|known| std::mem::replace(known, links) != *known);
+        publish(&self.ports.links, links);
     }
 }

@@ -33,6 +33,11 @@ impl RouteState {
         !self.settings.borrow().neighbours.is_empty()
     }
 
+    /// The addresses that the sessions carry. One that several carry is repeated.
+    pub fn announced<T: FromIterator<IpAddr>>(&self) -> T {
+        self.sessions.borrow().iter().flat_map(|it| it.session.announced.iter().copied()).collect()
+    }
+
     /// Calls the announcer with the present time on its clock.
     pub fn with<T>(&self, call: impl FnOnce(&mut Announcer, u64) -> T) -> T {
         let mut announcer = self.announcer.lock().unwrap_or_else(PoisonError::into_inner);
