@@ -17,7 +17,7 @@ mod log;
 mod reload;
 mod service;
 mod service_manager;
-mod setting_unions;
+
 mod settings;
 mod sharing;
 mod signing;
@@ -43,7 +43,7 @@ use self::keys::{NodeKeys, load_keys};
 use self::log::LogLevel;
 use self::reload::Reload;
 use self::service::ServicePart;
-use self::setting_unions::SettingUnions;
+
 use self::settings::{SettingsFollower, SettingsInUse, ValuesToUse};
 use self::sharing::CacheSharing;
 use self::supervisor::{Signals, Supervisor};
@@ -308,11 +308,7 @@ impl Daemon {
         let follower = SettingsFollower {
             published: ports.published.clone(),
             zones: zones.clone(),
-            unions: SettingUnions {
-                commands: ports.commands.clone(),
-                views: ports.views.clone(),
-                sealer: admin.sealer.clone(),
-            },
+
             in_use: self.settings.clone(),
             used: self.cluster.clone(),
             to_use: to_use_in,

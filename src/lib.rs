@@ -16,7 +16,7 @@
 
 pub use grapevine_core::{
     answer, bgp, cluster_state, codec, devices, master, membership, named_conf, node, queries, rendezvous, replica,
-    service_address, signing, update, vocabulary, working_copy, zone,
+    service_address, signing, tables, update, vocabulary, working_copy, zone,
 };
 pub use grapevine_shell::{
     account, address_holder, admin, admission, audit, blocklists, certificate, device_watch, exchange, files, gossip,

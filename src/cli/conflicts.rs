@@ -8,11 +8,12 @@ use super::output::{print, print_json};
 use super::zone_blame::origin_of;
 use super::zone_log::{by, moment};
 use crate::admin::{
-    ConflictsReport, ContestedReport, IncarnationReport, ShadowedReport, StatedValue, ZoneConflictsReport, requests,
+    ConfigurationConflict, ConflictsReport, ContestedReport, IncarnationReport, ShadowedReport, StatedValue,
+    ZoneConflictsReport, requests,
 };
 use crate::vocabulary::By;
 
-/// Lists records and incarnations of zones that are kept but not served, and how to resolve each conflict
+/// Lists conflicts from concurrent changes of zones and of the configuration, and how to resolve each
 #[derive(clap::Args, Debug)]
 pub(super) struct ConflictsArgs {
     #[command(flatten)]
@@ -32,10 +33,13 @@ pub(super) fn run(args: &ConflictsArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn render(report: &ConflictsReport) -> String {
-    if report.zones.is_empty() {
+    if report.zones.is_empty() && report.configuration.is_empty() {
         return "no conflicts\n".to_owned();
     }
-    let mut text = String::new();
+    let line = |ConfigurationConflict { kind, name, why }: &ConfigurationConflict| {
+        format!("{kind} {}: {why}\n", name.as_deref().unwrap_or("(name hidden)"))
+    };
+    let mut text: String = report.configuration.iter().map(line).collect();
     for zone in &report.zones {
         write_zone(zone, &mut text).expect("writing to a string does not fail");
     }
@@ -160,7 +164,7 @@ mod tests {
             served: Some(report("aa", None)),
             others: vec![report("bb", Some("drop bb".to_owned()))],
         };
-        let text = render(&ConflictsReport { zones: vec![zone] });
+        let text = render(&ConflictsReport { zones: vec![zone], configuration: Vec::new() });
         for line in [
             "a.: not served: w.a. 60 IN A 192.0.2.1",
             "  served instead: w.a. 60 IN CNAME b.a.",
@@ -174,6 +178,6 @@ mod tests {
         ] {
             assert!(text.lines().any(|found| found == line), "{line} is not in\n{text}");
         }
-        assert_eq!(render(&ConflictsReport { zones: Vec::new() }), "no conflicts\n");
+        assert_eq!(render(&ConflictsReport { zones: Vec::new(), configuration: Vec::new() }), "no conflicts\n");
     }
 }

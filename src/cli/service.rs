@@ -14,8 +14,8 @@ use super::output::{print, print_json};
 use super::shared_settings::change_as;
 use super::table::{Alignment, TextTable};
 use crate::admin::{ChangeSetting, ControlClient, NodeSession, ServiceAddress, absences, requests};
-use crate::cluster_state::elements;
 use crate::service_address::{ServicePlan, SiteLimit};
+use crate::tables::strings;
 
 /// The setting with the addresses.
 const SETTING: &str = "dns.service";
@@ -136,7 +136,7 @@ fn add(AddArgs { addresses: args, site, all_sites }: &AddArgs) -> Result<Exit, C
 fn plan_of(client: &ControlClient) -> Result<ServicePlan, CommandFailure> {
     let settings = ask(client.send(requests::SETTINGS))?.settings;
     let value = |key| settings.iter().find(|setting| setting.key == key).and_then(|setting| setting.value.as_deref());
-    let list = |key| elements(value(key)).into_iter().flatten().filter_map(|it| it.as_str().map(str::to_owned));
+    let list = |key| strings(value(key));
     Ok(ServicePlan {
         addresses: addresses(value(SETTING)),
         limits: list(SITES).filter_map(|text| SiteLimit::parse(&text)).collect(),
@@ -149,7 +149,7 @@ fn texts(values: &[impl ToString]) -> Vec<String> {
 }
 
 fn addresses(value: Option<&str>) -> Vec<IpAddr> {
-    elements(value).into_iter().flatten().filter_map(|text| text.as_str()?.parse().ok()).collect()
+    strings(value).filter_map(|text| text.parse().ok()).collect()
 }
 
 fn edit(client: &ControlClient, args: &AddressArgs, request: &ChangeSetting) -> Result<Exit, CommandFailure> {

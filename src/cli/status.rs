@@ -120,6 +120,14 @@ fn attention(status: &Status, now_ms: u64, all: bool) -> String {
     for setting in &overview.settings[..settings_shown] {
         text.push_str(&wrap(setting, "  "));
     }
+    if !overview.upgrade_waits_for.is_empty() {
+        let members = overview.upgrade_waits_for.join(", ");
+        text.push_str(&format!("\nthe upgrade of the configuration waits for {members};\n"));
+        text.push_str(&wrap(
+            "until they are upgraded or forgotten, the limits and merge rules of the earlier release apply",
+            "  ",
+        ));
+    }
     let hidden = overview.notices.len().saturating_sub(shown) + files.len() - files_shown + overview.remarks.len()
         - remarks_shown
         + overview.settings.len()

@@ -11,6 +11,7 @@ use super::revocation::report_unconfirmed;
 use super::shared_settings::change_as;
 use super::zone_catalog;
 use crate::admin::{AddKeys, ChangeSetting, Confirmation, ControlClient, MirrorRequest, SharedKey, requests};
+use crate::tables::strings;
 use crate::zone::Name;
 
 /// The setting with the servers that are notified of changes.
@@ -148,10 +149,9 @@ fn own_addresses(client: &ControlClient) -> Result<Vec<SocketAddr>, CommandFailu
 fn remove(client: &ControlClient, name: &Name, confirm: &ConfirmArgs) -> Result<Confirmation, CommandFailure> {
     let settings = ask(client.send(requests::SETTINGS))?.settings;
     let value = settings.into_iter().find(|setting| setting.key == SECONDARIES).and_then(|setting| setting.value);
-    let elements = crate::cluster_state::elements(value.as_deref()).unwrap_or_default();
+
     let suffix = format!("#{name}");
-    let told: Vec<String> =
-        elements.iter().filter_map(|it| it.as_str()).filter(|it| it.ends_with(&suffix)).map(str::to_owned).collect();
+    let told: Vec<String> = strings(value.as_deref()).filter(|it| it.ends_with(&suffix)).collect();
     if !told.is_empty() {
         change_as(client, confirm, &ChangeSetting { remove: told, ..ChangeSetting::of(SECONDARIES) })?;
     }

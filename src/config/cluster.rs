@@ -1,6 +1,6 @@
 //! The settings that all nodes share. They count where neither the flags nor the file of a node have a value.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ipnet::IpNet;
 
@@ -144,7 +144,10 @@ fn shared(key: &str) -> Result<Setting, String> {
 
 /// The networks of `old` that are not in `new`.
 fn left_out<'n>(old: &'n [IpNet], new: &'n [IpNet]) -> impl Iterator<Item = &'n IpNet> {
-    old.iter().filter(|network| !new.iter().any(|other| other.contains(*network)))
+    let new: BTreeSet<IpNet> = new.iter().map(IpNet::trunc).collect();
+    old.iter().filter(move |network| {
+        !std::iter::successors(Some(network.trunc()), IpNet::supernet).any(|around| new.contains(&around))
+    })
 }
 
 /// The values as a configuration file.

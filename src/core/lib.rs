@@ -18,6 +18,7 @@ pub mod rendezvous;
 pub mod replica;
 pub mod service_address;
 pub mod signing;
+pub mod tables;
 pub mod update;
 pub mod vocabulary;
 pub mod working_copy;

@@ -68,8 +68,7 @@ pub(super) fn start(
     tasks.spawn_named("the aliases", aliases.run(tasks.stop()));
     let catalogs = Catalogs { zones: zones.clone(), views: views.clone(), commands: commands.clone() };
     tasks.spawn_named("catalogs", catalogs.run(tasks.stop()));
-    tasks
-        .spawn_named("the sealing of keys", keep_sealed(zones.clone(), sealer.clone(), commands.clone(), tasks.stop()));
+    tasks.spawn_named("the sealing of keys", keep_sealed(zones.clone(), commands.clone(), tasks.stop()));
 
     tasks.spawn_named("the sealing of URLs", admin::keep_urls_sealed(admin.clone(), tasks.stop()));
     tasks.spawn_named("the storing of logouts", admin::store_logouts(admin.clone(), tasks.stop()));

@@ -8,7 +8,6 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::setting_unions::SettingUnions;
 use super::supervisor::Ended;
 use crate::admin::SharedSettings;
 use crate::cluster_state::{Decisions, SettingLog};
@@ -16,7 +15,7 @@ use crate::config::{ClusterValues, Config, Overrides, RefusedValues, SETTINGS, S
 use crate::ports::Published;
 use crate::replica::catalog_name;
 use crate::resolver::any_answers;
-use crate::vocabulary::{CheckedValue, ClusterSetting, NodeSetting, ValueSource};
+use crate::vocabulary::{CheckedValue, NodeSetting, ValueSource};
 use crate::zone::ZoneSet;
 
 /// The setting that is tried before it replaces another value.
@@ -77,18 +76,14 @@ impl SettingsInUse {
 
     /// Waits until a node that has just joined uses the settings of its cluster.
     pub(super) async fn first(&self, decisions: &Decisions) {
-        let ((wanted, _), mut considered) = (self.wanted(decisions.settings()), self.considered.subscribe());
+        let (wanted, mut considered) = (self.wanted(decisions.settings()), self.considered.subscribe());
         let _ = timeout(FIRST_TIME, considered.wait_for(|values| *values == wanted)).await;
     }
 
-    /// The cluster's values, and the changes that are still to be written to unite them.
-    fn wanted(&self, log: &SettingLog) -> (ClusterValues, Vec<ClusterSetting>) {
-        let mut unions = log.unions();
-        // Two routes for one domain, for example, exclude each other. Then the later change counts alone.
-        unions.retain(|change| self.check(&change.key, change.value.as_ref().map(std::slice::from_ref), None).is_ok());
-        let mut values = log.values();
-        values.extend(unions.iter().filter_map(|change| Some((change.key.clone(), change.value.clone()?))));
-        (values, unions)
+    /// The cluster's values.
+    fn wanted(&self, log: SettingLog<'_>) -> ClusterValues {
+        let usable = |key| log.usable_value(key, |value| self.check(key, Some(&[value.to_owned()]), None).is_ok());
+        log.keys().filter_map(|key| Some((key.to_owned(), usable(key)?))).collect()
     }
 }
 
@@ -146,7 +141,7 @@ fn describe(config: &Config, used: &ValuesToUse, refused: &RefusedValues) -> Vec
 pub(super) struct SettingsFollower {
     pub(super) published: watch::Receiver<Arc<ZoneSet>>,
     pub(super) zones: Arc<Published>,
-    pub(super) unions: SettingUnions,
+
     pub(super) in_use: Arc<SettingsInUse>,
     pub(super) used: ValuesToUse,
     pub(super) to_use: mpsc::Sender<ValuesToUse>,
@@ -157,15 +152,15 @@ impl SettingsFollower {
         const NAME: &str = "the cluster's settings";
         // A node that joins takes over what the others use.
         let mut has_joined = self.published.borrow().get(&catalog_name()).is_some();
-        let (mut try_again, mut unite_again) = (Instant::now(), Instant::now());
-        let (mut wanted, mut unions, mut read) = (self.used.wanted.clone(), Vec::new(), None::<Arc<Decisions>>);
+        let mut try_again = Instant::now();
+        let (mut wanted, mut read) = (self.used.wanted.clone(), None::<Arc<Decisions>>);
         loop {
             let zones = self.published.borrow_and_update().clone();
             let newest = Arc::clone(self.zones.load().state().decisions());
             // Most changes concern other zones.
             let is_new = !read.as_ref().is_some_and(|read| Arc::ptr_eq(read, &newest));
             if is_new {
-                (wanted, unions) = self.in_use.wanted(newest.settings());
+                wanted = self.in_use.wanted(newest.settings());
             }
             let is_due = !self.used.failed.is_empty() && Instant::now() >= try_again;
             if wanted != self.used.wanted || is_due {
@@ -180,16 +175,11 @@ impl SettingsFollower {
             }
             has_joined |= zones.get(&catalog_name()).is_some();
             drop(zones);
-            if !unions.is_empty() && (is_new || Instant::now() >= unite_again) {
-                self.unions.write(newest.settings(), &unions, !is_new).await;
-                unite_again = Instant::now() + TRY_AGAIN;
-            }
             read = Some(newest);
-            let failed = (!self.used.failed.is_empty()).then_some(try_again);
-            let next = failed.into_iter().chain((!unions.is_empty()).then_some(unite_again)).min();
+
             tokio::select! {
                 () = stop.cancelled() => return Ok(NAME),
-                () = sleep_until(next.unwrap_or(try_again)), if next.is_some() => {}
+                () = sleep_until(try_again), if !self.used.failed.is_empty() => {}
                 changed = self.published.changed() => if changed.is_err() {
                     // The driver has ended, and says why.
                     stop.cancelled().await;

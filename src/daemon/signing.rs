@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use crate::ports::Published;
 use crate::replica::signing_plans;
 use crate::signing::{PlanSource, SigningDesk};
+use crate::tables::SigningKeys;
 use crate::update::KeySealer;
 
 /// How soon to look for new signatures that can be made, and the pause after some of them. So this takes a quarter of a core.
@@ -29,7 +30,7 @@ pub(super) fn served(zones: &Published, desk: Arc<SigningDesk>) -> Arc<Published
         let decisions = snapshot.state().decisions();
         let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
         if !known.as_ref().is_some_and(|known| Arc::ptr_eq(known, decisions)) {
-            let texts: Vec<String> = decisions.plans().iter().filter_map(|(plan, _)| plan.clone()).collect();
+            let texts: Vec<String> = decisions.tables().all::<SigningKeys>().map(|keys| keys.plan.clone()).collect();
             desk.set_plans(desk.read(&texts).into_iter().flatten().collect());
             *known = Some(Arc::clone(decisions));
         }

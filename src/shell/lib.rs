@@ -6,7 +6,7 @@ extern crate self as grapevine;
 
 pub use grapevine_core::{
     answer, bgp, cluster_state, codec, devices, master, membership, named_conf, node, queries, rendezvous, replica,
-    service_address, signing, update, vocabulary, working_copy, zone,
+    service_address, signing, tables, update, vocabulary, working_copy, zone,
 };
 
 pub mod account;

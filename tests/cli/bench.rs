@@ -162,6 +162,7 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
             Inquiry::Resolve(_) | Inquiry::ResolveWith { .. } => Reply::Resolved(None),
             Inquiry::TryAddresses(_) => Reply::AddressesTried(Ok(())),
             Inquiry::Change(_) => Reply::Change(None),
+            Inquiry::WholeChange(_) => Reply::WholeChange(None),
             Inquiry::TestUpstreams => Reply::UpstreamsTested(false),
             Inquiry::Flush(_) => Reply::Flushed(0),
             Inquiry::Mirrors => Reply::Mirrors(Vec::new()),
@@ -354,6 +355,7 @@ pub(crate) fn node_view(zones: Vec<ZoneView>) -> Arc<View> {
     let member = |index: u16| MemberView {
         this_node: index == 1,
         in_sync: true,
+        protocol: 6,
         ..MemberView::new(format!("n{index}"), ([127, 0, 0, 1], 7300 + index).into(), MemberState::Alive, 1_000)
     };
     Arc::new(View {

@@ -1,9 +1,10 @@
 //! Settings of the cluster, set on any node at any time.
 
-use grapevine::cluster_state::{EntryChange, SettingLog};
+use std::collections::BTreeMap;
+
+use grapevine::cluster_state::{ClusterSnapshot, EntryChange};
 use grapevine::node::{Command, Decide};
-use grapevine::replica::{SettingKind, settings};
-use grapevine::update::KeySealer;
+
 use grapevine::vocabulary::ClusterSetting;
 use rand::RngExt;
 
@@ -18,28 +19,33 @@ impl Run {
         if !self.world.machines[index].is_up() {
             return;
         }
-        let log = self.setting_log(index);
+
         let key = KEYS[self.world.rng.random_range(0..KEYS.len())];
-        let before = log.last(key).and_then(|change| change.value.clone());
+        let before = self.settings(index).remove(key);
         let (ticket, source) = self.ticket();
         let wall_ms = self.world.machines[index].clock(self.world.now).wall_ms;
         let change = ClusterSetting {
             key: key.to_owned(),
             value: self.world.rng.random_bool(0.8).then(|| ticket.0.to_string()),
             before,
-            changed_ms: log.next_ms(wall_ms),
+            changed_ms: wall_ms,
             who: "somebody".to_owned(),
             node: index.to_string(),
             unites: true,
         };
         self.world.report.count("settings of the cluster changed");
-        let decide = Decide { change: EntryChange::Set { change, seals: false }.into(), wait: None, source };
+        let decide =
+            Decide { change: EntryChange::Set { change, base: None, seals: false }.into(), wait: None, source };
         self.world.command(index, ticket, Command::Decide(decide));
     }
 
-    /// The changes of the settings that a machine knows.
-    pub(crate) fn setting_log(&self, index: usize) -> SettingLog {
-        let texts = settings(&self.world.machines[index].served, SettingKind::Setting);
-        SettingLog::read(texts, &KeySealer::new(Vec::new()))
+    /// The settings that a machine serves.
+    pub(crate) fn settings(&self, index: usize) -> BTreeMap<String, String> {
+        ClusterSnapshot::default()
+            .next(self.world.machines[index].served.clone())
+            .state()
+            .decisions()
+            .settings()
+            .values()
     }
 }

@@ -127,7 +127,7 @@ impl Run {
         let mut parts: Vec<Part> =
             served.iter().filter(|zone| !zone.is_hidden()).map(|zone| edit(zone.origin())).collect();
         let rule = format!("10.0.0.{} transfer all", ticket.0 % 256).parse().expect("a rule");
-        parts.push(Part::Decide(EntryChange::AddRule(rule).into()));
+        parts.push(Part::Decide(EntryChange::add_rule(&rule).into()));
         self.world.report.count("changes of several zones as one");
         self.world.command(index, ticket, Command::Together(Together { parts, dry_run: false, source }));
     }

@@ -5,15 +5,14 @@
 //! made, so they are based on everything that was decided before.
 //!
 //! It stands in two places. What is blocked for whom is in the policy zone `rpz` and in the zones of groups and lists, and everything
-//! else is in the catalog:
+//! else is in the [tables](crate::tables):
 //!
 //! ```text
-//! decisions      what the catalog says: settings, keys, rules, tokens, followed zones, plans for signed zones
-//! entry_change   the changes of that
-//! entry_delta    their net effect, and its inverse for an undo
+//! decisions      the tables, with the index of keys and rules
+//! entry_change   the commands that change them
 //! revocations    revoked credentials that the stored catalog still has
-//! users          the merge of concurrent changes of a user
-//! settings       the log of the settings, and what follows if people change one at the same time
+//! settings       the values of the settings, their log and their conflicts
+//! member_zones   the secondary zones that consumed catalog zones list
 //! records        the names of the records, and their texts
 //! blocking       the lists, the groups and the pauses, from these records
 //! expressions    rules with regular expressions, as people and lists write them and as records
@@ -36,9 +35,10 @@ mod client_rules;
 mod compiled;
 mod decisions;
 mod entry_change;
-mod entry_delta;
+
 mod expressions;
 mod listed_names;
+mod member_zones;
 mod record_draft;
 mod records;
 mod revocations;
@@ -47,7 +47,7 @@ mod snapshot;
 mod state;
 mod subject;
 mod timed_rules;
-mod users;
+
 mod zone_rules;
 
 pub use blocking::{Blocking, BlockingReader, Blocklist, ClientGroup, IgnoredRecord, ListPurpose, NamedDevice};
@@ -57,14 +57,17 @@ pub use change_lists::{checked_source, file_of, zone_of_removed};
 pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
 pub use decisions::Decisions;
 pub use entry_change::{EntryChange, EntryDraft};
-pub use entry_delta::{EntryDelta, entries_in};
+
 pub use expressions::{
     MAX_EXPRESSION, MAX_EXPRESSIONS, check_expression, expression_of, expression_owner, expression_strings,
     read_expressions,
 };
 pub use listed_names::{ListedName, listed_names};
+pub use member_zones::{
+    CatalogUpdate, abandoned_zones, all_mirrored_zones, contested_zones, is_catalog, lists, mirrored_catalog_of,
+};
 pub use records::{PolicyRecord, is_generated, new_policy_zone, txt};
-pub use settings::{RivalSettings, SettingLog, elements, sealed_setting};
+pub use settings::{RivalSettings, SettingLog};
 pub use snapshot::ClusterSnapshot;
 pub use state::ClusterState;
 pub use subject::Subject;

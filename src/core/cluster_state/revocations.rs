@@ -4,68 +4,34 @@
 //! [`Revocations`] in memory, until its stored catalog has them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use crate::replica::{SettingKind, entry_author, settings};
-use crate::update::KeySealer;
-use crate::vocabulary::{CredentialId, EndedSessions, Revocations};
-use crate::zone::ZoneSet;
+use crate::tables::{Logout, Tables};
+use crate::vocabulary::{EndedSessions, Revocations};
+use crate::zone::Zone;
 
-/// The entries that grant access.
-pub(super) const CREDENTIALS: [SettingKind; 4] =
-    [SettingKind::Token, SettingKind::Person, SettingKind::Tsig, SettingKind::Access];
-
-/// The most ended sessions that are stored one by one. They are in one RRset.
+/// The most ended sessions that are stored one by one.
 const MAX_ENDED: usize = 500;
 
-/// The id of an entry. It includes the time of its creation, so an undo or a new entry with the same text is not revoked.
-pub(super) fn credential_id(zones: &ZoneSet, sealer: &KeySealer, kind: SettingKind, entry: &str) -> CredentialId {
-    let made_ms = entry_author(zones, kind, entry).map_or(0, |author| author.made_ms);
-    // A key keeps its id when it is sealed with a new cluster key.
-    let opened = (kind == SettingKind::Tsig).then(|| sealer.open_text(entry)).flatten();
-    let material = format!("{kind:?} {made_ms} {}", opened.as_deref().unwrap_or(entry));
-    let hash = blake3::derive_key("grapevine 2026 id of a credential", material.as_bytes());
-    CredentialId(*hash.first_chunk().expect("32 bytes have 16"))
-}
-
-fn credential_ids(zones: &ZoneSet, sealer: &KeySealer) -> BTreeSet<CredentialId> {
-    let entries =
-        CREDENTIALS.iter().flat_map(|&kind| settings(zones, kind).into_iter().map(move |entry| (kind, entry)));
-    entries.map(|(kind, entry)| credential_id(zones, sealer, kind, &entry)).collect()
-}
-
-fn ended_sessions(zones: &ZoneSet) -> BTreeSet<EndedSessions> {
-    settings(zones, SettingKind::Logout).iter().filter_map(|text| EndedSessions::read(text)).collect()
-}
-
 impl Revocations {
-    /// The revocations from one version of the catalog to a later one.
-    pub fn between(before: &ZoneSet, after: &ZoneSet, sealer: &KeySealer) -> Revocations {
-        let [old, new] = [before, after].map(|zones| credential_ids(zones, sealer));
-        Revocations { credentials: &old - &new, sessions: &ended_sessions(after) - &ended_sessions(before) }
+    /// The revocations in a later version of the catalog.
+    pub fn until(before: &Tables, catalog: &Arc<Zone>) -> Revocations {
+        let mut after = before.clone();
+        let changed = after.advance(Some(catalog));
+        let logouts = changed.iter().filter(|id| id.schema().is::<Logout>() && before.get::<Logout>(&id.key).is_none());
+        let sessions = logouts.filter_map(|id| Some(after.get::<Logout>(&id.key)?.sessions.clone())).collect();
+        Revocations { credentials: before.revoked_in(&after, &changed), sessions }
     }
 
-    /// The revocation of these entries of the catalog.
-    pub(super) fn of_entries(
-        zones: &ZoneSet,
-        sealer: &KeySealer,
-        kind: SettingKind,
-        entries: &[String],
-    ) -> Revocations {
-        let credentials = entries.iter().map(|entry| credential_id(zones, sealer, kind, entry)).collect();
-        Revocations { credentials, ..Revocations::default() }
-    }
-
-    /// The part of them that this version of the catalog does not have yet.
-    pub fn pending(&self, zones: &ZoneSet, sealer: &KeySealer) -> Revocations {
-        if self.is_empty() {
-            return Revocations::default();
-        }
-        let stored = ended_sessions(zones);
+    /// The part of them that these tables do not have yet.
+    pub fn pending(&self, tables: &Tables) -> Revocations {
         let is_stored = |ended: &EndedSessions| {
-            stored.iter().any(|known| known.covers(&ended.user, ended.first_ms) && ended.last_ms <= known.last_ms)
+            let covers =
+                |known: &EndedSessions| known.covers(&ended.user, ended.first_ms) && ended.last_ms <= known.last_ms;
+            tables.with_prefix::<Logout>(&format!("{} ", ended.user)).iter().any(|row| covers(&row.sessions))
         };
         Revocations {
-            credentials: &self.credentials & &credential_ids(zones, sealer),
+            credentials: self.credentials.iter().copied().filter(|id| tables.has_credential(id)).collect(),
             sessions: self.sessions.iter().filter(|ended| !is_stored(ended)).cloned().collect(),
         }
     }

@@ -41,13 +41,13 @@ impl ClusterSnapshot {
     /// The same snapshot without these credentials and sessions. `None` if it refuses all of them already. Later snapshots
     /// refuse them too.
     pub fn revoking(&self, revocations: &Revocations) -> Option<ClusterSnapshot> {
-        let state = Arc::new(self.state.revoking(&self.zones, revocations)?);
+        let state = Arc::new(self.state.revoking(revocations)?);
         Some(ClusterSnapshot { zones: Arc::clone(&self.zones), state })
     }
 
     /// The revocations in a later version of the catalog.
-    pub fn revoked_in(&self, catalog: Arc<Zone>) -> Revocations {
-        Revocations::between(&self.zones, &ZoneSet::new([catalog]), self.state.sealer())
+    pub fn revoked_in(&self, catalog: &Arc<Zone>) -> Revocations {
+        Revocations::until(self.state.tables(), catalog)
     }
 
     /// The same decisions with other views of the same zones.

@@ -9,6 +9,7 @@ use super::decisions::Decisions;
 use super::records::{is_generated, policy_zone};
 use super::zone_rules::ZoneRules;
 use crate::replica::{catalog_name, following_zones};
+use crate::tables::Tables;
 use crate::update::KeySealer;
 use crate::vocabulary::{GroupMember, HardwareAddress, POLICY_ZONE, Revocations};
 use crate::zone::{Name, NameMap, Zone, ZoneSet};
@@ -19,12 +20,10 @@ pub struct ClusterState {
     /// Opens what is sealed in the catalog.
     sealer: Arc<KeySealer>,
     decisions: Arc<Decisions>,
-    /// The version of the catalog that was looked at last, and how often the cluster's key had changed.
+    /// The version of the catalog that was read last, and the generation of the cluster key.
     looked_at: (Option<[u8; 8]>, u64),
-    /// What the catalog says about the decisions, see [`Decisions::fingerprint`].
-    fingerprint: [u8; 32],
-    /// Revocations that the stored catalog does not have yet.
-    revoked: Revocations,
+    /// The same as `decisions`, from that version. `decisions` is replaced only if its content changes.
+    latest: Arc<Decisions>,
     expired: Vec<Name>,
     reader: BlockingReader,
     blocking: Arc<Blocking>,
@@ -52,12 +51,12 @@ impl ClusterState {
 
     /// The same, if this node can open what such a key has sealed.
     pub(super) fn sealed_by(sealer: Arc<KeySealer>) -> ClusterState {
+        let decisions = Arc::new(Decisions::new(Arc::clone(&sealer)));
         ClusterState {
             sealer,
-            decisions: Arc::default(),
+            latest: Arc::clone(&decisions),
+            decisions,
             looked_at: (None, 0),
-            fingerprint: [0; 32],
-            revoked: Revocations::default(),
             expired: Vec::new(),
             reader: BlockingReader::default(),
             blocking: Arc::default(),
@@ -96,12 +95,14 @@ impl ClusterState {
         if is_same && !has_new_rules && is_same_catalog {
             return Arc::clone(self);
         }
-        let fingerprint = if is_same_catalog { self.fingerprint } else { Decisions::fingerprint(zones) };
-        let revoked = if is_same_catalog { self.revoked.clone() } else { self.revoked.pending(zones, &self.sealer) };
-        let has_new_decisions =
-            fingerprint != self.fingerprint || looked_at.1 != self.looked_at.1 || revoked != self.revoked;
-        let read = || Arc::new(Decisions::read(zones, &self.sealer, &revoked));
-        let decisions = if has_new_decisions { read() } else { Arc::clone(&self.decisions) };
+        let (mut latest, mut decisions) = (Arc::clone(&self.latest), Arc::clone(&self.decisions));
+        if !is_same_catalog {
+            let (next, differs) = self.latest.after(zones);
+            latest = Arc::new(next);
+            if differs {
+                decisions = Arc::clone(&latest);
+            }
+        }
         let expired = if is_same_catalog { self.expired.clone() } else { expired_zones(&decisions, zones) };
         let new = || Arc::new(ClientRules::new(&blocking, &rules));
         let clients = if has_new_rules { new() } else { Arc::clone(&self.clients) };
@@ -111,8 +112,7 @@ impl ClusterState {
             sealer,
             decisions,
             looked_at,
-            fingerprint,
-            revoked,
+            latest,
             expired,
             reader,
             blocking,
@@ -122,23 +122,20 @@ impl ClusterState {
         })
     }
 
-    /// The same state with further revocations. `None` if it has all of them. `zones` are those that it was read from.
-    pub(super) fn revoking(&self, zones: &ZoneSet, revocations: &Revocations) -> Option<ClusterState> {
-        let mut revoked = self.revoked.clone();
-        revoked.extend(revocations.pending(zones, &self.sealer));
-        (revoked != self.revoked).then(|| {
-            let decisions = Arc::new(Decisions::read(zones, &self.sealer, &revoked));
-            ClusterState { decisions, revoked, ..self.clone() }
-        })
+    /// The same state with further revocations. `None` if it has all of them.
+    pub(super) fn revoking(&self, revocations: &Revocations) -> Option<ClusterState> {
+        let decisions = Arc::new(self.latest.revoking(revocations)?);
+        Some(ClusterState { latest: Arc::clone(&decisions), decisions, ..self.clone() })
     }
 
     /// The revocations that apply although they are not stored.
     pub fn revoked(&self) -> &Revocations {
-        &self.revoked
+        self.latest.revoked()
     }
 
-    pub(super) fn sealer(&self) -> &KeySealer {
-        &self.sealer
+    /// The cluster's configuration.
+    pub fn tables(&self) -> &Tables {
+        self.latest.tables()
     }
 
     /// The settings, keys, rules and tokens, and the plans by which zones are signed.

@@ -168,6 +168,8 @@ pub enum Part {
     Declare(Declare),
     /// Creates a zone.
     Create(Box<Zone>),
+    /// Undoes the last deletion of a zone. Edits that were concurrent with the deletion follow.
+    Restore(Box<Zone>),
     /// Deletes a zone on every node.
     Delete(Name),
     /// Changes something that the cluster has decided.
@@ -180,7 +182,7 @@ impl Part {
         match self {
             Part::Records { zone, .. } | Part::Delete(zone) => zone.clone(),
             Part::Declare(declare) => declare.content.origin().clone(),
-            Part::Create(content) => content.origin().clone(),
+            Part::Create(content) | Part::Restore(content) => content.origin().clone(),
             Part::Decide(change) => change.zone(),
         }
     }

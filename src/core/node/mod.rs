@@ -14,6 +14,7 @@ mod alarms;
 mod authorship;
 mod bootstrap;
 mod command;
+mod deletions;
 mod durability;
 mod edits;
 mod event;
@@ -35,6 +36,7 @@ mod state;
 mod sync;
 #[cfg(test)]
 pub(crate) mod tests;
+mod upgrade;
 mod version_search;
 mod versions;
 mod view;

@@ -14,6 +14,7 @@ use super::outbox::Timer;
 use super::shared_membership::deliver;
 use super::state::NodeState;
 use super::sync::Synchronisation;
+use super::upgrade::TableUpkeep;
 use super::versions::Versions;
 use super::wire::{self, Datagram, Extension, Request, Response};
 use super::{
@@ -31,6 +32,7 @@ pub const WAITING_BYTES: usize = 32 << 20;
 pub struct Node {
     pub(super) state: NodeState,
     edits: Edits,
+    upkeep: TableUpkeep,
     pub(super) sync: Synchronisation,
     versions: Versions,
     inquiries: Inquiries,
@@ -59,6 +61,7 @@ impl Node {
         Node {
             state,
             edits,
+            upkeep: TableUpkeep::default(),
             sync: Synchronisation::new(now.mono),
             versions: Versions::default(),
             inquiries: Inquiries::default(),
@@ -181,7 +184,12 @@ impl Node {
     fn on_timer(&mut self, timer: Timer) {
         let state = &mut self.state;
         match timer {
-            Timer::AntiEntropy => self.sync.on_anti_entropy_timer(state),
+            Timer::AntiEntropy => {
+                self.sync.on_anti_entropy_timer(state);
+                for command in self.upkeep.due(state) {
+                    self.edits.enqueue(state, None, command);
+                }
+            }
             Timer::Announce => self.sync.on_announce_timer(state),
             Timer::Census => self.sync.on_census_timer(state),
             Timer::RetryWrites => state.durability.retry(&mut state.out),
@@ -238,6 +246,9 @@ impl Node {
     /// Makes the edits that the replica needs from this node.
     fn make_wanted(&mut self) {
         if self.state.bootstrap.is_done() {
+            for command in self.state.save_missed_edits() {
+                self.edits.enqueue(&mut self.state, None, command);
+            }
             for wanted in self.state.replica.take_wanted() {
                 self.edits.make_wanted(&mut self.state, wanted);
             }

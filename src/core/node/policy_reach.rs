@@ -54,7 +54,9 @@ impl PolicyReach {
     fn add_part(&mut self, part: &Part) {
         match part {
             Part::Records { changes, .. } => self.add_changes(changes),
-            Part::Declare(Declare { content, .. }) | Part::Create(content) => self.add_zone(content),
+            Part::Declare(Declare { content, .. }) | Part::Create(content) | Part::Restore(content) => {
+                self.add_zone(content)
+            }
             Part::Decide(change) => self.add_decision(change),
             Part::Delete(_) => {}
         }

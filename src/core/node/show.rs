@@ -3,7 +3,8 @@
 use super::node::Node;
 use super::{MemberView, View, ZoneView};
 use crate::membership::{Identity, Member};
-use crate::replica::{SettingKind, ZoneReplica, ZoneState, settings_of};
+use crate::replica::{ZoneReplica, ZoneState};
+use crate::tables::CatalogZone;
 use crate::vocabulary::{MemberState, Now};
 use crate::zone::{Name, Zone};
 
@@ -87,7 +88,12 @@ impl Node {
     fn drift(&self, origin: &Name, state: &ZoneState) -> usize {
         let replica = &self.state.replica;
         let drift = replica.drift(state);
-        if drift > 0 && settings_of(replica.served(), SettingKind::Catalog, origin).is_empty() { drift } else { 0 }
+        let is_generated = || {
+            let mut tables = self.state.tables.clone();
+            tables.advance(Some(replica.catalog_snapshot()));
+            tables.get::<CatalogZone>(&origin.to_string()).is_some()
+        };
+        if drift > 0 && !is_generated() { drift } else { 0 }
     }
 
     fn zones(&self, now: Now) -> Vec<ZoneView> {

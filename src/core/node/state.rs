@@ -17,6 +17,7 @@ use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::membership::{MemberEntry, MemberRecord, Membership, Output};
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write};
+use crate::tables::Tables;
 use crate::vocabulary::Now;
 use crate::zone::{Name, ZoneSet};
 
@@ -35,6 +36,8 @@ pub(super) struct NodeState {
     /// The members as of the last call into `swim`.
     pub(super) membership: MembersSnapshot,
     pub(super) replica: Replica,
+    /// The tables as of their last use. See [`NodeState::tables`].
+    pub(super) tables: Tables,
     pub(super) bootstrap: Bootstrap,
     pub(super) durability: Durability,
     pub(super) recent_roots: RecentRoots,
@@ -70,6 +73,7 @@ impl NodeState {
             bootstrap,
             durability: Durability::new(config.waiting_bytes),
             recent_roots: RecentRoots::default(),
+            tables: Tables::new(Arc::clone(&config.sealer)),
             config,
             facts,
             membership,

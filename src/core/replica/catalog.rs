@@ -5,12 +5,14 @@
 //! serial, and no old data returns. A zone created by a deployment has a `deployed.ext` property.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use super::state::ZoneState;
 use super::{ActorId, IncarnationId};
-use crate::vocabulary::MirroredZone;
+pub use crate::vocabulary::catalog_name;
 use crate::zone::{
-    Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Rrset, Soa, Zone, ZoneContent, ZoneSet, rdata,
+    Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent, ZoneSet,
+    is_wire_at_or_below, rdata,
 };
 
 /// The TTL of the catalog's records. Nobody resolves them, so it is 0 as RFC 9432 §3 recommends.
@@ -44,100 +46,46 @@ pub struct Stub {
     pub serial: u64,
 }
 
-/// A kind of settings that the whole cluster has. Each is a TXT record below `ext` (RFC 9432 §4.4), which no client
-/// can read: see [`Zone::is_internal`].
+/// A kind of facts that nodes observe and share. Each is a TXT record below `ext` (RFC 9432 §4.4), which no client can read:
+/// see [`Zone::is_internal`]. Configuration is in [`crate::tables`] instead.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum SettingKind {
-    /// TSIG keys, sealed.
-    Tsig,
-    /// Rules for updates and transfers.
-    Access,
-    /// Zones that follow a primary outside the cluster.
-    Mirror,
-    /// Those of them whose primaries do not answer, each with the time of the last answer.
+pub enum Observation {
+    /// Secondary zones whose primaries do not answer, each with the time of the last answer.
     Silent,
-    /// Those of them whose primaries have not answered for too long.
+    /// Secondary zones that have expired.
     Expired,
-    /// Zones in several followed catalogs, each with the catalog that had it first.
+    /// Zones in several consumed catalogs, each with the catalog that had it first.
     Member,
-    /// Catalogs of the cluster's zones for other name servers.
-    Catalog,
-    /// Tokens for the HTTP interface, hashed.
-    Token,
-    /// People who log in, with the hashes of their passwords.
-    Person,
-    /// Changes of the settings that all nodes share.
-    Setting,
-    /// The keys of signed zones, each with its time, sealed.
-    Signing,
-    /// What the parents of signed zones say about their keys, and since when.
+    /// The DS records that the parents of signed zones have, and since when.
     Parent,
-    /// The addresses that names have by their ALIAS records.
+    /// The addresses of the targets of ALIAS records.
     Alias,
-    /// Sessions that users have ended.
-    Logout,
-    /// Local files that an administrator has named as blocklists.
-    ListFile,
-    /// The last command that cannot be undone and changes no other entry, such as a key rotation. It thereby appears in the
-    /// history of every node.
-    Irreversible,
-    /// The latest changes of the scopes and passwords of users, for merging them separately.
-    UserField,
-    /// The accounts of removed users.
-    RemovedUser,
 }
 
-impl SettingKind {
-    /// Whether the records at this name are of the kind.
-    pub fn has(self, owner: &Name) -> bool {
-        self.owner() == *owner
-    }
-
-    /// The entries of the kind in a version of the catalog.
-    pub fn entries(self, catalog: &Zone) -> Option<Rrset<'_>> {
-        catalog.get(self.owner().as_wire())?.get(RecordType::TXT)
-    }
-
+impl Observation {
     pub(super) fn owner(self) -> Name {
         let label = match self {
-            SettingKind::Tsig => "tsig",
-            SettingKind::Access => "access",
-            SettingKind::Mirror => "mirror",
-            SettingKind::Silent => "silent",
-            SettingKind::Expired => "expired",
-            SettingKind::Member => "member",
-            SettingKind::Catalog => "catalog",
-            SettingKind::Token => "token",
-            SettingKind::Person => "person",
-            SettingKind::Setting => "setting",
-            SettingKind::Signing => "signing",
-            SettingKind::Parent => "parent",
-            SettingKind::Alias => "alias",
-            SettingKind::Logout => "logout",
-            SettingKind::ListFile => "list-file",
-            SettingKind::Irreversible => "irreversible",
-            SettingKind::UserField => "user-field",
-            SettingKind::RemovedUser => "removed-user",
+            Observation::Silent => "silent",
+            Observation::Expired => "expired",
+            Observation::Member => "member",
+            Observation::Parent => "parent",
+            Observation::Alias => "alias",
         };
         below("ext").child(label.as_bytes()).expect("constant names")
     }
 }
 
-/// The settings of one kind in the published zones, in a fixed order.
-pub fn settings(zones: &ZoneSet, kind: SettingKind) -> Vec<String> {
-    let texts = zones.get(&catalog_name()).and_then(|catalog| kind.entries(catalog));
+/// The observations of one kind in the published zones, in a fixed order.
+pub fn observations(zones: &ZoneSet, kind: Observation) -> Vec<String> {
+    let texts =
+        zones.get(&catalog_name()).and_then(|catalog| catalog.get(kind.owner().as_wire())?.get(RecordType::TXT));
     texts.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(rdata::joined_strings).collect()
 }
 
-/// The settings of one kind that concern this zone: they begin with its name.
-pub fn settings_of(zones: &ZoneSet, kind: SettingKind, origin: &Name) -> Vec<String> {
+/// Those that concern this zone: they begin with its name.
+pub fn observations_of(zones: &ZoneSet, kind: Observation, origin: &Name) -> Vec<String> {
     let concerns = |text: &String| text.split(' ').next().and_then(|name| name.parse().ok()).as_ref() == Some(origin);
-    settings(zones, kind).into_iter().filter(concerns).collect()
-}
-
-/// The zones that follow a primary outside the cluster.
-pub fn mirrored_zones(zones: &ZoneSet) -> Vec<MirroredZone> {
-    settings(zones, SettingKind::Mirror).iter().filter_map(|text| text.parse().ok()).collect()
+    observations(zones, kind).into_iter().filter(concerns).collect()
 }
 
 /// The zones whose content comes from a primary.
@@ -151,8 +99,8 @@ pub fn following_zones(zones: &ZoneSet) -> BTreeSet<Name> {
     catalog.iter().filter_map(|entry| follows(&entry)).collect()
 }
 
-/// The changes that remove and add settings of one kind.
-pub(super) fn change_settings(kind: SettingKind, remove: &[String], add: &[String]) -> Vec<Change> {
+/// The changes that remove and add observations of one kind.
+pub(super) fn change_observations(kind: Observation, remove: &[String], add: &[String]) -> Vec<Change> {
     let key = |text: &String| RecordKey { owner: kind.owner(), rtype: RecordType::TXT, rdata: txt(&[text]) };
     let removed = remove.iter().filter(|text| !add.contains(text)).map(|text| Change::Remove(key(text)));
     let added = add.iter().map(|text| {
@@ -173,11 +121,6 @@ pub struct Catalog {
     mirrored: BTreeSet<IncarnationId>,
     /// All stubs. If several nodes delete a zone or note its serial at the same time, each adds one.
     stubs: BTreeMap<Name, BTreeSet<Stub>>,
-}
-
-/// The catalog's name. It is under `.invalid` because it is not meant to be resolved (RFC 6761 §6.4).
-pub fn catalog_name() -> Name {
-    "catalog.grapevine.invalid.".parse().expect("a constant name")
 }
 
 /// The first state of every catalog. It is the same on all nodes.
@@ -203,7 +146,7 @@ impl Catalog {
     /// Reads the whole catalog.
     pub fn read(state: &ZoneState) -> Catalog {
         let mut catalog = Catalog::default();
-        for block in state.live_blocks() {
+        for block in state.live_blocks().filter(|block| Catalog::concerns_zones(block.owner())) {
             let owner = Name::from_valid_wire(block.owner());
             for (rtype, set) in state.live_in(block).iter() {
                 for record in &set.records {
@@ -262,7 +205,7 @@ impl Catalog {
     }
 
     /// The change that notes that a zone follows a primary outside the cluster.
-    pub(super) fn list_as_mirrored(member: &ListedZone) -> Change {
+    pub(crate) fn list_as_mirrored(member: &ListedZone) -> Change {
         let RecordKey { owner, rtype, rdata } = member.property(MIRRORED);
         Change::Add(Record { owner, rtype, ttl: TTL, rdata })
     }
@@ -327,6 +270,13 @@ impl Catalog {
     /// The zone that a record lists, if it lists one.
     pub(super) fn member(owner: &Name, rtype: RecordType, rdata: &Rdata) -> Option<ListedZone> {
         ListedZone::read(owner, rdata).filter(|_| rtype == RecordType::PTR)
+    }
+
+    /// Whether the records at this name, in wire form, are about a listed or a deleted zone.
+    pub(super) fn concerns_zones(owner: &[u8]) -> bool {
+        static ABOVE: LazyLock<[Name; 2]> =
+            LazyLock::new(|| [below("zones"), below("ext").child(b"deleted").expect("constant names")]);
+        ABOVE.iter().any(|above| is_wire_at_or_below(owner, above.as_wire()))
     }
 
     /// Whether the records at this name are about a deleted zone.

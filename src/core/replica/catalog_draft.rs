@@ -3,25 +3,31 @@
 
 use std::collections::BTreeSet;
 
-use super::catalog::change_settings;
-use super::entry_authors::change_authors;
+use super::catalog::change_observations;
 use super::notes::remove_notes;
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
 use super::{
-    ActorId, Catalog, EditMode, EditRequest, EditSource, ListedZone, Replica, SettingKind, StageError, Staged, Stub,
+    ActorId, Catalog, EditMode, EditRequest, EditSource, ListedZone, Observation, Replica, StageError, Staged, Stub,
 };
 use crate::zone::{Change, Name, Zone};
 
-/// Entries of one kind that go and come.
+/// Observations of one kind that are removed and added.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EntryEdit {
     /// The kind.
-    pub kind: SettingKind,
+    pub kind: Observation,
     /// The entries that go.
     pub remove: Vec<String>,
     /// The entries that are added.
     pub add: Vec<String>,
+}
+
+impl EntryEdit {
+    /// The changes of the catalog.
+    pub fn changes(&self) -> Vec<Change> {
+        change_observations(self.kind, &self.remove, &self.add)
+    }
 }
 
 /// Changes that become one edit of the catalog.
@@ -37,6 +43,11 @@ impl CatalogDraft {
     /// Whether there is nothing to change.
     pub fn is_empty(&self) -> bool {
         self.changes.is_empty()
+    }
+
+    /// Adds changes of rows or observations.
+    pub fn extend(&mut self, changes: Vec<Change>) {
+        self.changes.extend(changes);
     }
 
     /// Says in the history what the changes do.
@@ -90,14 +101,6 @@ impl Replica {
         draft.changes.extend(remove_notes(self.catalog_state(), origin));
         draft.note(format!("zone {origin} deleted"));
         Ok(())
-    }
-
-    /// Changes entries of the cluster.
-    pub fn draft_entries(&self, draft: &mut CatalogDraft, edits: &[EntryEdit], source: &EditSource, wall_ms: u64) {
-        for EntryEdit { kind, remove, add } in edits {
-            draft.changes.extend(change_settings(*kind, remove, add));
-            draft.changes.extend(change_authors(self.catalog_state(), *kind, (remove, add), source, wall_ms));
-        }
     }
 
     /// Stages the edit.
@@ -161,16 +164,14 @@ impl Replica {
         self.stage_draft(draft, source, actor, wall_ms)
     }
 
-    /// Stages a change of entries.
+    /// Stages changes of rows or observations.
     pub fn stage_entries(
         &mut self,
-        edits: &[EntryEdit],
+        changes: Vec<Change>,
         source: &EditSource,
         actor: ActorId,
         wall_ms: u64,
     ) -> Result<Staged, StageError> {
-        let mut draft = CatalogDraft::default();
-        self.draft_entries(&mut draft, edits, source, wall_ms);
-        self.stage_draft(draft, source, actor, wall_ms)
+        self.stage_draft(CatalogDraft { changes, ..CatalogDraft::default() }, source, actor, wall_ms)
     }
 }

@@ -4,21 +4,9 @@
 use std::sync::Arc;
 
 use super::catalog::{TTL, catalog_name};
-use super::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, SettingKind, Write};
-use crate::zone::{DeltaRecorder, Name, Record, RecordKey, Zone, ZoneDelta};
-
-/// What people decide. The nodes themselves note everything else in the catalog.
-const DECIDED: [SettingKind; 9] = [
-    SettingKind::Tsig,
-    SettingKind::Access,
-    SettingKind::Mirror,
-    SettingKind::Catalog,
-    SettingKind::Token,
-    SettingKind::Person,
-    SettingKind::RemovedUser,
-    SettingKind::Setting,
-    SettingKind::Irreversible,
-];
+use super::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, Write};
+use crate::tables::{is_logged, row_counts};
+use crate::zone::{DeltaRecorder, Record, RecordKey, Zone, ZoneDelta};
 
 impl Replica {
     /// Records the decisions in these edits of the catalog. `before` is the catalog without them. If there is no edit, a member has
@@ -49,9 +37,9 @@ impl Replica {
         if batch.source.origin == EditOrigin::System {
             return None;
         }
-        let owners = DECIDED.map(SettingKind::owner);
+
         let record = |RecordKey { owner, rtype, rdata }: &RecordKey| {
-            owners.contains(owner).then(|| Record {
+            is_logged(owner.as_wire()).then(|| Record {
                 owner: owner.clone(),
                 rtype: *rtype,
                 ttl: TTL,
@@ -67,15 +55,18 @@ impl Replica {
 
     fn received(&self, before: &Zone) -> Option<HistoryEntry> {
         let (now, mut recorder) = (self.catalog_snapshot(), DeltaRecorder::new(self.history_bytes));
-        let owners: [Name; DECIDED.len()] = DECIDED.map(SettingKind::owner);
-        owners.iter().for_each(|owner| recorder.node(before.get(owner.as_wire()), now.get(owner.as_wire())));
+        for (old, new) in before.differing(now) {
+            if old.or(new).is_some_and(|entry| is_logged(entry.owner())) {
+                recorder.node(old, new);
+            }
+        }
         self.entry(Cause::State, recorder.finish(before.soa(), now.soa())?)
     }
 
     /// The entry has no serials: between two of them, the catalog has changed in other ways.
     fn entry(&self, cause: Cause, delta: ZoneDelta) -> Option<HistoryEntry> {
-        let (removed, added) = (delta.removed.len() as u64, delta.added.len() as u64);
-        (removed + added > 0).then(|| HistoryEntry {
+        let [removed, added] = row_counts(&delta.removed, &delta.added);
+        (delta.removed.len() + delta.added.len() > 0).then(|| HistoryEntry {
             zone: catalog_name(),
             incarnation: Some(self.catalog_id()),
             before: None,

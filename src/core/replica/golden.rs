@@ -1,6 +1,6 @@
 //! The bytes of batches, states and histories, and the values by which nodes compare their zones.
 
-use super::catalog::change_settings;
+use super::catalog::change_observations;
 use super::notes::change_notes;
 use super::owner_state::{LiveRecord, OwnerState, RrsetState};
 use super::transfer::unpack;
@@ -226,28 +226,10 @@ fn the_golden_records_of_the_catalog() {
     add("a zone that follows a primary", &[Catalog::list_as_mirrored(&member)]);
     let last = Stub { generation: 3, serial: 2_026_010_100 };
     add("a deleted zone", &Catalog::default().delist(&member.origin, last));
-    let next = |kind: &SettingKind| match kind {
-        SettingKind::Tsig => Some(SettingKind::Access),
-        SettingKind::Access => Some(SettingKind::Mirror),
-        SettingKind::Mirror => Some(SettingKind::Silent),
-        SettingKind::Silent => Some(SettingKind::Expired),
-        SettingKind::Expired => Some(SettingKind::Member),
-        SettingKind::Member => Some(SettingKind::Catalog),
-        SettingKind::Catalog => Some(SettingKind::Token),
-        SettingKind::Token => Some(SettingKind::Person),
-        SettingKind::Person => Some(SettingKind::Setting),
-        SettingKind::Setting => Some(SettingKind::Signing),
-        SettingKind::Signing => Some(SettingKind::Parent),
-        SettingKind::Parent => Some(SettingKind::Alias),
-        SettingKind::Alias => Some(SettingKind::Logout),
-        SettingKind::Logout => Some(SettingKind::ListFile),
-        SettingKind::ListFile => Some(SettingKind::Irreversible),
-        SettingKind::Irreversible => Some(SettingKind::UserField),
-        SettingKind::UserField => Some(SettingKind::RemovedUser),
-        SettingKind::RemovedUser => None,
-    };
-    for kind in std::iter::successors(Some(SettingKind::Tsig), next) {
-        add(&format!("a setting, {kind:?}"), &change_settings(kind, &[], &["a text".to_owned()]));
+    for kind in
+        [Observation::Silent, Observation::Expired, Observation::Member, Observation::Parent, Observation::Alias]
+    {
+        add(&format!("a setting, {kind:?}"), &change_observations(kind, &[], &["a text".to_owned()]));
     }
     let note = |rrset| [ZoneNote { rrset, text: "a text".to_owned() }];
     add("a note about a zone", &change_notes(&member.origin, &[], &note(None)));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Catalog, Replica, Write};
-use crate::zone::{Change, Name, Record};
+use crate::zone::{Change, Name, Record, RecordKey};
 
 /// The most listed zones with which debug builds check a followed catalog against one that was read.
 const MAX_CHECKED: usize = 50;
@@ -15,7 +15,13 @@ impl Replica {
     pub(super) fn follow_catalog(&mut self) -> Vec<Write> {
         let before = self.served.clone();
         let now = self.catalog_snapshot().clone();
-        let changes = self.listed_from.diff(&now);
+        let mut changes = self.listed_from.diff(&now);
+        changes.retain(|change| match change {
+            Change::Add(Record { owner, .. }) | Change::Remove(RecordKey { owner, .. }) => {
+                Catalog::concerns_zones(owner.as_wire())
+            }
+            _ => true,
+        });
         let added = changes.iter().map(|change| if let Change::Add(record) = change { Some(record) } else { None });
         let added: Option<Vec<&Record>> = added.collect();
         let origins = added.and_then(|added| self.list_more(&added));
@@ -77,6 +83,8 @@ impl Replica {
             if self.staged.contains_key(&incarnation) {
                 self.overtaken.insert(incarnation);
             }
+            let edited = self.zones.get(&incarnation).filter(|zone| zone.state().version().total() > 1);
+            self.delisted.extend(edited.cloned());
             self.retired.extend(self.zones.remove(&incarnation).map(|zone| (incarnation, zone)));
             self.reprint(incarnation);
         }

@@ -12,7 +12,7 @@ mod digest;
 mod drift;
 mod edit;
 mod edit_error;
-mod entry_authors;
+
 mod format_3;
 mod found_version;
 #[cfg(test)]
@@ -24,7 +24,8 @@ mod inspect;
 mod listing;
 mod log;
 mod marks;
-mod member_zones;
+
+mod missed;
 mod notes;
 mod owner_cache;
 mod owner_state;
@@ -61,24 +62,21 @@ pub use batch::{Batch, ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT, M
 #[cfg(test)]
 pub(crate) use catalog::stub_owner;
 pub use catalog::{
-    Catalog, ListedZone, SettingKind, Stub, catalog_genesis, catalog_name, following_zones, is_deleted, mirrored_zones,
-    settings, settings_of,
+    Catalog, ListedZone, Observation, Stub, catalog_genesis, catalog_name, following_zones, is_deleted, observations,
+    observations_of,
 };
 pub use catalog_draft::{CatalogDraft, EntryEdit};
 pub use declare::{Declaration, Declared};
 pub use digest::Digest;
 pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
-pub use entry_authors::{EntryAuthor, entry_author};
+
 pub use format_3::Converted;
 pub use found_version::{FoundVersion, MissingVersion, VersionName, find_version};
 pub use history::{Authorship, Cause, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, HistoryWalk, Unreachable};
 pub use id::{ActorId, Dot, Hlc, IncarnationId, Stamp};
 pub use inspect::{ShadowRule, Shadowed, Standing};
 pub use marks::signing_plans;
-pub use member_zones::{
-    CatalogUpdate, abandoned_zones, all_mirrored_zones, contested_zones, is_catalog, lists, mirrored_catalog_of,
-};
 pub use notes::{ZoneNote, rrset_notes, zone_notes};
 pub use packed::{is_added_since, is_bound_to_declaration, is_declared};
 pub use persist::{Facts, FileNote, STORE_FORMAT, SavedZone, StoredState, Write, WriteSet};

@@ -33,6 +33,8 @@ pub struct Replica {
     pub(super) adopted: BTreeSet<IncarnationId>,
     /// Incarnations that are not listed any more. They are kept until their serials are safe.
     pub(super) retired: BTreeMap<IncarnationId, ZoneReplica>,
+    /// Edited incarnations that were retired since [`Replica::take_delisted`].
+    pub(super) delisted: Vec<ZoneReplica>,
     pub(super) served: Arc<ZoneSet>,
     /// The incarnation served under each name.
     pub(super) in_service: BTreeMap<Name, IncarnationId>,
@@ -183,6 +185,7 @@ impl Replica {
             zones,
             adopted: BTreeSet::new(),
             retired: BTreeMap::new(),
+            delisted: Vec::new(),
             served: Arc::default(),
             in_service,
             held_back: BTreeSet::new(),

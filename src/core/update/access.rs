@@ -1,9 +1,10 @@
 //! The keys and rules of the cluster, and the decision what a client may do.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
-use domain::tsig::{Algorithm, Key, KeyName};
+use domain::base::ToName;
+use domain::tsig::{Algorithm, Key, KeyStore};
+use rpds::RedBlackTreeMapSync as Map;
 
 use super::key::TsigKey;
 use super::limits::{NotCovered, RecordLimits, within};
@@ -11,29 +12,63 @@ use super::rule::{AccessRule, ClientAction, Requester};
 use super::signature::sign_request;
 use crate::zone::{Change, Name, Zone};
 
-/// The keys and the rules at one moment.
-#[derive(Debug, Default)]
+/// The keys and the rules at one moment. The maps are persistent, so a changed copy is cheap.
+#[derive(Clone, Debug, Default)]
 pub struct Access {
-    pub(super) keys: HashMap<(KeyName, Algorithm), Arc<Key>>,
-    rules: Vec<AccessRule>,
+    keys: Map<Name, Arc<Key>>,
+    /// By the key that the client needs, and by text.
+    rules: Map<(Option<Name>, String), AccessRule>,
+}
+
+impl KeyStore for Access {
+    type Key = Arc<Key>;
+
+    fn get_key<N: ToName>(&self, name: &N, algorithm: Algorithm) -> Option<Arc<Key>> {
+        let name = Name::from_wire(name.try_to_canonical_name::<Vec<u8>>().ok()?.as_slice()).ok()?;
+        self.keys.get(&name).filter(|key| key.algorithm() == algorithm).cloned()
+    }
 }
 
 impl Access {
-    /// Rules that cannot be read allow nothing.
-    pub fn new<'k>(keys: impl Iterator<Item = &'k TsigKey>, rules: &[String]) -> Access {
-        let keys = keys.filter_map(TsigKey::to_key).map(|key| ((key.name().clone(), key.algorithm()), Arc::new(key)));
-        Access { keys: keys.collect(), rules: rules.iter().filter_map(|rule| rule.parse().ok()).collect() }
+    /// Adds, replaces or removes a key.
+    pub fn set_key(&mut self, name: Name, key: Option<&TsigKey>) {
+        match key.and_then(TsigKey::to_key) {
+            Some(key) => self.keys.insert_mut(name, Arc::new(key)),
+            None => drop(self.keys.remove_mut(&name)),
+        }
+    }
+
+    /// Adds or removes a rule. One that cannot be read permits nothing.
+    pub fn set_rule(&mut self, text: &str, exists: bool) {
+        let Ok(rule) = text.parse::<AccessRule>() else { return };
+        let place = (rule.key().cloned(), text.to_owned());
+        if exists {
+            self.rules.insert_mut(place, rule);
+        } else {
+            self.rules.remove_mut(&place);
+        }
+    }
+
+    /// The rules for one key, or those for networks.
+    fn rules_of(&self, key: Option<&Name>) -> impl Iterator<Item = &AccessRule> + use<'_> {
+        let key = key.cloned();
+        let from = self.rules.range((key.clone(), String::new())..);
+        from.take_while(move |((own, _), _)| *own == key).map(|(_, rule)| rule)
+    }
+
+    /// The rules that can apply to a client.
+    fn candidates(&self, requester: &Requester) -> impl Iterator<Item = &AccessRule> + use<'_> {
+        requester.key.as_ref().map(|key| self.rules_of(Some(key))).into_iter().flatten().chain(self.rules_of(None))
     }
 
     /// A message of this node, signed with a key. `None` if there is no such key.
     pub fn sign(&self, key: &Name, message: &[u8]) -> Option<Vec<u8>> {
-        let is_it = |known: &&Arc<Key>| known.name().to_string().parse::<Name>().as_ref() == Ok(key);
-        sign_request(self.keys.values().find(is_it)?, message)
+        sign_request(self.keys.get(key)?, message)
     }
 
     /// Whether a catalog is for the holder of one key: the key has its name, and a rule for it.
     pub fn is_for_one_key(&self, catalog: &Name) -> bool {
-        self.rules.iter().any(|rule| rule.key() == Some(catalog) && rule.zone() == Some(catalog))
+        self.rules_of(Some(catalog)).any(|rule| rule.zone() == Some(catalog))
     }
 
     /// Whether a client may do something in a zone, for at least some names.
@@ -43,7 +78,7 @@ impl Access {
 
     /// The first rule that allows it.
     pub fn rule_for(&self, requester: &Requester, action: ClientAction, zone: &Name) -> Option<&AccessRule> {
-        self.rules.iter().find(|rule| rule.covers(requester, action, zone))
+        self.candidates(requester).find(|rule| rule.covers(requester, action, zone))
     }
 
     /// Checks the changes of an update, see [`within`]. Returns what to carry out, or the rule that is missing.
@@ -55,7 +90,7 @@ impl Access {
     ) -> Result<PermittedUpdate, String> {
         let (zone, own) = (served.origin(), requester.key.as_ref());
         let rules: Vec<&AccessRule> =
-            self.rules.iter().filter(|rule| rule.covers(requester, ClientAction::Update, zone)).collect();
+            self.candidates(requester).filter(|rule| rule.covers(requester, ClientAction::Update, zone)).collect();
         let missing = |detail: String| format!("{requester} update {zone}{detail}");
         if rules.is_empty() {
             return Err(missing(String::new()));
@@ -97,7 +132,8 @@ mod tests {
             Soa::from_rdata(60, &[0, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1]).expect("an SOA");
         let zone = Zone::from_content(&ZoneContent::new(name("corp.example."), soa));
         let check = |rule: &str, key: Option<&str>, owner: &str, rtype| {
-            let access = Access::new([].iter(), &[rule.to_owned()]);
+            let mut access = Access::default();
+            access.set_rule(rule, true);
             let requester = Requester { key: key.map(name), address: [192, 0, 2, 7].into() };
             access.check_update(&requester, &zone, vec![remove(owner, rtype)]).map(|permitted| {
                 assert_eq!(permitted.rules, [rule.parse::<AccessRule>().expect("a rule").to_string()]);

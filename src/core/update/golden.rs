@@ -9,8 +9,8 @@ fn the_golden_texts_of_keys_and_rules() {
     let mut golden = Golden::lasting("access");
     let key = TsigKey::new("acme.", "hmac-sha256", "c2VjcmV0IHNlY3JldA==").expect("a key");
     let sealer = KeySealer::new(vec![[1; 32]]);
-    let sealed = sealer.seal(&key).expect("a root");
-    assert_eq!(sealer.open(&sealed).as_ref(), Some(&key));
+    let sealed = sealer.seal_text(&key.to_string()).expect("a root");
+    assert_eq!(sealer.open_text(&sealed), Some(key.to_string()));
     golden.text("TsigKey", &key.to_string());
     golden.text("TsigKey, sealed", &sealed);
     let list = "https://ann:secret@lists.example.net/";

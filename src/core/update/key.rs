@@ -126,16 +126,6 @@ impl KeySealer {
         self.generation.load(Ordering::Relaxed)
     }
 
-    /// The sealed text of a key. The same key always has the same text, so that nodes can seal it at the same time.
-    pub fn seal(&self, key: &TsigKey) -> Option<String> {
-        self.seal_text(&key.to_string())
-    }
-
-    /// The key in a sealed text. `None` if no root opens it.
-    pub fn open(&self, text: &str) -> Option<TsigKey> {
-        self.open_text(text)?.parse().ok()
-    }
-
     /// Seals any secret text. The same text always has the same result.
     pub fn seal_text(&self, plain: &str) -> Option<String> {
         let roots = self.roots.load();
@@ -157,13 +147,6 @@ impl KeySealer {
     /// A secret for this purpose, which all nodes have. `None` without a root.
     pub fn secret_for(&self, purpose: &'static str) -> Option<[u8; 32]> {
         self.roots.load().first().map(|root| blake3::derive_key(purpose, root))
-    }
-
-    /// The texts that are sealed with an old root, and must be sealed again before it is removed.
-    pub fn outdated(&self, texts: &[String]) -> Vec<String> {
-        let is_old =
-            |text: &&String| self.open_text(text).is_some_and(|plain| self.seal_text(&plain).as_ref() != Some(text));
-        texts.iter().filter(is_old).cloned().collect()
     }
 }
 
@@ -188,12 +171,10 @@ mod tests {
     fn sealed_keys_are_opened_while_any_node_has_their_root() {
         let key = TsigKey::generate("acme.".parse().expect("a name"), None, [7; 64]);
         let (old, both) = (KeySealer::new(vec![[1; 32]]), KeySealer::new(vec![[2; 32], [1; 32]]));
-        let sealed = old.seal(&key).expect("a root");
-        assert!(!sealed.contains(&key.secret_text()) && old.seal(&key).as_ref() == Some(&sealed));
-        assert_eq!(both.open(&sealed), Some(key.clone()));
-        assert_eq!(both.outdated(std::slice::from_ref(&sealed)), std::slice::from_ref(&sealed));
-        assert!(old.outdated(std::slice::from_ref(&sealed)).is_empty());
-        assert_eq!(KeySealer::new(vec![[2; 32]]).open(&sealed), None);
-        assert_eq!(old.open("garbage"), None);
+        let sealed = old.seal_text(&key.to_string()).expect("a root");
+        assert!(!sealed.contains(&key.secret_text()) && old.seal_text(&key.to_string()).as_ref() == Some(&sealed));
+        assert_eq!(both.open_text(&sealed), Some(key.to_string()));
+        assert_eq!(KeySealer::new(vec![[2; 32]]).open_text(&sealed), None);
+        assert_eq!(old.open_text("garbage"), None);
     }
 }

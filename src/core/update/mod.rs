@@ -14,17 +14,17 @@ mod rule;
 mod scope;
 mod sealed_url;
 mod signature;
-mod token;
+
 mod wrong_passwords;
 
 pub use access::{Access, PermittedUpdate};
 pub use key::{KeySealer, TsigKey, TsigKeyError};
 pub use limits::{NotCovered, RecordLimits, within};
 pub use message::{ZoneUpdate, ZoneUpdateError, read_record, response};
-pub use person::{PersonRights, StoredPerson};
+pub use person::PersonRights;
 pub use rule::{AccessRule, ClientAction, Requester, RuleError};
 pub use scope::{RecordsScope, TokenScope};
 pub use sealed_url::without_root;
 pub use signature::{ResponseSigner, SignatureCheck, check, message_id};
-pub use token::StoredToken;
+
 pub use wrong_passwords::WrongPasswords;

@@ -1,4 +1,4 @@
-//! People who log in with a password, as the cluster stores them. Every node knows the hash of each password.
+//! The scope of a user.
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,8 +9,6 @@ use super::scope::TokenScope;
 
 /// The word after a scope for the right to see who asked what.
 const QUERIES: &str = "+queries";
-/// The longest name.
-const MAX_NAME: usize = 63;
 
 /// What a person may do: a scope as for tokens, and perhaps seeing who asked what. Written `edit+queries`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -21,67 +19,6 @@ pub struct PersonRights {
     pub scope: TokenScope,
     /// Whether the person sees who asked what, though the scope does not say so.
     pub sees_queries: bool,
-}
-
-/// A person as it stands in the catalog: `NAME RIGHTS HASH`, and after the first change `NAME RIGHTS HASH ACCOUNT`.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct StoredPerson {
-    /// The name.
-    pub name: String,
-    /// What the person may do.
-    pub rights: PersonRights,
-    /// The hash of the password, as a PHC string.
-    pub hash: String,
-    /// The stored text, which another release may have written in another way.
-    pub text: String,
-}
-
-impl StoredPerson {
-    /// A person with the hash of a password.
-    pub fn new(name: String, rights: PersonRights, hash: String) -> StoredPerson {
-        let text = format!("{name} {rights} {hash}");
-        StoredPerson { name, rights, hash, text }
-    }
-
-    /// The same account with another scope or password.
-    pub fn changed(&self, rights: PersonRights, hash: String) -> StoredPerson {
-        let text = format!("{} {rights} {hash} {}", self.name, self.account());
-        StoredPerson { name: self.name.clone(), rights, hash, text }
-    }
-
-    /// Whether the entry results from a change on a node that merges users. Any other entry stands for itself.
-    pub fn names_account(&self) -> bool {
-        self.text.split(' ').nth(3).is_some()
-    }
-
-    /// Identifies the user from creation to removal. It derives from the first entry, whose hash has a random salt.
-    pub fn account(&self) -> String {
-        let derived =
-            || data_encoding::HEXLOWER.encode(&blake3::derive_key("grapevine 2026 account", self.text.as_bytes())[..8]);
-        self.text.split(' ').nth(3).map_or_else(derived, str::to_owned)
-    }
-
-    /// Reads a stored text. `None` if the rights are those of a later release.
-    pub fn read(text: &str) -> Option<StoredPerson> {
-        let mut words = text.split(' ');
-        let (name, rights, hash) = (words.next()?.to_owned(), words.next()?.parse().ok()?, words.next()?.to_owned());
-        Some(StoredPerson { name, rights, hash, text: text.to_owned() })
-    }
-
-    /// What is wrong with a name. Names of people are words in commands and in the history.
-    pub fn misnamed(name: &str) -> Option<String> {
-        let is_usual = |letter: char| letter.is_alphanumeric() || "-_.@".contains(letter);
-        let is_right = !name.is_empty() && name.len() <= MAX_NAME && name.chars().all(is_usual);
-        (!is_right).then(|| {
-            format!("{name:?} is not a person's name: it has up to {MAX_NAME} bytes of letters, digits, `.`, `-`, `_` and `@`")
-        })
-    }
-
-    /// Identifies the password. A session ends when it changes.
-    pub fn password_id(&self) -> String {
-        let id = blake3::derive_key("grapevine 2026 password of a session", self.hash.as_bytes());
-        data_encoding::HEXLOWER.encode(&id[..8])
-    }
 }
 
 impl PersonRights {
@@ -153,32 +90,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stored_person_reads_back() {
+    fn a_scope_is_written_as_it_is_read() {
+        let written = |text: &str| text.parse::<PersonRights>().ok().map(|rights| rights.to_string());
         for rights in ["admin", "edit+queries", "edit:a.example.+queries", "read", "queries"] {
-            let person = StoredPerson::new("ann".to_owned(), rights.parse().expect(rights), "$argon2id$x".to_owned());
-            assert_eq!(StoredPerson::read(&person.text), Some(person.clone()));
-            assert_eq!(person.rights.to_string(), rights);
+            assert_eq!(written(rights).as_deref(), Some(rights));
         }
-        assert_eq!("admin+queries".parse::<PersonRights>().map(|rights| rights.to_string()), Ok("admin".to_owned()));
-        assert!("write".parse::<PersonRights>().is_err() && StoredPerson::read("ann later $x").is_none());
-    }
-
-    #[test]
-    fn a_name_is_one_word() {
-        for name in ["ops", "ann.lee@example.net", "Jürgen"] {
-            assert_eq!(StoredPerson::misnamed(name), None);
-        }
-        for name in ["", "a b", "a\n", "<b>", &"x".repeat(64)] {
-            assert!(StoredPerson::misnamed(name).is_some(), "{name}");
-        }
-    }
-
-    #[test]
-    fn the_golden_stored_person() {
-        let mut golden = crate::codec::golden::Golden::lasting("people");
-        let person =
-            StoredPerson::new("ann".to_owned(), "edit+queries".parse().expect("rights"), "$argon2id$x".to_owned());
-        golden.text("StoredPerson", &person.text);
-        golden.check();
+        assert_eq!((written("admin+queries").as_deref(), written("write")), (Some("admin"), None));
     }
 }

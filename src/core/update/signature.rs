@@ -55,7 +55,7 @@ pub fn check(message: &[u8], access: &Access, now_s: u64) -> SignatureCheck {
     let now = Time48::from_u64(now_s & 0xffff_ffff_ffff);
     let Ok(mut signed) = Message::from_octets(message.to_vec()) else { return SignatureCheck::Malformed };
     let id = [message[0], message[1]];
-    match ServerSequence::request(&access.keys, &mut signed, now) {
+    match ServerSequence::request(access, &mut signed, now) {
         Ok(None) => SignatureCheck::Unsigned,
         Ok(Some(signer)) => {
             let signer = ResponseSigner { sequence: Box::new(signer), id };
@@ -177,7 +177,9 @@ mod tests {
     const NOW: u64 = 1_800_000_000;
 
     fn access(key: &TsigKey) -> Access {
-        Access::new([key].into_iter(), &[])
+        let mut access = Access::default();
+        access.set_key(key.name.clone(), Some(key));
+        access
     }
 
     fn query() -> AdditionalBuilder<Vec<u8>> {

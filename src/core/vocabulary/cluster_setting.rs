@@ -61,11 +61,6 @@ pub struct CheckedValue {
 }
 
 impl ClusterSetting {
-    /// The form in the catalog.
-    pub fn to_text(&self) -> String {
-        serde_json::to_string(self).expect("strings and numbers are valid JSON")
-    }
-
     /// The change with `…` for each secret in its values.
     pub fn without_secrets(&self) -> ClusterSetting {
         let shown = |value: &Option<String>| value.as_deref().map(without_secrets);

@@ -136,13 +136,14 @@ fn the_golden_questions_between_members() {
         StayFor(vec![[192, 0, 2, 53].into()], Impairment::Total),
         TryAddresses(vec![[192, 0, 2, 53].into()]),
         Change(Some("6eb6e736d1634640".to_owned())),
+        WholeChange(ChangeName::Id("6eb6e736d1634640".to_owned())),
     });
+    variants!(golden, ChangeName { Id("6e".to_owned()), Set("import".to_owned()) });
     variants!(golden, Impairment { None, Partial, Total });
     golden.value("Drain", &drain);
     golden.value("Revocations", &revocations);
     golden.value("CredentialId", &CredentialId([7; 16]));
     golden.value("EndedSessions", &ended);
-    golden.text("EndedSessions, as text", &ended.to_string());
     variants!(golden, Removal {
         Token("ci".to_owned()),
         User("ann".to_owned()),
@@ -342,6 +343,7 @@ fn the_golden_answers_between_members() {
         UpstreamsTested(true),
         AddressesTried(Err("a reason".to_owned())),
         Change(Some(outline)),
+        WholeChange(Some(vec![7])),
     });
     golden.value("RouterSession", &session);
     let found = found_queries();
@@ -385,8 +387,9 @@ fn the_golden_text_of_a_setting() {
     };
     let united = ClusterSetting { unites: true, ..change.clone() };
     for (name, change) in [("ClusterSetting", change), ("ClusterSetting, united", united)] {
-        golden.text(name, &change.to_text());
-        assert_eq!(serde_json::from_str(&change.to_text()).ok(), Some(change));
+        let text = serde_json::to_string(&change).expect("JSON");
+        golden.text(name, &text);
+        assert_eq!(serde_json::from_str(&text).ok(), Some(change));
     }
     golden.check();
 }

@@ -135,6 +135,17 @@ pub enum Inquiry {
     TryAddresses(Vec<IpAddr>),
     /// The change with this id in the member's history, or without one its newest change by a user.
     Change(Option<String>),
+    /// All entries of a change in the member's history.
+    WholeChange(ChangeName),
+}
+
+/// The cluster-wide name of a change.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum ChangeName {
+    /// Its id.
+    Id(String),
+    /// The id of its set. It means the newest set with that id.
+    Set(String),
 }
 
 /// The ability to read sealed URLs of lists in the policy zone, and sealed settings.
@@ -230,6 +241,8 @@ pub enum Reply {
     AddressesTried(Result<(), String>),
     /// The change, if the history has it.
     Change(Option<ChangeOutline>),
+    /// The encoded entries, if the history has all of them.
+    WholeChange(Option<Vec<u8>>),
 }
 
 /// A change in a member's history, for comparison with this node's.

@@ -12,7 +12,7 @@ use crate::zone::Name;
 const PORT: u16 = 53;
 
 /// A zone and its primaries: `corp.example. 192.0.2.1:53,192.0.2.2:53 key=NAME catalog`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct MirroredZone {
     /// The zone.
     pub origin: Name,

@@ -1,5 +1,6 @@
 //! The types that several parts of Grapevine exchange. They are plain data, and any module may name them.
 
+mod catalog;
 mod cluster_setting;
 mod credential;
 mod device;
@@ -38,6 +39,7 @@ mod shell_words;
 mod time_zone;
 mod wait;
 
+pub use catalog::catalog_name;
 pub use cluster_setting::{CheckedValue, ClusterSetting, NodeSetting, ValueSource};
 pub use credential::{Credential, CredentialKind, CredentialUse, RefusalReason, RefusedAttempts};
 pub use device::{ClientDevice, Sighting};
@@ -50,8 +52,8 @@ pub use health::{MemberHealth, OwnAnswer};
 pub use held::{Decision, FileRemarks, HeldDiagnostic, HeldFile, HeldOn};
 pub use hours::{Hours, LocalMinute};
 pub use inquiry::{
-    ALIASES, ChangeOutline, DecisionOutcome, Inquiry, OTHER_VERSION, Reply, SEALED_URLS, SEVERAL_RECORDS, SIGNING,
-    ServedVersion, WHOLE_CHANGES,
+    ALIASES, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, OTHER_VERSION, Reply, SEALED_URLS, SEVERAL_RECORDS,
+    SIGNING, ServedVersion, WHOLE_CHANGES,
 };
 pub use key_change::{KeyChange, KeyStep, KeyText};
 pub use list_state::{ListState, without_quote};

@@ -1,7 +1,6 @@
 //! Revoked credentials and ended sessions, as members report them to each other.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -65,22 +64,8 @@ impl Revocations {
 }
 
 impl EndedSessions {
-    /// Reads the stored form, `USER FIRST LAST EXPIRES`.
-    pub fn read(text: &str) -> Option<EndedSessions> {
-        let mut words = text.split(' ');
-        let user = words.next()?.to_owned();
-        let mut number = || words.next()?.parse().ok();
-        Some(EndedSessions { user, first_ms: number()?, last_ms: number()?, expires_s: number()? })
-    }
-
     /// Whether the session of this user and login time is among them.
     pub fn covers(&self, user: &str, login_ms: u64) -> bool {
         self.user == user && (self.first_ms..=self.last_ms).contains(&login_ms)
-    }
-}
-
-impl fmt::Display for EndedSessions {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} {} {}", self.user, self.first_ms, self.last_ms, self.expires_s)
     }
 }

@@ -16,7 +16,8 @@ use super::needs::Needs;
 use crate::account;
 use crate::cluster_state::ClusterSnapshot;
 use crate::ports::CredentialCheck;
-use crate::update::{NotCovered, PersonRights, RecordsScope, StoredPerson, TokenScope};
+use crate::tables::User;
+use crate::update::{NotCovered, PersonRights, RecordsScope, TokenScope};
 use crate::vocabulary::{group_of, list_of};
 use crate::zone::{Change, Name, RecordType, Zone};
 
@@ -110,7 +111,7 @@ impl Caller {
     }
 
     /// The same client as a person who has logged in.
-    pub(super) fn with_person(&self, person: &StoredPerson) -> Caller {
+    pub(super) fn with_person(&self, person: &User) -> Caller {
         let PersonRights { scope, sees_queries } = &person.rights;
         let caller = self.with_token(&person.name, scope);
         Caller { name: person.name[..].into(), sees_queries: *sees_queries, has_old_session: false, ..caller }

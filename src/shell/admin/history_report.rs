@@ -135,6 +135,20 @@ pub struct BlamedRecord {
 pub struct ConflictsReport {
     /// The conflicts of each zone.
     pub zones: Vec<ZoneConflictsReport>,
+    /// The conflicts in the cluster's configuration.
+    #[serde(default)]
+    pub configuration: Vec<ConfigurationConflict>,
+}
+
+/// Concurrent changes of the cluster's configuration that disagree.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ConfigurationConflict {
+    /// The kind of configuration, such as `user` or `setting`.
+    pub kind: String,
+    /// Its name. Only administrators get those of users, tokens, keys and rules.
+    pub name: Option<String>,
+    /// The conflict, its effect, and how to resolve it.
+    pub why: String,
 }
 
 /// The conflicts in one zone.

@@ -65,8 +65,9 @@ pub use api_request::{ApiCall, ApiRequest};
 pub use client::node_address::RemoteServer;
 pub use client::node_client::{ClientError, ControlClient, WOULD_DELETE};
 pub use history_report::{
-    BlameReport, BlamedRecord, ConflictsReport, ContestedReport, DiffReport, Dropped, IncarnationReport, LogEntry,
-    LogReport, RollbackReport, ShadowedReport, StatedValue, VersionReport, ZoneConflictsReport,
+    BlameReport, BlamedRecord, ConfigurationConflict, ConflictsReport, ContestedReport, DiffReport, Dropped,
+    IncarnationReport, LogEntry, LogReport, RollbackReport, ShadowedReport, StatedValue, VersionReport,
+    ZoneConflictsReport,
 };
 pub use login::{Logins, hash_password, misnamed};
 pub use report::{

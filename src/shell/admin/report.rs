@@ -164,6 +164,9 @@ pub struct Overview {
     /// Who holds the service addresses.
     #[serde(default)]
     pub service: Vec<ServiceAddress>,
+    /// The members of an earlier release. Until they are upgraded or forgotten, its limits apply to the configuration.
+    #[serde(default)]
+    pub upgrade_waits_for: Vec<String>,
 }
 
 /// The edits that a member lacks.

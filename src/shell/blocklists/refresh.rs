@@ -19,6 +19,7 @@ use crate::ports::{CommandRequest, Published, RecentView, Views};
 use crate::rendezvous::choose_member;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::SecretFiles;
+use crate::tables::{ListFile, RowChange};
 use crate::update::KeySealer;
 use crate::vocabulary::{ListState, without_quote};
 use crate::zone::ZoneSet;
@@ -175,7 +176,8 @@ impl ListRefresher {
             return;
         }
         self.next_approval = Instant::now() + APPROVE_EVERY;
-        let change = EntryChange::ApproveFiles { add, remove: Vec::new() }.into();
+        let change =
+            EntryChange::Rows(add.into_iter().map(|source| RowChange::put(&ListFile { source })).collect()).into();
         let source = EditSource { who: "blocklist".to_owned(), ..EditSource::new(EditOrigin::System) };
         // The catalog shows whether it has worked.
         let _ = self

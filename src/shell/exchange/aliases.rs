@@ -18,8 +18,8 @@ use crate::node::{Command, Configure, Edit, View};
 use crate::ports::{CommandRequest, OutgoingInquiry, Published, RecentView, Views};
 use crate::rendezvous::choose_member;
 use crate::replica::{
-    AliasNote, EditOrigin, EditSource, EntryEdit, SettingKind, addresses_at, alias_notes, following_edit,
-    following_zones, settings, settings_of,
+    AliasNote, EditOrigin, EditSource, EntryEdit, Observation, addresses_at, alias_notes, following_edit,
+    following_zones, observations, observations_of,
 };
 use crate::resolver::ResolverSlot;
 use crate::vocabulary::{ALIASES, Inquiry, Reply};
@@ -107,7 +107,7 @@ impl AliasFollower {
                 };
                 let changed = followed.iter_mut().filter(|(alias, state)| is_changed(alias, state));
                 changed.for_each(|(_, state)| state.next = Instant::now());
-                left = !settings(&zones, SettingKind::Alias).is_empty();
+                left = !observations(&zones, Observation::Alias).is_empty();
                 seen = Some(generation);
             }
             if aliases.is_empty() && followed.is_empty() && !left {
@@ -263,7 +263,7 @@ impl AliasFollower {
     async fn configure(&self, remove: Vec<String>, add: Vec<String>) -> Option<()> {
         let source = EditSource::new(EditOrigin::System);
         self.carry_out(Command::Configure(Configure {
-            edit: EntryEdit { kind: SettingKind::Alias, remove, add },
+            edit: EntryEdit { kind: Observation::Alias, remove, add },
             source,
         }))
         .await
@@ -301,7 +301,7 @@ fn aliases_in(zones: &ZoneSet) -> HashSet<ZoneAlias> {
 
 /// The notes about names that have no alias any more.
 fn without_alias(zones: &ZoneSet) -> Vec<AliasNote> {
-    let notes = settings(zones, SettingKind::Alias).into_iter().filter_map(|text| text.parse::<AliasNote>().ok());
+    let notes = observations(zones, Observation::Alias).into_iter().filter_map(|text| text.parse::<AliasNote>().ok());
     let has_alias = |note: &AliasNote| {
         let node = zones.get(&note.zone).and_then(|zone| zone.get(note.owner.as_wire()));
         node.is_some_and(|node| node.alias().is_some())
@@ -312,7 +312,7 @@ fn without_alias(zones: &ZoneSet) -> Vec<AliasNote> {
 /// The texts in the catalog about one alias.
 fn texts_about(zones: &ZoneSet, zone: &Name, owner: &Name) -> Vec<String> {
     let is_about = |text: &String| text.parse().is_ok_and(|note: AliasNote| note.owner == *owner);
-    settings_of(zones, SettingKind::Alias, zone).into_iter().filter(is_about).collect()
+    observations_of(zones, Observation::Alias, zone).into_iter().filter(is_about).collect()
 }
 
 fn addresses_of(zone: &Zone, owner: &Name) -> BTreeSet<IpAddr> {

@@ -42,7 +42,7 @@ impl Catalogs {
         let (mut seen, mut members) = (None, RecentView::new(self.views));
         while stop.run_until_cancelled(sleep(LOOK_EVERY)).await.is_some() {
             let generation = self.zones.load().generation();
-            let catalogs = self.zones.load().state().decisions().catalogs().clone();
+            let catalogs = self.zones.load().state().decisions().catalogs();
             if catalogs.is_empty() || seen == Some(generation) {
                 continue;
             }

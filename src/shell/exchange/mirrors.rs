@@ -22,11 +22,12 @@ use tokio_util::sync::CancellationToken;
 use super::incoming_zone::SkippedRecords;
 use super::refresh::{Refreshed, Refresher};
 use crate::audit::AuditJournal;
+use crate::cluster_state::{abandoned_zones, all_mirrored_zones};
 use crate::metrics::Metrics;
 use crate::node::{Command, Configure};
 use crate::ports::{CommandRequest, Published, RecentView, Views};
 use crate::rendezvous::choose_member;
-use crate::replica::{EditOrigin, EditSource, EntryEdit, SettingKind, abandoned_zones, all_mirrored_zones};
+use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation};
 use crate::vocabulary::{MirrorState, MirroredZone};
 use crate::zone::Name;
 
@@ -221,21 +222,21 @@ impl Mirrors {
         match silence {
             Some(silence) if noted.is_empty() => {
                 let since = unix_time().saturating_sub(silence).as_secs();
-                self.configure(SettingKind::Silent, Vec::new(), vec![format!("{zone} {since}")]);
+                self.configure(Observation::Silent, Vec::new(), vec![format!("{zone} {since}")]);
             }
-            None if !noted.is_empty() => self.configure(SettingKind::Silent, noted, Vec::new()),
+            None if !noted.is_empty() => self.configure(Observation::Silent, noted, Vec::new()),
             _ => {}
         }
         let was_expired = decisions.expired().contains(zone);
         if is_expired && !was_expired {
             tracing::error!(%zone, "no primary of a mirrored zone has answered until it expired; queries get SERVFAIL");
-            self.configure(SettingKind::Expired, Vec::new(), vec![zone.to_string()]);
+            self.configure(Observation::Expired, Vec::new(), vec![zone.to_string()]);
         } else if !is_expired && was_expired {
-            self.configure(SettingKind::Expired, vec![zone.to_string()], Vec::new());
+            self.configure(Observation::Expired, vec![zone.to_string()], Vec::new());
         }
     }
 
-    fn configure(&self, kind: SettingKind, remove: Vec<String>, add: Vec<String>) {
+    fn configure(&self, kind: Observation, remove: Vec<String>, add: Vec<String>) {
         let source = EditSource::new(EditOrigin::System);
         let command = Command::Configure(Configure { edit: EntryEdit { kind, remove, add }, source });
         // If the node is busy, the next look at the primary repeats it.

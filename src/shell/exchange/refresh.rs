@@ -8,10 +8,11 @@ use tokio::sync::{mpsc, oneshot};
 use super::incoming_zone::{Received, SkippedRecords};
 use super::primary::Primary;
 use crate::audit::AuditJournal;
+use crate::cluster_state::{CatalogUpdate, is_catalog, lists};
 use crate::metrics::Metrics;
 use crate::node::{Command, Configure};
 use crate::ports::{CommandRequest, Published};
-use crate::replica::{CatalogUpdate, EditOrigin, EditSource, EntryEdit, SettingKind, WholeSource, is_catalog, lists};
+use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation, WholeSource};
 use crate::update::TsigKey;
 use crate::vocabulary::{CredentialKind, MirroredZone};
 use crate::zone::{Name, Zone};
@@ -107,7 +108,7 @@ impl Refresher {
         if !(update.taken.is_empty() && update.outdated.is_empty()) {
             let source = EditSource::new(EditOrigin::System);
             let configure = Configure {
-                edit: EntryEdit { kind: SettingKind::Member, remove: update.outdated, add: update.taken },
+                edit: EntryEdit { kind: Observation::Member, remove: update.outdated, add: update.taken },
                 source,
             };
             if let Err(error) = self.carry_out(Command::Configure(configure)).await {
@@ -129,7 +130,7 @@ impl Refresher {
     /// Keeps the zones that another followed catalog lists by now. The order in which catalogs arrive does not matter.
     async fn find_elsewhere(&self, update: &mut CatalogUpdate, left: &Name, look_at: &mut Vec<(Name, bool)>) {
         let decisions = Arc::clone(self.zones.load().state().decisions());
-        for other in decisions.mirrors().iter().filter(|other| other.is_catalog && other.origin != *left) {
+        for other in decisions.mirrors().filter(|other| other.is_catalog && other.origin != *left) {
             match self.newest(other, false).await {
                 Ok(Some((Received { zone, .. }, _))) => {
                     update.gone.retain(|gone| !lists(&zone, gone));

@@ -10,10 +10,11 @@ use domain::base::iana::Rcode;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::audit::{AuditJournal, RefusedClient};
+use crate::cluster_state::all_mirrored_zones;
 use crate::metrics::Metrics;
 use crate::node::{Applied, Command, CommandError, DirectEdit, Edit};
 use crate::ports::{CommandRequest, Published};
-use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms, all_mirrored_zones, catalog_name};
+use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms, catalog_name};
 use crate::update::{Access, ClientAction, PermittedUpdate, Requester, ZoneUpdate, ZoneUpdateError};
 use crate::vocabulary::{CredentialKind, RefusalReason, Wait, shell_words};
 use crate::zone::{Name, Prerequisite, served_serial};

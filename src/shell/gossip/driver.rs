@@ -560,7 +560,7 @@ impl<C: Core> Driver<C> {
                 self.published.send_replace(zones);
             }
             Effect::UnstoredCatalog(catalog) => {
-                let revocations = self.zones.load().revoked_in(catalog);
+                let revocations = self.zones.load().revoked_in(&catalog);
                 self.zones.revoke(&revocations);
             }
             Effect::Report { severity, message } => report(severity, &message),

@@ -4,6 +4,7 @@
 //! sequences.
 
 mod commands;
+mod examples;
 mod facts;
 mod laws;
 mod world;

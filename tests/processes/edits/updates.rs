@@ -151,7 +151,7 @@ fn keys_sign_transfers_and_survive_a_change_of_the_clusters_key() {
             until("the new keys", || node.log().contains("the cluster's keys, now 2"));
         }
     }
-    let is_sealed = |node: &Node| node.log().contains("the TSIG keys are sealed with");
+    let is_sealed = |node: &Node| node.log().contains("the stored secrets are sealed with");
     until("the key to be sealed again", || is_sealed(first) || is_sealed(second));
     std::fs::write(&path, new).expect("it is ours");
     for node in [first, second] {

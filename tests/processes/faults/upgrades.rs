@@ -227,3 +227,79 @@ fn lists_of_local_files_and_revocations_work_across_an_upgrade() {
     fs::write(&list, "before.example\nrebuilt.example\n").expect("the directory is ours");
     until("the list to outlast the data directory", || has_rule(&cluster.nodes[1], "rebuilt.example"));
 }
+
+/// Adds one row of each kind, and removes those with another tag.
+fn change_each_kind(node: &Node, tag: u8, removed: Option<u8>) {
+    let mut lines = vec![
+        format!("token add t{tag}"),
+        format!("tsig add k{tag}"),
+        format!("access add k{tag} transfer all"),
+        format!("zone mirror m{tag}.test 127.0.0.1:9"),
+        format!("settings add dns.rrl.exempt 10.{tag}.0.0/24"),
+        format!("settings set dns.rrl.slip {tag}"),
+    ];
+    lines.extend(removed.into_iter().flat_map(|tag| {
+        [
+            format!("token remove t{tag}"),
+            format!("access remove k{tag} transfer all"),
+            format!("tsig remove k{tag}"),
+            format!("settings remove dns.rrl.exempt 10.{tag}.0.0/24"),
+        ]
+    }));
+    lines.iter().for_each(|line| drop(node.told(&Vec::from_iter(line.split(' ')))));
+}
+
+/// Waits until all running nodes list exactly the rows with these tags.
+fn await_tags(cluster: &Cluster, tags: &[u8]) {
+    for node in cluster.running() {
+        wait_for("the same configuration", || {
+            let listings = [&["token", "list"][..], &["tsig", "list"], &["access", "list"], &["settings"]];
+            let listed = listings.map(|command| node.told(command));
+            let is_right = |tag: u8| {
+                let marks =
+                    [format!("t{tag} "), format!("k{tag}."), format!("k{tag}. transfer"), format!("10.{tag}.0.0/24")];
+                listed.iter().zip(marks).all(|(listing, mark)| listing.contains(&mark) == tags.contains(&tag))
+            };
+            if (1..9).all(is_right) { Ok(()) } else { Err(listed) }
+        });
+    }
+}
+
+#[test]
+fn each_kind_is_changed_on_old_and_new_nodes_before_during_and_after_the_switch() {
+    const WAITS: &str = "the upgrade of the configuration waits for";
+    let old = previous();
+    let mut cluster = Cluster::start_program(2, &old, &[]);
+    let restart = |node: &mut Node, program: &str| {
+        node.terminate();
+        node.wrapper = vec![program.to_owned()];
+        node.start();
+    };
+    change_each_kind(&cluster.nodes[0], 1, None);
+    restart(&mut cluster.nodes[0], PROGRAM);
+    let waits = format!("{WAITS} {};", cluster.nodes[1].name);
+    until("the status to name the old node", || said(&cluster.nodes[0].ctl(&["status"])).contains(&waits));
+    change_each_kind(&cluster.nodes[0], 2, None);
+    await_tags(&cluster, &[1, 2]);
+    change_each_kind(&cluster.nodes[1], 3, Some(2));
+    await_tags(&cluster, &[1, 3]);
+
+    // The old node is forgotten, and revokes rows that the switched cluster has too.
+    cluster.nodes[1].terminate();
+    let name = cluster.nodes[1].name.clone();
+    until("the member to be forgotten", || cluster.nodes[0].ctl(&["members", "forget", &name]).status.success());
+    change_each_kind(&cluster.nodes[0], 4, None);
+    assert!(!said(&cluster.nodes[0].ctl(&["status"])).contains(WAITS));
+    cluster.nodes[0].terminate();
+    cluster.nodes[1].start();
+    change_each_kind(&cluster.nodes[1], 5, Some(1));
+    let seed = cluster.nodes[1].gossip.to_string();
+    cluster.nodes[0].flags.extend(["--join".to_owned(), seed]);
+    cluster.nodes[0].start();
+    await_tags(&cluster, &[3, 4, 5]);
+
+    restart(&mut cluster.nodes[1], PROGRAM);
+    until("the upgrade to end", || cluster.running().all(|node| !said(&node.ctl(&["status"])).contains(WAITS)));
+    change_each_kind(&cluster.nodes[1], 6, Some(4));
+    await_tags(&cluster, &[3, 5, 6]);
+}

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use super::queue::{Creation, QueuedEdit};
 use super::{Edits, Waiter, refusal};
-use crate::cluster_state::{ClusterChange, EntryDraft};
+use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Annotate, Command, CommandError, Decide, Detail, Edit, Ticket};
-use crate::replica::{EditOrigin, EditRequest, EditSource, Wanted};
+use crate::replica::{CatalogDraft, EditOrigin, EditRequest, EditSource, Wanted};
 use crate::zone::Name;
 
 impl Edits {
@@ -79,8 +79,14 @@ impl Edits {
                 state.replica.stage_create(contents, &source, actor, now)
             }
             Command::Delete { zone, source } => {
-                let source = state.signed(source);
-                state.replica.stage_delete(zone, &source, actor, now)
+                let (source, zones, deletion) = (state.signed(source), state.served(), state.deletion(zone));
+                let (mut catalog, mut entries) = (CatalogDraft::default(), state.entry_draft(&zones, &source));
+                if let Err(refused) = entries.apply(&deletion) {
+                    return self.done(state, ticket, Err(CommandError::Decision(refused)));
+                }
+                catalog.extend(entries.finish().0);
+                let drafted = state.replica.draft_deletion(&mut catalog, zone);
+                drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now))
             }
             Command::Drop { zone, incarnation, source } => {
                 let source = state.signed(source);
@@ -102,11 +108,11 @@ impl Edits {
             }
             Command::Configure(configure) => {
                 let source = state.signed(&configure.source);
-                state.replica.stage_entries(std::slice::from_ref(&configure.edit), &source, actor, now)
+                state.replica.stage_entries(configure.edit.changes(), &source, actor, now)
             }
             Command::Decide(Decide { change: ClusterChange::Entry(change), source, .. }) => {
                 let zones = state.served();
-                let mut draft = EntryDraft::new(&zones, &state.config.sealer);
+                let mut draft = state.entry_draft(&zones, source);
                 if let Err(refused) = draft.apply(change) {
                     return self.done(state, ticket, Err(CommandError::Decision(refused)));
                 }
@@ -115,7 +121,7 @@ impl Edits {
                     return self.finish_unchanged(state, vec![Waiter { ticket, zone, changed: false }]);
                 }
                 let source = state.signed(source).or_noted(note);
-                state.replica.stage_entries(&edits, &source, actor, now)
+                state.replica.stage_entries(edits, &source, actor, now)
             }
             Command::Annotate(Annotate { zone, remove, add, wait, source }) => {
                 let source = state.signed(source);

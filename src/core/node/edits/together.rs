@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::waiter::Waiter;
 use super::{Edits, Expected, applied, refusal};
-use crate::cluster_state::{BlockingChange, BlockingDraft, CheckedChange, ClusterChange, EntryDraft};
+use crate::cluster_state::{BlockingChange, BlockingDraft, CheckedChange, ClusterChange};
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Together};
 use crate::replica::{Batch, CatalogDraft, EditMode, EditRequest, EditSource, Staged, ZoneReplica, catalog_name};
@@ -126,8 +126,8 @@ impl Draft<'_> {
         };
         let mut catalog = CatalogDraft::default();
         let zones = self.state.served();
-        let sealer = Arc::clone(&self.state.config.sealer);
-        let (mut entries, mut seen) = (EntryDraft::new(&zones, &sealer), BTreeSet::new());
+
+        let (mut entries, mut seen) = (self.state.entry_draft(&zones, &self.source), BTreeSet::new());
         for part in parts {
             let zone = part.zone();
             let staged = match part {
@@ -147,7 +147,12 @@ impl Draft<'_> {
                     self.create(&mut catalog, content, &deployed)
                 }
                 Part::Create(content) => self.create(&mut catalog, content, &BTreeSet::new()),
+                Part::Restore(content) => {
+                    entries.apply(&self.state.restoration(&zone)).map_err(CommandError::Decision)?;
+                    self.create(&mut catalog, content, &BTreeSet::new())
+                }
                 Part::Delete(_) => {
+                    entries.apply(&self.state.deletion(&zone)).map_err(CommandError::Decision)?;
                     let drafted = self.state.replica.draft_deletion(&mut catalog, &zone);
                     let detail = Detail { said: format!("zone {zone} deleted\n"), ..Detail::default() };
                     self.results.push(PartResult { zone: zone.clone(), changed: true, detail });
@@ -168,9 +173,10 @@ impl Draft<'_> {
             self.results.iter_mut().last().into_iter().for_each(|result| result.detail.said.clone_from(&said));
         }
         let (edits, note) = entries.finish();
-        if !edits.is_empty() {
-            let (source, now_ms) = (self.source.clone().or_noted(note.clone()), self.state.out.now().wall_ms);
-            self.state.replica.draft_entries(&mut catalog, &edits, &source, now_ms);
+        let is_requested =
+            !edits.is_empty() && parts.iter().any(|part| matches!(part, Part::Decide(ClusterChange::Entry(_))));
+        catalog.extend(edits);
+        if is_requested {
             let detail = Detail { said: format!("{note}\n"), ..Detail::default() };
             self.results.push(PartResult { zone: catalog_name(), changed: true, detail });
             catalog.note(note);

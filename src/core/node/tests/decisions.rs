@@ -8,12 +8,13 @@ use rand::{RngExt, SeedableRng};
 use super::world::{World, name, sealer};
 use super::*;
 use crate::cluster_state::{
-    BlockingChange, ClusterChange, ClusterSnapshot, EntryChange, ForWhom, GroupClients, ListPurpose, Subject, elements,
+    BlockingChange, ClusterChange, ClusterSnapshot, EntryChange, ForWhom, GroupClients, ListPurpose, Subject,
     listed_names, new_policy_zone,
 };
-use crate::node::Configure;
-use crate::replica::{EntryEdit, SettingKind};
-use crate::update::{StoredPerson, StoredToken, TokenScope, TsigKey};
+use crate::tables::{CatalogZone, RowChange, Rule, strings};
+
+use crate::tables::{Token, User};
+use crate::update::{TokenScope, TsigKey};
 use crate::vocabulary::{ClusterSetting, GroupMember, HardwareAddress, Hours, POLICY_ZONE};
 
 const GROUPS: [&str; 2] = ["kids", "Guests"];
@@ -58,15 +59,14 @@ impl World {
         let names = zones.get(&name(POLICY_ZONE)).map(|zone| listed_names(zone)).unwrap_or_default();
         all.extend(names.into_iter().map(|listed| listed.name));
         let decisions = zones.state().decisions();
-        all.extend(decisions.keys().iter().map(|(key, _)| format!("key {}", key.name)));
+        let tables = decisions.tables();
+        all.extend(tables.all::<TsigKey>().map(|key| format!("key {}", key.name)));
         all.extend(decisions.rules().iter().map(|rule| format!("rule {rule}")));
-        all.extend(decisions.tokens().iter().map(|token| format!("token {}", token.name)));
-        all.extend(decisions.people().iter().map(|person| format!("person {}", person.name)));
-        all.extend(decisions.mirrors().iter().map(|mirror| format!("mirror {}", mirror.origin)));
+        all.extend(tables.all::<Token>().map(|token| format!("token {}", token.name)));
+        all.extend(tables.all::<User>().map(|user| format!("person {}", user.name)));
+        all.extend(decisions.mirrors().map(|mirror| format!("mirror {}", mirror.origin)));
         all.extend(decisions.catalogs().iter().map(|origin| format!("catalog {origin}")));
-        let service = zones.state().decisions().settings().last(SERVICE).and_then(|last| last.value.clone());
-        let addresses = elements(service.as_deref()).into_iter().flatten();
-        all.extend(addresses.filter_map(|address| Some(format!("address {}", address.as_str()?))));
+        all.extend(strings(decisions.settings().value(SERVICE).as_deref()).map(|address| format!("address {address}")));
         all
     }
 }
@@ -97,20 +97,20 @@ fn entry(kind: &str, text: &str, adds: bool) -> EntryChange {
         "key" if adds => {
             EntryChange::AddKeys(vec![TsigKey::new(text, "hmac-sha256", "MDEyMzQ1Njc4OTAxMjM0NQ==").expect("a key")])
         }
-        "key" => EntryChange::RemoveKey(name(text)),
-        "rule" if adds => EntryChange::AddRule(text.parse().expect("a rule")),
-        "rule" => EntryChange::RemoveRule(text.parse().expect("a rule")),
+        "key" => RowChange::remove::<TsigKey>(text).into(),
+        "rule" if adds => EntryChange::add_rule(&text.parse().expect("a rule")),
+        "rule" => RowChange::remove::<Rule>(text).into(),
         "mirror" if adds => EntryChange::Follow(format!("{text} 192.0.2.1").parse().expect("a zone and its primary")),
         "mirror" => EntryChange::StopFollowing(name(text)),
-        "token" if adds => EntryChange::AddToken(StoredToken::new(text.to_owned(), TokenScope::Read, "secret")),
-        "token" => EntryChange::RemoveToken(text.to_owned()),
+        "token" if adds => RowChange::insert(&Token::new(text.to_owned(), TokenScope::Read, text)).into(),
+        "token" => RowChange::remove::<Token>(text).into(),
         "person" if adds => {
             let rights = "edit+queries".parse().expect("rights");
-            let person = StoredPerson::new(text.to_owned(), rights, "$argon2id$x".to_owned());
-            EntryChange::AddPerson(person)
+            RowChange::insert(&User { name: text.to_owned(), rights, hash: "$argon2id$x".to_owned() }).into()
         }
-        "person" => EntryChange::RemovePerson(text.to_owned()),
-        _ => EntryChange::KeepCatalog { origin: name(text), is_kept: adds },
+        "person" => RowChange::remove::<User>(text).into(),
+        _ if adds => RowChange::put(&CatalogZone { origin: name(text) }).into(),
+        _ => RowChange::discard::<CatalogZone>(text).into(),
     }
 }
 
@@ -191,60 +191,25 @@ fn removal(rng: &mut StdRng, known: &BTreeSet<String>) -> Option<(AnyChange, Str
 }
 
 impl World {
-    fn configure(
-        &mut self,
-        at: usize,
-        kind: SettingKind,
-        remove: &[String],
-        add: &[String],
-    ) -> Result<Applied, CommandError> {
-        self.tickets += 1;
-        let (ticket, source) = (Ticket(30_000 + self.tickets), EditSource::new(EditOrigin::Api));
-        let configure = Configure { edit: EntryEdit { kind, remove: remove.to_vec(), add: add.to_vec() }, source };
-        self.tell(at, Event::Command { ticket, command: Command::Configure(configure) });
-        self.done.remove(&ticket).expect("it is answered at once")
-    }
-
     fn change(&mut self, at: usize, change: &AnyChange) -> Result<Applied, CommandError> {
         let (add, remove) = match change {
             AnyChange::Typed(change) => return self.decide_anyway(at, change),
             AnyChange::Element { add, remove } => (add, remove),
         };
         let zones = self.snapshot(at);
-        let log = zones.state().decisions().settings();
-        let before = log.last(SERVICE).and_then(|last| last.value.clone());
-        let mut value = elements(before.as_deref()).expect("a list");
-        value.retain(|element| element.as_str() != remove.as_deref());
-        value.extend(add.iter().cloned().map(toml::Value::String));
+        let before = zones.state().decisions().settings().value(SERVICE);
+        let kept = strings(before.as_deref()).filter(|element| Some(element) != remove.as_ref());
+        let value = kept.chain(add.clone()).map(toml::Value::String).collect();
         let change = ClusterSetting {
             key: SERVICE.to_owned(),
             value: Some(toml::Value::Array(value).to_string()),
             before,
-            changed_ms: log.next_ms(self.now().wall_ms),
+            changed_ms: self.now().wall_ms,
             who: format!("person {at}"),
             node: format!("ns{at}"),
             unites: true,
         };
-        self.decide(at, &EntryChange::Set { change, seals: true }.into())
-    }
-
-    /// Does what one member does for all: writes unions of lists.
-    fn unite(&mut self) {
-        for round in 0.. {
-            let zones = self.snapshot(round % self.nodes.len());
-            let log = zones.state().decisions().settings();
-            let Some(union) = log.unions().pop() else { return };
-            assert!(round < 5, "{union:?} is due again and again");
-            let written = self.configure(
-                round % self.nodes.len(),
-                SettingKind::Setting,
-                &log.outdated(&union),
-                &[union.to_text()],
-            );
-            written.expect("a legal edit");
-            self.run_until(World::is_equal);
-            self.pass(100);
-        }
+        self.decide(at, &EntryChange::Set { change, base: None, seals: true }.into())
     }
 }
 
@@ -287,7 +252,7 @@ fn no_decision_is_lost_when_nodes_that_were_separated_meet_again() {
             world.cut = false;
             world.run_until(World::is_equal);
             world.pass(100);
-            world.unite();
+
             let decided = world.decided(0);
             assert!((1..3).all(|at| world.decided(at) == decided), "seed {seed}, round {round}");
             let lost: Vec<&String> = added.difference(&removed).filter(|what| !decided.contains(*what)).collect();

@@ -17,6 +17,7 @@ use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, HandlerState};
 use crate::cluster_state::EntryChange;
 use crate::node::{Command, Decide};
+use crate::tables::{Irreversible, RowChange, Rule};
 use crate::update::{AccessRule, RuleError, TsigKey};
 use crate::zone::Name;
 
@@ -59,7 +60,8 @@ impl From<&TsigKey> for SharedKey {
 }
 
 pub(in crate::admin) async fn keys(State(shared): Ctx) -> Json<Vec<SharedKey>> {
-    let mut keys: Vec<SharedKey> = shared.admin.decisions().keys().iter().map(|(key, _)| key.into()).collect();
+    let mut keys: Vec<SharedKey> =
+        shared.admin.decisions().tables().all::<TsigKey>().map(|key| key.value.into()).collect();
     keys.sort_by(|a, b| a.name.cmp(&b.name));
     Json(keys)
 }
@@ -92,11 +94,14 @@ pub(in crate::admin) async fn remove_key(
     caller: Caller,
     body: Bytes,
 ) -> Result<(Confirmation, Json<()>), ApiError> {
-    Ok((shared.revoke(EntryChange::RemoveKey(read(&body)?), &caller).await?, Json(())))
+    Ok((
+        shared.revoke(RowChange::remove::<TsigKey>(&read::<Name>(&body)?.to_string()).into(), &caller).await?,
+        Json(()),
+    ))
 }
 
 pub(in crate::admin) async fn rules(State(shared): Ctx) -> Json<Vec<String>> {
-    Json(shared.admin.decisions().rules().to_vec())
+    Json(shared.admin.decisions().rules())
 }
 
 pub(in crate::admin) async fn add_rule(
@@ -105,7 +110,7 @@ pub(in crate::admin) async fn add_rule(
     body: Bytes,
 ) -> Result<Json<AddedRule>, ApiError> {
     let rule = parse_rule(&read::<String>(&body)?)?;
-    shared.decide_for_all(EntryChange::AddRule(rule.clone()), &caller).await?;
+    shared.decide_for_all(EntryChange::add_rule(&rule), &caller).await?;
     let key = rule.key().filter(|name| shared.admin.decisions().key(name).is_none());
     let zone = rule.zone().filter(|zone| shared.admin.zones.load().get(zone).is_none());
     let missing = key.map(|key| format!("key {key}")).into_iter().chain(zone.map(|zone| format!("zone {zone}")));
@@ -118,7 +123,7 @@ pub(in crate::admin) async fn remove_rule(
     body: Bytes,
 ) -> Result<(Confirmation, Json<String>), ApiError> {
     let rule = parse_rule(&read::<String>(&body)?)?;
-    Ok((shared.revoke(EntryChange::RemoveRule(rule.clone()), &caller).await?, Json(rule.to_string())))
+    Ok((shared.revoke(RowChange::remove::<Rule>(&rule.to_string()).into(), &caller).await?, Json(rule.to_string())))
 }
 
 /// Reads the JSON in a request.
@@ -147,7 +152,7 @@ impl HandlerState {
 
     /// Puts a command that has been carried out, and cannot be undone, into the history.
     pub(super) async fn record_irreversible(&self, what: String, caller: &Caller) -> Result<(), ApiError> {
-        let change = EntryChange::Irreversible { what: what.clone(), at_ms: wall_ms() };
+        let change = RowChange::put(&Irreversible { what: what.clone(), at_ms: wall_ms() }).into();
         self.decide_for_all(change, caller).await.map_err(|error| error.after(&what))
     }
 }

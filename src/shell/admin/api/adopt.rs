@@ -66,9 +66,7 @@ impl HandlerState {
     /// Ends the following of a primary, and removes all records of signing.
     pub(super) async fn take_over(&self, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
         let zones = self.admin.zones.load();
-        if zones.get(&origin).is_none()
-            && zones.state().decisions().mirrors().iter().any(|mirror| mirror.origin == origin)
-        {
+        if zones.get(&origin).is_none() && zones.state().decisions().mirror(&origin).is_some() {
             let message = format!("zone {origin} was not transferred yet; `grapevine zone mirror` shows why");
             return Err(ApiError::new(StatusCode::CONFLICT, message));
         }

@@ -242,7 +242,7 @@ impl HandlerState {
                 self.check_right(caller, Needs::Admin, None)?;
                 let wrong = |error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{error}"));
                 let rule: AccessRule = rule.parse().map_err(wrong)?;
-                return Ok(Some(Part::Decide(EntryChange::AddRule(rule).into())));
+                return Ok(Some(Part::Decide(EntryChange::add_rule(&rule).into())));
             }
             OneChange::Block(of) => names(of, Some(ListPurpose::Block)).await?,
             OneChange::Allow(of) => names(of, Some(ListPurpose::Allow)).await?,

@@ -18,7 +18,7 @@ use super::members::{MemberReply, others};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, Ctx, HandlerState};
-use crate::replica::SettingKind;
+use crate::tables::Trouble;
 use crate::vocabulary::{Inquiry, KeyChange, KeyStep, Reply};
 
 /// The longest time for which an invitation is valid.
@@ -127,10 +127,7 @@ impl HandlerState {
     /// Waits until no sealed key needs the cluster's old key any more.
     async fn await_sealed(&self) -> Result<(), String> {
         let since = Instant::now();
-        let is_old = |kind| !self.admin.sealer.outdated(self.admin.decisions().entries(kind)).is_empty();
-        while [SettingKind::Tsig, SettingKind::Signing, SettingKind::Setting].into_iter().any(is_old)
-            || self.has_old_seal()
-        {
+        while self.admin.decisions().tables().with_trouble(Trouble::OldKey).next().is_some() || self.has_old_seal() {
             if since.elapsed() > SEAL_TIME {
                 return Err(
                     "the TSIG keys, the keys of signed zones and the URLs with passwords are not sealed with the new key yet"

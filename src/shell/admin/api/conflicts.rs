@@ -32,7 +32,7 @@ pub(in crate::admin) async fn conflicts(State(shared): Ctx, caller: Caller) -> R
         }
         zones.push(report);
     }
-    Ok(Json(ConflictsReport { zones }))
+    Ok(Json(ConflictsReport { zones, configuration: shared.configuration_conflicts(&caller) }))
 }
 
 async fn report(shared: &Arc<HandlerState>, found: ZoneConflicts) -> Result<ZoneConflictsReport, ApiError> {

@@ -10,9 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::members::{ANSWER_TIME, MemberReply};
 use crate::admin::state::{Ctx, HandlerState};
-use crate::replica::{EntryAuthor, SettingKind, entry_author};
+use crate::tables::{Author, Key, Kind, Row, Rule, Token};
 use crate::vocabulary::{Credential, CredentialKind, CredentialUse, Inquiry, RefusedAttempts, Reply};
-use crate::zone::ZoneSet;
 
 /// How much clocks of nodes may differ. An earlier use belongs to a former entry with the same name.
 const CLOCKS_DIFFER_MS: u64 = 60_000;
@@ -97,21 +96,15 @@ pub(in crate::admin) struct KnownUses {
 
 pub(in crate::admin) async fn credentials(State(shared): Ctx) -> Json<CredentialsReport> {
     let uses = shared.credential_uses().await;
-    let zones = shared.admin.zones.load();
-    let report = |kind, of: SettingKind, name: String, entry: &str| {
-        let made = MadeBy::find(&zones, of, entry);
+    let report = |kind, name: String, made: Option<MadeBy>| {
         let last_use = uses.last(kind, &name, made.as_ref());
         CredentialReport { kind, name, made, last_use }
     };
-    let decisions = zones.state().decisions();
-    let tokens = decisions.tokens().iter();
-    let tokens = tokens.map(|token| report(CredentialKind::Token, SettingKind::Token, token.name.clone(), &token.text));
-    let mut keys: Vec<_> = decisions.keys().iter().collect();
-    keys.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
-    let keys =
-        keys.into_iter().map(|(key, text)| report(CredentialKind::Key, SettingKind::Tsig, key.name.to_string(), text));
-    let rules = decisions.rules().iter();
-    let rules = rules.map(|rule| report(CredentialKind::Rule, SettingKind::Access, rule.clone(), rule));
+    let decisions = shared.admin.decisions();
+    let tables = decisions.tables();
+    let tokens = tables.all::<Token>().map(|row| report(CredentialKind::Token, row.key(), MadeBy::of(&row)));
+    let keys = tables.all::<Key>().map(|row| report(CredentialKind::Key, row.key(), MadeBy::of(&row)));
+    let rules = tables.all::<Rule>().map(|row| report(CredentialKind::Rule, row.key(), MadeBy::of(&row)));
     let credentials = tokens.chain(keys).chain(rules).collect();
     Json(CredentialsReport { credentials, unknown_on: uses.silent })
 }
@@ -128,10 +121,10 @@ pub(in crate::admin) async fn refused(State(shared): Ctx) -> Json<RefusedReport>
 }
 
 impl MadeBy {
-    /// The author of an entry with this stored text.
-    pub(in crate::admin) fn find(zones: &ZoneSet, kind: SettingKind, entry: &str) -> Option<MadeBy> {
-        let EntryAuthor { made_ms, node, who } = entry_author(zones, kind, entry)?;
-        Some(MadeBy { who, node, at_ms: made_ms })
+    /// The author of the latest change of a row.
+    pub(in crate::admin) fn of<K>(row: &Row<'_, K>) -> Option<MadeBy> {
+        let Author { at_ms, node, who } = row.author?.clone();
+        Some(MadeBy { who, node, at_ms })
     }
 }
 

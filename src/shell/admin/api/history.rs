@@ -97,7 +97,7 @@ pub(in crate::admin) async fn diff(
     Query(query): Query<DiffQuery>,
 ) -> Result<Json<DiffReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let found = versions(&shared, &origin, &[Some(query.from), query.to]).await?;
+    let found = versions(&shared.admin, &origin, &[Some(query.from), query.to]).await?;
     blocking(move || {
         let [from, to] = &found[..] else { unreachable!("two versions were requested") };
         let changes = difference(from, to);
@@ -150,7 +150,7 @@ pub(in crate::admin) async fn show(
     }
     let zone = match query.incarnation {
         Some(id) => incarnation(&shared, &origin, id).await?,
-        None => versions(&shared, &origin, &[query.at]).await?.remove(0),
+        None => versions(&shared.admin, &origin, &[query.at]).await?.remove(0),
     };
     let zones = shared.admin.zones.load().zones().clone();
     blocking(move || {
@@ -199,7 +199,7 @@ pub(in crate::admin) async fn rollback(
         );
         return Err(ApiError::new(StatusCode::NOT_FOUND, message));
     }
-    let found = versions(&shared, &origin, &[None, Some(query.serial)]).await?;
+    let found = versions(&shared.admin, &origin, &[None, Some(query.serial)]).await?;
     let (from, changes, lines) = blocking(move || {
         let [now, then] = &found[..] else { unreachable!("two versions were requested") };
         (now.soa().serial, now.diff(then), difference(now, then))

@@ -88,6 +88,7 @@ impl Admin {
                 Reply::Edits(self.edit_with_serial(&zone, serial).await.into_iter().collect())
             }
             Inquiry::Change(id) => Reply::Change(self.outline_of_change(id).await),
+            Inquiry::WholeChange(name) => Reply::WholeChange(self.whole_change(name).await),
             Inquiry::CredentialUses => Reply::CredentialUses(self.audit.uses()),
             Inquiry::Devices => Reply::Devices { seen: self.devices.all(), problems: self.devices.problems() },
             Inquiry::SeenDevices(seen) => {

@@ -11,9 +11,9 @@ use tokio::time::{Instant, sleep, timeout};
 use super::files::{Stopped, not_refreshed, served};
 use super::mirror_notices::long_silent;
 use crate::admin::state::HandlerState;
+use crate::cluster_state::all_mirrored_zones;
 use crate::node::{MemberView, View};
 use crate::ports::OutgoingInquiry;
-use crate::replica::all_mirrored_zones;
 use crate::vocabulary::{HeldOn, Inquiry, MemberState, MirrorState, Reply, SIGNING};
 use crate::zone::Name;
 

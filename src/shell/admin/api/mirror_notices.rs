@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::span::span;
 use crate::cluster_state::ClusterSnapshot;
-use crate::replica::{abandoned_zones, all_mirrored_zones, contested_zones};
+use crate::cluster_state::{abandoned_zones, all_mirrored_zones, contested_zones};
 use crate::vocabulary::MirrorState;
 use crate::zone::{Name, Zone};
 

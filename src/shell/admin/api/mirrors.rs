@@ -14,7 +14,9 @@ use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, HandlerState, parse_origin};
 use crate::cluster_state::EntryChange;
-use crate::replica::{all_mirrored_zones, following_zones};
+use crate::cluster_state::all_mirrored_zones;
+use crate::replica::following_zones;
+use crate::tables::{CatalogZone, Kind, RowChange, Trouble};
 use crate::vocabulary::{MirroredZone, member_owner};
 use crate::zone::Name;
 
@@ -73,7 +75,9 @@ pub(in crate::admin) async fn catalog(
         let message = format!("{origin} is too long for a catalog: the names in it would have more than 255 bytes");
         return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
     }
-    shared.decide_for_all(EntryChange::KeepCatalog { origin, is_kept }, &caller).await.map(Json)
+    let zone = CatalogZone { origin };
+    let change = if is_kept { RowChange::put(&zone) } else { RowChange::discard::<CatalogZone>(&zone.key()) };
+    shared.decide_for_all(change.into(), &caller).await.map(Json)
 }
 
 /// The command that makes a zone follow its primaries.
@@ -103,7 +107,10 @@ impl HandlerState {
         let zones = Arc::clone(&self.admin.zones.load());
         let known = zones.state().decisions();
         let is_noted = known.silent().contains_key(origin) || known.expired().contains(origin);
-        if is_noted || known.mirrors().iter().any(|mirror| mirror.origin == *origin) {
+        if is_noted
+            || known.mirror(origin).is_some()
+            || known.tables().has_trouble::<MirroredZone>(&origin.to_string(), Trouble::Invalid)
+        {
             self.decide_for_all(EntryChange::StopFollowing(origin.clone()), caller).await?;
         }
         // A zone that has left its catalog follows no primary, but still has the form of one that does.

@@ -50,6 +50,7 @@ pub(super) mod settings;
 pub(super) mod signing;
 pub(super) mod span;
 pub(super) mod status;
+mod table_notices;
 mod text_search;
 pub(super) mod token;
 pub(super) mod undo;

@@ -25,7 +25,7 @@ impl HandlerState {
     /// The overview of a status that has everything else, and the same for callers without the scope `read`.
     pub(in crate::admin) fn overview(&self, status: &Status, facts: ClusterFacts) -> (Overview, Overview) {
         let view = &status.view;
-        let ((unused, settings), lists) = (self.other_settings(&facts), self.failing_lists(&facts));
+        let ((unused, settings), lists) = (self.other_settings(view, &facts), self.failing_lists(&facts));
         let (service, clocks) = (service::addresses(view, &facts, &self.admin.service.plan.borrow()), facts.clocks());
         let ClusterFacts { health, lags, unreachable, .. } = facts;
         let reserved: BTreeSet<String> = unused.iter().chain(&lists).cloned().collect();
@@ -57,7 +57,18 @@ impl HandlerState {
         let is_silent = others(view).any(|member| !health.contains_key(&member.name));
         let is_well = notices.is_empty() && lags.is_empty() && held == 0 && view.initialised && !is_silent;
         let (summary, lags) = (summary(view, &health, lags.first()), lags.iter().map(Lag::report).collect());
-        let whole = Overview { summary, is_well, notices, remarks: Vec::new(), settings, health, lags, service };
+        let upgrade_waits_for = self.upgrade_waits_for(view);
+        let whole = Overview {
+            upgrade_waits_for,
+            summary,
+            is_well,
+            notices,
+            remarks: Vec::new(),
+            settings,
+            health,
+            lags,
+            service,
+        };
         let mut public = Overview { settings: Vec::new(), ..whole.clone() };
         public.notices.retain(|notice| !reserved.contains(notice));
         if !reserved.is_empty() {

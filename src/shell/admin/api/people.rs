@@ -14,8 +14,8 @@ use crate::admin::error::ApiError;
 use crate::admin::login::{hash_password, hash_within_limits};
 use crate::admin::state::{Ctx, HandlerState};
 use crate::cluster_state::EntryChange;
-use crate::replica::SettingKind;
-use crate::update::{PersonRights, StoredPerson};
+use crate::tables::{Kind, Row, RowChange, Trouble, User};
+use crate::update::PersonRights;
 use crate::vocabulary::{CredentialKind, Removal};
 
 /// A person who may log in.
@@ -53,16 +53,16 @@ pub struct SetPerson {
 
 pub(in crate::admin) async fn list(State(shared): Ctx) -> Json<Vec<PersonReport>> {
     let uses = shared.credential_uses().await;
-    let zones = shared.admin.zones.load();
-    let report = |person: &StoredPerson| {
-        let made = MadeBy::find(&zones, SettingKind::Person, &person.text);
+    let decisions = shared.admin.decisions();
+    let report = |person: Row<'_, User>| {
+        let made = MadeBy::of(&person);
         // Another password does not make another person.
         let last_use = uses.last(CredentialKind::Person, &person.name, None);
         let (name, rights) = (person.name.clone(), person.rights.clone());
-        let has_conflict = zones.state().decisions().user_conflicts().contains(&name.to_lowercase());
+        let has_conflict = decisions.tables().has_trouble::<User>(&person.key(), Trouble::Conflict);
         PersonReport { name, rights, made, last_use, unknown_on: uses.unknown_on(), has_conflict }
     };
-    let mut people: Vec<PersonReport> = zones.state().decisions().people().iter().map(report).collect();
+    let mut people: Vec<PersonReport> = decisions.tables().all().map(report).collect();
     people.sort_by(|a, b| a.name.cmp(&b.name));
     people.dedup_by(|a, b| (&a.name, &a.rights) == (&b.name, &b.rights));
     Json(people)
@@ -85,14 +85,17 @@ pub(in crate::admin) async fn remove(
     caller: Caller,
     body: Bytes,
 ) -> Result<(Confirmation, Json<()>), ApiError> {
-    Ok((shared.revoke(EntryChange::RemovePerson(read(&body)?), &caller).await?, Json(())))
+    Ok((
+        shared.revoke(RowChange::remove::<User>(&User::key_of(&read::<String>(&body)?)).into(), &caller).await?,
+        Json(()),
+    ))
 }
 
 impl HandlerState {
     async fn set_person(&self, request: SetPerson, is_new: bool, caller: &Caller) -> Result<Confirmation, ApiError> {
         let refuse = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
         let SetPerson { name, password, hash, rights } = request;
-        if let Some(problem) = StoredPerson::misnamed(&name) {
+        if let Some(problem) = User::misnamed(&name) {
             return Err(refuse(problem));
         }
         let rights: Option<PersonRights> = rights.map(|rights| rights.parse()).transpose().map_err(refuse)?;
@@ -110,11 +113,14 @@ impl HandlerState {
         };
         if is_new {
             let rights = rights.map_or_else(|| "admin".parse(), Ok).map_err(refuse)?;
-            let user = StoredPerson::new(name, rights, hash.unwrap_or_default());
-            return self.decide_for_all(EntryChange::AddPerson(user), caller).await.map(|()| Confirmation::default());
+            let user = User { name, rights, hash: hash.unwrap_or_default() };
+            return self
+                .decide_for_all(RowChange::insert(&user).into(), caller)
+                .await
+                .map(|()| Confirmation::default());
         }
-        if self.admin.decisions().person(&name).is_none() {
-            let unknown = ApiError::new(StatusCode::NOT_FOUND, format!("there is nobody named {name}"));
+        if self.admin.decisions().user(&name).is_none() {
+            let unknown = ApiError::new(StatusCode::NOT_FOUND, format!("there is no user {name}"));
             let removal = Removal::UserEntry { name, rights: rights.map(|rights| rights.to_string()), hash };
             return self.revoke_elsewhere(removal, caller).await.ok_or(unknown);
         }

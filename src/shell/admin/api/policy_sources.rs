@@ -17,6 +17,7 @@ use crate::admin::state::HandlerState;
 use crate::cluster_state::{EntryChange, file_of, is_generated};
 use crate::node::{Applied, Command, CommandError, PolicyReach};
 use crate::secret_files::file_id;
+use crate::tables::{ListFile, RowChange};
 use crate::vocabulary::group_of;
 use crate::zone::Name;
 
@@ -42,7 +43,8 @@ impl HandlerState {
         let mut candidates = sources();
         if !named.is_empty() {
             candidates.extend(named.iter().cloned());
-            self.decide_for_all(EntryChange::ApproveFiles { add: named, remove: Vec::new() }, caller).await?;
+            let approvals = named.into_iter().map(|source| RowChange::put(&ListFile { source }));
+            self.decide_for_all(EntryChange::Rows(approvals.collect()), caller).await?;
         }
         let result = self.command(command, patience).await?;
         if result.as_ref().is_ok_and(|applied| !applied.is_served) {
@@ -50,9 +52,9 @@ impl HandlerState {
         }
         let (in_use, decisions) = (sources(), self.admin.decisions());
         let unused = candidates.difference(&in_use).filter(|source| decisions.is_approved_file(source));
-        let remove: Vec<String> = unused.cloned().collect();
+        let remove: Vec<RowChange> = unused.map(|source| RowChange::discard::<ListFile>(source)).collect();
         if !remove.is_empty()
-            && let Err(error) = self.decide_for_all(EntryChange::ApproveFiles { add: Vec::new(), remove }, caller).await
+            && let Err(error) = self.decide_for_all(EntryChange::Rows(remove), caller).await
         {
             tracing::warn!(error = error.message(), "the file of a removed blocklist stays approved");
         }

@@ -91,7 +91,7 @@ impl HandlerState {
         change: EntryChange,
         caller: &Caller,
     ) -> Result<Confirmation, ApiError> {
-        let mut revocations = change.revocations(&self.admin.zones.load(), &self.admin.sealer);
+        let mut revocations = change.revocations(&self.admin.zones.load());
         let Some(removal) = change.as_removal() else {
             self.decide_for_all(change, caller).await?;
             return Ok(self.confirm(revocations).await);
@@ -203,7 +203,7 @@ impl HandlerState {
                 Err(reason) if reason == OTHER_VERSION && !revocations.sessions.is_empty() => return false,
                 Err(reason) if reason == OTHER_VERSION => {
                     let here = served(&self.admin.zones, &catalog_name());
-                    let is_stored_here = revocations.pending(&self.admin.zones.load(), &self.admin.sealer).is_empty();
+                    let is_stored_here = revocations.pending(self.admin.zones.load().state().tables()).is_empty();
                     if is_stored_here && ask(Inquiry::Served(catalog_name())).await == Ok(Reply::Served(here)) {
                         return true;
                     }
@@ -259,7 +259,7 @@ impl Admin {
     /// Applies the revocations of another member.
     pub(super) async fn apply_revocations(&self, revocations: &Revocations) {
         let end = Instant::now() + STORE_TIME;
-        while Instant::now() < end && !revocations.pending(&self.zones.load(), &self.sealer).is_empty() {
+        while Instant::now() < end && !revocations.pending(self.zones.load().state().tables()).is_empty() {
             sleep(AGAIN).await;
         }
         self.zones.revoke(revocations);
@@ -267,9 +267,9 @@ impl Admin {
 
     /// Stores a revocation for another member.
     pub(super) async fn store_removal(&self, removal: Removal, who: String) -> Result<Revocations, String> {
-        let change =
-            EntryChange::of_removal(removal, &self.decisions(), wall_ms() / 1000).ok_or("it is not understood")?;
-        let revocations = change.revocations(&self.zones.load(), &self.sealer);
+        let change = EntryChange::of_removal(removal, self.decisions().tables(), wall_ms() / 1000)
+            .ok_or("it is not understood")?;
+        let revocations = change.revocations(&self.zones.load());
         let source = EditSource { who, ..EditSource::new(EditOrigin::Api) };
         let (reply, result) = oneshot::channel();
         let stopping = "the node is stopping";

@@ -9,10 +9,11 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::admin::state::{Admin, HandlerState};
-use crate::cluster_state::{BlockingChange, sealed_setting};
-use crate::node::{Command, Configure, Decide, Edit};
+use crate::cluster_state::{BlockingChange, EntryChange};
+use crate::node::{Command, Decide, Edit};
 use crate::rendezvous::choose_member;
-use crate::replica::{EditOrigin, EditSource, EntryEdit, SettingKind};
+use crate::replica::{EditOrigin, EditSource};
+use crate::tables::Trouble;
 use crate::vocabulary::{ClusterSetting, POLICY_ZONE, SEALED_URLS, SEVERAL_RECORDS};
 use crate::zone::{Change, Name, Record, RecordKey, Zone};
 
@@ -96,19 +97,14 @@ impl HandlerState {
 
     /// Seals all settings with secrets. Returns why not, if some stay readable.
     async fn seal_settings(&self) -> Option<String> {
-        let kind = SettingKind::Setting;
-        let (decisions, sealer) = (self.admin.decisions(), &self.admin.sealer);
-        let sealed = |text: &String| sealed_setting(sealer, text).map(|sealed| (text.clone(), sealed));
-        let (remove, add): (Vec<String>, Vec<String>) = decisions.entries(kind).iter().filter_map(sealed).unzip();
-        if remove.is_empty() {
-            return None;
-        }
+        self.admin.decisions().tables().with_trouble(Trouble::Unsealed).next()?;
         let obstacle = self.obstacle_to_sealing().await;
         let view = self.view().await;
         if obstacle.is_none() && choose_member(&POLICY_ZONE, view.names_alive()) == Some(&view.name) {
             let source = EditSource { note: "settings sealed".to_owned(), ..EditSource::new(EditOrigin::System) };
             let (reply, result) = oneshot::channel();
-            let command = Command::Configure(Configure { edit: EntryEdit { kind, remove, add }, source });
+            let command =
+                Command::Decide(Decide { change: EntryChange::Reseal(Trouble::Unsealed).into(), wait: None, source });
             if self.admin.commands.send((command, reply)).await.is_ok() && matches!(result.await, Ok(Ok(_))) {
                 tracing::info!("passwords and tokens in settings are sealed with the cluster's key");
             }

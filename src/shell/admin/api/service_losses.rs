@@ -7,8 +7,8 @@ use ipnet::IpNet;
 
 use crate::admin::reports::Refresh;
 use crate::admin::state::HandlerState;
-use crate::cluster_state::elements;
 use crate::service_address::{ServicePlan, SiteLimit};
+use crate::tables::strings;
 use crate::vocabulary::{NodeReport, RouterState};
 
 const SITES: &str = "dns.service-sites";
@@ -18,7 +18,7 @@ impl HandlerState {
     /// The losses by a new value of any setting.
     pub(super) async fn service_losses(&self, key: &str, value: &str) -> Vec<String> {
         let old = self.admin.service.plan.borrow().clone();
-        let texts = elements(Some(value)).into_iter().flatten().filter_map(|it| it.as_str().map(str::to_owned));
+        let texts = strings(Some(value));
         let new = match key {
             SITES => ServicePlan { limits: texts.filter_map(|it| SiteLimit::parse(&it)).collect(), ..old.clone() },
             PREFIXES => ServicePlan { prefixes: texts.filter_map(|it| it.parse().ok()).collect(), ..old.clone() },

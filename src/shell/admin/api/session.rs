@@ -21,7 +21,7 @@ use crate::admin::needs::Needs;
 use crate::admin::state::{Ctx, HandlerState};
 use crate::audit::RefusedClient;
 use crate::cluster_state::EntryChange;
-use crate::update::StoredPerson;
+use crate::tables::User;
 use crate::vocabulary::{CredentialKind, FailedLogins, Inquiry, RefusalReason, Reply};
 
 /// How long other members may take to say how many wrong passwords they have seen. A member that is silent must not stop people.
@@ -76,7 +76,7 @@ impl HandlerState {
             edits: may(Needs::PolicyEditor),
             sees_queries: may(Needs::QueryReader),
             is_admin: may(Needs::Admin),
-            has_people: !self.admin.decisions().people().is_empty(),
+            has_people: self.admin.decisions().tables().all::<User>().next().is_some(),
             takes_passwords: caller.is_protected(),
             page: RELEASE.clone(),
         }
@@ -97,7 +97,7 @@ impl HandlerState {
     }
 
     /// The person with this name and this password.
-    async fn check_password(&self, caller: &Caller, name: &str, password: String) -> Result<StoredPerson, Response> {
+    async fn check_password(&self, caller: &Caller, name: &str, password: String) -> Result<User, Response> {
         if !caller.is_protected() {
             let message =
                 "passwords need an encrypted connection: open this page with https:// in front of its address";
@@ -112,7 +112,7 @@ impl HandlerState {
             refusal.headers_mut().insert(header::RETRY_AFTER, seconds.into());
             return Err(refusal);
         }
-        let people: Vec<StoredPerson> = self.admin.decisions().people_named(name).into_iter().cloned().collect();
+        let people: Vec<User> = self.admin.decisions().users_named(name).cloned().collect();
         let check = move || match people.is_empty() {
             true => is_right(&password, None).then_some(None)?,
             false => people.into_iter().find(|person| is_right(&password, Some(&person.hash))),
@@ -136,7 +136,7 @@ impl HandlerState {
     }
 
     /// Begins a session in the client's browser, or renews the one with this login time.
-    fn begin_session(&self, person: &StoredPerson, caller: &Caller, login_ms: Option<u64>) -> Response {
+    fn begin_session(&self, person: &User, caller: &Caller, login_ms: Option<u64>) -> Response {
         let now_ms = wall_ms();
         let login_ms = login_ms.unwrap_or_else(|| self.admin.decisions().next_login_ms(&person.name, now_ms));
         let session = self.admin.logins.sessions.begin(person, login_ms, now_ms / 1000, self.admin.keys.is_secret());
@@ -153,7 +153,7 @@ fn with_cookie(cookie: &str, answer: impl IntoResponse) -> Response {
 
 /// Says what the client may do. A session that is in use goes on.
 pub(in crate::admin) async fn session(State(shared): Ctx, caller: Caller) -> Response {
-    match shared.admin.decisions().person(caller.who()).filter(|_| caller.has_old_session()) {
+    match shared.admin.decisions().user(caller.who()).filter(|_| caller.has_old_session()) {
         Some(person) => shared.begin_session(person, &caller, caller.login_ms()),
         None => ([(header::CACHE_CONTROL, "no-store")], Json(shared.session_of(&caller))).into_response(),
     }
@@ -199,7 +199,7 @@ pub(in crate::admin) async fn change_password(
     body: Bytes,
 ) -> Result<Response, ApiError> {
     let NewPassword { old, new } = read(&body)?;
-    let is_person = shared.admin.decisions().person(caller.who()).is_some();
+    let is_person = shared.admin.decisions().user(caller.who()).is_some();
     if !is_person || caller.address().is_none() {
         return Err(ApiError::new(StatusCode::FORBIDDEN, "log in with your present password first"));
     }
@@ -212,6 +212,6 @@ pub(in crate::admin) async fn change_password(
     let hash = hash.map_err(|problem| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem))?;
     let change = EntryChange::ChangePerson { name: person.name.clone(), rights: None, hash: Some(hash.clone()) };
     let confirmation = shared.revoke(change, &caller).await?;
-    let person = StoredPerson::new(person.name, person.rights, hash);
+    let person = User { hash, ..person };
     Ok((confirmation, shared.begin_session(&person, &caller, None)).into_response())
 }

@@ -1,5 +1,6 @@
 //! Changes of the settings that all nodes share: each is checked here, stored, and watched until the nodes use it.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use axum::Json;
@@ -15,15 +16,16 @@ use super::settings::{SettingOnNode, SettingsOfNodes, addresses, on_node};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, HandlerState};
-use crate::cluster_state::{EntryChange, elements};
+use crate::cluster_state::EntryChange;
+use crate::tables::{SettingChange, elements, list};
 use crate::vocabulary::{ClusterSetting, HIDDEN, ValueSource};
 
 /// The status of a refusal to make a change that takes something from clients, until the person has confirmed it.
 pub const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
 /// The setting whose new values are tried before they are stored.
 pub(super) const SERVICE: &str = "dns.service";
-/// The longest value. Hundreds of routes fit.
-const MAX_VALUE: usize = 16 << 10;
+/// The most bytes of a value. Members send their values to each other in one message.
+const MAX_VALUE: usize = 4 << 20;
 /// How long to wait until all live nodes use a new value. New upstreams are tried for two seconds.
 const SPREAD_TIME: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
@@ -94,6 +96,8 @@ pub(super) struct WantedSetting {
     before: Option<String>,
     /// The value that clients notice now.
     used: Option<String>,
+    /// The value that the user started from. Without a value of the cluster, it is that of this node.
+    base: Option<String>,
 }
 
 /// A change that can be made.
@@ -137,14 +141,18 @@ pub(in crate::admin) async fn undo(
     let UndoSetting { key, accept_loss } = read(&body)?;
     let decisions = shared.admin.decisions();
     // Earlier releases also noted commands that changed nothing.
-    let is_meant =
-        |change: &&ClusterSetting| change.value != change.before && key.as_ref().is_none_or(|key| change.key == *key);
-    let last = decisions.settings().changes().find(is_meant).ok_or_else(|| {
+    let changes_something = |entry: &&SettingChange| entry.is_difference() || entry.change.value != entry.change.before;
+    let last = decisions.settings().stored(key.as_deref()).find(changes_something).ok_or_else(|| {
         let what = key.as_deref().unwrap_or("a setting");
         ApiError::new(StatusCode::NOT_FOUND, format!("nobody has changed {what} for the cluster"))
     })?;
-    let before = last.before.clone().map(|value| vec![value]);
-    shared.change_setting(|| Ok(shared.setting_with(&last.key, before)), accept_loss, &caller).await.map(Json)
+    let wanted = || {
+        let (key, present) = (&last.change.key, shared.value_of_cluster(&last.change.key));
+        // It is the last change, so only a concurrent one can stand in the way.
+        let before = last.undone(present.as_ref()).unwrap_or_else(|| last.reverted_in(present.as_ref()));
+        Ok(shared.setting_with(key, before.map(|value| vec![value])))
+    };
+    shared.change_setting(wanted, accept_loss, &caller).await.map(Json)
 }
 
 impl HandlerState {
@@ -159,7 +167,7 @@ impl HandlerState {
         if value.is_some() {
             return Err(refuse("a request has a whole value, or elements to add and to remove".to_owned()));
         }
-        let list = |words: &[String]| {
+        let parsed = |words: &[String]| {
             if words.is_empty() {
                 return Ok(Vec::new());
             }
@@ -168,22 +176,19 @@ impl HandlerState {
                 || refuse(format!("{key} has a single value: `grapevine settings set {key} VALUE` changes it"));
             elements(Some(&checked.value)).ok_or_else(single)
         };
-        let (added, removed) = (list(add)?, list(remove)?);
+        let (added, removed) = (parsed(add)?, parsed(remove)?);
         // Without a value of the cluster, the one in use is changed.
         let own = || self.admin.settings.own().iter().find(|own| own.key == *key).and_then(|own| own.value.clone());
         let base = wanted.before.clone().or_else(own);
         let mut present = elements(base.as_deref()).unwrap_or_default();
-        if let Some(unknown) = removed.iter().find(|element| !present.contains(element)) {
+        let (known, removed) = (HashSet::<&String>::from_iter(&present), HashSet::<&String>::from_iter(&removed));
+        if let Some(unknown) = removed.difference(&known).min() {
             let message = format!("{unknown} is not in {key}; `grapevine settings` shows its value");
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         }
         present.retain(|element| !removed.contains(element));
-        for element in added {
-            if !present.contains(&element) {
-                present.push(element);
-            }
-        }
-        Ok(WantedSetting { words: Some(vec![toml::Value::Array(present).to_string()]), used: base, ..wanted })
+        present.extend(added);
+        Ok(WantedSetting { words: Some(vec![distinct(present)]), used: base.clone(), base, ..wanted })
     }
 
     /// A setting with another value, or without one.
@@ -191,18 +196,17 @@ impl HandlerState {
         let before = self.value_of_cluster(key);
         // Clients lose what this node gives them now. That can be an earlier value, or none.
         let own = self.admin.settings.own().iter().find(|own| own.key == key).cloned();
+        let base =
+            before.clone().or_else(|| own.as_ref()?.value.clone()).filter(|_| words.is_some() || before.is_some());
         let used = own.filter(|own| own.source != ValueSource::Node);
         let used = used.map_or(before.clone(), |own| own.value.filter(|_| own.source == ValueSource::Cluster));
-        WantedSetting { key: key.to_owned(), words, before, used }
+        WantedSetting { key: key.to_owned(), words, before, used, base }
     }
 
-    /// The value that the nodes use, also if it unites changes that were made at the same time. Some exclude each other, such as
-    /// two routes for one domain: then the later one counts alone.
+    /// The cluster's value of a setting, as the nodes use it.
     pub(super) fn value_of_cluster(&self, key: &str) -> Option<String> {
-        let decisions = self.admin.decisions();
-        let united = decisions.settings().united(key);
-        let is_valid = |value: &String| self.admin.settings.check(key, Some(std::slice::from_ref(value)), None).is_ok();
-        united.filter(is_valid).or_else(|| decisions.settings().last(key)?.value.clone())
+        let is_valid = |value: &str| self.admin.settings.check(key, Some(&[value.to_owned()]), None).is_ok();
+        self.admin.decisions().settings().usable_value(key, is_valid)
     }
 
     /// Changes a setting, and waits until the nodes use it. `wanted` sees the result of every earlier change on this node.
@@ -224,13 +228,17 @@ impl HandlerState {
     /// Checks a change of a setting, which may be one of several.
     pub(super) async fn check_setting(
         &self,
-        WantedSetting { key, words, before, used }: WantedSetting,
+        WantedSetting { key, words, before, used, base }: WantedSetting,
         accept_loss: bool,
         caller: &Caller,
     ) -> Result<CheckedSetting, ApiError> {
         let (key, words) = (&key[..], words.as_deref());
         if words.into_iter().flatten().any(|word| word.contains(HIDDEN)) {
             let message = format!("{HIDDEN} stands for a secret that is not shown: write the whole value of {key}");
+            return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+        }
+        if words.into_iter().flatten().map(|word| word.len() + 4).sum::<usize>() > MAX_VALUE {
+            let message = format!("the value of {key} is longer than {MAX_VALUE} bytes; set it in the nodes' files");
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
         let decisions = self.admin.decisions();
@@ -249,15 +257,15 @@ impl HandlerState {
                 return Err(ApiError::new(status, message));
             }
             losses = checked.losses;
-            value = words.is_some().then_some(checked.value);
+            value = words.is_some().then(|| elements(Some(&checked.value)).map_or(checked.value, distinct));
         }
         let view = self.view().await;
         let (who, node) = (caller.who().to_owned(), view.name.clone());
-        let changed_ms = log.next_ms(wall_ms());
+        let changed_ms = decisions.tables().next_change_ms(wall_ms());
         let change = ClusterSetting { key: key.to_owned(), value, before, changed_ms, who, node, unites: true };
-        if change.value == change.before && log.rival(key).is_none() {
+        if change.value == change.before && log.rival(key).is_none() && log.value(key) == change.before {
             // A note about nothing would be taken back instead of the last change.
-            return Ok(CheckedSetting { change: last.cloned().unwrap_or(change), entry: None, warning: None, losses });
+            return Ok(CheckedSetting { change: last.unwrap_or(change), entry: None, warning: None, losses });
         }
         if key == SERVICE {
             let old = addresses(change.before.as_deref());
@@ -265,12 +273,8 @@ impl HandlerState {
             let tried = self.try_service_addresses(new).await;
             tried.map_err(|reason| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, reason))?;
         }
-        if change.value.as_ref().is_some_and(|value| value.len() > MAX_VALUE) {
-            let message = format!("the value of {key} is longer than {MAX_VALUE} bytes; set it in the nodes' files");
-            return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
-        }
         let warning = self.readable_secret(&change).await;
-        let entry = Some(EntryChange::Set { change: change.clone(), seals: warning.is_none() });
+        let entry = Some(EntryChange::Set { change: change.clone(), base, seals: warning.is_none() });
         Ok(CheckedSetting { change, entry, warning, losses })
     }
 
@@ -288,13 +292,14 @@ impl HandlerState {
             let (used_by, warnings) = (Vec::new(), Vec::new());
             let mut spread = ChangedSetting { change: change.clone(), used_by, others, late: silent, warnings };
             // A problem can still be that of the previous value, so it is final only at the deadline.
-            let mut has_problem = false;
+            let (mut has_problem, newest) = (false, self.value_of_cluster(&change.key));
             for (node, settings) in &nodes {
                 let here = settings.iter().find(|setting| setting.key == change.key);
-                let is_used = match here {
-                    Some(setting) => setting.source == ValueSource::Cluster && setting.value == change.value,
-                    None => change.value.is_none(),
-                };
+                // A node can already use the merge with a later or a concurrent change.
+                let is_used = [&change.value, &newest].into_iter().any(|value| match here {
+                    Some(setting) => setting.source == ValueSource::Cluster && setting.value == *value,
+                    None => value.is_none(),
+                });
                 match here.filter(|setting| setting.source == ValueSource::Node || setting.problem.is_some()) {
                     _ if is_used => spread.used_by.push(node.clone()),
                     Some(setting) => {
@@ -310,4 +315,11 @@ impl HandlerState {
             sleep(LOOK_EVERY).await;
         }
     }
+}
+
+/// The list of these elements without repetitions.
+fn distinct(mut elements: Vec<String>) -> String {
+    let mut seen = HashSet::new();
+    elements.retain(|element| seen.insert(element.clone()));
+    list(&elements)
 }

@@ -13,9 +13,9 @@ use super::setting_change::SERVICE;
 use crate::admin::caller::Caller;
 use crate::admin::reports::ClusterFacts;
 use crate::admin::state::{Admin, Ctx, HandlerState};
-use crate::cluster_state::{Decisions, RivalSettings, SettingLog, elements};
+use crate::cluster_state::Decisions;
 use crate::node::View;
-use crate::replica::SettingKind;
+use crate::tables::strings;
 use crate::vocabulary::{ClusterSetting, Inquiry, NodeSetting, OTHER_VERSION, Reply, ValueSource, without_secrets};
 
 /// The settings of the cluster.
@@ -71,13 +71,14 @@ pub(in crate::admin) async fn settings(State(shared): Ctx, caller: Caller) -> Js
     let view = shared.view().await;
     let SettingsOfNodes { nodes, older, silent } = shared.settings_of_nodes(&view).await;
     let decisions = shared.admin.decisions();
-    let last = decisions.settings().last_changes();
+    let log = decisions.settings();
     let own = shared.admin.settings.own();
     let known = shared.admin.settings.known();
     let keys: BTreeSet<&str> = known.iter().map(|(key, _)| *key).collect();
-    let later = last.keys().filter(|key| !keys.contains(*key)).map(|key| (*key, ""));
+    let later = log.keys().filter(|key| !keys.contains(key)).map(|key| (key, ""));
     let report = |(key, help): (&str, &str)| {
-        let change = last.get(key).copied().filter(|change| change.value.is_some()).cloned();
+        let change = log.last(key).filter(|change| change.value.is_some());
+        let change = change.map(|change| ClusterSetting { value: shared.value_of_cluster(key), ..change });
         let here = own.iter().find(|setting| setting.key == key).and_then(|setting| setting.value.clone());
         let value = change.as_ref().and_then(|change| change.value.clone());
         let mut others = differing(&nodes, key, value.as_ref());
@@ -94,7 +95,7 @@ pub(in crate::admin) async fn settings(State(shared): Ctx, caller: Caller) -> Js
 
 pub(in crate::admin) async fn log(State(shared): Ctx, caller: Caller) -> Json<Vec<ClusterSetting>> {
     let decisions = shared.admin.decisions();
-    Json(decisions.settings().changes().map(|change| shown_change(&caller, change.clone())).collect())
+    Json(decisions.settings().changes().into_iter().map(|change| shown_change(&caller, change)).collect())
 }
 
 /// A value as a client may see it. Only administrators get the secrets in URLs.
@@ -123,7 +124,7 @@ impl HandlerState {
     /// The service addresses that the cluster wants, whether a node holds them yet or not.
     pub(in crate::admin) fn service_addresses_wanted(&self) -> Vec<IpAddr> {
         let decisions = self.admin.decisions();
-        addresses(decisions.settings().last(SERVICE).and_then(|change| change.value.as_deref()))
+        addresses(decisions.settings().value(SERVICE).as_deref())
     }
 
     /// Asks all live nodes for their settings.
@@ -142,15 +143,13 @@ impl HandlerState {
 
     /// The nodes that use other settings than the cluster, for people: first what somebody should look at, then what is
     /// probably meant.
-    pub(in crate::admin) fn other_settings(&self, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
+    pub(in crate::admin) fn other_settings(&self, view: &View, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
         let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
-        let decisions = self.admin.decisions();
-        let log = decisions.settings();
         let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();
-        let (mut problems, mut meant) = ([locked(log), self.contested_settings(log)].concat(), Vec::new());
-        problems.extend([self.contested_users(), self.locked_keys()].into_iter().flatten());
+        let (mut problems, mut meant) = (self.table_problems(view), Vec::new());
         for key in keys {
-            let value = log.last(key).and_then(|change| change.value.as_ref());
+            let value = self.value_of_cluster(key);
+            let value = value.as_ref();
             for other in differing(&nodes, key, value) {
                 let is_problem = other.problem.is_some();
                 let text = describe(key, value, &other);
@@ -159,73 +158,11 @@ impl HandlerState {
         }
         (problems, meant)
     }
-
-    /// The TSIG keys that this node cannot decrypt, as after a restore with another cluster key.
-    fn locked_keys(&self) -> Option<String> {
-        let decisions = self.admin.decisions();
-        let count = decisions.entries(SettingKind::Tsig).len() - decisions.keys().len();
-        (count > 0).then(|| {
-            format!(
-                "this node cannot decrypt {count} of the TSIG keys; restore the cluster name and the cluster key with which they \
-                 were stored"
-            )
-        })
-    }
-
-    /// The users that were changed differently at the same time. The status is public, so it only counts them.
-    fn contested_users(&self) -> Option<String> {
-        let count = self.admin.decisions().user_conflicts().len();
-        (count > 0).then(|| {
-            format!(
-                "concurrent changes conflict for {count} of the users, who have the lower scope and all new passwords; \
-                 `grapevine person list` shows them, and `grapevine person password NAME` resolves it"
-            )
-        })
-    }
-
-    /// The settings that people changed at the same time, if not everything can count.
-    fn contested_settings(&self, log: &SettingLog) -> Vec<String> {
-        let shown = |change: &ClusterSetting| match &change.value {
-            Some(value) => format!("{} on {} set {}", change.who, change.node, without_secrets(value)),
-            None => format!("{} on {} took it away", change.who, change.node),
-        };
-        let rivals = log.rivals().into_iter().map(|RivalSettings { counts, overtaken }| {
-            let key = &counts.key;
-            format!(
-                "two people changed {key} at the same time: {}, and {}, which counts because it came later; `grapevine settings set \
-                 {key} VALUE` settles it",
-                shown(overtaken),
-                shown(counts)
-            )
-        });
-        let apart = log.unions().into_iter().filter_map(|change| {
-            let ClusterSetting { key, value, who, .. } = &change;
-            let reason = self.admin.settings.check(key, value.as_ref().map(std::slice::from_ref), None).err()?;
-            Some(format!(
-                "{who} changed {key} at the same time, and only the last change counts, because both together are wrong: {reason}; \
-                 `grapevine settings log` lists them, and `grapevine settings set {key} VALUE…` settles it"
-            ))
-        });
-        rivals.chain(apart).collect()
-    }
 }
 
 /// The addresses in the value of a setting.
 pub(super) fn addresses(value: Option<&str>) -> Vec<IpAddr> {
-    elements(value).into_iter().flatten().filter_map(|text| text.as_str()?.parse().ok()).collect()
-}
-
-/// Says that settings cannot be opened, as after a backup was restored in a cluster with another key.
-fn locked(log: &SettingLog) -> Vec<String> {
-    let of = match log.locked {
-        0 => return Vec::new(),
-        1 => "a setting with a password is".to_owned(),
-        count => format!("{count} settings with passwords are"),
-    };
-    vec![format!(
-        "{of} sealed with a key that this cluster does not have, and not used: `grapevine settings` lists all others; set it again \
-         with `grapevine settings set`"
-    )]
+    strings(value).filter_map(|text| text.parse().ok()).collect()
 }
 
 pub(super) fn on_node(node: &str, setting: &NodeSetting) -> SettingOnNode {

@@ -15,9 +15,8 @@ use super::revocation::Confirmation;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::Ctx;
-use crate::cluster_state::EntryChange;
-use crate::replica::SettingKind;
-use crate::update::{StoredToken, TokenScope};
+use crate::tables::{Row, RowChange, Token};
+use crate::update::TokenScope;
 use crate::vocabulary::CredentialKind;
 
 /// Every token begins with this, so that scanners find tokens that were published by mistake.
@@ -79,23 +78,22 @@ pub(in crate::admin) async fn add(
         return refuse(StatusCode::INTERNAL_SERVER_ERROR, "the system has no random numbers".to_owned());
     }
     let secret = PREFIX.to_owned() + &BASE64URL_NOPAD.encode(&random);
-    let token = StoredToken::new(name, scope, &secret);
-    shared.decide_for_all(EntryChange::AddToken(token.clone()), &caller).await?;
-    let StoredToken { name, scope, text, .. } = token;
-    let made = MadeBy::find(&shared.admin.zones.load(), SettingKind::Token, &text);
+    let token = Token::new(name, scope, &secret);
+    shared.decide_for_all(RowChange::insert(&token).into(), &caller).await?;
+    let made = shared.admin.decisions().tables().find::<Token>(&token.hash).and_then(|row| MadeBy::of(&row));
+    let Token { name, scope, .. } = token;
     Ok(Json(TokenReport { name, scope, token: Some(secret), made, last_use: None, unknown_on: Vec::new() }))
 }
 
 pub(in crate::admin) async fn list(State(shared): Ctx) -> Json<Vec<TokenReport>> {
     let uses = shared.credential_uses().await;
-    let zones = shared.admin.zones.load();
-    let report = |stored: &StoredToken| {
-        let made = MadeBy::find(&zones, SettingKind::Token, &stored.text);
+    let report = |stored: Row<'_, Token>| {
+        let made = MadeBy::of(&stored);
         let last_use = uses.last(CredentialKind::Token, &stored.name, made.as_ref());
         let (name, scope) = (stored.name.clone(), stored.scope.clone());
         TokenReport { name, scope, token: None, made, last_use, unknown_on: uses.unknown_on() }
     };
-    Json(zones.state().decisions().tokens().iter().map(report).collect())
+    Json(shared.admin.decisions().tables().all().map(report).collect())
 }
 
 pub(in crate::admin) async fn remove(
@@ -103,5 +101,5 @@ pub(in crate::admin) async fn remove(
     caller: Caller,
     body: Bytes,
 ) -> Result<(Confirmation, Json<()>), ApiError> {
-    Ok((shared.revoke(EntryChange::RemoveToken(read(&body)?), &caller).await?, Json(())))
+    Ok((shared.revoke(RowChange::remove::<Token>(&read::<String>(&body)?).into(), &caller).await?, Json(())))
 }

@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::admin::error::ApiError;
-use crate::admin::state::HandlerState;
+use crate::admin::state::Admin;
 use crate::master::record_to_text;
 use crate::node::CommandError;
 use crate::ports::HistoryRequest;
@@ -20,17 +20,17 @@ const STRIDE: usize = 100;
 /// The versions with these serials, in the same order. `None` stands for the served one. Those of the catalog lack its
 /// internal records.
 pub(in crate::admin) async fn versions(
-    shared: &HandlerState,
+    admin: &Admin,
     origin: &Name,
     wanted: &[Option<u32>],
 ) -> Result<Vec<Zone>, ApiError> {
-    let served = shared.admin.zones.load().get(origin).cloned();
+    let served = admin.zones.load().get(origin).cloned();
     let current = served.as_ref().map(|zone| zone.soa().serial);
     let wanted: Vec<u32> = match wanted.iter().map(|serial| serial.or(current)).collect::<Option<_>>() {
         Some(wanted) => wanted,
         None => return Err(CommandError::NoSuchZone(origin.clone()).into()),
     };
-    let (history, origin) = (shared.admin.history.clone(), origin.clone());
+    let (history, origin) = (admin.history.clone(), origin.clone());
     blocking(move || {
         let back = Back { walk: HistoryWalk::new(served.as_deref()), found: BTreeMap::new(), seen: Vec::new() };
         let mut found = back.find(&origin, &wanted, |older_than| page(&history, &origin, older_than))?;

@@ -13,8 +13,8 @@ use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::report::{Deleted, SoaReport, ZoneReport};
 use crate::admin::state::{Ctx, ask, parse_origin};
+use crate::cluster_state::{all_mirrored_zones, mirrored_catalog_of};
 use crate::node::{Command, CommandError, ZoneView};
-use crate::replica::{all_mirrored_zones, mirrored_catalog_of};
 use crate::vocabulary::HeldOn;
 use crate::zone::{NameEntry, served_serial};
 

@@ -11,12 +11,13 @@ use tokio::sync::Semaphore;
 pub use self::password::hash_password;
 pub(super) use self::password::{hash_within_limits, is_right};
 pub(super) use self::sessions::Sessions;
-use crate::update::{KeySealer, StoredPerson, WrongPasswords};
+use crate::tables::User;
+use crate::update::{KeySealer, WrongPasswords};
 use crate::vocabulary::FailedLogins;
 
 /// What is wrong with the name of a person.
 pub fn misnamed(name: &str) -> Option<String> {
-    StoredPerson::misnamed(name)
+    User::misnamed(name)
 }
 
 /// Passwords that are checked at a time. Each takes one core and 19 MiB.

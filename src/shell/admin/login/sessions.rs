@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::cluster_state::Decisions;
-use crate::update::{KeySealer, StoredPerson};
+use crate::tables::User;
+use crate::update::KeySealer;
 use crate::vocabulary::EndedSessions;
 
 /// The cookie.
@@ -29,7 +30,7 @@ pub(in crate::admin) struct Sessions {
 
 /// A session that is valid.
 pub(in crate::admin) struct ValidSession<'d> {
-    pub(in crate::admin) person: &'d StoredPerson,
+    pub(in crate::admin) person: &'d User,
     /// The login time in milliseconds since 1970. A renewed cookie keeps it, so a logout ends the older cookies too.
     pub(in crate::admin) login_ms: u64,
     /// Whether the browser should get a new one.
@@ -47,13 +48,7 @@ impl Sessions {
     }
 
     /// The `Set-Cookie` header for a person who has logged in.
-    pub(in crate::admin) fn begin(
-        &self,
-        person: &StoredPerson,
-        login_ms: u64,
-        now_s: u64,
-        is_secret: bool,
-    ) -> Option<String> {
+    pub(in crate::admin) fn begin(&self, person: &User, login_ms: u64, now_s: u64, is_secret: bool) -> Option<String> {
         let text = format!("{PURPOSE} {} {now_s} {} {login_ms}", person.name, person.password_id());
         Some(cookie(&self.sealer(is_secret).seal_text(&text)?, LIFETIME.as_secs()))
     }
@@ -86,7 +81,7 @@ impl Sessions {
         // Cookies of earlier releases have no login time.
         let login_ms = login_ms.parse().unwrap_or(since_s.saturating_mul(1000));
         let is_current = since_s <= now_s + CLOCKS_DIFFER_S && now_s.saturating_sub(since_s) < LIFETIME.as_secs();
-        let person = decisions.people_named(name).into_iter().find(|person| person.password_id() == password)?;
+        let person = decisions.users_named(name).find(|person| person.password_id() == password)?;
         let is_old = now_s.saturating_sub(since_s) > RENEWED_AFTER.as_secs();
         let is_valid = purpose == PURPOSE && is_current && !decisions.has_ended(&person.name, login_ms);
         is_valid.then_some(ValidSession { person, login_ms, is_old })

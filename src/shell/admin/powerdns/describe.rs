@@ -17,7 +17,8 @@ use super::settings::{KeptSettings, primaries};
 use crate::admin::error::ApiError;
 use crate::admin::server::gate::unescaped;
 use crate::admin::state::{Ctx, HandlerState};
-use crate::replica::{all_mirrored_zones, without_alias_addresses};
+use crate::cluster_state::{ClusterSnapshot, all_mirrored_zones};
+use crate::replica::without_alias_addresses;
 use crate::vocabulary::MirroredZone;
 use crate::zone::{Name, Zone, ZoneSet};
 
@@ -77,7 +78,7 @@ pub(in crate::admin) async fn export(State(shared): Ctx, Path(id): Path<String>)
 }
 
 /// The zones that follow a primary.
-pub(super) fn mirrors(zones: &ZoneSet) -> BTreeMap<Name, MirroredZone> {
+pub(super) fn mirrors(zones: &ClusterSnapshot) -> BTreeMap<Name, MirroredZone> {
     all_mirrored_zones(zones).into_iter().map(|mirror| (mirror.origin.clone(), mirror)).collect()
 }
 
@@ -106,7 +107,7 @@ pub(super) fn id_of(name: &str) -> String {
 }
 
 /// The description of a zone with its records, unless the client does not want them.
-pub(super) fn with_rrsets(zone: &Zone, zones: &ZoneSet, wanted: &ZoneQuery) -> Value {
+pub(super) fn with_rrsets(zone: &Zone, zones: &ClusterSnapshot, wanted: &ZoneQuery) -> Value {
     let mut described = describe(zone, zones, &mirrors(zones));
     let kept = KeptSettings::read(zones, zone.origin());
     described["soa_edit"] = json!(kept.soa_edit.unwrap_or_default());

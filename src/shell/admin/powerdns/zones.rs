@@ -1,5 +1,6 @@
 //! Creates, configures and deletes zones.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
@@ -21,9 +22,10 @@ use crate::admin::api::zones;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::Ctx;
+use crate::cluster_state::all_mirrored_zones;
 use crate::master::ZoneFile;
 use crate::node::{Command, Edit};
-use crate::replica::{NO_SERVER, all_mirrored_zones, rrset_notes, zone_notes};
+use crate::replica::{NO_SERVER, rrset_notes, zone_notes};
 use crate::zone::{Name, RecordType, Zone};
 
 #[derive(Debug, Default, Deserialize)]
@@ -159,7 +161,7 @@ pub(in crate::admin) async fn configure(
     let (origin, mut request): (&Name, ChangedPowerZone) = (zone.origin(), read(&body)?);
     // Tools send back what they have read.
     request.settings.dnssec &= !shared.is_signed(origin);
-    let zones = shared.admin.zones.load().zones().clone();
+    let zones = Arc::clone(&shared.admin.zones.load());
     let old = KeptSettings::read(&zones, origin);
     let kept = request.settings.applied_to(old.clone(), mirrors(&zones).get(origin))?;
     let mut notes =

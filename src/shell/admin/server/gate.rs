@@ -19,7 +19,8 @@ use crate::admin::state::{HandlerState, parse_origin, parse_question};
 use crate::audit::RefusedClient;
 use crate::cluster_state::ClusterSnapshot;
 use crate::ports::CredentialCheck;
-use crate::update::{StoredPerson, StoredToken, TokenScope};
+use crate::tables::{Token, User};
+use crate::update::TokenScope;
 use crate::vocabulary::{CredentialKind, POLICY_ZONE, RefusalReason, shell_words};
 use crate::zone::Name;
 
@@ -49,10 +50,10 @@ pub(super) struct Gate {
 enum Identity {
     Nobody,
     UnknownToken,
-    Token(StoredToken),
+    Token(Token),
     /// A user who has logged in, perhaps long ago.
     Person {
-        person: StoredPerson,
+        person: User,
         login_ms: u64,
         is_old: bool,
         /// The `Cookie` header.
@@ -113,9 +114,7 @@ impl Gate {
     fn identify(&self, request: &Request, peer: &Caller) -> Identity {
         let decisions = self.shared.admin.decisions();
         if let Some(secret) = secret(request) {
-            return StoredToken::find(decisions.tokens(), secret)
-                .cloned()
-                .map_or(Identity::UnknownToken, Identity::Token);
+            return decisions.token(&Token::hash_of(secret)).cloned().map_or(Identity::UnknownToken, Identity::Token);
         }
         let cookies = request.headers().get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
         let (admin, now_s) = (&self.shared.admin, wall_ms() / 1000);
@@ -139,7 +138,7 @@ impl Gate {
         match identity.clone() {
             Identity::Nobody | Identity::UnknownToken => CredentialCheck::default(),
             Identity::Token(token) => {
-                CredentialCheck::new(move || zones.load().state().decisions().tokens().contains(&token))
+                CredentialCheck::new(move || zones.load().state().decisions().token(&token.hash) == Some(&token))
             }
             Identity::Person { person, cookies, .. } => {
                 let (logins, is_secret) = (Arc::clone(&admin.logins), admin.keys.is_secret());

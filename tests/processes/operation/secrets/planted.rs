@@ -6,8 +6,8 @@ use std::net::SocketAddr;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
-use grapevine::admin::{TokenScope, hash_password};
-use grapevine::update::StoredToken;
+use grapevine::admin::hash_password;
+use grapevine::tables::Token;
 use serde_json::{Value, json};
 
 use super::SCOPES;
@@ -109,7 +109,7 @@ impl Planted {
         let read = |path: PathBuf| fs::read_to_string(path).expect("the file");
         let [signing, tls, cluster] = [private, scene.path("server.key"), scene.path("key")].map(read);
         let token = self.tokens["admin"].clone();
-        let stored = StoredToken::new(String::new(), TokenScope::Admin, &token).text;
+        let stored = Token::hash_of(&token);
         for (row, secret) in [
             ("TSIG keys", TSIG_SECRET),
             ("passwords in the URLs of blocklists", "pass-4711"),

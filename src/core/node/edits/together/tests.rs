@@ -6,6 +6,7 @@ use crate::cluster_state::{
 use crate::node::tests::world::{World, ZONE, a, content, name, sealer};
 use crate::node::{Applied, Command, CommandError, Declare, Event, Part, Ticket, Together};
 use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms};
+use crate::tables::{Key, RowChange};
 use crate::vocabulary::POLICY_ZONE;
 use crate::zone::{Change, Name, ZoneContent};
 
@@ -32,7 +33,7 @@ fn block(text: &str) -> Part {
 }
 
 fn rule(text: &str) -> Part {
-    Part::Decide(EntryChange::AddRule(text.parse().expect("a rule")).into())
+    Part::Decide(EntryChange::add_rule(&text.parse().expect("a rule")).into())
 }
 
 fn together(parts: Vec<Part>, id: &str) -> Together {
@@ -71,7 +72,7 @@ impl World {
             let is_new = |owner: &Name| owner.to_string().starts_with("set") || owner.to_string().starts_with("ads");
             found.extend(zone.iter().map(|entry| entry.name()).filter(is_new).map(|owner| owner.to_string()));
         }
-        found.extend(zones.state().decisions().rules().iter().cloned());
+        found.extend(zones.state().decisions().rules());
         found
     }
 }
@@ -130,7 +131,7 @@ fn if_one_change_is_refused_none_is_made() {
         (records(ZONE, "sets", 1), "stands in two of these changes"),
         (Part::Create(Box::new(content(OTHER).into())), "stands in two of these changes"),
         (Part::Delete(name("missing.example.")), "this node has no zone missing.example."),
-        (Part::Decide(EntryChange::RemoveKey(name("k.")).into()), "there is no key k."),
+        (Part::Decide(EntryChange::from(RowChange::remove::<Key>("k.")).into()), "there is no key k."),
         (Part::Decide(BlockingChange::RemoveList("none".to_owned()).into()), "none"),
     ];
     for (part, why) in refused {

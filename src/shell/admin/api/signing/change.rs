@@ -10,9 +10,11 @@ use crate::admin::api::authorship::{SIGNED, UNSIGNED};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, HandlerState};
-use crate::node::{Command, Configure, DirectEdit, Edit};
-use crate::replica::{EditOrigin, EditSource, EditTerms, EntryEdit, SettingKind, catalog_name, signing_plans};
+use crate::cluster_state::EntryChange;
+use crate::node::{Command, Decide, DirectEdit, Edit};
+use crate::replica::{EditOrigin, EditSource, EditTerms, catalog_name, signing_plans};
 use crate::signing::{ClosedPlan, SigningPlan};
+use crate::tables::{Kind, RowChange, SigningKeys, Trouble};
 use crate::vocabulary::{Wait, WaitFor};
 use crate::zone::{Change, Name, served_serial};
 
@@ -23,18 +25,20 @@ const LOOK_AGAIN: Duration = Duration::from_millis(20);
 const KEPT: usize = 10;
 
 impl Admin {
-    /// All plans that this node can open, each with its sealed text.
+    /// All plans that this node can decrypt, each with the key of its row.
     fn sealed_plans(&self) -> Vec<(SigningPlan, String)> {
         let decisions = self.decisions();
-        let known = decisions.plans().iter().filter_map(|(opened, sealed)| Some((opened.clone()?, sealed.clone())));
-        let (opened, sealed): (Vec<String>, Vec<String>) = known.unzip();
-        self.signing.read(&opened).into_iter().zip(sealed).filter_map(|(plan, text)| Some((plan?, text))).collect()
+        let rows = decisions.tables().all::<SigningKeys>();
+        let (texts, keys): (Vec<String>, Vec<String>) = rows.map(|row| (row.plan.clone(), row.key())).unzip();
+        self.signing.read(&texts).into_iter().zip(keys).filter_map(|(plan, key)| Some((plan?, key))).collect()
     }
 
     /// The signed zones whose keys this node cannot open, such as after a backup was restored into another cluster.
     pub(super) fn closed_zones(&self) -> Vec<Name> {
         let zones = self.zones.load();
-        if self.decisions().plans().len() == self.sealed_plans().len() {
+        let tables = zones.state().tables();
+        let is_locked = tables.with_trouble(Trouble::Locked).any(|id| id.schema().is::<SigningKeys>());
+        if !is_locked && tables.all::<SigningKeys>().count() == self.sealed_plans().len() {
             return Vec::new();
         }
         let closed = zones.iter().map(|zone| zone.origin()).filter(|zone| self.signing.plan(&zones, zone).is_err());
@@ -86,14 +90,15 @@ impl HandlerState {
         let note = if plan.keys.is_empty() { UNSIGNED } else { SIGNED }.to_owned();
         let source = EditSource { note, who: caller.who().to_owned(), ..EditSource::new(EditOrigin::System) };
         let surplus = (known.len() + 1).saturating_sub(KEPT);
-        let remove = known.into_iter().take(surplus).map(|(_, text)| text).collect();
+        let mut rows =
+            Vec::from_iter(known.iter().take(surplus).map(|(_, key)| RowChange::discard::<SigningKeys>(key)));
+        rows.push(RowChange::put(&SigningKeys { plan: plan.to_string() }));
         let without_key =
             || ApiError::new(StatusCode::CONFLICT, "the cluster has no key to seal those of zones".to_owned());
         let sealed = self.admin.sealer.seal_text(&plan.to_string()).ok_or_else(without_key)?;
-        let (in_zone, add) = (plan.in_zone(&sealed), vec![sealed]);
-        let configure =
-            Configure { edit: EntryEdit { kind: SettingKind::Signing, remove, add }, source: source.clone() };
-        self.carry_out(Command::Configure(configure), Duration::ZERO).await?;
+        let in_zone = plan.in_zone(&sealed);
+        let decide = Decide { change: EntryChange::Rows(rows).into(), wait: None, source: source.clone() };
+        self.carry_out(Command::Decide(decide), Duration::ZERO).await?;
         let (since, mut silent) = (Instant::now(), Vec::new());
         while !self.is_served_everywhere(&catalog_name(), &mut silent).await && since.elapsed() < SPREAD_TIME {
             sleep(LOOK_AGAIN).await;

@@ -8,7 +8,7 @@ use super::now_s;
 use crate::admin::api::span::span;
 use crate::admin::state::{Admin, HandlerState};
 use crate::node::{Command, Configure};
-use crate::replica::{EditOrigin, EditSource, EntryEdit, SettingKind, settings};
+use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation, observations};
 use crate::signing::{Departure, ParentNote, ParentRecords};
 use crate::vocabulary::ParentAnswer;
 use crate::zone::{Name, RecordType, Zone, is_wire_occluded};
@@ -17,7 +17,7 @@ impl Admin {
     /// The last known DS records of all zones that are or were signed.
     pub(super) fn parent_notes(&self) -> HashMap<Name, ParentNote> {
         let mut notes = HashMap::<Name, ParentNote>::new();
-        for text in settings(&self.zones.load(), SettingKind::Parent) {
+        for text in observations(&self.zones.load(), Observation::Parent) {
             let Ok(note) = text.parse::<ParentNote>() else { continue };
             let known = notes.remove(&note.origin);
             let joined = ParentNote::joined(known.into_iter().chain([note]));
@@ -94,13 +94,13 @@ impl HandlerState {
             return;
         }
         let notes: HashMap<Name, Option<ParentNote>> = notes.into_iter().collect();
-        let mut remove = settings(&self.admin.zones.load(), SettingKind::Parent);
+        let mut remove = observations(&self.admin.zones.load(), Observation::Parent);
         // Entries of a later release stay.
         remove.retain(|text| text.parse().is_ok_and(|note: ParentNote| notes.contains_key(&note.origin)));
         let add = notes.into_values().flatten().map(|note| note.to_string()).collect();
         let source = EditSource::new(EditOrigin::System);
         let configure =
-            Command::Configure(Configure { edit: EntryEdit { kind: SettingKind::Parent, remove, add }, source });
+            Command::Configure(Configure { edit: EntryEdit { kind: Observation::Parent, remove, add }, source });
         if let Err(error) = self.carry_out(configure, Duration::ZERO).await {
             tracing::warn!(error = error.message(), "the DS records of parent zones are not noted");
         }

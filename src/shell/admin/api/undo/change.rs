@@ -5,14 +5,17 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 
+use super::fetch::FetchedVersions;
 use crate::admin::api::authorship::{by, change_id, is_dnssec_command, set_of};
 use crate::admin::api::edit_index::STRIDE;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, HandlerState};
+use crate::cluster_state::all_mirrored_zones;
 use crate::node::MemberView;
 use crate::ports::PublishedZones;
-use crate::replica::{Authorship, Cause, EditOrigin, HistoryEntry, all_mirrored_zones, catalog_name};
-use crate::vocabulary::{ChangeOutline, Inquiry, Reply, WHOLE_CHANGES, list_of};
+use crate::replica::{Authorship, Cause, EditOrigin, HistoryEntry, catalog_name};
+use crate::tables::CatalogZone;
+use crate::vocabulary::{ChangeName, ChangeOutline, Inquiry, Reply, WHOLE_CHANGES, list_of};
 use crate::zone::{Name, served_serial};
 
 /// How long before its author's timestamp a change can appear in the history of a node, because clocks differ.
@@ -42,7 +45,9 @@ pub(super) struct RecordedChange {
     /// The oldest first.
     pub(super) entries: Vec<HistoryEntry>,
     /// Whether this node has received a zone in bulk since, which can hide more entries.
-    is_followed_by_gap: bool,
+    pub(super) is_followed_by_gap: bool,
+    /// If the entries are from another node, the versions for each of them.
+    pub(super) fetched: Option<Vec<Option<FetchedVersions>>>,
 }
 
 impl RecordedChange {
@@ -91,7 +96,7 @@ impl UserChanges {
         let (zone, state) = (&entry.zone, self.zones.state());
         let is_generated = || {
             list_of(zone).is_some() && state.is_private(zone)
-                || state.decisions().catalogs().contains(zone)
+                || state.tables().get::<CatalogZone>(&zone.to_string()).is_some()
                 || self.secondaries.contains(zone)
         };
         match (&entry.cause, entry.cause.made().map(|made| &made.source)) {
@@ -169,7 +174,7 @@ impl Admin {
                 }
             )));
         };
-        let mut change = RecordedChange { id, made, entries: Vec::new(), is_followed_by_gap: false };
+        let mut change = RecordedChange { id, made, entries: Vec::new(), is_followed_by_gap: false, fetched: None };
         if set_of(&change.made.source).is_none() {
             change.entries.push(entry);
             return Ok(change);
@@ -229,8 +234,26 @@ impl HandlerState {
         }
     }
 
-    /// Refuses if this node lacks a part of the change. Returns a warning if that cannot be verified.
-    pub(super) async fn check_is_complete(&self, change: &RecordedChange) -> Result<Option<String>, ApiError> {
+    /// The selected change, from a member if this node's history has nothing of it.
+    pub(super) async fn find_or_fetch(&self, selector: &Selector) -> Result<RecordedChange, ApiError> {
+        let (error, name) = match (self.admin.find_change(selector).await, selector) {
+            (Err(error), Selector::Id(id)) => (error, ChangeName::Id(id.clone())),
+            (Err(error), Selector::Set(id)) => (error, ChangeName::Set(id.clone())),
+            (found, _) => return found,
+        };
+        self.fetch_change(name, None).await.ok_or(error)
+    }
+
+    /// Fetches the change if this node lacks a part of it, or refuses. Returns a warning if that cannot be verified.
+    pub(super) async fn complete(&self, change: &mut RecordedChange) -> Result<Option<String>, ApiError> {
+        let checked = if change.fetched.is_some() { Ok(None) } else { self.check_is_complete(change).await };
+        let Err(error) = checked else { return checked };
+        let whole = self.fetch_change(ChangeName::Id(change.id.clone()), Some(&change.made.source.node)).await;
+        *change = whole.ok_or(error)?;
+        Ok(None)
+    }
+
+    async fn check_is_complete(&self, change: &RecordedChange) -> Result<Option<String>, ApiError> {
         let (author, view) = (&change.made.source.node, self.view().await);
         let is_old = |member: &MemberView| {
             !member.this_node && member.report.as_ref().is_some_and(|report| !report.has(WHOLE_CHANGES))

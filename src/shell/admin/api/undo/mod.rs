@@ -3,6 +3,8 @@
 //! `change` finds a change in the history, `plan` works out its inverse, and `routes` applies that as one atomic edit.
 
 mod change;
+mod fetch;
 mod plan;
 pub(in crate::admin) mod routes;
+mod rows;
 pub(in crate::admin) mod zone_edit;

@@ -3,22 +3,19 @@
 use std::collections::BTreeMap;
 
 use super::change::{RecordedChange, refused};
+use super::fetch::FetchedVersions;
 use crate::admin::api::authorship::is_dnssec_command;
 use crate::admin::api::versions::versions;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::needs::Needs;
 use crate::admin::state::HandlerState;
-use crate::cluster_state::{
-    EntryChange, EntryDelta, PolicyRecord, SettingLog, elements, entries_in, is_generated, listed_names,
-};
+use crate::cluster_state::{PolicyRecord, is_generated, listed_names};
 use crate::node::{Part, ZoneView};
-use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, SettingKind, catalog_name};
-use crate::vocabulary::{ClusterSetting, MirroredZone, POLICY_ZONE, list_of};
-use crate::zone::{Change, Name, RecordType, ZoneDelta, rdata, served_serial};
-
-/// The settings whose elements give clients access.
-const ACCESS_LISTS: [&str; 2] = ["dns.allow-transfer", "resolver.allow"];
+use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, catalog_name};
+use crate::tables::RowDelta;
+use crate::vocabulary::{ClusterSetting, POLICY_ZONE, list_of};
+use crate::zone::{Change, Name, RecordType, Zone, ZoneDelta, rdata, served_serial};
 
 /// The inverse of a change.
 #[derive(Default)]
@@ -35,10 +32,12 @@ pub(super) struct Plan {
 
 /// Plans one undo for one client.
 pub(super) struct Planner<'a> {
-    shared: &'a HandlerState,
-    caller: &'a Caller,
-    accept_loss: bool,
-    plan: Plan,
+    pub(super) shared: &'a HandlerState,
+    pub(super) caller: &'a Caller,
+    pub(super) accept_loss: bool,
+    pub(super) plan: Plan,
+    /// If the present entry is from another node, its versions, unless that node's history lacks its records.
+    fetched: Option<Option<&'a FetchedVersions>>,
 }
 
 /// Refuses a client that may not undo every part of a change. This comes first, because other refusals describe the change.
@@ -68,25 +67,23 @@ impl Planner<'_> {
         change: &RecordedChange,
         accept_loss: bool,
     ) -> Result<Plan, ApiError> {
-        let mut planner = Planner { shared, caller, accept_loss, plan: Plan::default() };
-        let (of_catalog, of_zones): (Vec<_>, Vec<_>) = change.entries.iter().partition(|it| it.zone == catalog_name());
+        let mut planner = Planner { shared, caller, accept_loss, plan: Plan::default(), fetched: None };
+        let of_catalog: Vec<_> = change.entries.iter().filter(|it| it.zone == catalog_name()).collect();
         let edits: Vec<&ZoneDelta> = of_catalog.iter().filter_map(|entry| entry.delta.as_ref()).collect();
         if edits.len() < of_catalog.len() {
             return Err(refused("the history has only the size of this change, because the disk was full"));
         }
-        let mut entries = EntryDelta::default();
-        edits.iter().for_each(|edit| entries.append(edit));
-        let secondaries = planner.restored_secondaries(&entries)?;
-        for entry in
-            of_zones.into_iter().filter(|entry| !is_download(entry, change) && !secondaries.contains(&entry.zone))
-        {
-            planner.zone(entry).await?;
+        let mut rows = RowDelta::default();
+        edits.iter().for_each(|edit| rows.append(edit));
+        let secondaries = planner.rows(rows, change.description()).await?;
+        for (index, entry) in change.entries.iter().enumerate().filter(|(_, entry)| entry.zone != catalog_name()) {
+            planner.fetched = change.fetched.as_ref().map(|versions| versions[index].as_ref());
+            if is_download(entry, change) {
+                planner.download(entry).await;
+            } else if !secondaries.contains(&entry.zone) {
+                planner.zone(entry).await?;
+            }
         }
-        for entry in change.entries.iter().filter(|entry| is_download(entry, change)) {
-            planner.download(entry).await;
-        }
-        planner.settings(&edits).await?;
-        planner.entries(entries, change.description()).await?;
         Ok(planner.plan)
     }
 
@@ -110,7 +107,7 @@ impl Planner<'_> {
                 }
                 self.edit(zone, served_serial(before), served_serial(after)).await
             }
-            (Cause::Created(Some(made)), _, after) if made.source.origin == EditOrigin::Api => {
+            (Cause::Created(Some(made)), ..) if made.source.origin == EditOrigin::Api => {
                 let view = self.shared.view().await;
                 let incarnation = entry.incarnation.map(|id| id.to_string());
                 let is_other = |it: &ZoneView| it.conflicts > 0 || Some(&it.incarnation) != incarnation.as_ref();
@@ -120,7 +117,8 @@ impl Planner<'_> {
                     )));
                 }
                 if serial_now.is_some() {
-                    self.plan.deleted.push((zone.clone(), serial_now != after));
+                    let version = self.shared.admin.zones.load().get(zone).map(|zone| zone.version());
+                    self.plan.deleted.push((zone.clone(), version != Some(entry.version)));
                     self.plan.parts.push(Part::Delete(zone.clone()));
                 }
                 Ok(())
@@ -131,7 +129,7 @@ impl Planner<'_> {
             (Cause::Deleted(_), ..) if serial_now.is_some() => Err(refused(format_args!(
                 "zone {zone} exists again; `grapevine zone rollback` restores an earlier version of it"
             ))),
-            (Cause::Deleted(_), Some(before), _) => self.deletion(zone, served_serial(before)).await,
+            (Cause::Deleted(_), Some(before), _) => self.deletion(entry, served_serial(before)).await,
             _ => Err(refused(format_args!(
                 "the change replaced zone {zone} as a whole; `grapevine zone show {zone} --at SERIAL` prints an earlier version"
             ))),
@@ -139,7 +137,8 @@ impl Planner<'_> {
     }
 
     async fn edit(&mut self, zone: &Name, before: u32, after: u32) -> Result<(), ApiError> {
-        let (changes, edited_since) = self.shared.way_back_from(zone, before, after, self.caller).await?;
+        let [before, after_it] = self.versions(zone, [before, after]).await?;
+        let (changes, edited_since) = self.shared.way_back(before, after_it, self.caller).await?;
         if let Some(first) = edited_since.first() {
             let others =
                 if edited_since.len() > 1 { format!(" and {} more", edited_since.len() - 1) } else { String::new() };
@@ -210,7 +209,7 @@ impl Planner<'_> {
     async fn download(&mut self, entry: &HistoryEntry) {
         let (Cause::Deleted(_), Some(serial)) = (&entry.cause, entry.before) else { return };
         if self.shared.admin.zones.load().get(&entry.zone).is_none()
-            && self.deletion(&entry.zone, served_serial(serial)).await.is_err()
+            && self.deletion(entry, served_serial(serial)).await.is_err()
         {
             self.plan.warnings.push(format!(
                 "the history lacks the rules of {}, so the list is empty until its next download",
@@ -219,103 +218,30 @@ impl Planner<'_> {
         }
     }
 
-    async fn deletion(&mut self, zone: &Name, serial: u32) -> Result<(), ApiError> {
-        let content = versions(self.shared, zone, &[Some(serial)]).await?.remove(0);
+    /// The zone before and after the present entry, which has these serials.
+    async fn versions(&self, zone: &Name, serials: [u32; 2]) -> Result<[Zone; 2], ApiError> {
+        match self.fetched {
+            Some(Some(FetchedVersions { before, after })) => Ok([before.clone(), after.clone()]),
+            Some(None) => Err(refused(format_args!("the history has only the size of the change of {zone}"))),
+            None => Ok(versions(&self.shared.admin, zone, &serials.map(Some))
+                .await?
+                .try_into()
+                .expect("two were requested")),
+        }
+    }
+
+    async fn deletion(&mut self, entry: &HistoryEntry, serial: u32) -> Result<(), ApiError> {
+        let zone = &entry.zone;
+        let [content, _] = self.versions(zone, [serial; 2]).await?;
         if content.is_signed() {
             return Err(refused(format_args!(
                 "zone {zone} was signed elsewhere; add it as a secondary zone again, or import it from there"
             )));
         }
-        self.plan.parts.push(Part::Create(Box::new(content)));
+        let newest = self.shared.admin.search_history(Some(zone), None, |_, newest| Some(newest)).await?;
+        let is_last =
+            newest.is_none_or(|newest| newest.cause.made().is_none_or(|made| Some(made) == entry.cause.made()));
+        self.plan.parts.push(if is_last { Part::Restore } else { Part::Create }(Box::new(content)));
         Ok(())
-    }
-
-    /// The deleted secondary zones that get their primaries back, and their content by a transfer.
-    fn restored_secondaries(&self, entries: &EntryDelta) -> Result<Vec<Name>, ApiError> {
-        let origin = |text: &str| Some(text.parse::<MirroredZone>().ok()?.origin);
-        let before: Vec<Name> = entries.removed(SettingKind::Mirror).filter_map(origin).collect();
-        let after: Vec<Name> = entries.added(SettingKind::Mirror).filter_map(origin).collect();
-        if let Some(zone) = after.iter().find(|zone| !before.contains(zone)) {
-            return Err(refused(format_args!(
-                "the change added the secondary zone {zone}; `grapevine zone delete` deletes it, and `grapevine zone adopt` makes \
-                 it a primary zone"
-            )));
-        }
-        let ended: Vec<Name> = before.into_iter().filter(|zone| !after.contains(zone)).collect();
-        match ended.iter().find(|zone| self.shared.admin.zones.load().get(zone).is_some()) {
-            None => Ok(ended),
-            Some(zone) => Err(refused(format_args!(
-                "zone {zone} exists, and cannot become a secondary zone again; delete it, and use `grapevine zone mirror`"
-            ))),
-        }
-    }
-
-    async fn settings(&mut self, edits: &[&ZoneDelta]) -> Result<(), ApiError> {
-        if edits.iter().any(|edit| entries_in(&edit.added, SettingKind::Irreversible).next().is_some()) {
-            return Err(refused("key rotations, forgotten members and dropped incarnations cannot be undone"));
-        }
-        let texts = edits.iter().flat_map(|edit| entries_in(&edit.added, SettingKind::Setting));
-        let log = SettingLog::read(texts.collect(), &self.shared.admin.sealer);
-        if log.locked > 0 {
-            return Err(refused(
-                "the setting is encrypted with a cluster key that has since been rotated; use `grapevine settings set`",
-            ));
-        }
-        // The newest comes first, so the oldest change of each setting remains.
-        let before: BTreeMap<&str, &Option<String>> = log.changes().map(|it| (it.key.as_str(), &it.before)).collect();
-        for (key, after) in log.last_changes() {
-            let present = self.shared.value_of_cluster(key);
-            if present != after.value && present != *before[key] {
-                return Err(refused(format_args!(
-                    "{key} was changed again since; `grapevine settings undo {key}` takes back the last change of it"
-                )));
-            }
-            let wanted = self.shared.setting_with(key, before[key].clone().map(|value| vec![value]));
-            let checked = self.shared.check_setting(wanted, self.accept_loss, self.caller).await?;
-            self.plan.warnings.extend(checked.warning);
-            let [now, then] =
-                [&present, &checked.change.value].map(|value| elements(value.as_deref()).unwrap_or_default());
-            if ACCESS_LISTS.contains(&key) && then.iter().any(|network| !now.contains(network)) {
-                self.plan.warnings.push(format!("this undo restores the access of networks in {key}"));
-            }
-            if let Some(entry) = checked.entry {
-                self.plan.parts.push(Part::Decide(entry.into()));
-                self.plan.settings.push(checked.change);
-            }
-        }
-        Ok(())
-    }
-
-    async fn entries(&mut self, entries: EntryDelta, what: String) -> Result<(), ApiError> {
-        if entries.is_empty() {
-            return Ok(());
-        }
-        for zone in entries.added(SettingKind::Catalog).filter_map(|text| text.parse::<Name>().ok()) {
-            if self.is_generated_catalog(&zone).await? {
-                self.plan.parts.push(Part::Delete(zone));
-            }
-        }
-        let is_caller =
-            |text: &str| text.split(' ').next() == Some(self.caller.who()) && self.caller.login_ms().is_some();
-        self.plan.removes_caller =
-            entries.added(SettingKind::Person).any(is_caller) && !entries.removed(SettingKind::Person).any(is_caller);
-        let restored = Vec::from_iter(entries.revoked(&self.shared.admin.sealer));
-        if !restored.is_empty() {
-            self.plan.warnings.push(format!("this undo restores the earlier access of {}", restored.join(", ")));
-        }
-        self.plan.parts.push(Part::Decide(EntryChange::Undo { entries, what }.into()));
-        Ok(())
-    }
-
-    /// Whether the nodes have created this zone as a catalog zone. A zone that a user created stays.
-    async fn is_generated_catalog(&self, zone: &Name) -> Result<bool, ApiError> {
-        let creator = |_, entry: HistoryEntry| match entry.cause {
-            Cause::Created(made) => {
-                Some(made.is_some_and(|made| made.source.origin == EditOrigin::System && !made.source.who.is_empty()))
-            }
-            Cause::Deleted(_) => Some(false),
-            _ => None,
-        };
-        Ok(self.shared.admin.search_history(Some(zone), None, creator).await?.unwrap_or(false))
     }
 }

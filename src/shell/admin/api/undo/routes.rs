@@ -1,7 +1,5 @@
 //! `POST /v1/undo`, and the older routes that call it.
 
-use std::sync::Arc;
-
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
@@ -16,11 +14,13 @@ use crate::admin::api::change_set::ChangedSet;
 use crate::admin::api::revocation::Confirmation;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
+use crate::admin::needs::Needs;
 use crate::admin::state::{Ctx, HandlerState, parse_origin};
-use crate::cluster_state::entries_in;
+
 use crate::node::Together;
-use crate::replica::{EditOrigin, EditSource, SettingKind};
-use crate::vocabulary::{MirroredZone, Revocations};
+use crate::replica::{EditOrigin, EditSource, catalog_name};
+use crate::tables::{RowDelta, Secondary, Tables};
+use crate::vocabulary::Revocations;
 use crate::zone::Name;
 
 /// The history's notes of an undo, and of the undo of an undo, begin with these.
@@ -146,16 +146,19 @@ impl HandlerState {
         UndoOptions { dry_run, accept_loss }: UndoOptions,
         caller: &Caller,
     ) -> Result<(Confirmation, UndoneChange), ApiError> {
-        let mut change = self.admin.find_change(selector).await?;
+        let mut change = self.find_or_fetch(selector).await?;
         if let Selector::Deletion(zone) = selector {
-            keep_deletion(&mut change, zone)?;
+            self.check_right(caller, Needs::Editor, Some(zone))?;
+            keep_deletion(&mut change, zone, self.admin.zones.load().state().tables())?;
         }
         check_rights(self, caller, &change)?;
         if matches!(selector, Selector::Newest) {
             self.check_is_newest(&change).await?;
         }
         let unverified =
-            if matches!(selector, Selector::Deletion(_)) { None } else { self.check_is_complete(&change).await? };
+            if matches!(selector, Selector::Deletion(_)) { None } else { self.complete(&mut change).await? };
+        // A fetched change can have further parts.
+        check_rights(self, caller, &change)?;
         let settings_guard = self.settings_lock.lock().await;
         let mut plan = Planner::plan(self, caller, &change, accept_loss).await?;
         plan.warnings.extend(unverified);
@@ -178,12 +181,12 @@ impl HandlerState {
             request,
             ..EditSource::new(EditOrigin::Api)
         };
-        let before = Arc::clone(self.admin.zones.load().zones());
+        let before = self.admin.zones.load().state().tables().clone();
         let mut result =
             self.make_together(caller, Together { parts, dry_run, source }, None, Some(settings_guard)).await?;
         result.warnings.extend(warnings);
-        let confirmation =
-            self.confirm(Revocations::between(&before, &self.admin.zones.load(), &self.admin.sealer)).await;
+        let revocations = self.admin.zones.load().get(&catalog_name()).map(|after| Revocations::until(&before, after));
+        let confirmation = self.confirm(revocations.unwrap_or_default()).await;
         for setting in settings.into_iter().filter(|_| !dry_run) {
             self.spread_of(setting).await;
         }
@@ -192,10 +195,10 @@ impl HandlerState {
 }
 
 /// Reduces a change to the deletion of one zone, which must have been a primary zone.
-fn keep_deletion(change: &mut RecordedChange, zone: &Name) -> Result<(), ApiError> {
-    let deltas = change.entries.iter().filter_map(|entry| entry.delta.as_ref());
-    let is_ours = |text: String| text.parse::<MirroredZone>().is_ok_and(|mirror| mirror.origin == *zone);
-    if deltas.flat_map(|delta| entries_in(&delta.removed, SettingKind::Mirror)).any(is_ours) {
+fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> Result<(), ApiError> {
+    let mut rows = RowDelta::default();
+    change.entries.iter().filter_map(|entry| entry.delta.as_ref()).for_each(|delta| rows.append(delta));
+    if rows.removed(tables).get::<Secondary>(&zone.to_string()).is_some() {
         return Err(refused(format_args!(
             "{zone} was a secondary zone; `grapevine undo --id {}` restores it as one",
             change.id

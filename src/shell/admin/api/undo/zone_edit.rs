@@ -8,17 +8,17 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 
 use crate::admin::api::authorship::by;
-use crate::admin::api::edit_index::STRIDE;
+
 use crate::admin::api::edit_index::id_of;
 use crate::admin::api::records::{Edited, report};
 use crate::admin::api::versions::{blocking, versions};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, Ctx, HandlerState, parse_origin};
-use crate::node::{Command, DirectEdit, Edit};
-use crate::replica::{EditOrigin, EditSource, EditTerms};
+use crate::node::{Command, CommandError, DirectEdit, Edit};
+use crate::replica::{EditOrigin, EditSource, EditTerms, HistoryEntry};
 use crate::vocabulary::{By, EditId, Inquiry, KnownEdit, Reply};
-use crate::zone::{Change, Name, TakenBack, served_serial};
+use crate::zone::{Change, Name, TakenBack, Zone, served_serial};
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(in crate::admin) struct UndoQuery {
@@ -40,7 +40,8 @@ pub(in crate::admin) async fn undo(
 ) -> Result<Json<Edited>, ApiError> {
     let origin = parse_origin(&origin)?;
     let (before, after) = shared.find_edit(&origin, query.serial, query.log_of.as_deref()).await?;
-    let (changes, stays) = shared.way_back_from(&origin, before, after, &caller).await?;
+    let mut found = versions(&shared.admin, &origin, &[Some(before), Some(after)]).await?;
+    let (changes, stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
     let note = format!("undo of serial {after}");
     let source = EditSource { note, who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
     let dry_run = query.dry_run.is_some_and(|value| value != "false");
@@ -52,17 +53,16 @@ pub(in crate::admin) async fn undo(
 }
 
 impl HandlerState {
-    /// The changes that take back the way from one serial of a zone to another, and the record sets that stay because they were edited
-    /// since.
-    pub(super) async fn way_back_from(
+    /// The changes that revert the edit from one version of a zone to another, and the RRsets that stay because they were edited since.
+    pub(super) async fn way_back(
         &self,
-        zone: &Name,
-        before: u32,
-        after: u32,
+        before: Zone,
+        after: Zone,
         caller: &Caller,
     ) -> Result<(Vec<Change>, Vec<String>), ApiError> {
-        let found = versions(self, zone, &[Some(before), Some(after), None]).await?;
-        let TakenBack { changes, stays } = blocking(move || found[2].taken_back(&found[0], &found[1])).await?;
+        let zone = &before.origin().clone();
+        let now = self.admin.zones.load().get(zone).cloned().ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?;
+        let TakenBack { changes, stays } = blocking(move || now.taken_back(&before, &after)).await?;
         let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).collect();
         Ok((self.permitted(caller, zone, changes)?, stays))
     }
@@ -83,24 +83,13 @@ impl Admin {
         zone: &Name,
         is_wanted: impl Fn(&PastEdit) -> bool,
     ) -> Result<Option<PastEdit>, ApiError> {
-        let mut older_than = None;
-        loop {
-            let page = self.read_history(Some(zone), older_than, STRIDE).await?;
-            for (number, entry) in &page.entries {
-                // A zone can arrive with later edits, so the serial of its creation says nothing about them.
-                let made =
-                    entry.cause.made().filter(|_| entry.before.is_some()).map(|made| (id_of(made.dot), by(made)));
-                let [before, after] = [entry.before, entry.after].map(|serial| serial.map(served_serial));
-                let edit = PastEdit { made, before, after };
-                if is_wanted(&edit) {
-                    return Ok(Some(edit));
-                }
-                older_than = Some(*number);
-            }
-            if !page.more {
-                return Ok(None);
-            }
-        }
+        let visit = |_, entry: HistoryEntry| {
+            // A zone can arrive with later edits, so the serial of its creation says nothing about them.
+            let made = entry.cause.made().filter(|_| entry.before.is_some()).map(|made| (id_of(made.dot), by(made)));
+            let [before, after] = [entry.before, entry.after].map(|serial| serial.map(served_serial));
+            Some(PastEdit { made, before, after }).filter(&is_wanted)
+        };
+        self.search_history(Some(zone), None, visit).await
     }
 
     /// The edit that led to this serial on this node.

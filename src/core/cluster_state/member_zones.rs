@@ -6,9 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::catalog::{SettingKind, following_zones, mirrored_zones, settings};
+use super::ClusterSnapshot;
+use crate::replica::{Observation, following_zones, observations};
 use crate::vocabulary::MirroredZone;
-use crate::zone::{Name, NameEntry, RecordType, Zone, ZoneSet, rdata};
+use crate::zone::{Name, NameEntry, RecordType, Zone, rdata};
 
 /// The label of the property that names the next catalog of a zone (RFC 9432 §4.3.1).
 const CHANGE_OF_OWNERSHIP: &[u8] = b"coo";
@@ -41,20 +42,20 @@ pub struct CatalogUpdate {
     pub awaited: Vec<(Name, Name)>,
     /// The zones whose content begins anew, whatever its serial (RFC 9432 §5.6).
     pub renewed: Vec<Name>,
-    /// The zones that belong to another followed catalog, as settings of [`SettingKind::Member`].
+    /// The zones that belong to another followed catalog, as observations of [`Observation::Member`].
     pub taken: Vec<String>,
-    /// Such settings that do not matter any more.
+    /// Such observations that do not matter any more.
     pub outdated: Vec<String>,
 }
 
 impl FollowedCatalogs {
-    fn read(zones: &ZoneSet) -> FollowedCatalogs {
+    fn read(zones: &ClusterSnapshot) -> FollowedCatalogs {
         let listing = |mirror: MirroredZone| {
             let members = zones.get(&mirror.origin).map(|catalog| members(catalog)).unwrap_or_default();
             (mirror, members)
         };
         let catalogs = mirrored_zones(zones).into_iter().filter(|mirror| mirror.is_catalog).map(listing).collect();
-        let first = settings(zones, SettingKind::Member);
+        let first = observations(zones, Observation::Member);
         let first = first.iter().filter_map(|text| text.split_once(' '));
         let first = first.filter_map(|(zone, catalog)| Some((zone.parse().ok()?, catalog.parse().ok()?)));
         FollowedCatalogs { catalogs, first: first.collect() }
@@ -84,7 +85,7 @@ impl FollowedCatalogs {
 
 impl CatalogUpdate {
     /// Compares a new version of a followed catalog with the published one.
-    pub fn of(zones: &ZoneSet, new: &Zone) -> CatalogUpdate {
+    pub fn of(zones: &ClusterSnapshot, new: &Zone) -> CatalogUpdate {
         let (before, following) = (FollowedCatalogs::read(zones), following_zones(zones));
         let (mut after, listed, mut update) = (before.clone(), members(new), CatalogUpdate::default());
         let mut concerned: BTreeSet<Name> = listed.keys().cloned().collect();
@@ -134,7 +135,7 @@ impl CatalogUpdate {
 
 /// The zones that follow a primary outside the cluster, and those in followed catalogs. A zone of this cluster does not
 /// follow a primary because a catalog lists its name.
-pub fn all_mirrored_zones(zones: &ZoneSet) -> Vec<MirroredZone> {
+pub fn all_mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
     let mut mirrors = mirrored_zones(zones);
     if mirrors.iter().all(|mirror| !mirror.is_catalog) {
         return mirrors;
@@ -151,6 +152,10 @@ pub fn all_mirrored_zones(zones: &ZoneSet) -> Vec<MirroredZone> {
     mirrors
 }
 
+fn mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
+    zones.state().decisions().mirrors().cloned().collect()
+}
+
 /// The zones that were mirrored one by one. A catalog changes nothing about them.
 fn named_zones(mirrors: &[MirroredZone]) -> BTreeSet<Name> {
     mirrors.iter().map(|mirror| mirror.origin.clone()).collect()
@@ -158,7 +163,7 @@ fn named_zones(mirrors: &[MirroredZone]) -> BTreeSet<Name> {
 
 /// The zones that came from a primary, and that nothing refreshes any more: they left their catalog, or that is no longer
 /// followed.
-pub fn abandoned_zones(zones: &ZoneSet) -> BTreeSet<Name> {
+pub fn abandoned_zones(zones: &ClusterSnapshot) -> BTreeSet<Name> {
     let mut abandoned = following_zones(zones);
     if !abandoned.is_empty() {
         let mirrored: BTreeSet<Name> = all_mirrored_zones(zones).into_iter().map(|mirror| mirror.origin).collect();
@@ -168,7 +173,7 @@ pub fn abandoned_zones(zones: &ZoneSet) -> BTreeSet<Name> {
 }
 
 /// The zones that a followed catalog lists and does not get, each with the catalog that had it first.
-pub fn contested_zones(zones: &ZoneSet) -> Vec<(Name, Name)> {
+pub fn contested_zones(zones: &ClusterSnapshot) -> Vec<(Name, Name)> {
     let followed = FollowedCatalogs::read(zones);
     let is_kept = |(zone, first): &(&Name, &Name)| {
         let is_in_several = followed.listing(zone).nth(1).is_some();
@@ -178,7 +183,7 @@ pub fn contested_zones(zones: &ZoneSet) -> Vec<(Name, Name)> {
 }
 
 /// The followed catalog that a zone belongs to.
-pub fn mirrored_catalog_of(zones: &ZoneSet, origin: &Name) -> Option<Name> {
+pub fn mirrored_catalog_of(zones: &ClusterSnapshot, origin: &Name) -> Option<Name> {
     FollowedCatalogs::read(zones).owner(origin).map(|(catalog, _)| catalog.origin.clone())
 }
 

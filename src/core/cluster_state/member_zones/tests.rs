@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use super::super::catalog::{Catalog, ListedZone, catalog_genesis, catalog_name, change_settings};
 use super::*;
-use crate::replica::IncarnationId;
-use crate::zone::{Change, Rdata, Record, Soa, ZoneContent};
+use crate::replica::{Catalog, EntryEdit, IncarnationId, ListedZone, catalog_genesis};
+use crate::tables::{Author, RowChange, TableDraft, Tables};
+use crate::zone::{Change, Rdata, Record, Soa, ZoneContent, ZoneSet};
 
 const ZONE: &str = "m.example.";
 
@@ -38,11 +38,14 @@ fn catalog(origin: &str, zones: &[(&str, &str, Option<&str>)]) -> Zone {
 
 /// The published zones of a cluster that follows the catalogs `old.` and `new.`, and serves the zone as one that came from a
 /// primary. `taken` are the notes about zones in several catalogs.
-fn published(catalogs: [&Zone; 2], taken: &[String]) -> ZoneSet {
-    let mirrors = ["new. 192.0.2.2:53 catalog", "old. 192.0.2.1:53 catalog"].map(str::to_owned);
+fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
+    let mut draft = TableDraft::new(Tables::default(), Author::default());
+    for mirror in ["new. 192.0.2.2:53 catalog", "old. 192.0.2.1:53 catalog"] {
+        draft.change(&RowChange::put(&mirror.parse::<MirroredZone>().expect("a zone"))).expect("a valid row");
+    }
     let member = ListedZone { origin: name(ZONE), generation: 1, incarnation: IncarnationId([7; 16]) };
-    let mut changes = change_settings(SettingKind::Mirror, &[], &mirrors);
-    changes.extend(change_settings(SettingKind::Member, &[], taken));
+    let mut changes = draft.finish();
+    changes.extend(EntryEdit { kind: Observation::Member, remove: Vec::new(), add: taken.to_vec() }.changes());
     changes.extend(Catalog::list(&member).into_iter().chain([Catalog::list_as_mirrored(&member)]));
     let mut own = catalog_genesis().served().to_content();
     for change in changes {
@@ -50,14 +53,13 @@ fn published(catalogs: [&Zone; 2], taken: &[String]) -> ZoneSet {
             own.add(record);
         }
     }
-    assert_eq!(own.origin, catalog_name());
     let zone = Zone::from_content(&ZoneContent::new(name(ZONE), soa()));
     let catalogs = catalogs.map(|catalog| Arc::new(catalog.clone()));
-    ZoneSet::new([Zone::from_content(&own), zone].map(Arc::new).into_iter().chain(catalogs))
+    ZoneSet::new([Zone::from_content(&own), zone].map(Arc::new).into_iter().chain(catalogs)).into()
 }
 
 /// The primary that the zone follows.
-fn followed(zones: &ZoneSet) -> Option<String> {
+fn followed(zones: &ClusterSnapshot) -> Option<String> {
     let mirror = all_mirrored_zones(zones).into_iter().find(|mirror| mirror.origin == name(ZONE))?;
     Some(mirror.primaries[0].ip().to_string())
 }

@@ -1,0 +1,112 @@
+//! The node's tables: when a rolling upgrade ends, and other upkeep that one member does for all.
+
+use std::time::Duration;
+
+use super::state::NodeState;
+use super::{Command, Decide, Severity};
+use crate::cluster_state::{EntryChange, EntryDraft};
+use crate::membership::Member;
+use crate::rendezvous::choose_member;
+use crate::replica::{EditOrigin, EditSource};
+use crate::tables::{Author, Tables};
+use crate::vocabulary::MemberState;
+use crate::zone::ZoneSet;
+
+/// How long tombstones are kept. After that, a removal no longer wins over a concurrent undo or addition of the same row.
+const TOMBSTONE_MS: u64 = 400 * 24 * 3600 * 1000;
+/// How long an old member must be alive before the cluster returns to the old forms. Gossip about its upgrade can be late.
+const OLD_MEMBER_TIME: Duration = Duration::from_secs(2);
+/// The pause after an attempt, which may have failed.
+const RETRY_TIME: Duration = Duration::from_secs(2);
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(super) struct TableUpkeep {
+    old_member_since: Option<Duration>,
+    next: Duration,
+    /// The version of the catalog that could not be converted to the old forms.
+    unconvertible: Option<[u8; 8]>,
+}
+
+impl NodeState {
+    /// The tables in the newest version of the catalog.
+    pub(super) fn tables(&mut self) -> &Tables {
+        self.tables.advance(Some(self.replica.catalog_snapshot()));
+        &self.tables
+    }
+
+    /// A draft for a change of the tables.
+    pub(super) fn entry_draft<'z>(&mut self, zones: &'z ZoneSet, source: &EditSource) -> EntryDraft<'z> {
+        let author = Author::new(self.out.now().wall_ms, &self.config.name, &source.who);
+        let are_all_upgraded = !self.tables().is_switched() && self.are_all_upgraded();
+        EntryDraft::new(zones, self.tables.clone(), author, are_all_upgraded)
+    }
+
+    /// A member that is down counts with the release that it last ran, unless it is active at another address.
+    fn are_all_upgraded(&self) -> bool {
+        let roster = self.membership.roster();
+        let is_back = |name: &str| roster.iter().any(|other| other.state.is_active() && other.identity.name == name);
+        let holds_up = |member: &Member| {
+            !member.identity.is_extended()
+                && (member.state.is_active() || !member.is_forgotten() && !is_back(&member.identity.name))
+        };
+        !self.is_rejoining() && self.unreached().is_empty() && !roster.iter().any(holds_up)
+    }
+}
+
+impl TableUpkeep {
+    /// The commands that are due, if this node is the one to make them.
+    pub(super) fn due(&mut self, state: &mut NodeState) -> Vec<Command> {
+        let now = state.out.now();
+        let is_old = |member: &Member| member.state == MemberState::Alive && !member.identity.is_extended();
+        let has_old_member = state.membership.roster().iter().any(is_old);
+        self.old_member_since = has_old_member.then(|| self.old_member_since.unwrap_or(now.mono));
+        if now.mono < self.next || !state.bootstrap.is_done() || state.durability.failure().is_some() {
+            return Vec::new();
+        }
+        let (change, has_missed_edits) = (self.needed_change(state), state.has_missed_edits());
+        let upgraded = state.membership.alive().filter(|member| member.is_extended()).map(|member| &member.name[..]);
+        if change.is_none() && !has_missed_edits
+            || choose_member(&"tables", upgraded.chain([&state.config.name[..]])) != Some(&state.config.name)
+        {
+            return Vec::new();
+        }
+        self.next = now.mono + RETRY_TIME;
+        let mut commands = state.settle_missed_edits();
+        if let Some((change, note)) = change {
+            let source = EditSource { note: note.to_owned(), ..EditSource::new(EditOrigin::System) };
+            if change != EntryChange::SwitchBack || self.is_convertible(state, &source) {
+                commands.push(Command::Decide(Decide { change: change.into(), wait: None, source }));
+            }
+        }
+        commands
+    }
+
+    fn needed_change(&self, state: &mut NodeState) -> Option<(EntryChange, &'static str)> {
+        let (tables, now) = (state.tables().clone(), state.out.now());
+        let needs_old_forms = self.old_member_since.is_some_and(|since| now.mono >= since + OLD_MEMBER_TIME);
+        if needs_old_forms && !tables.suits_old_nodes() {
+            return Some((EntryChange::SwitchBack, "configuration converted for a member of an earlier release"));
+        }
+        if !tables.is_switched() && state.are_all_upgraded() && tables.has_old_forms() {
+            return Some((EntryChange::Switch, "all members are upgraded"));
+        }
+        // The clock of a machine that has just started can be far off.
+        let expiry_ms = now.wall_ms.saturating_sub(TOMBSTONE_MS);
+        tables.with_tombstones_before(expiry_ms).next().filter(|_| now.mono.as_secs() > 3600)?;
+        Some((EntryChange::ExpireTombstones(expiry_ms), "old tombstones deleted"))
+    }
+
+    fn is_convertible(&mut self, state: &mut NodeState, source: &EditSource) -> bool {
+        let version = Some(state.replica.catalog_snapshot().version());
+        if self.unconvertible == version {
+            return false;
+        }
+        let zones = state.served();
+        let Err(reason) = state.entry_draft(&zones, source).apply(&EntryChange::SwitchBack) else { return true };
+        self.unconvertible = version;
+        let message = format!("a member of an earlier release does not get the cluster's configuration: {reason}");
+        state.out.report_once(Severity::Error, message);
+        false
+    }
+}

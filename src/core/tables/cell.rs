@@ -1,0 +1,190 @@
+//! A cell is one value of one field of a row. It is the unit of replication.
+//!
+//! Each cell is a key in the catalog's observed-remove set, so it shares the batches, version vectors and durability of zones,
+//! and one batch can change rows and the list of zones together. The key is below `ext`, which is never served, and has a
+//! private type. Nodes that do not know it store it and pass it on.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use data_encoding::{BASE64_NOPAD, HEXLOWER};
+use serde::{Deserialize, Serialize};
+
+use super::kind::{Kind, Role, Schema, Secrecy};
+use super::kinds::SettingChange;
+use super::migration;
+use crate::codec;
+use crate::update::KeySealer;
+use crate::vocabulary::{catalog_name, without_secrets};
+use crate::zone::{Name, Rdata, Record, RecordKey, RecordType, wire_parent};
+
+/// In the range for private use (RFC 6895 §3.1).
+const CELL: RecordType = RecordType(65_400);
+/// The field whose cell says that a row exists, or that it was removed.
+pub(super) const PRESENCE: &str = "";
+/// The most bytes of a name in an [`Author`].
+const MAX_NAME: usize = 128;
+
+static ROWS: LazyLock<Name> = LazyLock::new(|| format!("rows.ext.{}", catalog_name()).parse().expect("a name"));
+
+/// The author of a change.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
+pub struct Author {
+    /// The time in milliseconds since 1970. 0 if the author is unknown.
+    pub at_ms: u64,
+    /// The node that accepted the change.
+    pub node: String,
+    /// The user or the token. Empty if the node did not know the user.
+    pub who: String,
+}
+
+impl Author {
+    /// Shortens the names, and replaces their control characters.
+    pub fn new(at_ms: u64, node: &str, who: &str) -> Author {
+        let legible = |name: &str| name[..name.floor_char_boundary(MAX_NAME)].replace(char::is_control, "?");
+        Author { at_ms, node: legible(node), who: legible(who) }
+    }
+}
+
+/// The place of a value in a row. Concurrent writes leave several cells in one register.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(super) struct Register {
+    pub(super) instance: String,
+    pub(super) field: String,
+    /// The element in JSON, if the field is a list.
+    pub(super) element: Option<String>,
+}
+
+impl Register {
+    pub(super) fn new(instance: &str, field: &str, element: Option<String>) -> Register {
+        Register { instance: instance.to_owned(), field: field.to_owned(), element }
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) struct Cell {
+    pub(super) register: Register,
+    /// The value in JSON, or the position of an element. `None` is a tombstone.
+    pub(super) value: Option<String>,
+    pub(super) author: Author,
+    /// The digests of values that this cell overrides although its batch has not removed them.
+    pub(super) overrides: Vec<[u8; 8]>,
+    /// Whether it is translated from an old form.
+    #[serde(skip)]
+    pub(super) is_old: bool,
+}
+
+/// The stored form. A later release may change the body, under another format number.
+#[derive(Serialize, Deserialize)]
+struct Envelope {
+    key: String,
+    format: u8,
+    #[serde(with = "serde_bytes")]
+    body: Vec<u8>,
+}
+
+const PLAIN: u8 = 0;
+const SEALED: u8 = 1;
+
+/// Why a stored cell cannot be read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Unreadable {
+    /// No cluster key decrypts it.
+    Locked,
+    /// It is from a later release.
+    Later,
+}
+
+impl Cell {
+    pub(super) fn digest(&self) -> [u8; 8] {
+        *blake3::hash(&codec::encode(&self.value)).as_bytes().first_chunk().expect("32 bytes have 8")
+    }
+
+    pub(super) fn secrecy(&self, schema: &Schema) -> Secrecy {
+        let has_secret = || self.value.iter().chain(&self.register.element).any(|text| without_secrets(text) != *text);
+        match schema.field(&self.register.field).map(|field| field.secrecy) {
+            Some(Secrecy::Sealed) => Secrecy::Sealed,
+            Some(Secrecy::SealedUrls) if has_secret() => Secrecy::SealedUrls,
+            _ => Secrecy::Plain,
+        }
+    }
+
+    /// The stored form, which is the same on all nodes. `None` if it should be sealed, and the cluster has no key.
+    pub(super) fn encode(&self, schema: &Schema, key: &str, sealer: Option<&KeySealer>) -> Option<RecordKey> {
+        let plain = codec::encode(self);
+        let (format, body) = match sealer {
+            Some(sealer) => (SEALED, sealer.seal_text(&BASE64_NOPAD.encode(&plain))?.into_bytes()),
+            None => (PLAIN, plain),
+        };
+        // Each element has a name of its own, so the size of a list does not affect the cost of storing a change.
+        let element = self.register.element.as_deref().map(without_secrets);
+        let label = HEXLOWER.encode(&blake3::hash(&codec::encode(&(key, element))).as_bytes()[..10]);
+        let owner = ROWS.child(schema.table.as_bytes()).and_then(|table| table.child(label.as_bytes()));
+        let rdata = Rdata::new(codec::encode(&Envelope { key: key.to_owned(), format, body }));
+        Some(RecordKey { owner: owner.expect("short labels"), rtype: CELL, rdata })
+    }
+
+    pub(super) fn decode(record: &RecordKey, sealer: &KeySealer) -> Result<Cell, Unreadable> {
+        let Envelope { format, body, .. } = envelope(record).ok_or(Unreadable::Later)?;
+        let plain = match format {
+            PLAIN => body,
+            SEALED => {
+                let opened = std::str::from_utf8(&body).ok().and_then(|text| sealer.open_text(text));
+                BASE64_NOPAD.decode(opened.ok_or(Unreadable::Locked)?.as_bytes()).map_err(|_| Unreadable::Later)?
+            }
+            _ => return Err(Unreadable::Later),
+        };
+        codec::decode(&plain).map_err(|_| Unreadable::Later)
+    }
+}
+
+fn envelope(record: &RecordKey) -> Option<Envelope> {
+    codec::decode(record.rdata.as_wire()).ok().filter(|_| is_cell(record))
+}
+
+pub(super) fn is_cell(record: &RecordKey) -> bool {
+    record.rtype == CELL
+}
+
+pub(super) fn is_sealed(record: &RecordKey) -> bool {
+    envelope(record).is_some_and(|envelope| envelope.format == SEALED)
+}
+
+/// The name of the table that a name of the catalog belongs to.
+pub(super) fn table_at(owner: &[u8]) -> Option<&str> {
+    let table = wire_parent(owner).filter(|table| wire_parent(table) == Some(ROWS.as_wire()))?;
+    std::str::from_utf8(table.get(1..=usize::from(table[0]))?).ok()
+}
+
+/// The tables and keys that a record of the catalog belongs to.
+pub(super) fn places(record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static Schema, String)> {
+    match table_at(record.owner.as_wire()) {
+        Some(table) => Schema::named(table).zip(envelope(record).map(|it| it.key)).into_iter().collect(),
+        None => migration::places(record, sealer),
+    }
+}
+
+/// Whether the history has the changes at this name of the catalog, given in wire form.
+pub fn is_logged(owner: &[u8]) -> bool {
+    match table_at(owner) {
+        Some(table) => Schema::named(table).is_none_or(|schema| schema.role != Role::Internal),
+        None => migration::schema_at(owner).is_some_and(|schema| schema.role != Role::Internal),
+    }
+}
+
+/// The numbers of rows that these removed and added records of the catalog had before and have after a change.
+pub fn row_counts(removed: &[Record], added: &[Record]) -> [u64; 2] {
+    let no_keys = KeySealer::default();
+    [removed, added].map(|records| {
+        let row = |record: &Record| {
+            let Some(table) = table_at(record.owner.as_wire()) else {
+                return Some((record.owner.to_string(), record.rdata.as_wire().to_vec()));
+            };
+            let record = record.key();
+            let is_tombstone = Cell::decode(&record, &no_keys).is_ok_and(|cell| cell.value.is_none());
+            let key = envelope(&record).filter(|_| !is_tombstone && table != SettingChange::TABLE)?.key;
+            Some((table.to_owned(), key.into_bytes()))
+        };
+        records.iter().filter_map(row).collect::<BTreeSet<_>>().len() as u64
+    })
+}

@@ -1,0 +1,78 @@
+//! Deletions of zones, with the edits that were made concurrently. Those apply if the zone is restored.
+
+use serde::{Deserialize, Serialize};
+
+use crate::tables::{Field, Kind, Role};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType};
+
+/// The deletion of one generation of a zone.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct DeletedZone {
+    /// The zone.
+    pub origin: Name,
+    /// The number of zones with this name so far, this one included.
+    pub generation: u64,
+    /// The id of the incarnation.
+    pub incarnation: String,
+    /// The version vector of the edits that the deletion had seen or that `missed` accounts for: actors and sequence numbers.
+    pub seen: Vec<([u8; 16], u64)>,
+    /// The changes by other edits, until they are applied to the restored zone.
+    pub missed: Vec<MissedChange>,
+    /// Whether an undo has made the next generation from this one.
+    pub is_restored: bool,
+}
+
+/// A change of a zone that its deletion had not seen.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum MissedChange {
+    /// A record was removed.
+    Remove(RecordKey),
+    /// A record was added.
+    Add(Record),
+    /// An RRset got another TTL.
+    Ttl(Name, RecordType, u32),
+}
+
+impl From<MissedChange> for Change {
+    fn from(change: MissedChange) -> Change {
+        match change {
+            MissedChange::Remove(key) => Change::Remove(key),
+            MissedChange::Add(record) => Change::Add(record),
+            MissedChange::Ttl(owner, rtype, ttl) => Change::Ttl { owner, rtype, ttl },
+        }
+    }
+}
+
+impl DeletedZone {
+    /// The key of a deletion. Those of one zone begin with its name and a space.
+    pub fn key_of(origin: &Name, generation: u64) -> String {
+        format!("{origin} {generation:020}")
+    }
+}
+
+impl Kind for DeletedZone {
+    const TABLE: &str = "deleted-zone";
+    const NOUN: &str = "deleted zone";
+    const ROLE: Role = Role::Internal;
+    const FIELDS: &[Field] = &[
+        Field::latest("origin"),
+        Field::latest("generation"),
+        Field::latest("incarnation"),
+        Field::list("seen"),
+        Field::list("missed"),
+        Field::lowest("is_restored", |one, other| Some((one.as_bool()? || other.as_bool()?).into())),
+    ];
+
+    fn key(&self) -> String {
+        DeletedZone::key_of(&self.origin, self.generation)
+    }
+
+    /// Only deletions with missed changes have one, so the nodes find those without a scan.
+    fn alias(&self) -> Option<String> {
+        (!self.missed.is_empty()).then(|| self.key())
+    }
+
+    fn describe(_: Option<&Self>, _: Option<&Self>) -> String {
+        String::new()
+    }
+}

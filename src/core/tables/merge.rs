@@ -1,0 +1,167 @@
+//! Merges the cells of one key into rows. The result depends only on the set of cells, so all nodes agree.
+//!
+//! Each field and each list element is a multi-value register (Shapiro et al. 2011). A tombstone wins over concurrent values.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::cell::{Author, Cell, PRESENCE, Register};
+use super::kind::{Field, Fields, Merge, Schema};
+
+/// A row, before it is typed.
+#[derive(Clone, Debug)]
+pub(super) struct Image {
+    pub(super) instance: String,
+    pub(super) fields: Fields,
+    pub(super) author: Author,
+    pub(super) overruled: Vec<Overruled>,
+}
+
+/// A concurrent value of a field, which does not apply as it was written.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Overruled {
+    /// The field.
+    pub field: &'static str,
+    /// The value.
+    pub value: Value,
+    /// Its author.
+    pub author: Author,
+}
+
+/// The cells of one key.
+pub(super) struct Registers<'c> {
+    schema: &'c Schema,
+    cells: BTreeMap<Register, Vec<&'c Cell>>,
+}
+
+impl<'c> Registers<'c> {
+    pub(super) fn new(schema: &'c Schema, all: impl IntoIterator<Item = &'c Cell> + Clone) -> Registers<'c> {
+        let presence = all.clone().into_iter().filter(|cell| cell.register.field == PRESENCE);
+        let instances: BTreeSet<&str> = presence.map(|cell| cell.register.instance.as_str()).collect();
+        let mut cells = BTreeMap::<Register, Vec<&Cell>>::new();
+        for cell in all {
+            let mut register = cell.register.clone();
+            // The row was rewritten in an old form, which has no instances, while this cell was written.
+            if !instances.contains(register.instance.as_str()) {
+                register.instance.clear();
+            }
+            cells.entry(register).or_default().push(cell);
+        }
+        Registers { schema, cells }
+    }
+
+    /// All cells of a register, also those that are overridden.
+    pub(super) fn stored(&self, register: &Register) -> &[&'c Cell] {
+        self.cells.get(register).map_or(&[], Vec::as_slice)
+    }
+
+    /// All cells of an instance.
+    pub(super) fn cells_of(&self, instance: Option<&str>) -> impl Iterator<Item = &'c Cell> {
+        let of_instance = self.cells.iter().filter(move |(register, _)| Some(register.instance.as_str()) == instance);
+        of_instance.flat_map(|(_, cells)| cells).copied()
+    }
+
+    /// The concurrent cells of a register, the latest last.
+    pub(super) fn current(&self, register: &Register) -> Vec<&'c Cell> {
+        let stored = self.stored(register);
+        let all_apply = self.schema.field(&register.field).is_some_and(|field| matches!(field.merge, Merge::All));
+        let is_overridden = |cell: &Cell| {
+            let overrides = |other: &&Cell| !std::ptr::eq(*other, cell) && other.overrides.contains(&cell.digest());
+            (cell.is_old || all_apply) && stored.iter().any(overrides)
+        };
+        let mut current: Vec<&Cell> = stored.iter().copied().filter(|cell| !is_overridden(cell)).collect();
+        if current.is_empty() {
+            current.extend(stored.iter().filter(|cell| !cell.is_old));
+        }
+        current.sort_by_key(|cell| (&cell.author, &cell.value));
+        current
+    }
+
+    /// The latest cell of a register, unless it has a tombstone.
+    fn live(&self, register: &Register) -> Option<&'c Cell> {
+        let current = self.current(register);
+        current.last().copied().filter(|_| current.iter().all(|cell| cell.value.is_some()))
+    }
+
+    /// The instances that exist.
+    pub(super) fn instances(&self) -> Vec<&str> {
+        let exists = |register: &&Register| register.field == PRESENCE && self.live(register).is_some();
+        self.cells.keys().filter(exists).map(|register| register.instance.as_str()).collect()
+    }
+
+    /// The elements of a list in their order, each in JSON and with its position.
+    pub(super) fn elements(&self, instance: &str, field: &str) -> Vec<(&str, i64)> {
+        let registers = self.cells.range(Register::new(instance, field, None)..).map(|(register, _)| register);
+        let of_list = registers.take_while(|register| register.instance == instance && register.field == field);
+        let mut elements = Vec::new();
+        for register in of_list {
+            if let Some((element, cell)) = register.element.as_deref().zip(self.live(register)) {
+                let position = cell.value.as_deref().and_then(|text| text.parse().ok()).unwrap_or(i64::MAX);
+                elements.push((position, cell.author.at_ms, element));
+            }
+        }
+        elements.sort_unstable();
+        elements.into_iter().map(|(position, _, element)| (element, position)).collect()
+    }
+
+    /// The rows, and `None` for each instance that this release cannot read.
+    ///
+    /// An unknown field may restrict a row, such as an expiry date. So the row does not apply, unless the name of the field
+    /// begins with `_`.
+    pub(super) fn rows(&self) -> Vec<Option<Image>> {
+        let instances = self.instances();
+        let is_unknown =
+            |field: &str| field != PRESENCE && !field.starts_with('_') && self.schema.field(field).is_none();
+        let is_readable =
+            |instance: &str| !self.cells.keys().any(|it| it.instance == instance && is_unknown(&it.field));
+        let of_instance = |instance: &&str| match self.images(instance, &instances).filter(|_| is_readable(instance)) {
+            Some(images) => images.into_iter().map(Some).collect(),
+            None => vec![None],
+        };
+        instances.iter().flat_map(of_instance).collect()
+    }
+
+    fn images(&self, instance: &str, instances: &[&str]) -> Option<Vec<Image>> {
+        let author = self.cells_of(Some(instance)).map(|cell| &cell.author).max()?.clone();
+        let mut image = Image { instance: instance.to_owned(), fields: Fields::new(), author, overruled: Vec::new() };
+        let mut alternatives = Vec::new();
+        for Field { name, merge, .. } in self.schema.fields {
+            let values = match merge {
+                Merge::List => {
+                    let elements =
+                        self.elements(instance, name).into_iter().map(|(text, _)| text.parse::<Value>().ok());
+                    image.fields.insert((*name).to_owned(), elements.collect::<Option<Value>>()?);
+                    continue;
+                }
+                Merge::Lowest(_) => self.values(instances, name)?,
+                Merge::Latest | Merge::All => self.values(&[instance], name)?,
+            };
+            // The type decides whether it can do without the field.
+            let Some((latest, _)) = values.last() else { continue };
+            let value = match merge {
+                Merge::Lowest(lower) => values.iter().try_fold(latest.clone(), |low, (other, _)| lower(&low, other))?,
+                _ => latest.clone(),
+            };
+            for (other, author) in values.into_iter().filter(|(other, _)| *other != value) {
+                if matches!(merge, Merge::All) && !alternatives.contains(&(*name, other.clone())) {
+                    alternatives.push((*name, other.clone()));
+                }
+                image.overruled.push(Overruled { field: name, value: other, author: author.clone() });
+            }
+            image.fields.insert((*name).to_owned(), value);
+        }
+        let mut images = vec![image.clone()];
+        for (name, value) in alternatives {
+            image.fields.insert(name.to_owned(), value);
+            images.push(image.clone());
+        }
+        Some(images)
+    }
+
+    /// The concurrent values of a field in these instances. `None` if one is not JSON.
+    fn values(&self, instances: &[&str], field: &str) -> Option<Vec<(Value, &'c Author)>> {
+        let cells = instances.iter().flat_map(|instance| self.current(&Register::new(instance, field, None)));
+        cells.map(|cell| Some((cell.value.as_ref()?.parse().ok()?, &cell.author))).collect()
+    }
+}

@@ -1,0 +1,54 @@
+//! The authors of tokens, users, keys and rules in their old forms.
+//!
+//! A note is a TXT record `TIME NODE WHO` at `<hash of the text>.authors.ext`. It is written and removed in the same batch as
+//! its row. Rows from even earlier releases have none.
+
+use std::collections::BTreeSet;
+
+use data_encoding::HEXLOWER;
+
+use super::forms::{Form, stored_text, txt};
+use crate::tables::Author;
+use crate::tables::slot::Context;
+use crate::vocabulary::catalog_name;
+use crate::zone::{Name, Rdata, RecordKey, RecordType};
+
+pub(super) fn place(record: &RecordKey) -> Option<Name> {
+    Form::at(record.owner.as_wire()).filter(|form| form.has_authors)?;
+    let hash = blake3::hash(&[record.owner.as_wire(), stored_text(record)?.as_bytes()].concat());
+    format!("{}.authors.ext.{}", HEXLOWER.encode(&hash.as_bytes()[..16]), catalog_name()).parse().ok()
+}
+
+pub(super) fn text_of(Author { at_ms, node, who }: &Author) -> String {
+    format!("{at_ms} {} {who}", node.replace(' ', "_"))
+}
+
+fn notes(record: &RecordKey, context: Context<'_>) -> Vec<RecordKey> {
+    let Some(owner) = place(record) else { return Vec::new() };
+    let notes = context.catalog.and_then(|catalog| catalog.get(owner.as_wire())?.get(RecordType::TXT));
+    let note = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };
+    notes.into_iter().flat_map(|notes| notes.rdatas()).map(note).collect()
+}
+
+/// The author of a record. If several nodes wrote it concurrently, that is the first one.
+pub(in crate::tables) fn author_of(record: &RecordKey, context: Context<'_>) -> Author {
+    let read = |note: &RecordKey| {
+        let text = stored_text(note)?;
+        let mut words = text.splitn(3, ' ');
+        Some(Author::new(words.next()?.parse().ok()?, words.next()?, words.next()?))
+    };
+    notes(record, context).iter().filter_map(read).min().unwrap_or_default()
+}
+
+/// The notes to remove and to add with these records.
+pub(in crate::tables) fn author_notes<'a>(
+    removed: &BTreeSet<RecordKey>,
+    added: &BTreeSet<RecordKey>,
+    author: impl Fn(&RecordKey) -> &'a Author,
+    context: Context<'_>,
+) -> (Vec<RecordKey>, Vec<RecordKey>) {
+    let known = added.iter().filter(|record| author(record).at_ms > 0);
+    let new: BTreeSet<RecordKey> = known.filter_map(|it| Some(txt(place(it)?, &text_of(author(it))))).collect();
+    let old = removed.iter().chain(added).flat_map(|record| notes(record, context));
+    (old.filter(|note| !new.contains(note)).collect(), new.into_iter().collect())
+}

@@ -1,0 +1,186 @@
+//! The old form of each kind.
+
+use std::sync::LazyLock;
+
+use serde_json::{Value, json};
+
+use crate::tables::kind::{Fields, from_fields, to_fields};
+use crate::tables::{CatalogZone, Key, Kind, Rule, Schema, Secondary, Setting, SigningKeys, Token, Trouble, User};
+use crate::update::KeySealer;
+use crate::vocabulary::{ClusterSetting, catalog_name};
+use crate::zone::{Name, Rdata, RecordKey, RecordType, rdata};
+
+/// A row that is read from a text: its key, its instance and its fields.
+pub(super) type OldRow = (String, String, Fields);
+
+pub(super) struct Form {
+    /// The first label of the owner.
+    label: &'static str,
+    pub(super) table: &'static str,
+    /// Whether every text is encrypted.
+    pub(super) is_sealed: bool,
+    /// Whether the texts have notes with their authors.
+    pub(super) has_authors: bool,
+    pub(super) read: fn(&str) -> Option<OldRow>,
+    pub(super) write: fn(&Fields) -> Option<String>,
+}
+
+static FORMS: [Form; 8] = [
+    Form {
+        label: "token",
+        table: Token::TABLE,
+        is_sealed: false,
+        has_authors: true,
+        read: |text| {
+            let [name, scope, hash] = words(text)?;
+            Some((
+                name.to_owned(),
+                Token::instance_of(hash),
+                object(json!({ "name": name, "scope": scope, "hash": hash })),
+            ))
+        },
+        write: |fields| from_fields(fields).map(|Token { name, scope, hash }| format!("{name} {scope} {hash}")),
+    },
+    Form {
+        label: "person",
+        table: User::TABLE,
+        is_sealed: false,
+        has_authors: true,
+        read: |text| {
+            let [name, rights, hash] = words(text)?;
+            Some((User::key_of(name), String::new(), object(json!({ "name": name, "rights": rights, "hash": hash }))))
+        },
+        write: |fields| from_fields(fields).map(|User { name, rights, hash }| format!("{name} {rights} {hash}")),
+    },
+    Form {
+        label: "tsig",
+        table: Key::TABLE,
+        is_sealed: true,
+        has_authors: true,
+        read: |text| Some(row(&text.parse::<Key>().ok()?)),
+        write: |fields| from_fields::<Key>(fields).map(|key| key.to_string()),
+    },
+    Form {
+        label: "access",
+        table: Rule::TABLE,
+        is_sealed: false,
+        has_authors: true,
+        read: |text| Some(row(&Rule { text: text.to_owned() })),
+        write: |fields| from_fields(fields).map(|Rule { text }| text),
+    },
+    Form {
+        label: "mirror",
+        table: Secondary::TABLE,
+        is_sealed: false,
+        has_authors: false,
+        read: |text| Some(row(&text.parse::<Secondary>().ok()?)),
+        write: |fields| from_fields::<Secondary>(fields).map(|zone| zone.to_string()),
+    },
+    Form {
+        label: "catalog",
+        table: CatalogZone::TABLE,
+        is_sealed: false,
+        has_authors: false,
+        read: |text| Some(row(&CatalogZone { origin: text.parse().ok()? })),
+        write: |fields| from_fields(fields).map(|CatalogZone { origin }| origin.to_string()),
+    },
+    Form {
+        label: "signing",
+        table: SigningKeys::TABLE,
+        is_sealed: true,
+        has_authors: false,
+        read: |text| Some(row(&SigningKeys { plan: text.to_owned() })),
+        write: |fields| from_fields(fields).map(|SigningKeys { plan }| plan),
+    },
+    // A text is one change in a log. See `setting_log`.
+    Form {
+        label: "setting",
+        table: Setting::TABLE,
+        is_sealed: false,
+        has_authors: false,
+        read: |_| None,
+        write: |fields| {
+            let setting: Setting = from_fields(fields)?;
+            let (value, Setting { key, head, .. }) = (setting.value(), setting);
+            let (changed_ms, who, node) = (head.changed_ms, head.who, head.node);
+            serde_json::to_string(&ClusterSetting { key, value, before: None, changed_ms, who, node, unites: false })
+                .ok()
+        },
+    },
+];
+
+static OWNERS: LazyLock<Vec<Name>> = LazyLock::new(|| {
+    FORMS.iter().map(|form| format!("{}.ext.{}", form.label, catalog_name()).parse().expect("a name")).collect()
+});
+
+fn row<K: Kind>(row: &K) -> OldRow {
+    (row.key(), String::new(), to_fields(row))
+}
+
+fn words(text: &str) -> Option<[&str; 3]> {
+    Vec::from_iter(text.split(' ').take(3)).try_into().ok()
+}
+
+fn object(value: Value) -> Fields {
+    if let Value::Object(fields) = value { fields } else { Fields::new() }
+}
+
+impl Form {
+    pub(super) fn of(table: &str) -> Option<&'static Form> {
+        FORMS.iter().find(|form| form.table == table)
+    }
+
+    pub(super) fn at(owner: &[u8]) -> Option<&'static Form> {
+        FORMS.iter().zip(&*OWNERS).find(|(_, own)| own.as_wire() == owner).map(|(form, _)| form)
+    }
+
+    /// The record with a text as it is stored.
+    pub(super) fn record(&self, text: &str) -> RecordKey {
+        let index = FORMS.iter().position(|form| form.table == self.table).expect("all forms are listed");
+        txt(OWNERS[index].clone(), text)
+    }
+
+    /// Whether a text has a secret, and should be encrypted.
+    pub(super) fn is_secret(&self, plain: &str) -> bool {
+        let has_url = || serde_json::from_str::<ClusterSetting>(plain).is_ok_and(|it| it.without_secrets() != it);
+        self.is_sealed || self.table == Setting::TABLE && has_url()
+    }
+
+    fn is_encrypted(&self, stored: &str) -> bool {
+        self.is_sealed || self.table == Setting::TABLE && !stored.starts_with('{')
+    }
+}
+
+pub(super) fn txt(owner: Name, text: &str) -> RecordKey {
+    let strings = text.as_bytes().chunks(255).flat_map(|chunk| [&[chunk.len() as u8], chunk].concat());
+    RecordKey { owner, rtype: RecordType::TXT, rdata: Rdata::new(strings.collect::<Vec<u8>>()) }
+}
+
+pub(super) fn stored_text(record: &RecordKey) -> Option<String> {
+    rdata::joined_strings(record.rdata.as_wire()).filter(|_| record.rtype == RecordType::TXT)
+}
+
+/// The table whose old forms are at this name of the catalog.
+pub(in crate::tables) fn schema_at(owner: &[u8]) -> Option<&'static Schema> {
+    Schema::named(Form::at(owner)?.table)
+}
+
+/// Whether all rows of a table have the empty instance in their old form, although they have others as cells.
+pub(in crate::tables) fn lacks_instances(schema: &Schema) -> bool {
+    schema.is::<User>()
+}
+
+/// The text of a record. `None` if no cluster key decrypts it.
+pub(in crate::tables) fn plain(record: &RecordKey, sealer: &KeySealer) -> Option<String> {
+    let (form, stored) = (Form::at(record.owner.as_wire())?, stored_text(record)?);
+    if form.is_encrypted(&stored) { sealer.open_text(&stored) } else { Some(stored) }
+}
+
+/// The record encrypted with the present cluster key, if it has a secret and is not.
+pub(in crate::tables) fn resealed(record: &RecordKey, sealer: &KeySealer) -> Option<(Trouble, RecordKey)> {
+    let form = Form::at(record.owner.as_wire())?;
+    let plain = plain(record, sealer).filter(|plain| form.is_secret(plain))?;
+    let trouble = if form.is_encrypted(&stored_text(record)?) { Trouble::OldKey } else { Trouble::Unsealed };
+    let sealed = sealer.seal_text(&plain).map_or_else(|| record.clone(), |text| form.record(&text));
+    (trouble == Trouble::Unsealed || sealed != *record).then_some((trouble, sealed))
+}

@@ -1,0 +1,20 @@
+//! The forms in which release 135870b stores the configuration: one TXT RRset for each kind, with one text for each row.
+//!
+//! No other module knows them. An old form is never copied into cells. It is translated whenever it is read, later changes
+//! override single fields of it, and only the removal of the row removes it. So the row keeps the dots of its old record: a
+//! removal by an old node applies however late it arrives, and there is no conversion that a crash could interrupt.
+//!
+//! Until the [`super::Format`] marker exists, changes are written in the old forms.
+
+mod authors;
+mod forms;
+mod read;
+mod setting_log;
+mod write;
+
+pub(super) use authors::{author_notes, author_of};
+pub(super) use forms::{lacks_instances, plain, resealed, schema_at};
+pub(super) use read::{cells, places};
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,71 @@
+//! Translates old forms into cells.
+
+use serde_json::Value;
+
+use super::authors::author_of;
+use super::forms::{Form, plain};
+use super::setting_log;
+use crate::tables::cell::{Author, Cell, PRESENCE, Register};
+use crate::tables::kind::{Fields, Merge, to_fields};
+use crate::tables::order::GAP;
+use crate::tables::slot::Context;
+use crate::tables::{Kind, Schema, Setting, SettingChange};
+use crate::update::KeySealer;
+use crate::vocabulary::ClusterSetting;
+use crate::zone::RecordKey;
+
+/// The tables and keys that a record belongs to. One that cannot be decrypted has the empty key.
+pub(in crate::tables) fn places(record: &RecordKey, sealer: &KeySealer) -> Vec<(&'static Schema, String)> {
+    let Some(form) = Form::at(record.owner.as_wire()) else { return Vec::new() };
+    let keys = match plain(record, sealer) {
+        None => vec![(form.table, String::new())],
+        Some(_) if form.table == Setting::TABLE => {
+            let keys = |it: ClusterSetting| {
+                [(form.table, it.key.clone()), (SettingChange::TABLE, SettingChange::whole(it).key())]
+            };
+            setting_change(record, sealer).into_iter().flat_map(keys).collect()
+        }
+        Some(text) => (form.read)(&text).into_iter().map(|(key, ..)| (form.table, key)).collect(),
+    };
+    keys.into_iter().filter_map(|(table, key)| Some((Schema::named(table)?, key))).collect()
+}
+
+pub(super) fn setting_change(record: &RecordKey, sealer: &KeySealer) -> Option<ClusterSetting> {
+    serde_json::from_str(&plain(record, sealer)?).ok()
+}
+
+/// The cells that the old forms of one key stand for.
+pub(in crate::tables) fn cells(schema: &Schema, records: &[&RecordKey], context: Context<'_>) -> Vec<Cell> {
+    let changes = || records.iter().filter_map(|record| setting_change(record, context.sealer));
+    if schema.is::<Setting>() {
+        return setting_log::cells(schema, changes().collect());
+    }
+    if schema.is::<SettingChange>() {
+        let of_change = |change| row_cells(schema, "", &to_fields(&SettingChange::whole(change)), &Author::default());
+        return changes().flat_map(of_change).collect();
+    }
+    let of_record = |record: &&RecordKey| {
+        let (_, instance, fields) = (Form::of(schema.table)?.read)(&plain(record, context.sealer)?)?;
+        Some(row_cells(schema, &instance, &fields, &author_of(record, context)))
+    };
+    records.iter().filter_map(of_record).flatten().collect()
+}
+
+pub(super) fn old_cell(register: Register, value: Option<String>, author: &Author) -> Cell {
+    Cell { register, value, author: author.clone(), overrides: Vec::new(), is_old: true }
+}
+
+pub(super) fn row_cells(schema: &Schema, instance: &str, fields: &Fields, author: &Author) -> Vec<Cell> {
+    let cell = |field, element, value| old_cell(Register::new(instance, field, element), Some(value), author);
+    let mut cells = vec![cell(PRESENCE, None, String::new())];
+    for field in schema.fields {
+        match (field.merge, fields.get(field.name)) {
+            (Merge::List, Some(Value::Array(elements))) => {
+                let positions = (0..).map(|index: i64| (index * GAP).to_string());
+                cells.extend(elements.iter().zip(positions).map(|(it, at)| cell(field.name, Some(it.to_string()), at)));
+            }
+            (_, value) => cells.extend(value.map(|value| cell(field.name, None, value.to_string()))),
+        }
+    }
+    cells
+}

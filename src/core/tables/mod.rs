@@ -1,0 +1,43 @@
+//! The cluster's configuration as typed, replicated tables.
+//!
+//! A [`Kind`] is one type that declares a table. Storage, merging, sealing, history and undo follow from that declaration.
+//! To add a kind, write its file in `kinds/`, and register it in `kinds/mod.rs`. `docs/internals/tables.md` has the design.
+//!
+//! ```text
+//! kind       the declaration of a table
+//! cell       one value of one field, and the key under which it replicates
+//! merge      the rows that concurrent cells stand for
+//! slot       everything that is stored under one key
+//! store      all tables in one version
+//! draft      a series of changes of rows
+//! slot_edit  the change of one row, as changes of cells
+//! set        the change of a setting
+//! order      positions of list elements
+//! undo       the inverse of a change in the history
+//! migration  the forms of release 135870b
+//! ```
+
+mod cell;
+mod draft;
+mod kind;
+mod kinds;
+mod merge;
+mod migration;
+mod order;
+mod set;
+mod slot;
+mod slot_edit;
+mod store;
+mod undo;
+
+pub use cell::{Author, is_logged, row_counts};
+pub use draft::{RowChange, TableDraft, TableError};
+pub use kind::{Field, Kind, Role, Schema};
+pub use kinds::*;
+pub use merge::Overruled;
+pub use slot::{Row, Trouble};
+pub use store::{RowId, Tables};
+pub use undo::{Reversal, RowDelta};
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,76 @@
+//! Changes a setting, and logs the change.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::cell::is_cell;
+use super::draft::{RowChange, TableDraft, TableError};
+use super::kind::{Kind, Schema};
+use super::kinds::{Setting, SettingChange, elements};
+use super::store::{RowId, Tables};
+use crate::vocabulary::ClusterSetting;
+
+/// The log keeps this many changes, and the last one of each setting.
+const MAX_CHANGES: usize = 200;
+/// The same for the elements in the differences of long lists.
+const MAX_ELEMENTS: usize = 10_000;
+
+impl Tables {
+    /// The time for a change of a setting. A clock that is behind does not make it an earlier change.
+    pub fn next_change_ms(&self, now_ms: u64) -> u64 {
+        let newest = self.all::<SettingChange>().last();
+        now_ms.max(newest.map_or(0, |newest| newest.change.changed_ms.saturating_add(1)))
+    }
+}
+
+impl TableDraft {
+    /// Changes a setting. Returns the description.
+    ///
+    /// `change.before` is the value that the user saw. Elements that others have added or removed since stay that way. `base` is
+    /// the value that was in use, which can be a default. `seals` says whether URLs with secrets are encrypted.
+    pub fn set(&mut self, change: &ClusterSetting, base: Option<&str>, seals: bool) -> Result<String, TableError> {
+        let change = ClusterSetting { changed_ms: self.tables.next_change_ms(change.changed_ms), ..change.clone() };
+        let mut setting = Setting::after(&change);
+        let description = Setting::describe(None, Some(&setting));
+        self.seals_urls = seals;
+        if self.tables.writes_old_form(&Schema::of::<Setting>()) {
+            return self.append_old_setting(&change).map(|()| description);
+        }
+        let seen = elements(base.or(change.before.as_deref())).unwrap_or_default();
+        if let Some(present) = self.tables.get::<Setting>(&change.key).filter(|it| it.overruled.is_empty()) {
+            rebase(&mut setting, &elements(change.before.as_deref()).unwrap_or_default(), &present.elements);
+        }
+        let author = self.author.clone();
+        self.author.at_ms = change.changed_ms;
+        self.change_dropping(&RowChange::put(&setting), &Vec::from_iter(seen.into_iter().map(Value::String)))?;
+        self.change(&RowChange::put(&SettingChange::new(&change)))?;
+        self.author = author;
+        self.trim_log();
+        Ok(description)
+    }
+
+    fn trim_log(&mut self) {
+        let tables = self.tables.clone();
+        let (mut seen, mut size) = (BTreeSet::new(), 0);
+        let log: Vec<&SettingChange> = tables.all::<SettingChange>().map(|row| row.value).collect();
+        for (count, entry) in log.into_iter().rev().enumerate() {
+            size += entry.removed.len() + entry.added.len();
+            if !seen.insert(&entry.change.key) && (count >= MAX_CHANGES || size > MAX_ELEMENTS) {
+                // An old form also holds the value.
+                let id = RowId { table: SettingChange::TABLE, key: entry.key() };
+                self.edit(&Vec::from_iter(tables.records(&id).filter(|record| is_cell(record)).cloned()), &[]);
+            }
+        }
+    }
+}
+
+/// Applies to a new list what has happened between the value that its author saw and the present one.
+fn rebase(new: &mut Setting, seen: &[String], present: &[String]) {
+    if new.head.is_single() || seen == present {
+        return;
+    }
+    let (seen, now): (BTreeSet<_>, BTreeSet<_>) = (seen.iter().collect(), present.iter().collect());
+    new.elements.retain(|element| now.contains(element) || !seen.contains(element));
+    new.elements.extend(present.iter().filter(|element| !seen.contains(element)).cloned());
+}

@@ -1,0 +1,181 @@
+//! Everything that is stored under one key of a table, and the typed rows that it stands for.
+
+use std::any::Any;
+use std::collections::BTreeSet;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use super::cell::{Author, Cell, Unreadable, is_cell, is_sealed};
+use super::kind::{AnyRow, Kind, Role, Schema, Secrecy};
+use super::merge::{Image, Overruled, Registers};
+use super::migration;
+use crate::codec;
+use crate::update::KeySealer;
+use crate::vocabulary::CredentialId;
+use crate::zone::{RecordKey, Zone};
+
+/// A row with its origin.
+#[derive(Debug)]
+pub struct Row<'t, K> {
+    /// The row.
+    pub value: &'t K,
+    /// The author of its latest change. Old forms may have none.
+    pub author: Option<&'t Author>,
+    /// The concurrent values that do not apply.
+    pub overruled: &'t [Overruled],
+}
+
+impl<K> Deref for Row<'_, K> {
+    type Target = K;
+
+    fn deref(&self) -> &K {
+        self.value
+    }
+}
+
+/// A state of a key that needs attention.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Trouble {
+    /// Concurrent changes disagree.
+    Conflict,
+    /// Concurrent changes have merged into an invalid row, which does not apply.
+    Invalid,
+    /// A row is from a later release, and does not apply.
+    Later,
+    /// No cluster key decrypts a part of it.
+    Locked,
+    /// A part of it is encrypted with a former cluster key.
+    OldKey,
+    /// A URL with a secret is not encrypted.
+    Unsealed,
+}
+
+pub(super) struct StoredRow {
+    value: Arc<dyn AnyRow>,
+    author: Author,
+    overruled: Vec<Overruled>,
+    /// Identifies this version of a credential.
+    pub(super) credential: Option<CredentialId>,
+}
+
+impl StoredRow {
+    pub(super) fn typed<K: Kind>(&self) -> Option<Row<'_, K>> {
+        let value = (&*self.value as &dyn Any).downcast_ref()?;
+        Some(Row { value, author: Some(&self.author).filter(|author| author.at_ms > 0), overruled: &self.overruled })
+    }
+
+    pub(super) fn alias(&self) -> Option<String> {
+        self.value.alias()
+    }
+}
+
+/// The records of a key, decoded.
+#[derive(Default)]
+pub(super) struct Decoded<'r> {
+    /// The cells, each with its record. Those that are translated from old forms have none.
+    pub(super) cells: Vec<(Cell, Option<&'r RecordKey>)>,
+    /// The records in old forms that can be decrypted.
+    pub(super) old: Vec<&'r RecordKey>,
+    pub(super) unreadable: Vec<(Unreadable, &'r RecordKey)>,
+}
+
+/// What is needed to decode records.
+#[derive(Clone, Copy)]
+pub(super) struct Context<'a> {
+    pub(super) sealer: &'a KeySealer,
+    /// Has the authors of old forms.
+    pub(super) catalog: Option<&'a Zone>,
+}
+
+impl<'r> Decoded<'r> {
+    pub(super) fn new(schema: &Schema, records: impl IntoIterator<Item = &'r RecordKey>, context: Context<'_>) -> Self {
+        let mut decoded = Decoded::default();
+        for record in records {
+            match is_cell(record).then(|| Cell::decode(record, context.sealer)) {
+                Some(Ok(cell)) => decoded.cells.push((cell, Some(record))),
+                Some(Err(why)) => decoded.unreadable.push((why, record)),
+                None if migration::plain(record, context.sealer).is_some() => decoded.old.push(record),
+                None => decoded.unreadable.push((Unreadable::Locked, record)),
+            }
+        }
+        decoded.cells.extend(migration::cells(schema, &decoded.old, context).into_iter().map(|cell| (cell, None)));
+        decoded
+    }
+
+    pub(super) fn registers<'c>(&'c self, schema: &'c Schema) -> Registers<'c> {
+        Registers::new(schema, self.cells.iter().map(|(cell, _)| cell))
+    }
+
+    pub(super) fn has(&self, why: Unreadable) -> bool {
+        self.unreadable.iter().any(|(own, _)| *own == why)
+    }
+
+    /// The rows, and `None` for each that this release cannot read.
+    pub(super) fn images(&self, schema: &Schema) -> Vec<Option<Image>> {
+        if self.has(Unreadable::Later) { vec![None] } else { self.registers(schema).rows() }
+    }
+}
+
+/// See the module.
+pub(super) struct Slot {
+    pub(super) records: BTreeSet<RecordKey>,
+    pub(super) rows: Vec<StoredRow>,
+    pub(super) troubles: BTreeSet<Trouble>,
+    /// The time of its oldest tombstone that may expire.
+    pub(super) oldest_tombstone_ms: Option<u64>,
+}
+
+impl Slot {
+    pub(super) fn new(schema: &Schema, key: &str, records: BTreeSet<RecordKey>, context: Context<'_>) -> Slot {
+        let decoded = Decoded::new(schema, &records, context);
+        let (mut rows, mut troubles) = (Vec::new(), sealing_troubles(schema, key, &decoded, context.sealer));
+        for image in decoded.images(schema) {
+            match image.and_then(|image| Some(((schema.read)(&image.fields)?, image))) {
+                None if decoded.has(Unreadable::Locked) => {}
+                None => drop(troubles.insert(Trouble::Later)),
+                Some((value, _)) if value.check().is_err() => drop(troubles.insert(Trouble::Invalid)),
+                Some((value, image)) => {
+                    let credential = (schema.role == Role::Credential).then(|| credential_id(schema, &image));
+                    rows.push(StoredRow { value, author: image.author, overruled: image.overruled, credential });
+                }
+            }
+        }
+        if schema.role.is_configuration() && (rows.len() > 1 || rows.iter().any(|row| !row.overruled.is_empty())) {
+            troubles.insert(Trouble::Conflict);
+        }
+        let oldest_tombstone_ms = decoded.tombstones().map(|(at_ms, _)| at_ms).min();
+        Slot { rows, troubles, oldest_tombstone_ms, records }
+    }
+}
+
+impl<'r> Decoded<'r> {
+    /// The tombstones that hide nothing at present, each with its time.
+    pub(super) fn tombstones(&self) -> impl Iterator<Item = (u64, &'r RecordKey)> {
+        let is_tombstone = |(cell, _): &&(Cell, _)| cell.value.is_none();
+        let (tombstones, values): (Vec<_>, Vec<_>) = self.cells.iter().partition(is_tombstone);
+        let used: BTreeSet<_> = values.into_iter().map(|(cell, _)| &cell.register).collect();
+        let unused = tombstones.into_iter().filter(move |(cell, _)| !used.contains(&cell.register));
+        unused.filter_map(|(cell, record)| Some((cell.author.at_ms, (*record)?)))
+    }
+}
+
+fn sealing_troubles(schema: &Schema, key: &str, decoded: &Decoded<'_>, sealer: &KeySealer) -> BTreeSet<Trouble> {
+    let of_cell = |(cell, record): &(Cell, Option<&RecordKey>)| {
+        let record = record.filter(|_| cell.secrecy(schema) != Secrecy::Plain)?;
+        if !is_sealed(record) {
+            return Some(Trouble::Unsealed);
+        }
+        (cell.encode(schema, key, Some(sealer)).as_ref() != Some(record)).then_some(Trouble::OldKey)
+    };
+    let of_old = decoded.old.iter().filter_map(|record| Some(migration::resealed(record, sealer)?.0));
+    let locked = decoded.has(Unreadable::Locked).then_some(Trouble::Locked);
+    decoded.cells.iter().filter_map(of_cell).chain(of_old).chain(locked).collect()
+}
+
+/// It includes the time of the last change, so a credential that is restored or added again is not revoked.
+fn credential_id(schema: &Schema, image: &Image) -> CredentialId {
+    let fields = serde_json::Value::Object(image.fields.clone()).to_string();
+    let material = codec::encode(&(schema.table, image.author.at_ms, fields));
+    let hash = blake3::derive_key("grapevine 2026 id of a credential", &material);
+    CredentialId(*hash.first_chunk().expect("32 bytes have 16"))
+}

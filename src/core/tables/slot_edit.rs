@@ -1,0 +1,135 @@
+//! Turns the change of one row into changes of cells. Only the registers that differ are written, so concurrent changes of
+//! other fields and elements survive.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use serde_json::Value;
+
+use super::cell::{Author, Cell, PRESENCE, Register};
+use super::kind::{Fields, Merge, Schema};
+use super::merge::Registers;
+use super::slot::Decoded;
+use super::{migration, order};
+use crate::zone::RecordKey;
+
+/// The most earlier values that a cell overrides. A password stays revoked through this many changes in one partition.
+const MAX_OVERRIDES: usize = 16;
+
+/// The change of the cells of one key.
+pub(super) struct SlotEdit<'d> {
+    schema: &'d Schema,
+    decoded: &'d Decoded<'d>,
+    registers: Registers<'d>,
+    author: Author,
+    /// The stored cells that go, by their addresses in `decoded`.
+    replaced: HashSet<*const Cell>,
+    removes_old_forms: bool,
+    cells: Vec<Cell>,
+}
+
+impl<'d> SlotEdit<'d> {
+    pub(super) fn new(schema: &'d Schema, decoded: &'d Decoded<'d>, author: &Author) -> SlotEdit<'d> {
+        // A clock that is behind does not make this an earlier change.
+        let latest_ms = decoded.cells.iter().map(|(cell, _)| cell.author.at_ms).max().unwrap_or(0);
+        let author = Author { at_ms: author.at_ms.max(latest_ms.saturating_add(1)), ..author.clone() };
+        let (registers, replaced) = (decoded.registers(schema), HashSet::new());
+        SlotEdit { schema, decoded, registers, author, replaced, removes_old_forms: false, cells: Vec::new() }
+    }
+
+    pub(super) fn write(&mut self, new_instance: &str, fields: &Fields, dropped: &[Value]) {
+        let existing = self.registers.instances().first().map(|instance| (*instance).to_owned());
+        let instance = existing.as_deref().unwrap_or(new_instance);
+        self.remove_except(existing.as_deref());
+        if existing.is_none() {
+            let presence = Register::new(instance, PRESENCE, None);
+            self.cells.retain(|cell| cell.register != presence);
+            self.set(presence, Some(String::new()));
+        }
+        for field in self.schema.fields {
+            let value = fields.get(field.name).unwrap_or(&Value::Null);
+            if let (Merge::List, Value::Array(elements)) = (field.merge, value) {
+                self.write_list(instance, field.name, elements, dropped, existing.is_some());
+                continue;
+            }
+            let (register, value) = (Register::new(instance, field.name, None), Some(value.to_string()));
+            let current = self.registers.current(&register);
+            if existing.is_none() || current.is_empty() || current.iter().any(|cell| cell.value != value) {
+                self.set(register, value);
+            }
+        }
+    }
+
+    fn write_list(&mut self, instance: &str, field: &str, elements: &[Value], dropped: &[Value], exists: bool) {
+        let stored = if exists { self.registers.elements(instance, field) } else { Vec::new() };
+        let stored: HashMap<String, i64> = stored.into_iter().map(|(text, at)| (text.to_owned(), at)).collect();
+        let mut kept = HashSet::new();
+        let texts: Vec<String> = elements.iter().map(Value::to_string).filter(|it| kept.insert(it.clone())).collect();
+        let present: Vec<Option<i64>> = texts.iter().map(|text| stored.get(text).copied()).collect();
+        for ((text, position), present) in texts.into_iter().zip(order::positions(&present)).zip(present) {
+            if present != Some(position) {
+                self.set(Register::new(instance, field, Some(text)), Some(position.to_string()));
+            }
+        }
+        let gone: BTreeSet<String> = stored.into_keys().chain(dropped.iter().map(Value::to_string)).collect();
+        for text in gone.into_iter().filter(|text| !kept.contains(text)) {
+            self.set(Register::new(instance, field, Some(text)), None);
+        }
+    }
+
+    fn set(&mut self, register: Register, value: Option<String>) {
+        let all_apply = self.schema.field(&register.field).is_some_and(|field| matches!(field.merge, Merge::All));
+        let stored = self.registers.stored(&register);
+        self.replaced.extend(stored.iter().map(|cell| std::ptr::from_ref(*cell)));
+        // Old forms stay, because they carry the identity of the row.
+        let kept = stored.iter().filter(|cell| cell.is_old && !self.removes_old_forms);
+        let mut overrides: Vec<[u8; 8]> = kept.map(|cell| cell.digest()).collect();
+        let mut cell = Cell { register, value, author: self.author.clone(), overrides: Vec::new(), is_old: false };
+        if all_apply {
+            let earlier = stored.iter().flat_map(|old| [old.digest()].into_iter().chain(old.overrides.clone()));
+            overrides.extend(earlier.filter(|digest| *digest != cell.digest()).take(MAX_OVERRIDES));
+        }
+        let mut seen = HashSet::new();
+        cell.overrides = overrides.into_iter().filter(|digest| seen.insert(*digest)).collect();
+        self.cells.push(cell);
+    }
+
+    pub(super) fn remove_all(&mut self) {
+        self.remove_except(None);
+        if self.schema.role.is_configuration() && migration::lacks_instances(self.schema) {
+            self.bury("");
+        }
+    }
+
+    /// Removes all instances but one. Their tombstones stay.
+    fn remove_except(&mut self, kept: Option<&str>) {
+        let is_kept_old =
+            |instance| self.registers.stored(&Register::new(instance, PRESENCE, None)).iter().any(|it| it.is_old);
+        self.removes_old_forms = !kept.is_some_and(is_kept_old);
+        let of_kept: HashSet<*const Cell> = self.registers.cells_of(kept).map(std::ptr::from_ref).collect();
+        let is_tombstone = |cell: &Cell| cell.register.field == PRESENCE && cell.value.is_none();
+        let others = self.decoded.cells.iter().map(|(cell, _)| cell).filter(|cell| !is_tombstone(cell));
+        self.replaced.extend(others.map(std::ptr::from_ref).filter(|cell| !of_kept.contains(cell)));
+        if self.schema.role.is_configuration() {
+            let exists = |cell: &&Cell| cell.register.field == PRESENCE && cell.value.is_some();
+            let instances = self.decoded.cells.iter().map(|(cell, _)| cell).filter(exists);
+            let instances = instances.map(|cell| cell.register.instance.as_str());
+            instances.filter(|instance| Some(*instance) != kept).for_each(|instance| self.bury(instance));
+        }
+    }
+
+    fn bury(&mut self, instance: &str) {
+        let register = Register::new(instance, PRESENCE, None);
+        if self.cells.iter().all(|cell| cell.register != register) {
+            self.set(register, None);
+        }
+    }
+
+    /// The records that go, and the new cells. Records that cannot be read go too.
+    pub(super) fn finish(self) -> (Vec<RecordKey>, Vec<Cell>) {
+        let Decoded { cells, old, unreadable } = self.decoded;
+        let replaced = cells.iter().filter(|(cell, _)| self.replaced.contains(&std::ptr::from_ref(cell)));
+        let old = old.iter().copied().filter(|_| self.removes_old_forms);
+        let removed = replaced.filter_map(|(_, record)| *record).chain(old).chain(unreadable.iter().map(|(_, it)| *it));
+        (removed.cloned().collect(), self.cells)
+    }
+}

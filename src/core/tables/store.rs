@@ -1,0 +1,259 @@
+//! All tables in one version of the catalog. The maps are persistent, so the next version costs only what has changed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
+
+use rpds::{RedBlackTreeMapSync as Map, RedBlackTreeSetSync as Set};
+
+use super::cell::{places, table_at};
+use super::kind::{Kind, Schema};
+use super::migration;
+use super::slot::{Context, Row, Slot, StoredRow, Trouble};
+use crate::update::KeySealer;
+use crate::vocabulary::CredentialId;
+use crate::zone::{NameEntry, Rdata, RecordKey, Zone};
+
+/// A table and a key in it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct RowId {
+    /// The name of the table.
+    pub table: &'static str,
+    /// The key.
+    pub key: String,
+}
+
+impl RowId {
+    /// The schema of the table.
+    pub fn schema(&self) -> &'static Schema {
+        Schema::named(self.table).expect("ids are made only for registered tables")
+    }
+}
+
+/// See the module.
+#[derive(Clone, Default)]
+pub struct Tables {
+    pub(super) sealer: Arc<KeySealer>,
+    /// The generation of the sealer with which the cells were decrypted.
+    generation: u64,
+    catalog: Option<Arc<Zone>>,
+    slots: BTreeMap<&'static str, Map<String, Arc<Slot>>>,
+    aliases: Map<(&'static str, String), String>,
+    credentials: Map<CredentialId, RowId>,
+    troubles: Set<(Trouble, RowId)>,
+    tombstones: Set<(u64, RowId)>,
+    /// The numbers of records in the tables of later releases.
+    later: BTreeMap<String, usize>,
+    /// Credentials that are stored, but do not apply.
+    revoked: Arc<BTreeSet<CredentialId>>,
+}
+
+impl Tables {
+    /// Empty tables of a node with these cluster keys.
+    pub fn new(sealer: Arc<KeySealer>) -> Tables {
+        Tables { generation: sealer.generation(), sealer, ..Tables::default() }
+    }
+
+    /// Moves to another version of the catalog. Returns the rows that may have changed.
+    pub fn advance(&mut self, catalog: Option<&Arc<Zone>>) -> BTreeSet<RowId> {
+        let mut changed = BTreeSet::new();
+        if self.generation != self.sealer.generation() || catalog.is_none() {
+            changed.extend(self.ids());
+            *self = Tables { revoked: Arc::clone(&self.revoked), ..Tables::new(Arc::clone(&self.sealer)) };
+        }
+        let before = std::mem::replace(&mut self.catalog, catalog.cloned());
+        let (mut removed, mut added) = (Vec::new(), Vec::new());
+        match (&before, catalog) {
+            (Some(before), Some(after)) if Arc::ptr_eq(before, after) => {}
+            (Some(before), Some(after)) => {
+                for (old, new) in before.differing(after) {
+                    let [old, new] =
+                        [old, new].map(|entry| entry.into_iter().flat_map(records).collect::<BTreeSet<_>>());
+                    removed.extend(old.difference(&new).cloned());
+                    added.extend(new.difference(&old).cloned());
+                }
+            }
+            (None, Some(after)) => added.extend(after.iter().flat_map(records)),
+            (_, None) => {}
+        }
+        changed.append(&mut self.apply(&removed, &added));
+        changed
+    }
+
+    /// Removes and adds records. Returns the rows that they belong to.
+    pub(super) fn apply(&mut self, removed: &[RecordKey], added: &[RecordKey]) -> BTreeSet<RowId> {
+        let mut changed = BTreeMap::<RowId, BTreeSet<RecordKey>>::new();
+        for (record, is_added) in removed.iter().map(|it| (it, false)).chain(added.iter().map(|it| (it, true))) {
+            let places = places(record, &self.sealer);
+            if let (Some(table), []) = (table_at(record.owner.as_wire()), &places[..]) {
+                let count = self.later.entry(table.to_owned()).or_default();
+                *count = if is_added { *count + 1 } else { count.saturating_sub(1) };
+            }
+            for (schema, key) in places {
+                let id = RowId { table: schema.table, key };
+                let records = changed.entry(id).or_insert_with_key(|id| self.records(id).cloned().collect());
+                if is_added {
+                    records.insert(record.clone())
+                } else {
+                    records.remove(record)
+                };
+            }
+        }
+        let ids = changed.keys().cloned().collect();
+        for (id, records) in changed {
+            let slot = (!records.is_empty()).then(|| Slot::new(id.schema(), &id.key, records, self.context()));
+            self.replace(id, slot);
+        }
+        ids
+    }
+
+    fn replace(&mut self, id: RowId, slot: Option<Slot>) {
+        let table = self.slots.entry(id.table).or_default();
+        if let Some(old) = table.get(&id.key) {
+            for row in &old.rows {
+                row.alias().map(|alias| self.aliases.remove_mut(&(id.table, alias)));
+                row.credential.map(|credential| self.credentials.remove_mut(&credential));
+            }
+            for trouble in &old.troubles {
+                self.troubles.remove_mut(&(*trouble, id.clone()));
+            }
+            old.oldest_tombstone_ms.map(|at_ms| self.tombstones.remove_mut(&(at_ms, id.clone())));
+        }
+        let Some(slot) = slot else {
+            table.remove_mut(&id.key);
+            return;
+        };
+        for row in &slot.rows {
+            row.alias().into_iter().for_each(|alias| self.aliases.insert_mut((id.table, alias), id.key.clone()));
+            row.credential.into_iter().for_each(|credential| self.credentials.insert_mut(credential, id.clone()));
+        }
+        slot.troubles.iter().for_each(|trouble| self.troubles.insert_mut((*trouble, id.clone())));
+        slot.oldest_tombstone_ms.into_iter().for_each(|at_ms| self.tombstones.insert_mut((at_ms, id.clone())));
+        table.insert_mut(id.key, Arc::new(slot));
+    }
+
+    /// Hides exactly these credentials. Returns the rows that this changes.
+    pub fn hide(&mut self, revoked: &BTreeSet<CredentialId>) -> BTreeSet<RowId> {
+        let changed = self.revoked.symmetric_difference(revoked).filter_map(|id| self.credentials.get(id));
+        let changed = changed.cloned().collect();
+        self.revoked = Arc::new(revoked.clone());
+        changed
+    }
+
+    /// The rows with a key. There are several only after concurrent changes.
+    pub fn rows<K: Kind>(&self, key: &str) -> impl Iterator<Item = Row<'_, K>> + use<'_, K> {
+        let slot = self.slots.get(K::TABLE).and_then(|table| table.get(key));
+        slot.into_iter().flat_map(|slot| self.typed(slot))
+    }
+
+    /// The row with a key.
+    pub fn get<K: Kind>(&self, key: &str) -> Option<Row<'_, K>> {
+        self.rows(key).next()
+    }
+
+    /// The row with this [`Kind::alias`].
+    pub fn find<K: Kind>(&self, alias: &str) -> Option<Row<'_, K>> {
+        let key = self.aliases.get(&(K::TABLE, alias.to_owned()))?;
+        self.rows::<K>(key).find(|row| row.alias().as_deref() == Some(alias))
+    }
+
+    /// The rows of a table that have an alias.
+    pub fn aliased<K: Kind>(&self) -> impl Iterator<Item = Row<'_, K>> {
+        let from = self.aliases.range((K::TABLE, String::new())..);
+        from.take_while(|((table, _), _)| *table == K::TABLE).filter_map(|(_, key)| self.get(key))
+    }
+
+    /// All rows of a table, in the order of their keys.
+    pub fn all<K: Kind>(&self) -> impl Iterator<Item = Row<'_, K>> {
+        self.slots.get(K::TABLE).into_iter().flat_map(Map::values).flat_map(|slot| self.typed(slot))
+    }
+
+    /// The rows whose keys begin with a prefix.
+    pub fn with_prefix<K: Kind>(&self, prefix: &str) -> Vec<Row<'_, K>> {
+        let slots = self.slots.get(K::TABLE).into_iter().flat_map(|table| table.range(prefix.to_owned()..));
+        slots.take_while(|(key, _)| key.starts_with(prefix)).flat_map(|(_, slot)| self.typed(slot)).collect()
+    }
+
+    fn typed<'t, K: Kind>(&'t self, slot: &'t Slot) -> impl Iterator<Item = Row<'t, K>> {
+        let applies = |row: &&StoredRow| row.credential.is_none_or(|id| !self.revoked.contains(&id));
+        slot.rows.iter().filter(applies).filter_map(StoredRow::typed)
+    }
+
+    /// The keys with a trouble.
+    pub fn with_trouble(&self, trouble: Trouble) -> impl Iterator<Item = &RowId> {
+        let from = self.troubles.range((trouble, RowId { table: "", key: String::new() })..);
+        from.take_while(move |(own, _)| *own == trouble).map(|(_, id)| id)
+    }
+
+    /// Whether a key has a trouble.
+    pub fn has_trouble<K: Kind>(&self, key: &str, trouble: Trouble) -> bool {
+        self.troubles.contains(&(trouble, RowId { table: K::TABLE, key: key.to_owned() }))
+    }
+
+    /// The number of rows under a key with [`Trouble::Locked`].
+    pub fn locked_rows(&self, id: &RowId) -> usize {
+        // The keys of old forms are encrypted too, so they all have the empty one.
+        if id.key.is_empty() { self.records(id).count() } else { 1 }
+    }
+
+    /// The tables that only a later release knows.
+    pub fn later_tables(&self) -> impl Iterator<Item = &str> {
+        self.later.iter().filter(|(_, count)| **count > 0).map(|(table, _)| table.as_str())
+    }
+
+    /// The keys with tombstones from before a time.
+    pub fn with_tombstones_before(&self, time_ms: u64) -> impl Iterator<Item = &RowId> {
+        self.tombstones.iter().take_while(move |(at_ms, _)| *at_ms < time_ms).map(|(_, id)| id)
+    }
+
+    /// Whether this version of a credential is stored, even if it is hidden.
+    pub fn has_credential(&self, id: &CredentialId) -> bool {
+        self.credentials.contains_key(id)
+    }
+
+    /// The credentials that a later version lacks, among the rows that have changed.
+    pub fn revoked_in(&self, later: &Tables, changed: &BTreeSet<RowId>) -> BTreeSet<CredentialId> {
+        let rows = changed.iter().filter_map(|id| self.slot(id)).flat_map(|slot| &slot.rows);
+        rows.filter_map(|row| row.credential).filter(|id| !later.has_credential(id)).collect()
+    }
+
+    pub(super) fn ids(&self) -> impl Iterator<Item = RowId> {
+        self.slots.iter().flat_map(|(table, slots)| slots.keys().map(|key| RowId { table, key: key.clone() }))
+    }
+
+    pub(super) fn key_count(&self, table: &str) -> usize {
+        self.slots.get(table).map_or(0, Map::size)
+    }
+
+    pub(super) fn slot(&self, id: &RowId) -> Option<&Slot> {
+        self.slots.get(id.table)?.get(&id.key).map(|slot| &**slot)
+    }
+
+    pub(super) fn records(&self, id: &RowId) -> impl Iterator<Item = &RecordKey> + use<'_> {
+        self.slot(id).into_iter().flat_map(|slot| &slot.records)
+    }
+
+    pub(super) fn context(&self) -> Context<'_> {
+        Context { sealer: &self.sealer, catalog: self.catalog.as_deref() }
+    }
+}
+
+/// The records at a name of the catalog, if they belong to a table.
+fn records(entry: NameEntry<'_>) -> impl Iterator<Item = RecordKey> {
+    let is_ours = table_at(entry.owner()).is_some() || migration::schema_at(entry.owner()).is_some();
+    entry.rrsets().filter(move |_| is_ours).flat_map(move |rrset| {
+        let owner = entry.name();
+        rrset.rdatas().map(move |rdata| RecordKey {
+            owner: owner.clone(),
+            rtype: rrset.rtype,
+            rdata: Rdata::new(rdata),
+        })
+    })
+}
+
+/// Without the rows, which have secrets.
+impl fmt::Debug for Tables {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.slots.iter().map(|(table, slots)| (table, slots.size()))).finish()
+    }
+}

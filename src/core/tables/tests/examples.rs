@@ -1,0 +1,262 @@
+//! Single facts about merging, undo, secrets, later releases and cost.
+
+use super::super::cell::{Cell, Register};
+use super::*;
+use crate::codec::golden::Golden;
+
+const LIST: &str = "resolver.upstreams";
+
+/// Two separated nodes that both have these rows.
+fn partition(rows: &[RowChange]) -> [Replica; 2] {
+    let mut one = Replica::old().switched();
+    rows.iter().for_each(|row| drop(one.change(row)));
+    [one.fork("ns1"), one.fork("ns2")]
+}
+
+#[test]
+fn concurrent_changes_of_different_fields_both_apply_without_a_conflict() {
+    let [mut one, mut other] = partition(&[RowChange::insert(&user("eve", "admin", "h0"))]);
+    one.change(&RowChange::put(&user("eve", "read", "h0")));
+    other.change(&RowChange::put(&user("eve", "admin", "h1")));
+    one.merge(&other);
+    assert_eq!(one.logins("eve"), ["h1 read"]);
+    assert_eq!(one.tables.with_trouble(Trouble::Conflict).count(), 0);
+}
+
+#[test]
+fn concurrent_passwords_all_work_and_are_a_conflict_until_the_next_change() {
+    let [mut one, mut other] = partition(&[RowChange::insert(&user("eve", "edit", "h0"))]);
+    one.change(&RowChange::put(&user("eve", "admin", "h1")));
+    other.change(&RowChange::put(&user("eve", "read", "h2")));
+    one.merge(&other);
+    assert_eq!(one.logins("eve"), ["h2 read", "h1 read"]);
+    assert!(one.tables.has_trouble::<User>("eve", Trouble::Conflict));
+    let resolution = one.change(&RowChange::put(&user("eve", "read", "h3")));
+    assert_eq!(one.logins("eve"), ["h3 read"]);
+    assert!(!one.tables.has_trouble::<User>("eve", Trouble::Conflict));
+    assert!(matches!(one.undo(&resolution), Err(TableError::Ambiguous(_))));
+}
+
+#[test]
+fn a_merge_without_primaries_is_reported_and_does_not_apply() {
+    let zone = |primaries: &str| RowChange::put(&format!("a. {primaries}").parse::<Secondary>().expect("a zone"));
+    let [mut one, mut other] = partition(&[zone("192.0.2.1,192.0.2.2")]);
+    one.change(&zone("192.0.2.1"));
+    other.change(&zone("192.0.2.2"));
+    one.merge(&other);
+    assert!(one.tables.get::<Secondary>("a.").is_none() && one.tables.has_trouble::<Secondary>("a.", Trouble::Invalid));
+    one.change(&zone("192.0.2.2"));
+    assert_eq!(one.tables.get::<Secondary>("a.").map(|zone| zone.to_string()).as_deref(), Some("a. 192.0.2.2:53"));
+}
+
+#[test]
+fn concurrent_changes_of_a_long_list_all_survive_in_order() {
+    let [mut one, _] = partition(&[]);
+    one.set(LIST, networks(1..=400));
+    let mut other = one.fork("ns2");
+    one.set(LIST, networks([1000].into_iter().chain(2..=400)));
+    other.set(LIST, networks((1..=200).chain([2000]).chain(201..=400).chain([3000])));
+    one.merge(&other);
+    assert_eq!(
+        one.value(LIST),
+        networks([1000].into_iter().chain(2..=200).chain([2000]).chain(201..=400).chain([3000]))
+    );
+}
+
+#[test]
+fn an_element_that_is_removed_from_a_default_does_not_return_with_a_concurrent_addition() {
+    let [mut one, mut other] = partition(&[]);
+    for (replica, value) in [(&mut one, networks([2])), (&mut other, networks([1, 2, 3]))] {
+        let [key, who, node] = [LIST, "ann", replica.name].map(str::to_owned);
+        let change = ClusterSetting { key, value, before: None, changed_ms: 1, who, node, unites: true };
+        replica.edit(|draft| draft.set(&change, networks([1, 2]).as_deref(), true)).expect("a change");
+    }
+    one.merge(&other);
+    assert_eq!(one.value(LIST), networks([2, 3]));
+}
+
+#[test]
+fn the_change_of_a_list_is_undone_in_place_and_later_elements_stay() {
+    for count in [5, 500] {
+        let [mut one, _] = partition(&[]);
+        let first = one.set(LIST, networks(1..=count));
+        let removal = one.set(LIST, networks((1..=count).filter(|number| *number != 3)));
+        one.set(LIST, networks((1..=count + 1).filter(|number| *number != 3)));
+        let undone = |delta: &RowDelta| {
+            delta.added(&one.tables).all::<SettingChange>().next().expect("an entry").undone(one.value(LIST).as_ref())
+        };
+        assert_eq!(undone(&removal), Some(networks(1..=count + 1)));
+        assert_eq!(undone(&first), None, "it would unset the later element too");
+    }
+}
+
+#[test]
+fn an_undo_keeps_later_changes_of_other_fields_and_refuses_those_of_its_own() {
+    let [mut one, _] = partition(&[]);
+    let added = one.change(&RowChange::insert(&user("eve", "admin", "h0")));
+    let password = one.change(&RowChange::put(&user("eve", "admin", "h1")));
+    let demotion = one.change(&RowChange::put(&user("eve", "read", "h1")));
+    assert!(matches!(one.undo(&added), Err(TableError::ChangedSince(_))));
+    one.undo(&password).expect("the scope is another field");
+    assert_eq!(one.logins("eve"), ["h0 read"]);
+    let removal = one.change(&RowChange::remove::<User>("eve"));
+    assert!(matches!(one.undo(&demotion), Err(TableError::ChangedSince(_))));
+    for delta in [&removal, &demotion, &added] {
+        one.undo(delta).expect("the later changes are undone");
+    }
+    assert_eq!(one.logins("eve"), [""; 0]);
+}
+
+#[test]
+fn the_same_undo_on_both_sides_of_a_partition_restores_one_row() {
+    let [mut one, _] = partition(&[RowChange::insert(&token("ci", "x"))]);
+    let removal = one.change(&RowChange::remove::<Token>("ci"));
+    let mut other = one.fork("ns2");
+    [&mut one, &mut other].into_iter().for_each(|side| drop(side.undo(&removal).expect("an undo")));
+    one.merge(&other);
+    assert_eq!((one.tables.all::<Token>().count(), one.tables.with_trouble(Trouble::Conflict).count()), (1, 0));
+}
+
+#[test]
+fn secrets_are_sealed_follow_a_rotation_and_are_not_restored_after_it() {
+    let [mut one, _] = partition(&[RowChange::insert(&key("k.", 7)), RowChange::insert(&key("gone.", 8))]);
+    let url = Some("[\"https://dns.example/q?token=hush\", \"192.0.2.1\"]".to_owned());
+    one.set(LIST, url.clone());
+    let removal = one.change(&RowChange::remove::<Key>("gone."));
+    assert!(!one.reveals("hush") && !one.reveals(&key("k.", 7).secret_text()) && one.reveals("192.0.2.1"));
+    let mut unrotated = one.clone();
+    one.tables.sealer.rotate(vec![[2; 32], [1; 32]]);
+    one.publish();
+    one.edit(|draft| Ok(draft.reseal(Trouble::OldKey))).expect("an edit");
+    one.tables.sealer.rotate(vec![[2; 32]]);
+    [&mut one, &mut unrotated].into_iter().for_each(Replica::publish);
+    assert_eq!((one.value(LIST), one.tables.get::<Key>("k.").as_deref()), (url, Some(&key("k.", 7))));
+    assert_eq!(one.undo(&removal), Err(TableError::Rotated("key")));
+    assert!(unrotated.tables.has_trouble::<Key>("k.", Trouble::Locked) && unrotated.tables.get::<Key>("k.").is_none());
+    unrotated.change(&RowChange::put(&key("k.", 9)));
+    assert!(!unrotated.tables.has_trouble::<Key>("k.", Trouble::Locked));
+}
+
+/// Adds a cell as a later release would write it.
+fn write_later(replica: &mut Replica, table: &'static str, row: &User, field: &str, value: &str) -> RowDelta {
+    let register = Register::new(&row.instance(), field, None);
+    let author = Author::new(1 << 40, "ns9", "bob");
+    let cell = Cell { register, value: Some(value.to_owned()), author, overrides: Vec::new(), is_old: false };
+    let stored = cell.encode(&Schema { table, ..Schema::of::<User>() }, &row.key(), None).expect("it is not sealed");
+    replica.commit(vec![Change::Add(record(stored))])
+}
+
+#[test]
+fn fields_and_tables_of_a_later_release_are_kept_and_never_misread() {
+    let eve = user("eve", "admin", "h0");
+    let [mut one, _] = partition(&[RowChange::insert(&eve)]);
+    write_later(&mut one, "user", &eve, "_language", "\"de\"");
+    one.change(&RowChange::put(&user("eve", "edit", "h0")));
+    assert!(one.logins("eve") == ["h0 edit"] && one.reveals("_language"));
+    for (field, value) in [("expires", "7"), ("rights", "\"auditor\"")] {
+        let mut node = one.clone();
+        write_later(&mut node, "user", &eve, field, value);
+        assert!(node.logins("eve").is_empty() && node.tables.has_trouble::<User>("eve", Trouble::Later), "{field}");
+        assert!(matches!(node.edit(|draft| draft.change(&RowChange::put(&eve))), Err(TableError::Later(_))));
+        node.change(&RowChange::remove::<User>("eve"));
+        assert_eq!(node.tables.with_trouble(Trouble::Later).count(), 0, "it can be revoked");
+    }
+    let later = write_later(&mut one, "view", &eve, "networks", "[]");
+    assert_eq!(Vec::from_iter(one.tables.later_tables()), ["view"]);
+    assert_eq!(one.undo(&later), Err(TableError::LaterChange));
+}
+
+#[test]
+fn tombstones_expire_and_take_concurrent_changes_of_their_rows_along() {
+    let [mut one, mut other] = partition(&[RowChange::insert(&user("eve", "admin", "h0"))]);
+    let marker = Replica::old().switched().records.len();
+    one.change(&RowChange::remove::<User>("eve"));
+    other.change(&RowChange::put(&user("eve", "admin", "h1")));
+    one.merge(&other);
+    one.edit(|draft| Ok(draft.expire_tombstones(1))).expect("an edit");
+    assert!(one.records.len() > marker);
+    one.edit(|draft| Ok(draft.expire_tombstones(u64::MAX))).expect("an edit");
+    assert_eq!((one.records.len(), one.tables.with_tombstones_before(u64::MAX).count()), (marker, 0));
+}
+
+#[test]
+fn the_edit_for_one_change_does_not_grow_with_the_table_or_the_list() {
+    let sizes = [100, 2000].map(|count| {
+        let [mut one, _] = partition(&[]);
+        let tokens = (0..count).map(|number| RowChange::insert(&token(&format!("t{number}"), &number.to_string())));
+        one.edit(|draft| tokens.into_iter().try_for_each(|token| draft.change(&token).map(drop))).expect("no limit");
+        one.set(LIST, networks(1..count));
+        let before = one.records.clone();
+        one.change(&RowChange::insert(&token("ci", "x")));
+        one.set(LIST, networks(0..count));
+        one.records.keys().filter(|record| !before.contains_key(record)).count()
+    });
+    assert_eq!(sizes[0], sizes[1]);
+}
+
+#[test]
+fn the_log_of_settings_is_bounded_and_keeps_the_last_change_of_each() {
+    let [mut one, _] = partition(&[]);
+    let change = |key: &str, number: u32| {
+        let [key, who, node] = [key, "ann", "ns1"].map(str::to_owned);
+        ClusterSetting { key, value: Some(number.to_string()), before: None, changed_ms: 1, who, node, unites: true }
+    };
+    let changes = [change("a", 0)].into_iter().chain((0..250).map(|number| change("b", number)));
+    one.edit(|draft| changes.into_iter().try_for_each(|it| draft.set(&it, None, true).map(drop))).expect("changes");
+    let log: Vec<_> = one.tables.all::<SettingChange>().collect();
+    assert_eq!((log.len(), &log[0].change.key[..], one.value("b").as_deref()), (201, "a", Some("249")));
+}
+
+#[test]
+fn the_golden_cells_of_each_kind() {
+    let a = record(RecordKey {
+        owner: "a.".parse().expect("a name"),
+        rtype: crate::zone::RecordType::A,
+        rdata: Rdata::new([192, 0, 2, 1].as_slice()),
+    });
+    let sessions = crate::vocabulary::EndedSessions { user: "eve".to_owned(), first_ms: 1, last_ms: 2, expires_s: 3 };
+    let [mut one, _] = partition(&[
+        RowChange::put(&CatalogZone { origin: "cat.example.".parse().expect("a name") }),
+        RowChange::put(&DeletedZone {
+            origin: "a.".parse().expect("a name"),
+            generation: 1,
+            incarnation: "0a".to_owned(),
+            seen: vec![([1; 16], 2)],
+            missed: vec![
+                MissedChange::Add(a.clone()),
+                MissedChange::Remove(a.key()),
+                MissedChange::Ttl(a.owner.clone(), a.rtype, 60),
+            ],
+            is_restored: true,
+        }),
+        RowChange::put(&Irreversible { what: "keys rotated".to_owned(), at_ms: 7 }),
+        RowChange::put(&ListFile { source: "file://ns1/etc/hosts".to_owned() }),
+        RowChange::put(&Logout { sessions }),
+        RowChange::put(&Rule { text: "k. update all".to_owned() }),
+        RowChange::put(&"a. 192.0.2.1 key=k".parse::<Secondary>().expect("a zone")),
+        RowChange::put(&SigningKeys { plan: "a plan".to_owned() }),
+        RowChange::put(&token("ci", "x")),
+        RowChange::put(&key("k.", 1)),
+        RowChange::put(&user("Eve", "edit+queries", "h0")),
+        RowChange::put(&user("Eve", "edit+queries", "h1")),
+    ]);
+    one.set(LIST, networks([1, 2]));
+    one.set(LIST, networks([2]));
+    let mut golden = Golden::lasting("tables");
+    for id in one.tables.ids() {
+        for (number, RecordKey { owner, rtype, rdata }) in one.tables.records(&id).enumerate() {
+            golden.bytes(&format!("{owner} {rtype} {number}"), rdata.as_wire());
+        }
+    }
+    golden.check();
+}
+
+#[test]
+fn a_name_is_one_word() {
+    for name in ["ops", "ann.lee@example.net", "Jürgen"] {
+        assert_eq!(User::misnamed(name), None);
+    }
+    for name in ["", "a b", "a\n", "<b>", &"x".repeat(64)] {
+        assert!(User::misnamed(name).is_some(), "{name}");
+    }
+}

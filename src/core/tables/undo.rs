@@ -1,0 +1,145 @@
+//! The inverse of a change in the history.
+//!
+//! An undo is exact or refused. It requires the fields that the change wrote to be as it left them, and leaves other fields
+//! alone. It compares values, so a later change that was undone itself does not stand in its way.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::cell::{Register, Unreadable, is_cell, is_logged, places};
+use super::draft::{RowChange, TableDraft, TableError};
+use super::kind::{Fields, Kind, Role, Schema, from_fields};
+use super::merge::Image;
+use super::slot::Decoded;
+use super::store::{RowId, Tables};
+use crate::zone::{Record, RecordKey, ZoneDelta};
+
+/// The net effect of a change on the tables.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct RowDelta {
+    removed: BTreeSet<RecordKey>,
+    added: BTreeSet<RecordKey>,
+}
+
+/// The change of one row by an undo.
+#[derive(Debug)]
+pub struct Reversal {
+    change: RowChange,
+    present: Option<Fields>,
+}
+
+impl Reversal {
+    /// The present row and the restored one, if they are of this kind.
+    pub fn rows<K: Kind>(&self) -> Option<(Option<K>, Option<K>)> {
+        let restored = self.change.row.as_ref().and_then(|(_, fields)| from_fields(fields));
+        (self.change.id.table == K::TABLE).then(|| (self.present.as_ref().and_then(from_fields), restored))
+    }
+
+    /// The credential whose earlier access is restored, such as `token ci`.
+    pub fn restored_credential(&self) -> Option<String> {
+        let RowChange { id, row, .. } = &self.change;
+        (id.schema().role == Role::Credential && row.is_some()).then(|| format!("{} {}", id.schema().noun, id.key))
+    }
+}
+
+impl RowDelta {
+    /// Adds the next edit of the catalog that belongs to the change.
+    pub fn append(&mut self, edit: &ZoneDelta) {
+        let keys = |records: &'_ [Record]| -> Vec<RecordKey> {
+            records.iter().filter(|record| is_logged(record.owner.as_wire())).map(Record::key).collect()
+        };
+        for record in keys(&edit.removed) {
+            if !self.added.remove(&record) {
+                self.removed.insert(record);
+            }
+        }
+        for record in keys(&edit.added) {
+            if !self.removed.remove(&record) {
+                self.added.insert(record);
+            }
+        }
+    }
+
+    /// The whole rows that the change removed. `tables` supplies the cluster keys.
+    pub fn removed(&self, tables: &Tables) -> Tables {
+        rows_in(&self.removed, tables)
+    }
+
+    /// The whole rows that it added.
+    pub fn added(&self, tables: &Tables) -> Tables {
+        rows_in(&self.added, tables)
+    }
+
+    /// Whether the change wrote to a table.
+    pub fn writes<K: Kind>(&self, tables: &Tables) -> bool {
+        self.added.iter().flat_map(|record| places(record, &tables.sealer)).any(|(schema, _)| schema.is::<K>())
+    }
+
+    /// The changes that undo it in these tables, except those of [`Role::Managed`]. A row that is already restored needs none.
+    pub fn inverse(&self, tables: &Tables) -> Result<Vec<Reversal>, TableError> {
+        let mut by_row = BTreeMap::<RowId, [Vec<&RecordKey>; 2]>::new();
+        for (side, records) in [&self.removed, &self.added].into_iter().enumerate() {
+            for record in records {
+                let places = places(record, &tables.sealer);
+                if places.is_empty() && is_cell(record) {
+                    return Err(TableError::LaterChange);
+                }
+                for (schema, key) in places.into_iter().filter(|(schema, _)| schema.role.is_configuration()) {
+                    by_row.entry(RowId { table: schema.table, key }).or_default()[side].push(record);
+                }
+            }
+        }
+        by_row.into_iter().filter_map(|(id, sides)| reversal(tables, id, &sides).transpose()).collect()
+    }
+}
+
+fn rows_in(records: &BTreeSet<RecordKey>, tables: &Tables) -> Tables {
+    let mut rows = Tables::new(Arc::clone(&tables.sealer));
+    rows.apply(&[], &Vec::from_iter(records.iter().cloned()));
+    rows
+}
+
+fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<Option<Reversal>, TableError> {
+    let (schema, context) = (id.schema(), tables.context());
+    let written = Decoded::new(schema, sides.iter().flatten().copied(), context);
+    if written.has(Unreadable::Locked) {
+        return Err(TableError::Rotated(schema.noun));
+    }
+    let registers: BTreeSet<&Register> = written.cells.iter().map(|(cell, _)| &cell.register).collect();
+    let present = Decoded::new(schema, tables.records(&id), context);
+    // The present row without the registers that the change wrote.
+    let untouched = present.cells.iter().filter(|(cell, _)| !registers.contains(&cell.register));
+    let old_forms = present.old.iter().copied().filter(|_| written.old.is_empty());
+    let base: Vec<&RecordKey> = untouched.filter_map(|(_, record)| *record).chain(old_forms).collect();
+    let with =
+        |side: &Vec<&RecordKey>| readable(&Decoded::new(schema, base.iter().chain(side).copied(), context), schema);
+    let (Some(mut before), Some(after), Some(now)) = (with(&sides[0]), with(&sides[1]), readable(&present, schema))
+    else {
+        return Err(TableError::Later(id));
+    };
+    let is_same =
+        |one: &[Image], other: &[Image]| one.iter().map(|it| &it.fields).eq(other.iter().map(|it| &it.fields));
+    if before.len() > 1 || before.iter().any(|image| !image.overruled.is_empty()) {
+        return Err(TableError::Ambiguous(id));
+    }
+    if is_same(&before, &after) || !is_same(&now, &before) && !is_same(&now, &after) {
+        return Err(TableError::ChangedSince(id));
+    }
+    if is_same(&now, &before) {
+        return Ok(None);
+    }
+    let row = before.pop().map(|image| (image.instance, image.fields));
+    let present = now.into_iter().next().map(|image| image.fields);
+    Ok(Some(Reversal { change: RowChange { id, row, exists: None }, present }))
+}
+
+fn readable(decoded: &Decoded<'_>, schema: &Schema) -> Option<Vec<Image>> {
+    decoded.images(schema).into_iter().collect()
+}
+
+impl TableDraft {
+    /// Undoes a change.
+    pub fn undo(&mut self, delta: &RowDelta) -> Result<(), TableError> {
+        delta.inverse(&self.tables)?.iter().try_for_each(|reversal| self.change(&reversal.change).map(drop))
+    }
+}
