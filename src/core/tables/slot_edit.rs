@@ -37,7 +37,9 @@ impl<'d> SlotEdit<'d> {
     }
 
     pub(super) fn write(&mut self, new_instance: &str, fields: &Fields, dropped: &[Value]) {
-        let existing = self.registers.instances().first().map(|instance| (*instance).to_owned());
+        let instances = self.registers.instances();
+        let existing =
+            instances.iter().find(|it| **it == new_instance).or(instances.first()).map(|it| (*it).to_owned());
         let instance = existing.as_deref().unwrap_or(new_instance);
         self.remove_except(existing.as_deref());
         if existing.is_none() {
@@ -77,20 +79,31 @@ impl<'d> SlotEdit<'d> {
     }
 
     fn set(&mut self, register: Register, value: Option<String>) {
-        let all_apply = self.schema.field(&register.field).is_some_and(|field| matches!(field.merge, Merge::All));
         let stored = self.registers.stored(&register);
         self.replaced.extend(stored.iter().map(|cell| std::ptr::from_ref(*cell)));
         // Old forms stay, because they carry the identity of the row.
         let kept = stored.iter().filter(|cell| cell.is_old && !self.removes_old_forms);
         let mut overrides: Vec<[u8; 8]> = kept.map(|cell| cell.digest()).collect();
         let mut cell = Cell { register, value, author: self.author.clone(), overrides: Vec::new(), is_old: false };
-        if all_apply {
-            let earlier = stored.iter().flat_map(|old| [old.digest()].into_iter().chain(old.overrides.clone()));
-            overrides.extend(earlier.filter(|digest| *digest != cell.digest()).take(MAX_OVERRIDES));
-        }
+        overrides.extend(self.earlier_values(&cell).into_iter().filter(|it| *it != cell.digest()).take(MAX_OVERRIDES));
         let mut seen = HashSet::new();
         cell.overrides = overrides.into_iter().filter(|digest| seen.insert(*digest)).collect();
         self.cells.push(cell);
+    }
+
+    /// The digests of the values that a new cell revokes in a field whose concurrent values all apply, the latest first. A
+    /// concurrent undo can write one of them again. The tombstone of a row keeps them, for an undo of the removal.
+    fn earlier_values(&self, new: &Cell) -> Vec<[u8; 8]> {
+        let Register { instance, field, .. } = &new.register;
+        let is_removal = field == PRESENCE && new.value.is_none();
+        let all =
+            self.schema.fields.iter().find(|it| matches!(it.merge, Merge::All) && (is_removal || it.name == field));
+        let Some(all) = all else { return Vec::new() };
+        let [values, presence] =
+            [all.name, PRESENCE].map(|it| self.registers.stored(&Register::new(instance, it, None)));
+        let overridden = values.iter().chain(presence).flat_map(|cell| cell.overrides.iter().copied());
+        let mut seen = HashSet::new();
+        values.iter().map(|cell| cell.digest()).chain(overridden).filter(|digest| seen.insert(*digest)).collect()
     }
 
     pub(super) fn remove_all(&mut self) {

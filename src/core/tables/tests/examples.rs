@@ -127,7 +127,7 @@ fn secrets_are_sealed_follow_a_rotation_and_are_not_restored_after_it() {
     let mut unrotated = one.clone();
     one.tables.sealer.rotate(vec![[2; 32], [1; 32]]);
     one.publish();
-    one.edit(|draft| Ok(draft.reseal(Trouble::OldKey))).expect("an edit");
+    one.maintain(|draft| draft.reseal(Trouble::OldKey));
     one.tables.sealer.rotate(vec![[2; 32]]);
     [&mut one, &mut unrotated].into_iter().for_each(Replica::publish);
     assert_eq!((one.value(LIST), one.tables.get::<Key>("k.").as_deref()), (url, Some(&key("k.", 7))));
@@ -173,9 +173,9 @@ fn tombstones_expire_and_take_concurrent_changes_of_their_rows_along() {
     one.change(&RowChange::remove::<User>("eve"));
     other.change(&RowChange::put(&user("eve", "admin", "h1")));
     one.merge(&other);
-    one.edit(|draft| Ok(draft.expire_tombstones(1))).expect("an edit");
+    one.maintain(|draft| draft.expire_tombstones(1));
     assert!(one.records.len() > marker);
-    one.edit(|draft| Ok(draft.expire_tombstones(u64::MAX))).expect("an edit");
+    one.maintain(|draft| draft.expire_tombstones(u64::MAX));
     assert_eq!((one.records.len(), one.tables.with_tombstones_before(u64::MAX).count()), (marker, 0));
 }
 

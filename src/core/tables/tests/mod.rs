@@ -57,6 +57,13 @@ impl Replica {
         Ok(self.commit(draft.finish()))
     }
 
+    /// Makes an edit that cannot fail.
+    fn maintain(&mut self, change: impl FnOnce(&mut TableDraft)) {
+        let mut draft = TableDraft::new(self.tables.clone(), Author::default());
+        change(&mut draft);
+        self.commit(draft.finish());
+    }
+
     pub(super) fn commit(&mut self, changes: Vec<Change>) -> RowDelta {
         let dot = (self.name, self.seen.len() as u64 + 1);
         let mut edit = ZoneDelta { before: soa(), after: soa(), removed: Vec::new(), added: Vec::new() };

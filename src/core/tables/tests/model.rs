@@ -132,14 +132,14 @@ impl World {
                 return self.replicas[at].merge(&other);
             }
             Action::Reseal if !is_old(at) => {
-                self.serial += 1;
-                let roots = (1..=self.serial).rev().map(|byte| [byte; 32]).collect();
+                let newest = self.replicas[at].tables.sealer.generation() as u8 + 2;
+                let roots = (1..=newest).rev().map(|byte| [byte; 32]).collect();
                 self.replicas[at].tables.sealer.rotate(roots);
                 self.replicas.iter_mut().for_each(Replica::publish);
                 let before = facts(&self.replicas[at].tables);
                 // In the old form, this writes a key anew. A rotation needs all members, so that never happens in a partition.
                 if !self.has_old_node && !self.replicas[at].tables.has_old_forms() {
-                    self.replicas[at].edit(|draft| Ok(draft.reseal(Trouble::OldKey))).expect("an edit");
+                    self.replicas[at].maintain(|draft| draft.reseal(Trouble::OldKey));
                 }
                 return assert_eq!(facts(&self.replicas[at].tables), before);
             }
