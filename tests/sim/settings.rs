@@ -35,7 +35,7 @@ impl Run {
         };
         self.world.report.count("settings of the cluster changed");
         let decide =
-            Decide { change: EntryChange::Set { change, base: None, seals: false }.into(), wait: None, source };
+            Decide { change: EntryChange::Set { change, default: None, seals: false }.into(), wait: None, source };
         self.world.command(index, ticket, Command::Decide(decide));
     }
 

@@ -41,8 +41,8 @@ pub enum EntryChange {
     Set {
         /// The change. Its value fits the setting.
         change: ClusterSetting,
-        /// The value that was in use.
-        base: Option<String>,
+        /// The value that nodes use if the cluster has none.
+        default: Option<String>,
         /// Whether all members can read it if it is sealed.
         seals: bool,
     },
@@ -185,11 +185,11 @@ impl EntryDraft<'_> {
                 let id = RowId { table: User::TABLE, key: User::key_of(name) };
                 let old = self.rows.tables().get::<User>(&id.key).ok_or(TableError::Missing(id))?.value.clone();
                 let (rights, hash) = (rights.clone().unwrap_or(old.rights), hash.clone().unwrap_or(old.hash));
-                self.change(&RowChange::put(&User { rights, hash, name: old.name }))?;
+                self.change(&RowChange::update(&User { rights, hash, name: old.name }))?;
             }
             EntryChange::EndSessions { ended, now_s } => self.end_sessions(ended, *now_s)?,
-            EntryChange::Set { change, base, seals } => {
-                self.notes.push(self.rows.set(change, base.as_deref(), *seals)?)
+            EntryChange::Set { change, default, seals } => {
+                self.notes.push(self.rows.set(change, default.as_deref(), *seals)?)
             }
             EntryChange::Follow(zone) => {
                 let origin = &zone.origin;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::state::NodeState;
-use super::{Command, Decide, Severity};
+use super::{Command, Decide};
 use crate::cluster_state::{EntryChange, EntryDraft};
 use crate::membership::Member;
 use crate::rendezvous::choose_member;
@@ -24,8 +24,8 @@ const RETRY_TIME: Duration = Duration::from_secs(2);
 pub(super) struct TableUpkeep {
     old_member_since: Option<Duration>,
     next: Duration,
-    /// The version of the catalog that could not be converted to the old forms.
-    unconvertible: Option<[u8; 8]>,
+    /// The version of the catalog that was last converted to the old forms.
+    converted: Option<[u8; 8]>,
 }
 
 impl NodeState {
@@ -75,7 +75,7 @@ impl TableUpkeep {
         let mut commands = state.settle_missed_edits();
         if let Some((change, note)) = change {
             let source = EditSource { note: note.to_owned(), ..EditSource::new(EditOrigin::System) };
-            if change != EntryChange::SwitchBack || self.is_convertible(state, &source) {
+            if change != EntryChange::SwitchBack || self.may_convert(state) {
                 commands.push(Command::Decide(Decide { change: change.into(), wait: None, source }));
             }
         }
@@ -97,16 +97,9 @@ impl TableUpkeep {
         Some((EntryChange::ExpireTombstones(expiry_ms), "old tombstones deleted"))
     }
 
-    fn is_convertible(&mut self, state: &mut NodeState, source: &EditSource) -> bool {
+    /// Whether the catalog has changed since the last attempt. Rows that the old forms cannot hold remain.
+    fn may_convert(&mut self, state: &NodeState) -> bool {
         let version = Some(state.replica.catalog_snapshot().version());
-        if self.unconvertible == version {
-            return false;
-        }
-        let zones = state.served();
-        let Err(reason) = state.entry_draft(&zones, source).apply(&EntryChange::SwitchBack) else { return true };
-        self.unconvertible = version;
-        let message = format!("a member of an earlier release does not get the cluster's configuration: {reason}");
-        state.out.report_once(Severity::Error, message);
-        false
+        std::mem::replace(&mut self.converted, version) != version
     }
 }

@@ -97,7 +97,7 @@ pub(super) enum Unreadable {
 
 impl Cell {
     pub(super) fn digest(&self) -> [u8; 8] {
-        *blake3::hash(&codec::encode(&self.value)).as_bytes().first_chunk().expect("32 bytes have 8")
+        digest(&self.value)
     }
 
     pub(super) fn secrecy(&self, schema: &Schema) -> Secrecy {
@@ -136,6 +136,10 @@ impl Cell {
         };
         codec::decode(&plain).map_err(|_| Unreadable::Later)
     }
+}
+
+pub(super) fn digest(value: &impl Serialize) -> [u8; 8] {
+    *blake3::hash(&codec::encode(value)).as_bytes().first_chunk().expect("32 bytes have 8")
 }
 
 fn envelope(record: &RecordKey) -> Option<Envelope> {

@@ -60,7 +60,7 @@ pub enum TableError {
 pub struct RowChange {
     pub(super) id: RowId,
     /// The instance, if the key has none yet, and the fields. `None` removes the row.
-    pub(super) row: Option<(String, Fields)>,
+    pub(super) row: Option<(Option<String>, Fields)>,
     /// Whether the key must be in use, or must not be.
     pub(super) exists: Option<bool>,
 }
@@ -75,6 +75,11 @@ impl RowChange {
     pub fn put<K: Kind>(row: &K) -> RowChange {
         let id = RowId { table: K::TABLE, key: row.key() };
         RowChange { id, row: Some((row.instance(), to_fields(row))), exists: None }
+    }
+
+    /// Changes a row that exists. Concurrent values that all apply stay, unless it has a new value for their field.
+    pub fn update<K: Kind>(row: &K) -> RowChange {
+        RowChange { exists: Some(true), ..RowChange::put(row) }
     }
 
     /// Removes a row that exists.
@@ -159,11 +164,11 @@ impl TableDraft {
             return Ok(String::new());
         }
         if self.tables.writes_old_form(schema) {
-            self.write_old_form(id, fields, self.author.clone())?;
+            self.write_old_form(id, fields)?;
         } else {
             let mut edit = SlotEdit::new(schema, &decoded, &self.author);
             match row {
-                Some((instance, fields)) => edit.write(instance, fields, dropped),
+                Some((instance, fields)) => edit.write(instance.as_deref(), fields, dropped, *exists == Some(true)),
                 None => edit.remove_all(),
             }
             let (removed, cells) = edit.finish();

@@ -26,8 +26,9 @@ pub trait Kind: Serialize + DeserializeOwned + Clone + Send + Sync + 'static {
     fn key(&self) -> String;
 
     /// Distinguishes a new row from others that had or have its key. A removal and a change affect only one instance.
-    fn instance(&self) -> String {
-        String::new()
+    /// With `None`, each addition is another instance.
+    fn instance(&self) -> Option<String> {
+        Some(String::new())
     }
 
     /// A second key, for [`super::Tables::find`].

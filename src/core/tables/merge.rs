@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::cell::{Author, Cell, PRESENCE, Register};
+use super::cell::{Author, Cell, PRESENCE, Register, digest};
 use super::kind::{Field, Fields, Merge, Schema};
 
 /// A row, before it is typed.
@@ -62,12 +62,20 @@ impl<'c> Registers<'c> {
         of_instance.flat_map(|(_, cells)| cells).copied()
     }
 
+    /// The digest by which a cell is overridden. An old node writes all fields with each change, also for another account with
+    /// the same name. So a permission overrides only the very record that its author saw.
+    pub(super) fn digest(&self, cell: &Cell) -> [u8; 8] {
+        let is_permission =
+            self.schema.field(&cell.register.field).is_some_and(|it| matches!(it.merge, Merge::Lowest(_)));
+        if is_permission { digest(&(&cell.value, &cell.author)) } else { cell.digest() }
+    }
+
     /// The concurrent cells of a register, the latest last.
     pub(super) fn current(&self, register: &Register) -> Vec<&'c Cell> {
         let stored = self.stored(register);
         let all_apply = self.schema.field(&register.field).is_some_and(|field| matches!(field.merge, Merge::All));
         let is_overridden = |cell: &Cell| {
-            let overrides = |other: &&Cell| !std::ptr::eq(*other, cell) && other.overrides.contains(&cell.digest());
+            let overrides = |other: &&Cell| !std::ptr::eq(*other, cell) && other.overrides.contains(&self.digest(cell));
             (cell.is_old || all_apply) && stored.iter().any(overrides)
         };
         let mut current: Vec<&Cell> = stored.iter().copied().filter(|cell| !is_overridden(cell)).collect();
@@ -84,10 +92,12 @@ impl<'c> Registers<'c> {
         current.last().copied().filter(|_| current.iter().all(|cell| cell.value.is_some()))
     }
 
-    /// The instances that exist.
+    /// The instances that exist, the latest first.
     pub(super) fn instances(&self) -> Vec<&str> {
-        let exists = |register: &&Register| register.field == PRESENCE && self.live(register).is_some();
-        self.cells.keys().filter(exists).map(|register| register.instance.as_str()).collect()
+        let presence = self.cells.keys().filter(|register| register.field == PRESENCE);
+        let mut live: Vec<_> = presence.filter_map(|it| Some((&self.live(it)?.author, it.instance.as_str()))).collect();
+        live.sort_unstable();
+        live.into_iter().rev().map(|(_, instance)| instance).collect()
     }
 
     /// The elements of a list in their order, each in JSON and with its position.
@@ -119,7 +129,12 @@ impl<'c> Registers<'c> {
             Some(images) => images.into_iter().map(Some).collect(),
             None => vec![None],
         };
-        instances.iter().flat_map(of_instance).collect()
+        let mut rows: Vec<Option<Image>> = instances.iter().flat_map(of_instance).collect();
+        // Both sides of a partition can add the same row.
+        rows.dedup_by(|one, other| {
+            one.as_ref().zip(other.as_ref()).is_some_and(|(one, other)| one.fields == other.fields)
+        });
+        rows
     }
 
     fn images(&self, instance: &str, instances: &[&str]) -> Option<Vec<Image>> {
@@ -127,7 +142,7 @@ impl<'c> Registers<'c> {
         let mut image = Image { instance: instance.to_owned(), fields: Fields::new(), author, overruled: Vec::new() };
         let mut alternatives = Vec::new();
         for Field { name, merge, .. } in self.schema.fields {
-            let values = match merge {
+            let mut values = match merge {
                 Merge::List => {
                     let elements =
                         self.elements(instance, name).into_iter().map(|(text, _)| text.parse::<Value>().ok());
@@ -137,17 +152,23 @@ impl<'c> Registers<'c> {
                 Merge::Lowest(_) => self.values(instances, name)?,
                 Merge::Latest | Merge::All => self.values(&[instance], name)?,
             };
+            // A new value from an old node can belong to another account, which the other values must not open.
+            let is_old = matches!(merge, Merge::All) && values.iter().any(|(_, cell)| cell.is_old);
+            values.sort_by_key(|(_, cell)| is_old && cell.is_old);
             // The type decides whether it can do without the field.
             let Some((latest, _)) = values.last() else { continue };
             let value = match merge {
                 Merge::Lowest(lower) => values.iter().try_fold(latest.clone(), |low, (other, _)| lower(&low, other))?,
                 _ => latest.clone(),
             };
-            for (other, author) in values.into_iter().filter(|(other, _)| *other != value) {
-                if matches!(merge, Merge::All) && !alternatives.contains(&(*name, other.clone())) {
+            for (other, cell) in values.into_iter().filter(|(other, _)| *other != value) {
+                if matches!(merge, Merge::All)
+                    && (cell.is_old || !is_old)
+                    && !alternatives.contains(&(*name, other.clone()))
+                {
                     alternatives.push((*name, other.clone()));
                 }
-                image.overruled.push(Overruled { field: name, value: other, author: author.clone() });
+                image.overruled.push(Overruled { field: name, value: other, author: cell.author.clone() });
             }
             image.fields.insert((*name).to_owned(), value);
         }
@@ -160,8 +181,8 @@ impl<'c> Registers<'c> {
     }
 
     /// The concurrent values of a field in these instances. `None` if one is not JSON.
-    fn values(&self, instances: &[&str], field: &str) -> Option<Vec<(Value, &'c Author)>> {
+    fn values(&self, instances: &[&str], field: &str) -> Option<Vec<(Value, &'c Cell)>> {
         let cells = instances.iter().flat_map(|instance| self.current(&Register::new(instance, field, None)));
-        cells.map(|cell| Some((cell.value.as_ref()?.parse().ok()?, &cell.author))).collect()
+        cells.map(|cell| Some((cell.value.as_ref()?.parse().ok()?, cell))).collect()
     }
 }

@@ -27,23 +27,27 @@ impl Tables {
 impl TableDraft {
     /// Changes a setting. Returns the description.
     ///
-    /// `change.before` is the value that the user saw. Elements that others have added or removed since stay that way. `base` is
-    /// the value that was in use, which can be a default. `seals` says whether URLs with secrets are encrypted.
-    pub fn set(&mut self, change: &ClusterSetting, base: Option<&str>, seals: bool) -> Result<String, TableError> {
+    /// `change.before` is the value that the user saw. Elements that others have added or removed since stay that way. `default`
+    /// is the value that nodes use if the cluster has none. `seals` says whether URLs with secrets are encrypted.
+    pub fn set(&mut self, change: &ClusterSetting, default: Option<&str>, seals: bool) -> Result<String, TableError> {
         let change = ClusterSetting { changed_ms: self.tables.next_change_ms(change.changed_ms), ..change.clone() };
         let mut setting = Setting::after(&change);
-        let description = Setting::describe(None, Some(&setting));
         self.seals_urls = seals;
         if self.tables.writes_old_form(&Schema::of::<Setting>()) {
-            return self.append_old_setting(&change).map(|()| description);
+            return self.append_old_setting(&change).map(|()| Setting::describe(None, Some(&setting)));
         }
-        let seen = elements(base.or(change.before.as_deref())).unwrap_or_default();
-        if let Some(present) = self.tables.get::<Setting>(&change.key).filter(|it| it.overruled.is_empty()) {
-            rebase(&mut setting, &elements(change.before.as_deref()).unwrap_or_default(), &present.elements);
+        let seen = elements(change.before.as_deref().or(default)).unwrap_or_default();
+        let present =
+            self.tables.get::<Setting>(&change.key).filter(|it| it.overruled.is_empty() && it.head.value.is_some());
+        match (&change.value, present) {
+            (None, _) => setting.elements = elements(default).unwrap_or_default(),
+            (Some(_), Some(present)) => rebase(&mut setting, &seen, &present.elements),
+            (Some(_), None) => {}
         }
         let author = self.author.clone();
         self.author.at_ms = change.changed_ms;
-        self.change_dropping(&RowChange::put(&setting), &Vec::from_iter(seen.into_iter().map(Value::String)))?;
+        let seen = Vec::from_iter(seen.into_iter().map(Value::String));
+        let description = self.change_dropping(&RowChange::put(&setting), &seen)?;
         self.change(&RowChange::put(&SettingChange::new(&change)))?;
         self.author = author;
         self.trim_log();

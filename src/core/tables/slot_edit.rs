@@ -36,11 +36,12 @@ impl<'d> SlotEdit<'d> {
         SlotEdit { schema, decoded, registers, author, replaced, removes_old_forms: false, cells: Vec::new() }
     }
 
-    pub(super) fn write(&mut self, new_instance: &str, fields: &Fields, dropped: &[Value]) {
-        let instances = self.registers.instances();
-        let existing =
-            instances.iter().find(|it| **it == new_instance).or(instances.first()).map(|it| (*it).to_owned());
-        let instance = existing.as_deref().unwrap_or(new_instance);
+    /// Writes a row. If `keeps_all`, a field whose concurrent values all apply keeps them, unless it gets a new one.
+    pub(super) fn write(&mut self, wanted: Option<&str>, fields: &Fields, dropped: &[Value], keeps_all: bool) {
+        let instances = Vec::from_iter(self.registers.instances().into_iter().map(str::to_owned));
+        let existing = instances.iter().find(|it| Some(it.as_str()) == wanted).or(instances.first()).cloned();
+        let fresh = format!("{}-{}", self.author.at_ms, self.author.node);
+        let instance = existing.as_deref().or(wanted).unwrap_or(&fresh);
         self.remove_except(existing.as_deref());
         if existing.is_none() {
             let presence = Register::new(instance, PRESENCE, None);
@@ -54,11 +55,25 @@ impl<'d> SlotEdit<'d> {
                 continue;
             }
             let (register, value) = (Register::new(instance, field.name, None), Some(value.to_string()));
+            if keeps_all && matches!(field.merge, Merge::All) && self.keep_values(&register, &value, &instances) {
+                continue;
+            }
             let current = self.registers.current(&register);
             if existing.is_none() || current.is_empty() || current.iter().any(|cell| cell.value != value) {
                 self.set(register, value);
             }
         }
+    }
+
+    /// If a field has this value in any instance, copies its values from the other instances, which are removed.
+    fn keep_values(&mut self, register: &Register, value: &Option<String>, instances: &[String]) -> bool {
+        let of = |instance: &String| self.registers.current(&Register::new(instance, &register.field, None));
+        let is_present = instances.iter().flat_map(of).any(|cell| cell.value == *value);
+        let others = instances.iter().filter(|instance| is_present && **instance != register.instance).flat_map(of);
+        let copies: Vec<Cell> =
+            others.map(|cell| Cell { register: register.clone(), is_old: false, ..cell.clone() }).collect();
+        self.cells.extend(copies);
+        is_present
     }
 
     fn write_list(&mut self, instance: &str, field: &str, elements: &[Value], dropped: &[Value], exists: bool) {
@@ -83,7 +98,7 @@ impl<'d> SlotEdit<'d> {
         self.replaced.extend(stored.iter().map(|cell| std::ptr::from_ref(*cell)));
         // Old forms stay, because they carry the identity of the row.
         let kept = stored.iter().filter(|cell| cell.is_old && !self.removes_old_forms);
-        let mut overrides: Vec<[u8; 8]> = kept.map(|cell| cell.digest()).collect();
+        let mut overrides: Vec<[u8; 8]> = kept.map(|cell| self.registers.digest(cell)).collect();
         let mut cell = Cell { register, value, author: self.author.clone(), overrides: Vec::new(), is_old: false };
         overrides.extend(self.earlier_values(&cell).into_iter().filter(|it| *it != cell.digest()).take(MAX_OVERRIDES));
         let mut seen = HashSet::new();

@@ -91,7 +91,9 @@ impl Tables {
             }
             for (schema, key) in places {
                 let id = RowId { table: schema.table, key };
-                let records = changed.entry(id).or_insert_with_key(|id| self.records(id).cloned().collect());
+                let records = changed
+                    .entry(id)
+                    .or_insert_with_key(|id| self.slot(id).map(|slot| slot.records.clone()).unwrap_or_default());
                 if is_added {
                     records.insert(record.clone())
                 } else {

@@ -26,6 +26,8 @@ pub struct RowDelta {
 pub struct Reversal {
     change: RowChange,
     present: Option<Fields>,
+    /// Whether the restored row is not among the present ones.
+    is_new: bool,
 }
 
 impl Reversal {
@@ -37,8 +39,8 @@ impl Reversal {
 
     /// The credential whose earlier access is restored, such as `token ci`.
     pub fn restored_credential(&self) -> Option<String> {
-        let RowChange { id, row, .. } = &self.change;
-        (id.schema().role == Role::Credential && row.is_some()).then(|| format!("{} {}", id.schema().noun, id.key))
+        let id = &self.change.id;
+        (id.schema().role == Role::Credential && self.is_new).then(|| format!("{} {}", id.schema().noun, id.key))
     }
 }
 
@@ -128,9 +130,10 @@ fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<
     if is_same(&now, &before) {
         return Ok(None);
     }
-    let row = before.pop().map(|image| (image.instance, image.fields));
+    let row = before.pop().map(|image| (Some(image.instance), image.fields));
+    let is_new = row.as_ref().is_some_and(|(_, fields)| now.iter().all(|image| image.fields != *fields));
     let present = now.into_iter().next().map(|image| image.fields);
-    Ok(Some(Reversal { change: RowChange { id, row, exists: None }, present }))
+    Ok(Some(Reversal { change: RowChange { id, row, exists: None }, present, is_new }))
 }
 
 fn readable(decoded: &Decoded<'_>, schema: &Schema) -> Option<Vec<Image>> {

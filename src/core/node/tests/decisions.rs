@@ -209,7 +209,7 @@ impl World {
             node: format!("ns{at}"),
             unites: true,
         };
-        self.decide(at, &EntryChange::Set { change, base: None, seals: true }.into())
+        self.decide(at, &EntryChange::Set { change, default: None, seals: true }.into())
     }
 }
 

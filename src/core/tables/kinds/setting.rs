@@ -1,5 +1,7 @@
 //! The settings that all nodes share.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use toml::Value;
 
@@ -16,7 +18,8 @@ pub struct Setting {
     pub key: String,
     /// The last change. Every change writes it, so concurrent changes are recognized.
     pub head: SettingHead,
-    /// The elements in TOML, if the value is a list.
+    /// The elements in TOML, if the value is a list. If it is unset, they are those of the default, so that a concurrent change
+/// of the list starts from them.
     pub elements: Vec<String>,
 }
 
@@ -34,7 +37,11 @@ pub struct SettingHead {
 }
 
 impl SettingHead {
-    /// Whether it sets a value that is no list.
+    fn is_list(&self) -> bool {
+self.value.as_deref() == Some(EMPTY_LIST)
+}
+
+/// Whether it sets a value that is no list.
     pub fn is_single(&self) -> bool {
         self.value.as_ref().is_some_and(|value| value != EMPTY_LIST)
     }
@@ -49,9 +56,9 @@ impl Setting {
         Setting { key, head: SettingHead { value, changed_ms, who, node }, elements: list.unwrap_or_default() }
     }
 
-    /// The value in TOML. Elements that were added while the setting was unset elsewhere remain.
+    /// The value in TOML.
     pub fn value(&self) -> Option<String> {
-        if self.head.is_single() || self.elements.is_empty() { self.head.value.clone() } else { Some(list(&self.elements)) }
+        if self.head.is_list() { Some(list(&self.elements)) } else { self.head.value.clone() }
     }
 }
 
@@ -60,19 +67,36 @@ impl Kind for Setting {
     const NOUN: &str = "setting";
     const ROLE: Role = Role::Managed;
     const FIELDS: &[Field] =
-        &[Field::latest("key"), Field::latest("head").with_sealed_urls(), Field::list("elements").with_sealed_urls()];
+        &[Field::latest("key"), Field::lowest("head", merge_heads).with_sealed_urls(), Field::list("elements").with_sealed_urls()];
 
     fn key(&self) -> String {
         self.key.clone()
     }
 
-    fn describe(_: Option<&Self>, after: Option<&Self>) -> String {
+    fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
+/// Of a longer list, the note has only the difference.
+const MAX_SHOWN: usize = 4;
+let is_long = |setting: &&Setting| setting.head.is_list() && setting.elements.len() > MAX_SHOWN;
+if let Some((before, after)) = before.filter(is_long).zip(after.filter(is_long)) {
+let [old, new] = [before, after].map(|setting| BTreeSet::from_iter(&setting.elements));
+let removed = old.difference(&new).map(|element| format!(" -{element}"));
+let steps: String = new.difference(&old).map(|element| format!(" +{element}")).chain(removed).collect();
+return format!("{}:{}", after.key, if steps.is_empty() { " reordered".to_owned() } else { without_secrets(&steps) });
+}
         let describe = |setting: &Setting| match setting.value() {
             Some(value) => format!("{} = {}", setting.key, without_secrets(&value)),
             None => format!("{} is not set any more", setting.key),
         };
         after.map(describe).unwrap_or_default()
     }
+}
+
+/// The later change wins, except that a list stays set: its concurrent additions and removals must apply.
+fn merge_heads(one: &serde_json::Value, other: &serde_json::Value) -> Option<serde_json::Value> {
+let (first, second) = (SettingHead::deserialize(one).ok()?, SettingHead::deserialize(other).ok()?);
+let is_any_single = first.is_single() || second.is_single();
+let rank = |head: SettingHead| (!is_any_single && head.is_list(), head.changed_ms, head.node, head.value, head.who);
+Some(if rank(first) > rank(second) { one } else { other }.clone())
 }
 
 /// The elements of a list, each in TOML. A setting without a value has none. `None` if the value is not a list.

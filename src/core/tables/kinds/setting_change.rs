@@ -98,7 +98,14 @@ impl SettingChange {
         }
     }
 
-    /// The present value without the effect of the change, whatever has happened since.
+    /// The same change of an unset list, as if it had started from the list's default.
+pub fn starting_from(&self, default: String) -> Option<SettingChange> {
+let added = Vec::from_iter(self.as_difference()?.added.into_iter().map(|(_, element)| element));
+let change = ClusterSetting { before: Some(default), value: Some(list(&added)), ..self.change.clone() };
+(self.change.before.is_none() && self.change.value.is_some()).then(|| SettingChange::whole(change))
+}
+
+/// The present value without the effect of the change, whatever has happened since.
     pub fn reverted_in(&self, present: Option<&String>) -> Option<String> {
         let reverted = self.as_difference().zip(elements(present.map(String::as_str)));
         match reverted.map(|(difference, now)| difference.reverted(&now)) {

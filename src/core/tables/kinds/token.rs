@@ -44,9 +44,7 @@ impl Kind for Token {
         self.name.clone()
     }
 
-    fn instance(&self) -> String {
-        Token::instance_of(&self.hash)
-    }
+    fn instance(&self) -> Option<String> { Some(Token::instance_of(&self.hash)) }
 
     fn alias(&self) -> Option<String> {
         Some(self.hash.clone())

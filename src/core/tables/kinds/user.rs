@@ -53,9 +53,7 @@ impl Kind for User {
     }
 
     /// The first hash has a random salt.
-    fn instance(&self) -> String {
-        self.password_id()
-    }
+    fn instance(&self) -> Option<String> { Some(self.password_id()) }
 
     fn check(&self) -> Result<(), String> {
         User::misnamed(&self.name).map_or(Ok(()), Err)

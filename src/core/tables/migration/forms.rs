@@ -103,8 +103,17 @@ static FORMS: [Form; 8] = [
             let setting: Setting = from_fields(fields)?;
             let (value, Setting { key, head, .. }) = (setting.value(), setting);
             let (changed_ms, who, node) = (head.changed_ms, head.who, head.node);
-            serde_json::to_string(&ClusterSetting { key, value, before: None, changed_ms, who, node, unites: false })
-                .ok()
+            // With the same value before it, `settings undo` skips the entry.
+            serde_json::to_string(&ClusterSetting {
+                key,
+                before: value.clone(),
+                value,
+                changed_ms,
+                who,
+                node,
+                unites: false,
+            })
+            .ok()
         },
     },
 ];
@@ -167,7 +176,7 @@ pub(in crate::tables) fn schema_at(owner: &[u8]) -> Option<&'static Schema> {
 
 /// Whether all rows of a table have the empty instance in their old form, although they have others as cells.
 pub(in crate::tables) fn lacks_instances(schema: &Schema) -> bool {
-    schema.is::<User>()
+    schema.is::<User>() || schema.is::<Key>()
 }
 
 /// The text of a record. `None` if no cluster key decrypts it.

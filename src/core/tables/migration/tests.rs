@@ -53,6 +53,17 @@ fn a_late_change_by_an_old_node_merges_field_by_field_and_revives_nobody() {
 }
 
 #[test]
+fn an_account_that_an_old_node_adds_again_gets_neither_the_password_nor_the_scope_of_the_former_one() {
+    let [mut new, mut old] = upgraded(&[RowChange::put(&user("eve", "read", "h0"))]);
+    new.change(&RowChange::put(&user("eve", "admin", "h1")));
+    old.change(&RowChange::remove::<User>("eve"));
+    old.change(&RowChange::insert(&user("eve", "read", "h2")));
+    new.merge(&old);
+    assert_eq!(new.logins("eve"), ["h2 read"]);
+    assert!(new.tables.has_trouble::<User>("eve", Trouble::Conflict));
+}
+
+#[test]
 fn a_change_from_before_the_switch_is_undone_after_it() {
     let [_, mut node] = upgraded(&[RowChange::put(&key("k.", 1))]);
     let (removal, addition) =
@@ -89,9 +100,14 @@ fn the_old_limits_hold_until_the_switch() {
         })
     };
     assert!(matches!(Replica::old().edit(rules), Err(TableError::OldLimit(_))));
-    let mut new = Replica::old().switched();
+    let [mut new, _] = upgraded(&[RowChange::put(&user("eve", "admin", "h0"))]);
     new.edit(rules).expect("no limit");
-    assert!(matches!(new.edit(TableDraft::switch_back), Err(TableError::OldLimit(_))));
+    new.set(LIST, networks(0..2000));
+    new.change(&RowChange::put(&user("eve", "read", "h1")));
+    new.edit(TableDraft::switch_back).expect("the rest stays in cells");
+    assert_eq!((texts::<Rule>(&new).len(), texts::<User>(&new)), (1000, vec!["eve read h1".to_owned()]));
+    assert_eq!(Vec::from_iter(new.tables.hidden_from_old_nodes().map(|id| id.table)), ["rule", "setting"]);
+    assert_eq!((new.tables.all::<Rule>().count(), new.value(LIST)), (1001, networks(0..2000)));
 }
 
 #[test]

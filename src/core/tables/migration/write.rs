@@ -1,22 +1,18 @@
 //! Writes old forms while a member runs release 135870b.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::forms::{Form, plain};
 use super::read::setting_change;
 use super::setting_log::order;
-use crate::tables::cell::{Author, is_cell};
+use crate::tables::cell::is_cell;
 use crate::tables::kind::Fields;
+use crate::tables::merge::Image;
 use crate::tables::slot::Decoded;
-use crate::tables::{
-    Format, Kind, RowChange, RowId, Schema, Setting, SettingChange, SigningKeys, TableDraft, TableError, Tables,
-    Trouble,
-};
+use crate::tables::{Format, Kind, RowChange, RowId, Schema, Setting, SigningKeys, TableDraft, TableError, Tables};
 use crate::vocabulary::ClusterSetting;
 use crate::zone::RecordKey;
 
-/// The most rows of one kind, which are one RRset.
-const MAX_ROWS: usize = 1000;
 /// The most bytes of the value of a setting.
 const MAX_VALUE: usize = 16 << 10;
 /// The log of settings keeps about this many bytes. The last change of each setting always stays.
@@ -33,9 +29,8 @@ impl Tables {
     }
 
     /// The keys with cells that old nodes lack, although they know the kind.
-    fn hidden_from_old_nodes(&self) -> impl Iterator<Item = RowId> {
-        let is_known = |id: &RowId| Form::of(id.table).is_some() || id.table == SettingChange::TABLE;
-        self.ids().filter(move |id| is_known(id) && self.records(id).any(is_cell))
+    pub fn hidden_from_old_nodes(&self) -> impl Iterator<Item = RowId> {
+        self.ids().filter(|id| Form::of(id.table).is_some() && self.records(id).any(is_cell))
     }
 
     /// Whether old nodes see the whole configuration, and will see its changes.
@@ -55,56 +50,58 @@ impl TableDraft {
         self.change(&RowChange::put(&Format {})).map(drop)
     }
 
-    /// Returns to the old forms, because an old node has joined. The rows that have cells are rewritten.
+    /// Returns to the old forms, because an old node has joined. The rows that have cells are rewritten, except those that the old
+    /// forms cannot hold.
     pub fn switch_back(&mut self) -> Result<(), TableError> {
         self.change(&RowChange::discard::<Format>(&Format {}.key()))?;
         let tables = self.tables.clone();
+        let mut counts = BTreeMap::<&str, usize>::new();
+        let has_old_form = |id: &RowId| !tables.records(id).all(is_cell);
+        tables.ids().filter(has_old_form).for_each(|id| *counts.entry(id.table).or_default() += 1);
         for id in tables.hidden_from_old_nodes() {
-            if id.table == SettingChange::TABLE {
-                self.edit(&Vec::from_iter(tables.records(&id).filter(|record| is_cell(record)).cloned()), &[]);
-                continue;
+            let decoded = Decoded::new(id.schema(), tables.records(&id), tables.context());
+            let rewrite =
+                |image: Option<Image>| image.and_then(|it| Some((self.old_form(&id, &it.fields).ok()?, it.author)));
+            let rows: Option<Vec<_>> = decoded.images(id.schema()).into_iter().map(rewrite).collect();
+            let Some(rows) = rows.filter(|_| decoded.unreadable.is_empty()) else { continue };
+            // An outdated old form is always replaced, because it can have a revoked password.
+            if !has_old_form(&id) && !rows.is_empty() {
+                let count = counts.entry(id.table).or_default();
+                if *count >= max_rows(id.table) {
+                    continue;
+                }
+                *count += 1;
             }
-            let troubles = tables.slot(&id).map(|slot| &slot.troubles);
-            if troubles.is_some_and(|it| it.contains(&Trouble::Later) || it.contains(&Trouble::Locked)) {
-                return Err(TableError::Later(id));
-            }
-            let images = Decoded::new(id.schema(), tables.records(&id), tables.context()).images(id.schema());
-            self.edit(&Vec::from_iter(self.tables.records(&id).cloned()), &[]);
-            for image in images.into_iter().flatten() {
-                self.add_old_form(&id, &image.fields, image.author)?;
-            }
+            let added = Vec::from_iter(rows.iter().map(|(record, _)| record.clone()));
+            self.kept_authors.extend(rows);
+            self.edit(&Vec::from_iter(tables.records(&id).cloned()), &added);
         }
         Ok(())
     }
 
     /// Replaces everything under a key by a row in its old form, or by nothing.
-    pub(in crate::tables) fn write_old_form(
-        &mut self,
-        id: &RowId,
-        fields: Option<&Fields>,
-        author: Author,
-    ) -> Result<(), TableError> {
-        self.edit(&Vec::from_iter(self.tables.records(id).cloned()), &[]);
-        fields.map_or(Ok(()), |fields| self.add_old_form(id, fields, author))
+    pub(in crate::tables) fn write_old_form(&mut self, id: &RowId, fields: Option<&Fields>) -> Result<(), TableError> {
+        let tables = self.tables.clone();
+        let is_old = |other: &RowId| other.table == id.table && !tables.records(other).all(is_cell);
+        let is_full = || {
+            tables.key_count(id.table) >= max_rows(id.table)
+                && tables.ids().filter(is_old).count() >= max_rows(id.table)
+        };
+        if fields.is_some() && tables.slot(id).is_none() && is_full() {
+            return Err(TableError::OldLimit(format!("the limit is {} {}s", max_rows(id.table), id.schema().noun)));
+        }
+        let added = fields.map(|fields| self.old_form(id, fields)).transpose()?;
+        self.edit(&Vec::from_iter(tables.records(id).cloned()), added.as_slice());
+        Ok(())
     }
 
-    fn add_old_form(&mut self, id: &RowId, fields: &Fields, author: Author) -> Result<(), TableError> {
+    fn old_form(&self, id: &RowId, fields: &Fields) -> Result<RecordKey, TableError> {
         let text = Form::of(id.table).and_then(|form| Some((form, (form.write)(fields)?)));
         let (form, text) = text.ok_or_else(|| TableError::Later(id.clone()))?;
         if id.table == Setting::TABLE {
             check_length(&serde_json::from_str(&text).map_err(|_| TableError::Later(id.clone()))?)?;
         }
-        let record = self.old_record(form, text)?;
-        self.kept_authors.insert(record.clone(), author);
-        self.edit(&[], &[record]);
-        if self.tables.key_count(id.table) > MAX_ROWS && id.table != SigningKeys::TABLE {
-            let tables = &self.tables;
-            let is_old = |other: &RowId| other.table == id.table && !tables.records(other).all(is_cell);
-            if tables.ids().filter(is_old).count() > MAX_ROWS {
-                return Err(TableError::OldLimit(format!("the limit is {MAX_ROWS} {}s", id.schema().noun)));
-            }
-        }
-        Ok(())
+        self.old_record(form, text)
     }
 
     fn old_record(&self, form: &Form, text: String) -> Result<RecordKey, TableError> {
@@ -119,6 +116,13 @@ impl TableDraft {
     pub(in crate::tables) fn append_old_setting(&mut self, change: &ClusterSetting) -> Result<(), TableError> {
         check_length(change)?;
         let (tables, form) = (self.tables.clone(), Form::of(Setting::TABLE).expect("settings have an old form"));
+        // A value that was too long for the old forms is replaced as a whole.
+        let is_long = change.before.as_ref().is_some_and(|before| before.len() > MAX_VALUE);
+        let change = &if is_long {
+            ClusterSetting { before: change.value.clone(), unites: false, ..change.clone() }
+        } else {
+            change.clone()
+        };
         let text = serde_json::to_string(change).expect("strings and numbers are valid JSON");
         let ids: Vec<RowId> = tables.ids().filter(|id| id.table == Setting::TABLE).collect();
         let read =
@@ -139,6 +143,11 @@ impl TableDraft {
         self.edit(&removed, &[self.old_record(form, text)?]);
         Ok(())
     }
+}
+
+/// The most rows of one kind, which are one RRset. Each signed zone has up to ten plans.
+fn max_rows(table: &str) -> usize {
+    if table == SigningKeys::TABLE { 60_000 } else { 1000 }
 }
 
 fn check_length(change: &ClusterSetting) -> Result<(), TableError> {

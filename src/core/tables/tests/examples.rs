@@ -38,6 +38,31 @@ fn concurrent_passwords_all_work_and_are_a_conflict_until_the_next_change() {
 }
 
 #[test]
+fn a_change_of_the_scope_keeps_concurrent_passwords() {
+    let [mut one, mut other] = partition(&[]);
+    one.change(&RowChange::insert(&user("eve", "read", "h1")));
+    other.change(&RowChange::insert(&user("eve", "read", "h2")));
+    one.merge(&other);
+    one.change(&RowChange::update(&user("eve", "edit", "h2")));
+    assert_eq!(BTreeSet::from_iter(one.logins("eve")), ["h1 edit", "h2 edit"].map(str::to_owned).into());
+}
+
+#[test]
+fn a_replaced_key_does_not_return_by_a_concurrent_undo_and_the_same_key_added_twice_is_one() {
+    let [mut one, mut other] = partition(&[RowChange::insert(&key("k.", 1))]);
+    for change in
+        [RowChange::remove::<Key>("k."), RowChange::insert(&key("k.", 2)), RowChange::insert(&key("same.", 3))]
+    {
+        one.change(&change);
+    }
+    other.change(&RowChange::insert(&key("same.", 3)));
+    let removal = other.change(&RowChange::remove::<Key>("k."));
+    other.undo(&removal).expect("an undo");
+    one.merge(&other);
+    assert_eq!(Vec::from_iter(one.tables.all::<Key>().map(|row| row.value.clone())), [key("k.", 2), key("same.", 3)]);
+}
+
+#[test]
 fn a_merge_without_primaries_is_reported_and_does_not_apply() {
     let zone = |primaries: &str| RowChange::put(&format!("a. {primaries}").parse::<Secondary>().expect("a zone"));
     let [mut one, mut other] = partition(&[zone("192.0.2.1,192.0.2.2")]);
@@ -64,15 +89,28 @@ fn concurrent_changes_of_a_long_list_all_survive_in_order() {
 }
 
 #[test]
-fn an_element_that_is_removed_from_a_default_does_not_return_with_a_concurrent_addition() {
-    let [mut one, mut other] = partition(&[]);
-    for (replica, value) in [(&mut one, networks([2])), (&mut other, networks([1, 2, 3]))] {
-        let [key, who, node] = [LIST, "ann", replica.name].map(str::to_owned);
-        let change = ClusterSetting { key, value, before: None, changed_ms: 1, who, node, unites: true };
+fn concurrent_changes_of_a_list_with_a_default_merge_by_element() {
+    let set = |replica: &mut Replica, value: Option<&[u32]>| {
+        let ([key, who, node], before) = ([LIST, "ann", replica.name].map(str::to_owned), replica.value(LIST));
+        let value = value.and_then(|numbers| networks(numbers.iter().copied()));
+        let change = ClusterSetting { key, value: value.clone(), before, changed_ms: 1, who, node, unites: true };
         replica.edit(|draft| draft.set(&change, networks([1, 2]).as_deref(), true)).expect("a change");
-    }
-    one.merge(&other);
-    assert_eq!(one.value(LIST), networks([2, 3]));
+        assert_eq!(replica.value(LIST), value);
+    };
+    let merged = |shared: &[Option<&[u32]>], first: &[Option<&[u32]>], second: &[Option<&[u32]>]| {
+        let [mut one, _] = partition(&[]);
+        shared.iter().for_each(|value| set(&mut one, *value));
+        let mut other = one.fork("ns2");
+        first.iter().for_each(|value| set(&mut one, *value));
+        second.iter().for_each(|value| set(&mut other, *value));
+        one.merge(&other);
+        one.value(LIST)
+    };
+    assert_eq!(merged(&[], &[Some(&[2])], &[Some(&[1, 2, 3])]), networks([2, 3]));
+    assert_eq!(merged(&[], &[Some(&[2])], &[Some(&[1, 2, 3]), None]), networks([2]));
+    assert_eq!(merged(&[Some(&[1, 2, 3])], &[None], &[Some(&[1, 2, 3, 4])]), networks([1, 2, 4]));
+    assert_eq!(merged(&[Some(&[1, 2, 3]), None], &[Some(&[5])], &[]), networks([5]));
+    assert_eq!(merged(&[Some(&[1, 2, 3])], &[None], &[None]), None);
 }
 
 #[test]
@@ -139,7 +177,7 @@ fn secrets_are_sealed_follow_a_rotation_and_are_not_restored_after_it() {
 
 /// Adds a cell as a later release would write it.
 fn write_later(replica: &mut Replica, table: &'static str, row: &User, field: &str, value: &str) -> RowDelta {
-    let register = Register::new(&row.instance(), field, None);
+    let register = Register::new(&row.password_id(), field, None);
     let author = Author::new(1 << 40, "ns9", "bob");
     let cell = Cell { register, value: Some(value.to_owned()), author, overrides: Vec::new(), is_old: false };
     let stored = cell.encode(&Schema { table, ..Schema::of::<User>() }, &row.key(), None).expect("it is not sealed");

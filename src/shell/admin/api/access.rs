@@ -63,6 +63,8 @@ pub(in crate::admin) async fn keys(State(shared): Ctx) -> Json<Vec<SharedKey>> {
     let mut keys: Vec<SharedKey> =
         shared.admin.decisions().tables().all::<TsigKey>().map(|key| key.value.into()).collect();
     keys.sort_by(|a, b| a.name.cmp(&b.name));
+    // Of keys that were added concurrently, the first one applies.
+    keys.dedup_by(|a, b| a.name == b.name);
     Json(keys)
 }
 

@@ -151,7 +151,13 @@ impl HandlerState {
             return Confirmation::default();
         }
         self.admin.zones.revoke(&revocations);
-        let view = self.quick_view().await;
+        let mut view = self.quick_view().await;
+        // A node that has just restarted does not know its members yet.
+        let deadline = Instant::now() + CONFIRM_TIME;
+        while view.rejoining && Instant::now() < deadline {
+            sleep(5 * AGAIN).await;
+            view = self.quick_view().await;
+        }
         let asked = others(&view).map(|member| timeout(CONFIRM_TIME, self.confirmed_in_time(member, &revocations)));
         let replies = others(&view).zip(join_all(asked).await);
         let pending: Vec<String> =

@@ -26,6 +26,8 @@ pub const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
 pub(super) const SERVICE: &str = "dns.service";
 /// The most bytes of a value. Members send their values to each other in one message.
 const MAX_VALUE: usize = 4 << 20;
+/// The settings whose elements give clients access.
+const ACCESS_LISTS: [&str; 2] = ["dns.allow-transfer", "resolver.allow"];
 /// How long to wait until all live nodes use a new value. New upstreams are tried for two seconds.
 const SPREAD_TIME: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
@@ -96,8 +98,8 @@ pub(super) struct WantedSetting {
     before: Option<String>,
     /// The value that clients notice now.
     used: Option<String>,
-    /// The value that the user started from. Without a value of the cluster, it is that of this node.
-    base: Option<String>,
+    /// The value that applies if the cluster has none.
+    default: Option<String>,
 }
 
 /// A change that can be made.
@@ -149,10 +151,12 @@ pub(in crate::admin) async fn undo(
     let wanted = || {
         let (key, present) = (&last.change.key, shared.value_of_cluster(&last.change.key));
         // It is the last change, so only a concurrent one can stand in the way.
-        let before = last.undone(present.as_ref()).unwrap_or_else(|| last.reverted_in(present.as_ref()));
+        let before = shared.undone(last, present.as_ref()).unwrap_or_else(|| last.reverted_in(present.as_ref()));
         Ok(shared.setting_with(key, before.map(|value| vec![value])))
     };
-    shared.change_setting(wanted, accept_loss, &caller).await.map(Json)
+    let mut changed = shared.change_setting(wanted, accept_loss, &caller).await?;
+    changed.warnings.extend(shared.restored_access(&changed.change));
+    Ok(Json(changed))
 }
 
 impl HandlerState {
@@ -188,7 +192,7 @@ impl HandlerState {
         }
         present.retain(|element| !removed.contains(element));
         present.extend(added);
-        Ok(WantedSetting { words: Some(vec![distinct(present)]), used: base.clone(), base, ..wanted })
+        Ok(WantedSetting { words: Some(vec![distinct(present)]), used: base, ..wanted })
     }
 
     /// A setting with another value, or without one.
@@ -196,11 +200,31 @@ impl HandlerState {
         let before = self.value_of_cluster(key);
         // Clients lose what this node gives them now. That can be an earlier value, or none.
         let own = self.admin.settings.own().iter().find(|own| own.key == key).cloned();
-        let base =
-            before.clone().or_else(|| own.as_ref()?.value.clone()).filter(|_| words.is_some() || before.is_some());
+        let default = self.default_of(key);
         let used = own.filter(|own| own.source != ValueSource::Node);
         let used = used.map_or(before.clone(), |own| own.value.filter(|_| own.source == ValueSource::Cluster));
-        WantedSetting { key: key.to_owned(), words, before, used, base }
+        WantedSetting { key: key.to_owned(), words, before, used, default }
+    }
+
+    /// The value of a setting if neither the cluster nor this node sets it.
+    pub(super) fn default_of(&self, key: &str) -> Option<String> {
+        self.admin.settings.check(key, None, None).ok().map(|checked| checked.value).filter(|value| !value.is_empty())
+    }
+
+    /// The value that undoes a change, given the present one. `None` if a later change stands in the way.
+    pub(super) fn undone(&self, entry: &SettingChange, present: Option<&String>) -> Option<Option<String>> {
+        let from_default = || entry.starting_from(self.default_of(&entry.change.key).unwrap_or_else(|| list(&[])));
+        entry.undone(present).or_else(|| from_default()?.undone(present))
+    }
+
+    /// The warning for an undo that permits networks again.
+    pub(super) fn restored_access(&self, change: &ClusterSetting) -> Option<String> {
+        let key = ACCESS_LISTS.iter().find(|key| **key == change.key)?;
+        let [now, then] = [&change.before, &change.value].map(|value| {
+            let value = value.clone().or_else(|| self.default_of(key));
+            HashSet::<String>::from_iter(elements(value.as_deref()).unwrap_or_default())
+        });
+        (!then.is_subset(&now)).then(|| format!("this undo restores the access of networks in {key}"))
     }
 
     /// The cluster's value of a setting, as the nodes use it.
@@ -228,7 +252,7 @@ impl HandlerState {
     /// Checks a change of a setting, which may be one of several.
     pub(super) async fn check_setting(
         &self,
-        WantedSetting { key, words, before, used, base }: WantedSetting,
+        WantedSetting { key, words, before, used, default }: WantedSetting,
         accept_loss: bool,
         caller: &Caller,
     ) -> Result<CheckedSetting, ApiError> {
@@ -274,7 +298,7 @@ impl HandlerState {
             tried.map_err(|reason| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, reason))?;
         }
         let warning = self.readable_secret(&change).await;
-        let entry = Some(EntryChange::Set { change: change.clone(), base, seals: warning.is_none() });
+        let entry = Some(EntryChange::Set { change: change.clone(), default, seals: warning.is_none() });
         Ok(CheckedSetting { change, entry, warning, losses })
     }
 

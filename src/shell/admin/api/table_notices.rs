@@ -1,13 +1,15 @@
 //! Reports the rows of the cluster's tables that need attention, and the progress of a rolling upgrade.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::admin::caller::Caller;
 use crate::admin::history_report::ConfigurationConflict;
 use crate::admin::state::HandlerState;
 use crate::cluster_state::{RivalSettings, SettingLog};
 use crate::node::{MemberView, PROTOCOL, View};
-use crate::tables::{Kind, Role, RowId, Setting, SettingChange, SettingHead, SigningKeys, Tables, Trouble, User};
+use crate::tables::{
+    Kind, Role, RowId, Secondary, Setting, SettingChange, SettingHead, SigningKeys, Tables, Trouble, User,
+};
 use crate::vocabulary::without_secrets;
 
 impl HandlerState {
@@ -44,9 +46,14 @@ impl HandlerState {
         let active = old_members(view).filter(|member| member.state.is_active());
         let active = Vec::from_iter(active.map(|member| member.name.as_str())).join(", ");
         if !active.is_empty() && !tables.suits_old_nodes() {
+            // Credentials are not named here, because readers see the status.
+            let name =
+                |id: RowId| if id.schema().is::<Setting>() { id.key } else { format!("some {}s", id.schema().noun) };
+            let lacking = Vec::from_iter(BTreeSet::from_iter(tables.hidden_from_old_nodes().map(name))).join(", ");
             problems.push(format!(
-                "members of an earlier release lack a part of the cluster's configuration: {active}; if this persists, upgrade them"
-            ));
+"members of an earlier release ({active}) lack a part of the cluster's configuration: {lacking}; if this persists, it \
+                 exceeds their limits, so shorten it or upgrade them"
+));
         }
         problems
     }
@@ -93,9 +100,12 @@ impl HandlerState {
 
 fn conflict_of(trouble: Trouble, id: &RowId) -> &'static str {
     match trouble {
+        Trouble::Invalid if id.schema().is::<Secondary>() => {
+            "concurrent changes have removed all its primaries; `grapevine zone mirror ORIGIN PRIMARY` sets them again"
+        }
         Trouble::Invalid => "concurrent changes have merged into an invalid value, which does not apply; set it again",
         _ if id.schema().is::<User>() => {
-            "changed concurrently, so the user has the lower scope and all new passwords; `grapevine person password NAME` resolves it"
+            "changed concurrently, so the user has the lower scope, and several passwords may work; `grapevine person password NAME` resolves it"
         }
         _ if id.schema().role == Role::Credential => "added twice at the same time; remove it, and add it again",
         _ => "changed concurrently, and the later value applies; set it again to resolve the conflict",

@@ -120,7 +120,8 @@ pub(in crate::admin) async fn undo_decision(State(shared): Ctx, caller: Caller, 
     let UndoDecision { actor, count, accept_loss } = read(&body)?;
     let options = UndoOptions { dry_run: false, accept_loss };
     let (confirmation, undone) = shared.undo(&Selector::CatalogEdit(actor, count), options, &caller).await?;
-    Ok((confirmation, Json(undone.description)))
+    // The answer is a string, which released clients print.
+    Ok((confirmation, Json([vec![undone.description], undone.result.warnings].concat().join("; "))))
 }
 
 pub(in crate::admin) async fn restore(

@@ -1,6 +1,6 @@
 //! Plans the undo of the part of a change that is in the cluster's tables.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::change::refused;
 use super::plan::Planner;
@@ -8,13 +8,8 @@ use crate::admin::error::ApiError;
 use crate::cluster_state::{EntryChange, SettingLog};
 use crate::node::Part;
 use crate::replica::{Cause, EditOrigin, HistoryEntry};
-use crate::tables::{
-    CatalogZone, Irreversible, Kind, Reversal, Role, RowDelta, Secondary, Tables, Trouble, User, elements,
-};
+use crate::tables::{CatalogZone, Irreversible, Kind, Reversal, Role, RowDelta, Secondary, Tables, Trouble, User};
 use crate::zone::Name;
-
-/// The settings whose elements give clients access.
-const ACCESS_LISTS: [&str; 2] = ["dns.allow-transfer", "resolver.allow"];
 
 impl Planner<'_> {
     /// Returns the deleted secondary zones that get their primaries back, and their content by a transfer.
@@ -79,7 +74,7 @@ impl Planner<'_> {
         for entry in SettingLog::new(added).stored(None) {
             let key = entry.change.key.as_str();
             let value = values.entry(key).or_insert_with(|| self.shared.value_of_cluster(key));
-            *value = entry.undone(value.as_ref()).ok_or_else(|| {
+            *value = self.shared.undone(entry, value.as_ref()).ok_or_else(|| {
                 refused(format_args!(
                     "{key} was changed again since; `grapevine settings undo {key}` reverts the last change of it"
                 ))
@@ -90,11 +85,7 @@ impl Planner<'_> {
             let checked = self.shared.check_setting(wanted, self.accept_loss, self.caller).await?;
             self.plan.warnings.extend(checked.warning);
             let Some(entry) = checked.entry else { continue };
-            let [now, then] = [&checked.change.before, &checked.change.value]
-                .map(|value| BTreeSet::from_iter(elements(value.as_deref()).unwrap_or_default()));
-            if ACCESS_LISTS.contains(&key) && !then.is_subset(&now) {
-                self.plan.warnings.push(format!("this undo restores the access of networks in {key}"));
-            }
+            self.plan.warnings.extend(self.shared.restored_access(&checked.change));
             self.plan.parts.push(Part::Decide(entry.into()));
             self.plan.settings.push(checked.change);
         }
