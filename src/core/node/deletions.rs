@@ -7,7 +7,7 @@ use super::state::NodeState;
 use super::{Command, Decide, Edit, Severity};
 use crate::cluster_state::EntryChange;
 use crate::replica::{ActorId, Dot, EditMode, EditOrigin, EditRequest, EditSource, VersionVector, ZoneReplica};
-use crate::tables::{DeletedZone, Kind, RowChange};
+use crate::tables::{DeletedZone, Kind, MissedChange, RowChange};
 use crate::zone::{Change, Name};
 
 /// The deletions of one name that are remembered.
@@ -64,7 +64,15 @@ impl NodeState {
         let (key, mut seen) = (deleted.key(), VersionVector::new());
         deleted.seen.iter().for_each(|&(actor, seq)| seen.advance(Dot { actor: ActorId(actor), seq }));
         let version = Some(zone.state().version()).filter(|version| !seen.includes(version))?;
-        let missed = Some(zone.changes_since(&seen)).filter(|missed| !missed.is_empty())?;
+        let (missed, too_long): (Vec<_>, Vec<_>) = zone.changes_since(&seen).into_iter().partition(MissedChange::fits);
+        if !too_long.is_empty() {
+            let count = too_long.len();
+            let message = format!(
+                "{count} records of the deleted zone {origin} are too long to be kept for an undo; `zone log` shows them"
+            );
+            self.out.report(Severity::Warn, message);
+        }
+        let missed = Some(missed).filter(|missed| !missed.is_empty())?;
         let message = format!(
             "zone {origin} was deleted by a node that had not seen {} changes of it; they apply if the deletion is undone",
             missed.len()

@@ -67,12 +67,19 @@ pub(super) struct Cell {
     /// The value in JSON, or the position of an element. `None` is a tombstone.
     pub(super) value: Option<String>,
     pub(super) author: Author,
-    /// The digests of values that this cell overrides although its batch has not removed them.
-    pub(super) overrides: Vec<[u8; 8]>,
+    /// The values that this cell overrides although its batch has not removed them. An entry for its own value means that its
+    /// author has restored that value in spite of the entry.
+    pub(super) overrides: Vec<Override>,
     /// Whether it is translated from an old form.
     #[serde(skip)]
     pub(super) is_old: bool,
+    /// The digest of that old form, if it is a single record.
+    #[serde(skip)]
+    pub(super) old_record: [u8; 8],
 }
+
+/// The digest of a value, and the time at which it was replaced.
+pub(super) type Override = ([u8; 8], u64);
 
 /// The stored form. A later release may change the body, under another format number.
 #[derive(Serialize, Deserialize)]

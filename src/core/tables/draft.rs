@@ -44,8 +44,8 @@ pub enum TableError {
     /// An undo does not find the row as the change left it.
     #[error("{} {} has changed since; undo the later change first", .0.schema().noun, .0.key)]
     ChangedSince(RowId),
-    /// An undo would restore a conflict.
-    #[error("{} {} had concurrent changes before, or has been added again; set it again instead", .0.schema().noun, .0.key)]
+    /// An undo would restore a conflict, or a state that another change has replaced.
+    #[error("{} {} has had other changes that this undo would revert; add or set it again instead", .0.schema().noun, .0.key)]
     Ambiguous(RowId),
     /// An undo needs a secret that cannot be decrypted.
     #[error("its {0} is encrypted with a cluster key that has since been rotated; make the opposite change instead")]

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::cell::{Author, Cell, PRESENCE, Register, digest};
+use super::cell::{Author, Cell, Override, PRESENCE, Register, digest};
 use super::kind::{Field, Fields, Merge, Schema};
 
 /// A row, before it is typed.
@@ -67,7 +67,7 @@ impl<'c> Registers<'c> {
     pub(super) fn digest(&self, cell: &Cell) -> [u8; 8] {
         let is_permission =
             self.schema.field(&cell.register.field).is_some_and(|it| matches!(it.merge, Merge::Lowest(_)));
-        if is_permission { digest(&(&cell.value, &cell.author)) } else { cell.digest() }
+        if is_permission { digest(&(&cell.value, cell.old_record)) } else { cell.digest() }
     }
 
     /// The concurrent cells of a register, the latest last.
@@ -75,8 +75,13 @@ impl<'c> Registers<'c> {
         let stored = self.stored(register);
         let all_apply = self.schema.field(&register.field).is_some_and(|field| matches!(field.merge, Merge::All));
         let is_overridden = |cell: &Cell| {
-            let overrides = |other: &&Cell| !std::ptr::eq(*other, cell) && other.overrides.contains(&self.digest(cell));
-            (cell.is_old || all_apply) && stored.iter().any(overrides)
+            if !cell.is_old && !all_apply {
+                return false;
+            }
+            let digest = self.digest(cell);
+            let applies = |entry: &Override| entry.0 == digest && !cell.overrides.contains(entry);
+            let mut others = stored.iter().filter(|other| cell.is_old || other.value != cell.value);
+            others.any(|other| other.overrides.iter().any(applies))
         };
         let mut current: Vec<&Cell> = stored.iter().copied().filter(|cell| !is_overridden(cell)).collect();
         if current.is_empty() {

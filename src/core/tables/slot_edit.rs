@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use serde_json::Value;
 
-use super::cell::{Author, Cell, PRESENCE, Register};
+use super::cell::{Author, Cell, Override, PRESENCE, Register};
 use super::kind::{Fields, Merge, Schema};
 use super::merge::Registers;
 use super::slot::Decoded;
@@ -98,17 +98,24 @@ impl<'d> SlotEdit<'d> {
         self.replaced.extend(stored.iter().map(|cell| std::ptr::from_ref(*cell)));
         // Old forms stay, because they carry the identity of the row.
         let kept = stored.iter().filter(|cell| cell.is_old && !self.removes_old_forms);
-        let mut overrides: Vec<[u8; 8]> = kept.map(|cell| self.registers.digest(cell)).collect();
-        let mut cell = Cell { register, value, author: self.author.clone(), overrides: Vec::new(), is_old: false };
-        overrides.extend(self.earlier_values(&cell).into_iter().filter(|it| *it != cell.digest()).take(MAX_OVERRIDES));
+        let mut overrides: Vec<Override> = kept.map(|cell| (self.registers.digest(cell), 0)).collect();
+        let mut cell = Cell {
+            register,
+            value,
+            author: self.author.clone(),
+            overrides: Vec::new(),
+            is_old: false,
+            old_record: [0; 8],
+        };
+        overrides.extend(self.earlier_values(&cell).into_iter().take(MAX_OVERRIDES));
         let mut seen = HashSet::new();
         cell.overrides = overrides.into_iter().filter(|digest| seen.insert(*digest)).collect();
         self.cells.push(cell);
     }
 
-    /// The digests of the values that a new cell revokes in a field whose concurrent values all apply, the latest first. A
+    /// The values that a new cell revokes in a field whose concurrent values all apply, the latest first. A
     /// concurrent undo can write one of them again. The tombstone of a row keeps them, for an undo of the removal.
-    fn earlier_values(&self, new: &Cell) -> Vec<[u8; 8]> {
+    fn earlier_values(&self, new: &Cell) -> Vec<Override> {
         let Register { instance, field, .. } = &new.register;
         let is_removal = field == PRESENCE && new.value.is_none();
         let all =
@@ -117,8 +124,10 @@ impl<'d> SlotEdit<'d> {
         let [values, presence] =
             [all.name, PRESENCE].map(|it| self.registers.stored(&Register::new(instance, it, None)));
         let overridden = values.iter().chain(presence).flat_map(|cell| cell.overrides.iter().copied());
+        let replaced =
+            values.iter().filter(|cell| cell.value != new.value).map(|cell| (cell.digest(), self.author.at_ms));
         let mut seen = HashSet::new();
-        values.iter().map(|cell| cell.digest()).chain(overridden).filter(|digest| seen.insert(*digest)).collect()
+        replaced.chain(overridden).filter(|entry| seen.insert(*entry)).collect()
     }
 
     pub(super) fn remove_all(&mut self) {

@@ -66,12 +66,17 @@ impl Tables {
         match (&before, catalog) {
             (Some(before), Some(after)) if Arc::ptr_eq(before, after) => {}
             (Some(before), Some(after)) => {
+                let mut notes = BTreeSet::new();
                 for (old, new) in before.differing(after) {
+                    notes.extend(
+                        old.or(new).filter(|entry| migration::is_author_note(entry.owner())).map(NameEntry::name),
+                    );
                     let [old, new] =
                         [old, new].map(|entry| entry.into_iter().flat_map(records).collect::<BTreeSet<_>>());
                     removed.extend(old.difference(&new).cloned());
                     added.extend(new.difference(&old).cloned());
                 }
+                added.extend(migration::with_notes(after, &notes));
             }
             (None, Some(after)) => added.extend(after.iter().flat_map(records)),
             (_, None) => {}

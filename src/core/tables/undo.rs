@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::cell::{Register, Unreadable, is_cell, is_logged, places};
+use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell, is_logged, places};
 use super::draft::{RowChange, TableDraft, TableError};
 use super::kind::{Fields, Kind, Role, Schema, from_fields};
 use super::merge::Image;
@@ -111,7 +111,9 @@ fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<
     let present = Decoded::new(schema, tables.records(&id), context);
     // The present row without the registers that the change wrote.
     let untouched = present.cells.iter().filter(|(cell, _)| !registers.contains(&cell.register));
-    let old_forms = present.old.iter().copied().filter(|_| written.old.is_empty());
+    // A row that the change added as cells can have been rewritten in its old form.
+    let is_whole = !written.old.is_empty() || registers.iter().any(|register| register.field == PRESENCE);
+    let old_forms = present.old.iter().copied().filter(|_| !is_whole);
     let base: Vec<&RecordKey> = untouched.filter_map(|(_, record)| *record).chain(old_forms).collect();
     let with =
         |side: &Vec<&RecordKey>| readable(&Decoded::new(schema, base.iter().chain(side).copied(), context), schema);
@@ -129,6 +131,15 @@ fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<
     }
     if is_same(&now, &before) {
         return Ok(None);
+    }
+    // A removed row can have been changed concurrently, or restored, changed and removed again. Its earlier state can have a
+    // password or a permission that was revoked then.
+    let is_by_other = |(cell, record): &(Cell, Option<&RecordKey>)| {
+        before.iter().any(|image| image.instance == cell.register.instance)
+            && record.is_none_or(|it| !sides[1].contains(&it))
+    };
+    if now.is_empty() && present.cells.iter().any(is_by_other) {
+        return Err(TableError::Ambiguous(id));
     }
     let row = before.pop().map(|image| (Some(image.instance), image.fields));
     let is_new = row.as_ref().is_some_and(|(_, fields)| now.iter().all(|image| image.fields != *fields));

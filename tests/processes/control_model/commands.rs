@@ -56,6 +56,8 @@ pub(super) const TEMPLATES: &[Template] = &[
     reversible("token remove t{a}", "/tokens/remove"),
     reversible("person add u{a}", "/people"),
     reversible("person password u{a}", "/people/change"),
+    // No command calls this route, so the model does, with the newest session of the user.
+    reversible("session password u{a}", "/session/password"),
     reversible("person rights u{a} read", ""),
     reversible("person remove u{a}", "/people/remove"),
     reversible("block b{a}.example", "/zones/{origin}/block"),
@@ -83,7 +85,7 @@ const WITHOUT_GENERATOR: &[(&str, &str)] = &[
     ("the model has no primary to transfer from", "/zones/{origin}/adopt"),
     ("the model has no held files", "/zones/{origin}/approve"),
     ("the model does not resolve conflicts", "/zones/{origin}/drop"),
-    ("no command calls them", "/session/end /session/password"),
+    ("a logout is no change, and has no undo", "/session/end"),
     ("the model does not observe the content of lists", "/blocklists/refresh"),
 ];
 

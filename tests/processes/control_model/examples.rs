@@ -64,9 +64,9 @@ fn lists_merge_by_element_and_conflicts_are_listed_until_they_are_resolved() {
         );
         assert!(said(&node.ctl(&["status"])).contains("conflict for 1 of the keys"));
     }
-    for line in ["tsig remove k", "settings set dns.rrl.slip 4"] {
-        run(&cluster.nodes[0], line);
-    }
+    run(&cluster.nodes[0], "tsig remove k");
+    let undone = run(&cluster.nodes[0], "settings undo dns.rrl.slip");
+    assert!(undone.contains("dns.rrl.slip = 3"), "the other side's value stays: {undone}");
     assert_eq!(run(&cluster.nodes[0], "conflicts"), "no conflicts\n");
 }
 
@@ -83,10 +83,31 @@ fn a_node_that_joined_later_fetches_a_change_to_undo_it() {
     let mut late = cluster.scene.node("late").joining(&cluster.nodes[0]);
     late.start();
     cluster.nodes.push(late);
+    cluster.await_equal();
     let late = &cluster.nodes[1];
     for id in &ids {
-        until("the undo to be possible", || late.ctl(&["undo", "--id", id]).status.success());
+        late.told(&["undo", "--id", id]);
     }
     assert_eq!(lookup(late.dns, "www.example.test.", RecordType::A), ["192.0.2.80"]);
     until("the token to be gone", || run(&cluster.nodes[0], "token list").starts_with("no tokens"));
+}
+
+#[test]
+fn an_edit_is_undone_in_a_restored_zone_but_not_in_another_one_with_its_name() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let mut numbers = Vec::new();
+    for line in ["record delete example.test www A", "record delete example.test note TXT"] {
+        run(node, line);
+        let changes: serde_json::Value = serde_json::from_str(&run(node, "changes -n 1 --json")).expect("JSON");
+        numbers.push(changes[0]["number"].to_string());
+    }
+    for line in
+        ["zone delete example.test --yes", "undo", &format!("undo {}", numbers[0]), "zone delete example.test --yes"]
+    {
+        run(node, line);
+    }
+    run(node, "zone create example.test --ns ns.example.net.");
+    assert!(said(&node.ctl(&["undo", &numbers[1]])).contains("has been replaced by another zone"));
+    assert_eq!(lookup(node.dns, "note.example.test.", RecordType::TXT), [""; 0]);
 }

@@ -2,7 +2,8 @@
 
 use std::fs;
 use std::io::Write;
-use std::process::{Output, Stdio};
+use std::os::unix::process::ExitStatusExt;
+use std::process::{ExitStatus, Output, Stdio};
 
 use serde_json::{Value, json};
 
@@ -74,6 +75,16 @@ impl Member {
         self.get_with("/v1/session", (name, value))["who"].is_string()
     }
 
+    /// Runs a command that can read a password.
+    fn command(&self, words: &[&str], password: &str) -> Output {
+        let mut command = self.node.command(&[words, &["--control", text(&self.node.data)]].concat());
+        let mut child =
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
+        // Most commands exit without reading it.
+        let _ = writeln!(child.stdin.take().expect("a pipe"), "{password}");
+        child.wait_with_output().expect("it ends")
+    }
+
     /// The session cookie of a user.
     fn log_in(&self, name: &str, password: &str) -> String {
         let body = json!({"name": name, "password": password}).to_string();
@@ -116,12 +127,10 @@ impl World {
         let line = line.replace("{dir}", text(&self.scene.path("")));
         let (member, words) = (&self.members[on], Vec::from_iter(line.split(' ')));
         let password = format!("password-{}", self.credentials.len());
-        let mut command = member.node.command(&[&words[..], &["--control", text(&member.node.data)]].concat());
-        let mut child =
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
-        // Most commands exit without reading it.
-        let _ = writeln!(child.stdin.take().expect("a pipe"), "{password}");
-        let output = child.wait_with_output().expect("it ends");
+        let output = match words[..] {
+            ["session", "password", name] => self.change_own_password(member, name, &password),
+            _ => member.command(&words, &password),
+        };
         println!("node{on}$ grapevine {line}\n{}", said(&output).trim_end());
         let credential = match words[..] {
             _ if !output.status.success() => None,
@@ -129,7 +138,7 @@ impl World {
                 let header = ("authorization", format!("Bearer {}", String::from_utf8_lossy(&output.stdout).trim()));
                 Some(Credential { subject: format!("token {name}"), header })
             }
-            ["person", "add" | "password", name] => {
+            ["person" | "session", "add" | "password", name] => {
                 let header = ("cookie", member.log_in(name, &password));
                 Some(Credential { subject: format!("user {name}/password"), header })
             }
@@ -137,6 +146,19 @@ impl World {
         };
         self.credentials.extend(credential);
         output
+    }
+
+    /// Changes a password as the web console does.
+    fn change_own_password(&self, member: &Member, name: &str, new: &str) -> Output {
+        let subject = format!("user {name}/password");
+        let session = self.credentials.iter().enumerate().rfind(|(_, it)| it.subject == subject && member.accepts(it));
+        let is_changed = session.is_some_and(|(number, Credential { header: (header, value), .. })| {
+            let request =
+                member.agent.post(format!("http://{}/v1/session/password", member.http)).header(*header, value);
+            let body = json!({"old": format!("password-{number}"), "new": new}).to_string();
+            request.send(body).expect("a response").status() == 200
+        });
+        Output { status: ExitStatus::from_raw(i32::from(!is_changed) << 8), stdout: Vec::new(), stderr: Vec::new() }
     }
 
     pub(super) fn facts_of(&self, member: usize) -> Facts {

@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 
 use data_encoding::HEXLOWER;
 
-use super::forms::{Form, stored_text, txt};
+use super::forms::{Form, OWNERS, stored_text, txt};
 use crate::tables::Author;
 use crate::tables::slot::Context;
 use crate::vocabulary::catalog_name;
-use crate::zone::{Name, Rdata, RecordKey, RecordType};
+use crate::zone::{Name, Rdata, RecordKey, RecordType, Zone, wire_parent};
 
 pub(super) fn place(record: &RecordKey) -> Option<Name> {
     Form::at(record.owner.as_wire()).filter(|form| form.has_authors)?;
@@ -51,4 +51,21 @@ pub(in crate::tables) fn author_notes<'a>(
     let new: BTreeSet<RecordKey> = known.filter_map(|it| Some(txt(place(it)?, &text_of(author(it))))).collect();
     let old = removed.iter().chain(added).flat_map(|record| notes(record, context));
     (old.filter(|note| !new.contains(note)).collect(), new.into_iter().collect())
+}
+
+/// Whether a name of the catalog has a note.
+pub(in crate::tables) fn is_author_note(owner: &[u8]) -> bool {
+    wire_parent(owner).and_then(|parent| parent.strip_prefix(b"\x07authors\x03ext")).is_some()
+}
+
+/// The records whose notes are at these names. A record that was removed and added again differs only in its note.
+pub(in crate::tables) fn with_notes(catalog: &Zone, notes: &BTreeSet<Name>) -> Vec<RecordKey> {
+    let mut records = Vec::new();
+    for owner in OWNERS.iter().filter(|_| !notes.is_empty()) {
+        let texts = catalog.get(owner.as_wire()).and_then(|entry| entry.get(RecordType::TXT));
+        let record = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };
+        let all = texts.into_iter().flat_map(|texts| texts.rdatas()).map(record);
+        records.extend(all.filter(|record| place(record).is_some_and(|place| notes.contains(&place))));
+    }
+    records
 }

@@ -118,7 +118,7 @@ static FORMS: [Form; 8] = [
     },
 ];
 
-static OWNERS: LazyLock<Vec<Name>> = LazyLock::new(|| {
+pub(super) static OWNERS: LazyLock<Vec<Name>> = LazyLock::new(|| {
     FORMS.iter().map(|form| format!("{}.ext.{}", form.label, catalog_name()).parse().expect("a name")).collect()
 });
 

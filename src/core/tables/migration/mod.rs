@@ -12,7 +12,7 @@ mod read;
 mod setting_log;
 mod write;
 
-pub(super) use authors::{author_notes, author_of};
+pub(super) use authors::{author_notes, author_of, is_author_note, with_notes};
 pub(super) use forms::{lacks_instances, plain, resealed, schema_at};
 pub(super) use read::{cells, places};
 

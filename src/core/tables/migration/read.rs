@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::authors::author_of;
 use super::forms::{Form, plain};
 use super::setting_log;
-use crate::tables::cell::{Author, Cell, PRESENCE, Register};
+use crate::tables::cell::{Author, Cell, PRESENCE, Register, digest};
 use crate::tables::kind::{Fields, Merge, to_fields};
 use crate::tables::order::GAP;
 use crate::tables::slot::Context;
@@ -45,14 +45,16 @@ pub(in crate::tables) fn cells(schema: &Schema, records: &[&RecordKey], context:
         return changes().flat_map(of_change).collect();
     }
     let of_record = |record: &&RecordKey| {
-        let (_, instance, fields) = (Form::of(schema.table)?.read)(&plain(record, context.sealer)?)?;
-        Some(row_cells(schema, &instance, &fields, &author_of(record, context)))
+        let text = plain(record, context.sealer)?;
+        let (_, instance, fields) = (Form::of(schema.table)?.read)(&text)?;
+        let (cells, old_record) = (row_cells(schema, &instance, &fields, &author_of(record, context)), digest(&text));
+        Some(cells.into_iter().map(move |cell| Cell { old_record, ..cell }))
     };
     records.iter().filter_map(of_record).flatten().collect()
 }
 
 pub(super) fn old_cell(register: Register, value: Option<String>, author: &Author) -> Cell {
-    Cell { register, value, author: author.clone(), overrides: Vec::new(), is_old: true }
+    Cell { register, value, author: author.clone(), overrides: Vec::new(), is_old: true, old_record: [0; 8] }
 }
 
 pub(super) fn row_cells(schema: &Schema, instance: &str, fields: &Fields, author: &Author) -> Vec<Cell> {

@@ -93,6 +93,19 @@ fn an_old_node_that_joins_after_the_switch_gets_everything_with_its_authors() {
 }
 
 #[test]
+fn changes_are_undone_across_both_forms() {
+    let [mut node, _] = upgraded(&[RowChange::put(&user("eve", "admin", "h0"))]);
+    node.change(&RowChange::put(&user("eve", "edit", "h0")));
+    let removal = node.change(&RowChange::remove::<User>("eve"));
+    node.undo(&removal).expect("an undo");
+    assert_eq!(node.logins("eve"), ["h0 edit"]);
+    let additions = [RowChange::put(&token("ci", "x")), RowChange::put(&key("k.", 1))].map(|row| node.change(&row));
+    node.edit(TableDraft::switch_back).expect("an edit");
+    additions.iter().for_each(|delta| drop(node.undo(delta).expect("an undo")));
+    assert_eq!((texts::<Token>(&node).len(), texts::<Key>(&node).len()), (0, 0));
+}
+
+#[test]
 fn the_old_limits_hold_until_the_switch() {
     let rules = |draft: &mut TableDraft| {
         (0..=1000).try_for_each(|number| {

@@ -146,6 +146,21 @@ fn an_undo_keeps_later_changes_of_other_fields_and_refuses_those_of_its_own() {
 }
 
 #[test]
+fn the_undo_of_a_removal_never_reverts_another_change_of_the_user() {
+    let [mut one, mut other] = partition(&[RowChange::insert(&user("eve", "admin", "h0"))]);
+    let removal = one.change(&RowChange::remove::<User>("eve"));
+    let mut again = one.clone();
+    other.change(&RowChange::put(&user("eve", "read", "h1")));
+    one.merge(&other);
+    again.undo(&removal).expect("an undo");
+    again.change(&RowChange::put(&user("eve", "read", "h0")));
+    again.change(&RowChange::remove::<User>("eve"));
+    for mut node in [one, again] {
+        assert!(matches!(node.undo(&removal), Err(TableError::Ambiguous(_))));
+    }
+}
+
+#[test]
 fn the_same_undo_on_both_sides_of_a_partition_restores_one_row() {
     let [mut one, _] = partition(&[RowChange::insert(&token("ci", "x"))]);
     let removal = one.change(&RowChange::remove::<Token>("ci"));
@@ -179,7 +194,14 @@ fn secrets_are_sealed_follow_a_rotation_and_are_not_restored_after_it() {
 fn write_later(replica: &mut Replica, table: &'static str, row: &User, field: &str, value: &str) -> RowDelta {
     let register = Register::new(&row.password_id(), field, None);
     let author = Author::new(1 << 40, "ns9", "bob");
-    let cell = Cell { register, value: Some(value.to_owned()), author, overrides: Vec::new(), is_old: false };
+    let cell = Cell {
+        register,
+        value: Some(value.to_owned()),
+        author,
+        overrides: Vec::new(),
+        is_old: false,
+        old_record: [0; 8],
+    };
     let stored = cell.encode(&Schema { table, ..Schema::of::<User>() }, &row.key(), None).expect("it is not sealed");
     replica.commit(vec![Change::Add(record(stored))])
 }

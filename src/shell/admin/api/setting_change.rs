@@ -16,7 +16,7 @@ use super::settings::{SettingOnNode, SettingsOfNodes, addresses, on_node};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, HandlerState};
-use crate::cluster_state::EntryChange;
+use crate::cluster_state::{EntryChange, RivalSettings};
 use crate::tables::{SettingChange, elements, list};
 use crate::vocabulary::{ClusterSetting, HIDDEN, ValueSource};
 
@@ -213,7 +213,15 @@ impl HandlerState {
 
     /// The value that undoes a change, given the present one. `None` if a later change stands in the way.
     pub(super) fn undone(&self, entry: &SettingChange, present: Option<&String>) -> Option<Option<String>> {
-        let from_default = || entry.starting_from(self.default_of(&entry.change.key).unwrap_or_else(|| list(&[])));
+        let ClusterSetting { key, changed_ms, node, .. } = &entry.change;
+        // The value that this change has overtaken was not undone.
+        if let Some(RivalSettings { counts, overtaken }) = self.admin.decisions().settings().rival(key)
+            && (counts.changed_ms, &counts.node) == (*changed_ms, node)
+            && (overtaken.is_single() || overtaken.value.is_none())
+        {
+            return Some(overtaken.value);
+        }
+        let from_default = || entry.starting_from(self.default_of(key).unwrap_or_else(|| list(&[])));
         entry.undone(present).or_else(|| from_default()?.undone(present))
     }
 

@@ -105,7 +105,7 @@ fn conflict_of(trouble: Trouble, id: &RowId) -> &'static str {
         }
         Trouble::Invalid => "concurrent changes have merged into an invalid value, which does not apply; set it again",
         _ if id.schema().is::<User>() => {
-            "changed concurrently, so the user has the lower scope, and several passwords may work; `grapevine person password NAME` resolves it"
+            "changed concurrently, so the lower scope applies, or several passwords work; `grapevine person rights` or `person password` sets it again"
         }
         _ if id.schema().role == Role::Credential => "added twice at the same time; remove it, and add it again",
         _ => "changed concurrently, and the later value applies; set it again to resolve the conflict",

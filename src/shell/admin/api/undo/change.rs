@@ -196,7 +196,30 @@ impl Admin {
 
     /// Answers [`Inquiry::Change`]. The other member treats an error like an unknown change.
     pub(in crate::admin) async fn outline_of_change(&self, id: Option<String>) -> Option<ChangeOutline> {
-        Some(self.find_change(&id.map_or(Selector::Newest, Selector::Id)).await.ok()?.outline())
+        if let Some(id) = id {
+            return Some(self.find_change(&Selector::Id(id)).await.ok()?.outline());
+        }
+        let mut newest = self.find_change(&Selector::Newest).await.ok()?;
+        while let Some(number) = self.made_after(&newest).await.ok()? {
+            newest = self
+                .find_change(&Selector::Number(number))
+                .await
+                .ok()
+                .filter(|later| later.made.hlc > newest.made.hlc)?;
+        }
+        Some(newest.outline())
+    }
+
+    /// The number of a change that a user made after this one. After a partition, changes arrive in another order.
+    async fn made_after(&self, change: &RecordedChange) -> Result<Option<u64>, ApiError> {
+        let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.zones.load())), change.made.hlc.wall_ms());
+        let found = self.search_history(None, None, |number, entry| {
+            let is_later = entry.cause.made().is_some_and(|made| made.hlc.wall_ms() > made_ms)
+                && change_id(&entry).as_ref() != Some(&change.id)
+                && by_users.may_include(&entry);
+            (is_later || entry.at_ms < made_ms).then_some(is_later.then_some(number))
+        });
+        Ok(found.await?.flatten())
     }
 }
 
@@ -211,15 +234,7 @@ impl HandlerState {
 
     /// Refuses if this node or another member has a later change by a user. An undo without a number must not skip that one.
     pub(super) async fn check_is_newest(&self, change: &RecordedChange) -> Result<(), ApiError> {
-        // After a partition, changes arrive in another order than they were made.
-        let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.admin.zones.load())), change.made.hlc.wall_ms());
-        let overtaken = self.admin.search_history(None, None, |number, entry| {
-            let is_later = entry.cause.made().is_some_and(|made| made.hlc.wall_ms() > made_ms)
-                && change_id(&entry).as_ref() != Some(&change.id)
-                && by_users.may_include(&entry);
-            (is_later || entry.at_ms < made_ms).then_some(is_later.then_some(number))
-        });
-        if let Some(number) = overtaken.await?.flatten() {
+        if let Some(number) = self.admin.made_after(change).await? {
             return Err(refused(format_args!(
                 "change {number} was made after the one that arrived here last; give the command a number from `grapevine changes`"
             )));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::change::{RecordedChange, Selector};
 use crate::admin::api::members::{inquire, others};
@@ -97,7 +97,12 @@ impl Admin {
 impl HandlerState {
     /// The whole change from a member that serves the same zones as this node. `author` is asked first.
     pub(super) async fn fetch_change(&self, name: ChangeName, author: Option<&str>) -> Option<RecordedChange> {
-        let view = self.view().await;
+        // Right after another edit, the members are briefly behind.
+        let (mut view, deadline) = (self.view().await, Instant::now() + FETCH_TIME);
+        while others(&view).any(|member| !member.in_sync) && Instant::now() < deadline {
+            sleep(FETCH_TIME / 60).await;
+            view = self.view().await;
+        }
         let can_send =
             |member: &&MemberView| member.in_sync && member.report.as_ref().is_some_and(|it| it.has(WHOLE_CHANGES));
         let mut members: Vec<&MemberView> = others(&view).filter(can_send).collect();

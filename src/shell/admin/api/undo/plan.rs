@@ -13,7 +13,7 @@ use crate::admin::state::HandlerState;
 use crate::cluster_state::{PolicyRecord, is_generated, listed_names};
 use crate::node::{Part, ZoneView};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, catalog_name};
-use crate::tables::RowDelta;
+use crate::tables::{DeletedZone, RowDelta};
 use crate::vocabulary::{ClusterSetting, POLICY_ZONE, list_of};
 use crate::zone::{Change, Name, RecordType, Zone, ZoneDelta, rdata, served_serial};
 
@@ -25,6 +25,8 @@ pub(super) struct Plan {
     pub(super) settings: Vec<ClusterSetting>,
     /// The zones that it deletes, each with whether it was edited after the change.
     pub(super) deleted: Vec<(Name, bool)>,
+    /// Why resolvers still expect signatures from those zones.
+    pub(super) still_signed: Vec<String>,
     /// Whether the undo removes the user who requests it.
     pub(super) removes_caller: bool,
     pub(super) warnings: Vec<String>,
@@ -98,6 +100,9 @@ impl Planner<'_> {
             (Cause::Edit(_), ..) if serial_now.is_none() => {
                 Err(refused(format_args!("zone {zone} has been deleted since; undo its deletion first")))
             }
+            (Cause::Edit(_), ..) if !self.is_same_zone(entry).await => Err(refused(format_args!(
+                "zone {zone} has been replaced by another zone with its name since; `grapevine zone log {zone}` shows the edit"
+            ))),
             (Cause::Edit(made), Some(before), Some(after)) => {
                 if made.hlc.is_declaring() {
                     self.plan.warnings.push(format!(
@@ -119,6 +124,9 @@ impl Planner<'_> {
                 if serial_now.is_some() {
                     let version = self.shared.admin.zones.load().get(zone).map(|zone| zone.version());
                     self.plan.deleted.push((zone.clone(), version != Some(entry.version)));
+                    if self.shared.admin.has_signatures(zone) {
+                        self.plan.still_signed.extend(self.shared.reason_to_stay_signed(zone).await);
+                    }
                     self.plan.parts.push(Part::Delete(zone.clone()));
                 }
                 Ok(())
@@ -134,6 +142,16 @@ impl Planner<'_> {
                 "the change replaced zone {zone} as a whole; `grapevine zone show {zone} --at SERIAL` prints an earlier version"
             ))),
         }
+    }
+
+    /// Whether the served zone is the one that an entry edited, or is restored from it.
+    async fn is_same_zone(&self, entry: &HistoryEntry) -> bool {
+        let (view, zones) = (self.shared.view().await, self.shared.admin.zones.load());
+        let Some(edited) = entry.incarnation.map(|id| id.to_string()) else { return false };
+        let deletions = zones.state().tables().with_prefix::<DeletedZone>(&format!("{} ", entry.zone));
+        let mut since = deletions.iter().skip_while(|deleted| deleted.incarnation != edited).peekable();
+        view.zones.iter().any(|zone| zone.origin == entry.zone && zone.incarnation == edited)
+            || since.peek().is_some() && since.all(|deleted| deleted.is_restored)
     }
 
     async fn edit(&mut self, zone: &Name, before: u32, after: u32) -> Result<(), ApiError> {

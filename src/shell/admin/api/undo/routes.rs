@@ -161,7 +161,7 @@ impl HandlerState {
         // A fetched change can have further parts.
         check_rights(self, caller, &change)?;
         let settings_guard = self.settings_lock.lock().await;
-        let mut plan = Planner::plan(self, caller, &change, accept_loss).await?;
+        let mut plan = Planner::plan(self, caller, &change, accept_loss || dry_run).await?;
         plan.warnings.extend(unverified);
         match question(&plan, &change, selector) {
             Some(warning) if dry_run || accept_loss => plan.warnings.push(warning),
@@ -214,6 +214,9 @@ fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> R
 /// The unedited zones of an atomic change, such as an import, are deleted without one, unless the change is an undo itself.
 fn question(plan: &Plan, change: &RecordedChange, selector: &Selector) -> Option<String> {
     let (source, is_newest) = (&change.made.source, matches!(selector, Selector::Newest));
+    if let Some(reason) = plan.still_signed.first() {
+        return Some(format!("this undo deletes a signed zone: {reason}"));
+    }
     if plan.removes_caller {
         return Some("this undo removes your own user".to_owned());
     }

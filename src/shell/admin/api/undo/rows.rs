@@ -83,7 +83,7 @@ impl Planner<'_> {
         for (key, value) in values {
             let wanted = self.shared.setting_with(key, value.map(|value| vec![value]));
             let checked = self.shared.check_setting(wanted, self.accept_loss, self.caller).await?;
-            self.plan.warnings.extend(checked.warning);
+            self.plan.warnings.extend(checked.losses.into_iter().chain(checked.warning));
             let Some(entry) = checked.entry else { continue };
             self.plan.warnings.extend(self.shared.restored_access(&checked.change));
             self.plan.parts.push(Part::Decide(entry.into()));
