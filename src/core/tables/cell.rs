@@ -78,8 +78,8 @@ pub(super) struct Cell {
     pub(super) old_record: [u8; 8],
 }
 
-/// The digest of a value, and the time at which it was replaced.
-pub(super) type Override = ([u8; 8], u64);
+/// The digests of a value and of the author of the change that replaced it.
+pub(super) type Override = ([u8; 8], [u8; 8]);
 
 /// The stored form. A later release may change the body, under another format number.
 #[derive(Serialize, Deserialize)]

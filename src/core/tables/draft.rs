@@ -113,6 +113,8 @@ pub struct TableDraft {
     pub(super) author: Author,
     /// Whether URLs with secrets are encrypted.
     pub(super) seals_urls: bool,
+    /// Whether the present change is written as cells, even without the marker.
+    pub(super) forces_cells: bool,
     changed: BTreeSet<RowId>,
     removed: BTreeSet<RecordKey>,
     added: BTreeSet<RecordKey>,
@@ -125,7 +127,17 @@ impl TableDraft {
     pub fn new(mut tables: Tables, author: Author) -> TableDraft {
         tables.hide(&BTreeSet::new());
         let (removed, added, changed, kept_authors) = Default::default();
-        TableDraft { before: tables.clone(), tables, author, seals_urls: true, changed, removed, added, kept_authors }
+        TableDraft {
+            before: tables.clone(),
+            tables,
+            author,
+            seals_urls: true,
+            forces_cells: false,
+            changed,
+            removed,
+            added,
+            kept_authors,
+        }
     }
 
     /// The tables with the changes so far.
@@ -163,7 +175,7 @@ impl TableDraft {
         if is_settled && before == fields && !decoded.has(Unreadable::Locked) {
             return Ok(String::new());
         }
-        if self.tables.writes_old_form(schema) {
+        if self.tables.writes_old_form(schema) && !self.forces_cells {
             self.write_old_form(id, fields)?;
         } else {
             let mut edit = SlotEdit::new(schema, &decoded, &self.author);

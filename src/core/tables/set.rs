@@ -33,7 +33,7 @@ impl TableDraft {
         let change = ClusterSetting { changed_ms: self.tables.next_change_ms(change.changed_ms), ..change.clone() };
         let mut setting = Setting::after(&change);
         self.seals_urls = seals;
-        if self.tables.writes_old_form(&Schema::of::<Setting>()) {
+        if self.tables.writes_old_form(&Schema::of::<Setting>()) && !self.tables.exceeds_old_form(&change) {
             return self.append_old_setting(&change).map(|()| Setting::describe(None, Some(&setting)));
         }
         let seen = elements(change.before.as_deref().or(default)).unwrap_or_default();
@@ -47,7 +47,9 @@ impl TableDraft {
         let author = self.author.clone();
         self.author.at_ms = change.changed_ms;
         let seen = Vec::from_iter(seen.into_iter().map(Value::String));
+        self.forces_cells = true;
         let description = self.change_dropping(&RowChange::put(&setting), &seen)?;
+        self.forces_cells = false;
         self.change(&RowChange::put(&SettingChange::new(&change)))?;
         self.author = author;
         self.trim_log();

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use serde_json::Value;
 
-use super::cell::{Author, Cell, Override, PRESENCE, Register};
+use super::cell::{Author, Cell, Override, PRESENCE, Register, digest};
 use super::kind::{Fields, Merge, Schema};
 use super::merge::Registers;
 use super::slot::Decoded;
@@ -98,7 +98,7 @@ impl<'d> SlotEdit<'d> {
         self.replaced.extend(stored.iter().map(|cell| std::ptr::from_ref(*cell)));
         // Old forms stay, because they carry the identity of the row.
         let kept = stored.iter().filter(|cell| cell.is_old && !self.removes_old_forms);
-        let mut overrides: Vec<Override> = kept.map(|cell| (self.registers.digest(cell), 0)).collect();
+        let mut overrides: Vec<Override> = kept.map(|cell| (self.registers.digest(cell), [0; 8])).collect();
         let mut cell = Cell {
             register,
             value,
@@ -125,7 +125,7 @@ impl<'d> SlotEdit<'d> {
             [all.name, PRESENCE].map(|it| self.registers.stored(&Register::new(instance, it, None)));
         let overridden = values.iter().chain(presence).flat_map(|cell| cell.overrides.iter().copied());
         let replaced =
-            values.iter().filter(|cell| cell.value != new.value).map(|cell| (cell.digest(), self.author.at_ms));
+            values.iter().filter(|cell| cell.value != new.value).map(|cell| (cell.digest(), digest(&self.author)));
         let mut seen = HashSet::new();
         replaced.chain(overridden).filter(|entry| seen.insert(*entry)).collect()
     }

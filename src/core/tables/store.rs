@@ -9,7 +9,7 @@ use rpds::{RedBlackTreeMapSync as Map, RedBlackTreeSetSync as Set};
 use super::cell::{places, table_at};
 use super::kind::{Kind, Schema};
 use super::migration;
-use super::slot::{Context, Row, Slot, StoredRow, Trouble};
+use super::slot::{Context, Decoded, Row, Slot, StoredRow, Trouble};
 use crate::update::KeySealer;
 use crate::vocabulary::CredentialId;
 use crate::zone::{NameEntry, Rdata, RecordKey, Zone};
@@ -184,6 +184,17 @@ impl Tables {
     fn typed<'t, K: Kind>(&'t self, slot: &'t Slot) -> impl Iterator<Item = Row<'t, K>> {
         let applies = |row: &&StoredRow| row.credential.is_none_or(|id| !self.revoked.contains(&id));
         slot.rows.iter().filter(applies).filter_map(StoredRow::typed)
+    }
+
+    /// The elements of the lists of a row that several changes have removed concurrently, in JSON.
+    pub fn removed_twice<K: Kind>(&self, key: &str) -> BTreeSet<String> {
+        let id = RowId { table: K::TABLE, key: key.to_owned() };
+        let cells = Decoded::new(id.schema(), self.records(&id), self.context()).cells.into_iter();
+        let removed = cells
+            .filter(|(cell, _)| cell.value.is_none() && !cell.is_old)
+            .filter_map(|(cell, _)| cell.register.element);
+        let mut seen = BTreeSet::new();
+        removed.filter(|element| !seen.insert(element.clone())).collect()
     }
 
     /// The keys with a trouble.

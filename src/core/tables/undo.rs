@@ -123,7 +123,16 @@ fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<
     };
     let is_same =
         |one: &[Image], other: &[Image]| one.iter().map(|it| &it.fields).eq(other.iter().map(|it| &it.fields));
-    if before.len() > 1 || before.iter().any(|image| !image.overruled.is_empty()) {
+    // Another user has made the same change concurrently, and has not undone it.
+    let (own, others): (Vec<_>, Vec<_>) = present
+        .cells
+        .iter()
+        .filter(|(cell, _)| !cell.is_old)
+        .partition(|(_, record)| record.is_some_and(|it| sides[1].contains(&it)));
+    let own: BTreeSet<&Register> = own.into_iter().map(|(cell, _)| &cell.register).collect();
+    let is_shared =
+        !before.is_empty() && others.iter().any(|(cell, _)| own.contains(&cell.register) && cell.value.is_some());
+    if is_shared || before.len() > 1 || before.iter().any(|image| !image.overruled.is_empty()) {
         return Err(TableError::Ambiguous(id));
     }
     if is_same(&before, &after) || !is_same(&now, &before) && !is_same(&now, &after) {

@@ -42,6 +42,8 @@ pub(super) const TEMPLATES: &[Template] = &[
     irreversible("dnssec sign z{a}.test", "/zones/{origin}/sign"),
     irreversible("dnssec roll z{a}.test", "/zones/{origin}/roll"),
     irreversible("dnssec unsign z{a}.test --now --yes", "/zones/{origin}/unsign"),
+    // No command calls this route, so the model does, with the newest session of the user. A key rotation ends that.
+    reversible("session password u{a}", "/session/password"),
     irreversible("keys rotate", "/keys/rotate"),
     reversible("settings add dns.rrl.exempt 10.{a}.1{b}.0/24", "/settings"),
     reversible("settings remove dns.rrl.exempt 10.{a}.0.0/24", ""),
@@ -56,8 +58,6 @@ pub(super) const TEMPLATES: &[Template] = &[
     reversible("token remove t{a}", "/tokens/remove"),
     reversible("person add u{a}", "/people"),
     reversible("person password u{a}", "/people/change"),
-    // No command calls this route, so the model does, with the newest session of the user.
-    reversible("session password u{a}", "/session/password"),
     reversible("person rights u{a} read", ""),
     reversible("person remove u{a}", "/people/remove"),
     reversible("block b{a}.example", "/zones/{origin}/block"),

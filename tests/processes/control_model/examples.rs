@@ -4,7 +4,7 @@ use hickory_server::proto::rr::RecordType;
 
 use crate::support::client::lookup;
 use crate::support::cluster::Cluster;
-use crate::support::harness::{Node, ORIGIN, said, until};
+use crate::support::harness::{Node, ORIGIN, free_address, said, until};
 
 /// Runs commands on each of two nodes while the other one is stopped, and waits until they agree again.
 fn partition(cluster: &mut Cluster, sides: [&[&str]; 2]) {
@@ -44,7 +44,8 @@ fn edits_that_are_concurrent_with_the_deletion_of_a_zone_apply_when_it_is_restor
 
 #[test]
 fn lists_merge_by_element_and_conflicts_are_listed_until_they_are_resolved() {
-    let mut cluster = Cluster::start(2);
+    let http = [free_address(), free_address()];
+    let mut cluster = Cluster::start_each(2, |index| vec!["--http".to_owned(), http[index % 2].to_string()]);
     let networks = Vec::from_iter((0..3000).map(|number| format!("10.{}.{}.0/24", number / 256, number % 256)));
     run(&cluster.nodes[0], &format!("settings set dns.allow-transfer {} --yes", networks.join(" ")));
     let first = ["settings remove dns.allow-transfer 10.0.7.0/24 --yes", "settings set dns.rrl.slip 3", "tsig add k"];
@@ -64,6 +65,13 @@ fn lists_merge_by_element_and_conflicts_are_listed_until_they_are_resolved() {
         );
         assert!(said(&node.ctl(&["status"])).contains("conflict for 1 of the keys"));
     }
+    let anonymous =
+        ureq::get(format!("http://{}/v1/conflicts", http[0])).call().expect("a response").body_mut().read_to_string();
+    let anonymous = anonymous.expect("text");
+    assert!(
+        anonymous.contains("dns.rrl.slip") && !anonymous.contains("set 3") && !anonymous.contains("\"k.\""),
+        "{anonymous}"
+    );
     run(&cluster.nodes[0], "tsig remove k");
     let undone = run(&cluster.nodes[0], "settings undo dns.rrl.slip");
     assert!(undone.contains("dns.rrl.slip = 3"), "the other side's value stays: {undone}");

@@ -105,15 +105,6 @@ let change = ClusterSetting { before: Some(default), value: Some(list(&added)), 
 (self.change.before.is_none() && self.change.value.is_some()).then(|| SettingChange::whole(change))
 }
 
-/// The present value without the effect of the change, whatever has happened since.
-    pub fn reverted_in(&self, present: Option<&String>) -> Option<String> {
-        let reverted = self.as_difference().zip(elements(present.map(String::as_str)));
-        match reverted.map(|(difference, now)| difference.reverted(&now)) {
-            Some(reverted) if !reverted.is_empty() => Some(list(&reverted)),
-            _ => self.change.before.clone(),
-        }
-    }
-
     fn reverted(&self, after: &[String]) -> Vec<String> {
         let touched: HashSet<&String> = self.added.iter().chain(&self.removed).map(|(_, element)| element).collect();
         let (mut kept, mut before) = (after.iter().filter(|element| !touched.contains(element)).cloned(), Vec::new());

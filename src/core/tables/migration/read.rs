@@ -9,7 +9,7 @@ use crate::tables::cell::{Author, Cell, PRESENCE, Register, digest};
 use crate::tables::kind::{Fields, Merge, to_fields};
 use crate::tables::order::GAP;
 use crate::tables::slot::Context;
-use crate::tables::{Kind, Schema, Setting, SettingChange};
+use crate::tables::{Key, Kind, Schema, Setting, SettingChange};
 use crate::update::KeySealer;
 use crate::vocabulary::ClusterSetting;
 use crate::zone::RecordKey;
@@ -44,10 +44,17 @@ pub(in crate::tables) fn cells(schema: &Schema, records: &[&RecordKey], context:
         let of_change = |change| row_cells(schema, "", &to_fields(&SettingChange::whole(change)), &Author::default());
         return changes().flat_map(of_change).collect();
     }
+    let mut latest_ms = 0;
     let of_record = |record: &&RecordKey| {
         let text = plain(record, context.sealer)?;
         let (_, instance, fields) = (Form::of(schema.table)?.read)(&text)?;
-        let (cells, old_record) = (row_cells(schema, &instance, &fields, &author_of(record, context)), digest(&text));
+        let mut author = author_of(record, context);
+        // Of keys with the same name, old nodes use the last one in the order of the records.
+        if schema.is::<Key>() && records.len() > 1 {
+            latest_ms = author.at_ms.max(latest_ms + 1);
+            author.at_ms = latest_ms;
+        }
+        let (cells, old_record) = (row_cells(schema, &instance, &fields, &author), digest(&text));
         Some(cells.into_iter().map(move |cell| Cell { old_record, ..cell }))
     };
     records.iter().filter_map(of_record).flatten().collect()

@@ -93,6 +93,28 @@ fn an_old_node_that_joins_after_the_switch_gets_everything_with_its_authors() {
 }
 
 #[test]
+fn a_removal_in_cells_survives_the_next_change_in_the_old_form() {
+    let [mut one, _] = upgraded(&[]);
+    let mut other = one.fork("ns3");
+    other.set(LIST, networks([1, 3]));
+    one.edit(TableDraft::switch_back).expect("an edit");
+    one.merge(&other);
+    one.set(LIST, networks([1, 3, 4]));
+    assert_eq!(one.value(LIST), networks([1, 3, 4]));
+}
+
+#[test]
+fn of_old_keys_with_one_name_the_last_stored_one_applies() {
+    for secret in 2..8 {
+        let (mut one, mut other) = (Replica::old(), Replica::old().fork("ns2"));
+        one.change(&RowChange::put(&key("k.", 1)));
+        other.change(&RowChange::put(&key("k.", secret)));
+        one.merge(&other);
+        assert_eq!(one.tables.get::<Key>("k.").map(|key| key.to_string()), texts::<Key>(&one).pop());
+    }
+}
+
+#[test]
 fn changes_are_undone_across_both_forms() {
     let [mut node, _] = upgraded(&[RowChange::put(&user("eve", "admin", "h0"))]);
     node.change(&RowChange::put(&user("eve", "edit", "h0")));
@@ -120,7 +142,8 @@ fn the_old_limits_hold_until_the_switch() {
     new.edit(TableDraft::switch_back).expect("the rest stays in cells");
     assert_eq!((texts::<Rule>(&new).len(), texts::<User>(&new)), (1000, vec!["eve read h1".to_owned()]));
     assert_eq!(Vec::from_iter(new.tables.hidden_from_old_nodes().map(|id| id.table)), ["rule", "setting"]);
-    assert_eq!((new.tables.all::<Rule>().count(), new.value(LIST)), (1001, networks(0..2000)));
+    new.set(LIST, networks(1..2000));
+    assert_eq!((new.tables.all::<Rule>().count(), new.value(LIST)), (1001, networks(1..2000)));
 }
 
 #[test]

@@ -28,6 +28,14 @@ impl Tables {
         Form::of(schema.table).is_some() && !self.is_switched()
     }
 
+    /// Whether a setting is too long for the old form before and after a change. It then stays in cells, so that elements can
+    /// still be removed.
+    pub(in crate::tables) fn exceeds_old_form(&self, change: &ClusterSetting) -> bool {
+        let has_cells = self.records(&RowId { table: Setting::TABLE, key: change.key.clone() }).any(is_cell);
+        has_cells
+            && [&change.before, &change.value].iter().all(|value| value.as_ref().is_some_and(|it| it.len() > MAX_VALUE))
+    }
+
     /// The keys with cells that old nodes lack, although they know the kind.
     pub fn hidden_from_old_nodes(&self) -> impl Iterator<Item = RowId> {
         self.ids().filter(|id| Form::of(id.table).is_some() && self.records(id).any(is_cell))
@@ -116,13 +124,12 @@ impl TableDraft {
     pub(in crate::tables) fn append_old_setting(&mut self, change: &ClusterSetting) -> Result<(), TableError> {
         check_length(change)?;
         let (tables, form) = (self.tables.clone(), Form::of(Setting::TABLE).expect("settings have an old form"));
-        // A value that was too long for the old forms is replaced as a whole.
+        let own = RowId { table: Setting::TABLE, key: change.key.clone() };
+        let mut removed: Vec<RecordKey> = tables.records(&own).filter(|record| is_cell(record)).cloned().collect();
+        // The log lacks the changes that the cells stand for, so the entry replaces the whole value.
         let is_long = change.before.as_ref().is_some_and(|before| before.len() > MAX_VALUE);
-        let change = &if is_long {
-            ClusterSetting { before: change.value.clone(), unites: false, ..change.clone() }
-        } else {
-            change.clone()
-        };
+        let before = if is_long { &change.value } else { &change.before }.clone();
+        let change = &ClusterSetting { before, unites: change.unites && removed.is_empty(), ..change.clone() };
         let text = serde_json::to_string(change).expect("strings and numbers are valid JSON");
         let ids: Vec<RowId> = tables.ids().filter(|id| id.table == Setting::TABLE).collect();
         let read =
@@ -132,8 +139,6 @@ impl TableDraft {
         let mut bytes = text.len() + log.iter().map(|(_, length, _)| length).sum::<usize>();
         let mut seen = BTreeSet::from([&change.key]);
         let removable: Vec<_> = log.iter().filter(|(entry, ..)| !seen.insert(&entry.key)).collect();
-        let own = RowId { table: Setting::TABLE, key: change.key.clone() };
-        let mut removed: Vec<RecordKey> = tables.records(&own).filter(|record| is_cell(record)).cloned().collect();
         for (_, length, record) in removable.into_iter().rev() {
             if bytes > LOG_BYTES {
                 bytes -= length;

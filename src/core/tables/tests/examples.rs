@@ -161,6 +161,19 @@ fn the_undo_of_a_removal_never_reverts_another_change_of_the_user() {
 }
 
 #[test]
+fn an_undo_does_not_revert_the_same_change_by_another_user() {
+    let [mut one, _] = partition(&[RowChange::insert(&user("eve", "admin", "h0"))]);
+    one.set(LIST, networks([1, 2, 3]));
+    let mut other = one.fork("ns2");
+    let [demotion, _] = [&mut one, &mut other].map(|side| side.change(&RowChange::put(&user("eve", "read", "h0"))));
+    one.set(LIST, networks([3]));
+    other.set(LIST, networks([2, 3]));
+    one.merge(&other);
+    assert!(matches!(one.undo(&demotion), Err(TableError::Ambiguous(_))));
+    assert_eq!(one.tables.removed_twice::<Setting>(LIST).len(), 1);
+}
+
+#[test]
 fn the_same_undo_on_both_sides_of_a_partition_restores_one_row() {
     let [mut one, _] = partition(&[RowChange::insert(&token("ci", "x"))]);
     let removal = one.change(&RowChange::remove::<Token>("ci"));

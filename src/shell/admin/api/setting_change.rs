@@ -17,7 +17,7 @@ use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, HandlerState};
 use crate::cluster_state::{EntryChange, RivalSettings};
-use crate::tables::{SettingChange, elements, list};
+use crate::tables::{Setting, SettingChange, elements, list};
 use crate::vocabulary::{ClusterSetting, HIDDEN, ValueSource};
 
 /// The status of a refusal to make a change that takes something from clients, until the person has confirmed it.
@@ -150,8 +150,11 @@ pub(in crate::admin) async fn undo(
     })?;
     let wanted = || {
         let (key, present) = (&last.change.key, shared.value_of_cluster(&last.change.key));
-        // It is the last change, so only a concurrent one can stand in the way.
-        let before = shared.undone(last, present.as_ref()).unwrap_or_else(|| last.reverted_in(present.as_ref()));
+        let before = shared.undone(last, present.as_ref()).ok_or_else(|| {
+            let message =
+                format!("nothing was undone: {key} was also changed concurrently; use `grapevine settings set {key}`");
+            ApiError::new(StatusCode::CONFLICT, message)
+        })?;
         Ok(shared.setting_with(key, before.map(|value| vec![value])))
     };
     let mut changed = shared.change_setting(wanted, accept_loss, &caller).await?;
@@ -211,7 +214,7 @@ impl HandlerState {
         self.admin.settings.check(key, None, None).ok().map(|checked| checked.value).filter(|value| !value.is_empty())
     }
 
-    /// The value that undoes a change, given the present one. `None` if a later change stands in the way.
+    /// The value that undoes a change, given the present one. `None` if another change stands in the way.
     pub(super) fn undone(&self, entry: &SettingChange, present: Option<&String>) -> Option<Option<String>> {
         let ClusterSetting { key, changed_ms, node, .. } = &entry.change;
         // The value that this change has overtaken was not undone.
@@ -222,7 +225,11 @@ impl HandlerState {
             return Some(overtaken.value);
         }
         let from_default = || entry.starting_from(self.default_of(key).unwrap_or_else(|| list(&[])));
-        entry.undone(present).or_else(|| from_default()?.undone(present))
+        let value = entry.undone(present).or_else(|| from_default()?.undone(present))?;
+        // Another user has removed these too, and has not undone that.
+        let removed = self.admin.decisions().tables().removed_twice::<Setting>(key);
+        let mut restored = elements(value.as_deref()).into_iter().flatten();
+        (!restored.any(|element| removed.contains(&serde_json::Value::String(element).to_string()))).then_some(value)
     }
 
     /// The warning for an undo that permits networks again.

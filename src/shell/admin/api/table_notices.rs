@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::admin::caller::Caller;
 use crate::admin::history_report::ConfigurationConflict;
+use crate::admin::needs::Needs;
 use crate::admin::state::HandlerState;
 use crate::cluster_state::{RivalSettings, SettingLog};
 use crate::node::{MemberView, PROTOCOL, View};
@@ -21,7 +22,11 @@ impl HandlerState {
             name: (id.schema().role != Role::Credential || caller.sees_secrets()).then(|| id.key.clone()),
             why: conflict_of(trouble, id).to_owned(),
         };
-        let of_setting = |(key, why)| ConfigurationConflict { kind: "setting".to_owned(), name: Some(key), why };
+        let of_setting = |(key, why)| {
+            let hidden = || "changed concurrently; a token with the scope `read` shows the values".to_owned();
+            let why = if caller.may(Needs::PolicyReader, None) { why } else { hidden() };
+            ConfigurationConflict { kind: "setting".to_owned(), name: Some(key), why }
+        };
         let rows = [Trouble::Conflict, Trouble::Invalid]
             .into_iter()
             .flat_map(|trouble| decisions.tables().with_trouble(trouble).map(move |id| (trouble, id)));
@@ -80,7 +85,7 @@ impl HandlerState {
         let conflict = |key: &str| {
             if let Some(RivalSettings { counts, overtaken }) = log.rival(key) {
                 return Some(format!(
-                    "two users changed {key} at the same time: {}, and {}, which applies because it came later; `grapevine \
+                    "{key} was changed twice at the same time: {}, and {}, which applies because it came later; `grapevine \
                      settings set {key} VALUE` resolves it",
                     shown(&overtaken),
                     shown(&counts)

@@ -242,8 +242,8 @@ impl HandlerState {
         let is_later = |other: &ChangeOutline| other.id != change.id && other.made_ms > change.made.hlc.wall_ms();
         match self.outlines(None).await.into_iter().find(|(_, other)| is_later(other)) {
             None => Ok(()),
-            Some((node, _)) => Err(refused(format_args!(
-                "the newest change on {node} is not the newest one here; run the command there, or give it a number from \
+            Some((node, ChangeOutline { id, .. })) => Err(refused(format_args!(
+                "the newest change on {node} is not the newest one here; give the command `--id {id}` for that one, or a number from \
                  `grapevine changes`"
             ))),
         }

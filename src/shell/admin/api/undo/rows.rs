@@ -76,7 +76,7 @@ impl Planner<'_> {
             let value = values.entry(key).or_insert_with(|| self.shared.value_of_cluster(key));
             *value = self.shared.undone(entry, value.as_ref()).ok_or_else(|| {
                 refused(format_args!(
-                    "{key} was changed again since; `grapevine settings undo {key}` reverts the last change of it"
+                    "{key} was changed again since, or concurrently; `grapevine settings log` lists the changes"
                 ))
             })?;
         }
