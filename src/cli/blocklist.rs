@@ -11,7 +11,8 @@ use super::policy_zone::{change, read, told};
 use super::table::{Alignment, TextTable};
 use crate::admin::{BlockingReport, ControlClient, ListReport, ListRequest, requests};
 use crate::blocklists::{ListTrial, try_list};
-use crate::cluster_state::{IgnoredRecord, checked_source};
+use crate::cluster_state::checked_source;
+use crate::tables::IgnoredRecord;
 use crate::vocabulary::without_secrets;
 
 /// Subscribes to public blocklists; one node refreshes each list every day for all
@@ -176,7 +177,7 @@ fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
     }
     let told = |record: &IgnoredRecord| format!("{}: {}\n", record.record, record.why);
     if !ignored.is_empty() {
-        print("\nThese records of the policy zones have no effect:\n")?;
+        print("\nThese parts of the blocking configuration have no effect:\n")?;
         print(&ignored.iter().map(told).collect::<String>())?;
     }
     Ok(Exit::Ok)

@@ -7,8 +7,8 @@ use super::control::{JsonArgs, ask};
 use super::exit::{CommandFailure, Exit};
 use super::output::{print, print_json};
 use crate::admin::{ApiCall, BlockingReport, ClientError, ControlClient, Edited, requests};
-use crate::cluster_state::PolicyRecord;
-use crate::vocabulary::{POLICY_ZONE, group_origin};
+
+use crate::vocabulary::{check_short_name, group_origin};
 use crate::zone::Name;
 
 /// How long to wait for the other nodes.
@@ -27,15 +27,8 @@ pub(super) struct GroupArg {
 
 /// The policy zone with the names of a group.
 pub(super) fn zone_of_group(group: &str) -> Result<Name, CommandFailure> {
-    let policy_zone = POLICY_ZONE.parse().expect("a name");
-    let is_name = PolicyRecord::Group(group).owner(&policy_zone).is_some();
-    let problem = || {
-        CommandFailure::say(
-            Exit::Usage,
-            "use up to 63 letters, digits and hyphens for the names of groups, lists and devices",
-        )
-    };
-    group_origin(&group.to_ascii_lowercase()).filter(|_| is_name).ok_or_else(problem)
+    check_short_name(group).map_err(|problem| CommandFailure::say(Exit::Usage, problem))?;
+    Ok(group_origin(&group.to_ascii_lowercase()).expect("a short name is a label"))
 }
 
 /// A client of a group, which must exist.

@@ -55,7 +55,7 @@ fn render(deleted: &Deleted) -> String {
         text.push_str(&wrap(&format!("warning: {warning}"), ""));
     }
     if let Some(restore) = restore {
-        text.push_str(&wrap(&format!("to bring it back: `grapevine undo`, or as a new zone `{restore}`"), ""));
+        text.push_str(&wrap(&format!("to bring it back: `{restore}`"), ""));
     }
     text
 }

@@ -48,6 +48,7 @@ pub(super) fn run(args: &ZoneRollbackArgs) -> Result<Exit, CommandFailure> {
         print_json(&done)?;
         return Ok(Exit::Ok);
     }
+    done.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
     let outcome = match done.serial {
         Some(serial) => format!("{} is as it was at serial {}; its serial is now {serial}", done.origin, done.to),
         None if done.changes.is_empty() => {

@@ -355,7 +355,6 @@ pub(crate) fn node_view(zones: Vec<ZoneView>) -> Arc<View> {
     let member = |index: u16| MemberView {
         this_node: index == 1,
         in_sync: true,
-        protocol: 6,
         ..MemberView::new(format!("n{index}"), ([127, 0, 0, 1], 7300 + index).into(), MemberState::Alive, 1_000)
     };
     Arc::new(View {

@@ -1,16 +1,20 @@
 //! A series of blocking changes, each checked against the result of those before it.
 //!
-//! The time is linear in the size of the changes: they work on indexes, and the records of a group are written once at the
-//! end. After a refusal the draft must be dropped.
+//! The time is linear in the size of the changes: they work on indexes, and each row is written once at the end.
+//! After a refusal the draft must be dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::blocking::{Blocking, Blocklist};
+use super::blocking::{Blocking, BlockingReader};
 use super::change::{BlockingChange, ChangeRefused, CheckedChange};
 use super::client_index::ClientIndex;
 use super::record_draft::RecordDraft;
-use super::records::policy_zone;
+use crate::tables::{
+    Device, Group, ListRefresh, Pause, PolicyKind, PolicyRecords, PolicyWriter, RowId, Subscription, TableDraft,
+    TableError, Tables,
+};
+use crate::vocabulary::policy_zone;
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// The blocking configuration after some changes.
@@ -18,11 +22,17 @@ use crate::zone::{Name, Zone, ZoneSet};
 pub struct BlockingDraft {
     /// The configuration before the first change.
     pub(super) before: Arc<Blocking>,
+    records: PolicyRecords,
+    pub(super) tables: Tables,
     /// All zones of the cluster.
     pub(super) zones: Arc<ZoneSet>,
     /// The time in milliseconds since 1970.
     pub(super) now_ms: u64,
-    pub(super) lists: BTreeMap<String, Blocklist>,
+    pub(super) lists: Changed<Subscription>,
+    pub(super) refreshes: Changed<ListRefresh>,
+    pub(super) pauses: Changed<Pause>,
+    groups: Changed<Group>,
+    devices: Changed<Device>,
     /// The zones of the lists and groups that the changes have set.
     pub(super) new_zones: BTreeSet<Name>,
     /// Built for the first change of a group or a device.
@@ -30,6 +40,9 @@ pub struct BlockingDraft {
     edits: BTreeMap<Name, ZoneEdit>,
     policy_zone: Name,
 }
+
+/// The new values of rows, by key. `None` removes one.
+pub(super) type Changed<K> = BTreeMap<String, Option<K>>;
 
 #[derive(Debug, Default)]
 struct ZoneEdit {
@@ -50,11 +63,18 @@ pub(super) struct ChangeTexts {
 pub(super) type DraftResult = Result<ChangeTexts, ChangeRefused>;
 
 impl BlockingDraft {
-    /// Begins with the present configuration.
-    pub fn new(blocking: Arc<Blocking>, zones: Arc<ZoneSet>, now_ms: u64) -> BlockingDraft {
+    /// Begins with the configuration that `reader` has read from these tables.
+    pub fn new(reader: &BlockingReader, tables: Tables, zones: Arc<ZoneSet>, now_ms: u64) -> BlockingDraft {
+        let (lists, refreshes, pauses, groups, devices) = Default::default();
         BlockingDraft {
-            lists: blocking.lists.iter().map(|list| (list.name.clone(), list.clone())).collect(),
-            before: blocking,
+            before: Arc::clone(&reader.blocking),
+            records: reader.records.clone(),
+            tables,
+            lists,
+            refreshes,
+            pauses,
+            groups,
+            devices,
             zones,
             now_ms,
             new_zones: BTreeSet::new(),
@@ -74,6 +94,7 @@ impl BlockingDraft {
             BlockingChange::SetList { name, source, purpose, groups, hours } => {
                 self.set_list(name, source, *purpose, groups, *hours)
             }
+            BlockingChange::SetListGroups { name, groups } => self.set_list_groups(name, groups),
             BlockingChange::RefreshLists(names) => self.refresh_lists(names),
             BlockingChange::RemoveList(name) => self.remove_list(name),
             BlockingChange::SetGroup { name, clients, exempt } => self.set_group(name, clients, *exempt),
@@ -82,7 +103,7 @@ impl BlockingDraft {
             BlockingChange::ForgetDevice(name) => self.forget_device(name),
             BlockingChange::Pause { group, seconds } => self.pause(group.as_deref(), *seconds),
             BlockingChange::Resume(group) => self.resume(group.as_deref()),
-            BlockingChange::SeparateWords => self.separate_words(),
+            BlockingChange::Rewrite => Ok(self.rewrite()),
         }?;
         let edit = self.edits.entry(origin).or_default();
         edit.notes.extend(Some(note).filter(|note| !note.is_empty()));
@@ -95,23 +116,45 @@ impl BlockingDraft {
         self.edits.contains_key(zone)
     }
 
-    /// The edit of each zone that a change was about.
-    pub fn finish(mut self) -> BTreeMap<Name, CheckedChange> {
-        self.write_groups();
+    /// Writes the changed rows, and returns the edit of each zone that a change was about.
+    pub(super) fn finish(mut self, rows: &mut TableDraft) -> Result<BTreeMap<Name, CheckedChange>, TableError> {
+        if let Some(index) = &self.clients {
+            self.groups.extend(index.changed_groups());
+            self.devices.extend(index.changed_devices());
+        }
+        let (mut writer, before) = (PolicyWriter::new(rows, &self.records), &self.before.rows);
+        write(&mut writer, &before.lists, &self.lists)?;
+        write(&mut writer, &before.refreshes, &self.refreshes)?;
+        write(&mut writer, &before.groups, &self.groups)?;
+        write(&mut writer, &before.devices, &self.devices)?;
+        write(&mut writer, &before.pauses, &self.pauses)?;
         let finish = |(zone, ZoneEdit { records, notes, said })| {
             (zone, CheckedChange { records: records.finish(), note: notes.join(", "), said })
         };
-        self.edits.into_iter().map(finish).collect()
+        let mut edits: BTreeMap<Name, CheckedChange> = self.edits.into_iter().map(finish).collect();
+        if let Some(edit) = edits.get_mut(&self.policy_zone) {
+            edit.records.extend(writer.finish());
+        }
+        Ok(edits)
+    }
+
+    /// Marks all rows of the tables as changed.
+    fn rewrite(&mut self) -> ChangeTexts {
+        fn stored<K: PolicyKind>(rows: &BTreeMap<String, K>, tables: &Tables) -> Changed<K> {
+            let stored = rows.iter().filter(|(key, _)| tables.has_key(&RowId::of::<K>(key)));
+            stored.map(|(key, row)| (key.clone(), Some(row.clone()))).collect()
+        }
+        let (rows, tables) = (&self.before.rows, &self.tables);
+        (self.lists, self.refreshes) = (stored(&rows.lists, tables), stored(&rows.refreshes, tables));
+        (self.groups, self.devices) = (stored(&rows.groups, tables), stored(&rows.devices, tables));
+        self.pauses = stored(&rows.pauses, tables);
+        self.lists.retain(|_, list| list.as_ref().is_some_and(|list| list.source != Subscription::LOCKED_SOURCE));
+        ChangeTexts::default()
     }
 
     /// The records of the zone that the present change edits.
     pub(super) fn records_of(&mut self, origin: &Name) -> &mut RecordDraft {
         &mut self.edits.get_mut(origin).expect("`apply` has added the zone of the change").records
-    }
-
-    /// The same for the cluster's policy zone.
-    pub(super) fn records(&mut self) -> &mut RecordDraft {
-        self.records_of(&self.policy_zone.clone())
     }
 
     pub(super) fn clients(&mut self) -> &mut ClientIndex {
@@ -126,4 +169,12 @@ impl BlockingDraft {
     pub(super) fn is_managed(&self, origin: &Name) -> bool {
         *origin == self.policy_zone || self.before.has_zone(origin) || self.new_zones.contains(origin)
     }
+}
+
+fn write<K: PolicyKind>(
+    writer: &mut PolicyWriter<'_>,
+    before: &BTreeMap<String, K>,
+    changed: &Changed<K>,
+) -> Result<(), TableError> {
+    changed.iter().try_for_each(|(key, after)| writer.write(key, before.get(key), after.as_ref()))
 }

@@ -1,16 +1,16 @@
 //! Changes of what people decide, and how those of blocking are carried out.
 //!
-//! A change is checked when its edit is made, against everything that was decided before. The result is a
-//! list of changes of single records, so that what people add and remove on separated nodes is united.
+//! A change is checked when its edit is made, against everything that was decided before. The result
+//! changes single records and cells, so that concurrent changes merge.
 
 use std::net::IpAddr;
 
 use super::blocking::ListPurpose;
 use super::entry_change::EntryChange;
-use super::records::policy_zone;
+
 use super::subject::Subject;
 use crate::replica::catalog_name;
-use crate::vocabulary::{GroupMember, Hours, group_origin};
+use crate::vocabulary::{GroupMember, Hours, check_short_name, group_origin, policy_zone};
 use crate::zone::{Change, Name};
 
 /// A change of anything that people decide for all nodes.
@@ -71,6 +71,13 @@ pub enum BlockingChange {
         /// When it counts, if not always.
         hours: Option<Hours>,
     },
+    /// Sets the groups of a list, and keeps its other fields.
+    SetListGroups {
+        /// Its short name.
+        name: String,
+        /// The groups. Without any, it is for all clients.
+        groups: Vec<String>,
+    },
     /// Reads lists again now. Without names, that is all of them.
     RefreshLists(Vec<String>),
     /// Removes a list.
@@ -106,8 +113,8 @@ pub enum BlockingChange {
     },
     /// Ends a pause now.
     Resume(Option<String>),
-    /// Gives each word about a group or a list a record of its own. Earlier releases read only one of them.
-    SeparateWords,
+    /// Stores all rows again. After [`EntryChange::SwitchBack`], that turns them into records, which old nodes read.
+    Rewrite,
 }
 
 /// Whom the names are blocked for.
@@ -161,6 +168,11 @@ pub enum ChangeRefused {
 }
 
 impl BlockingChange {
+    /// Whether it can change the tables too.
+    pub fn has_rows(&self) -> bool {
+        !matches!(self, BlockingChange::Names { .. })
+    }
+
     /// The zone that the change edits.
     pub fn zone(&self) -> Name {
         match self {
@@ -172,6 +184,11 @@ impl BlockingChange {
             _ => policy_zone(),
         }
     }
+}
+
+/// The name of a group or a device in lower case.
+pub(super) fn short_name(name: &str) -> Result<String, ChangeRefused> {
+    check_short_name(name).map(|()| name.to_ascii_lowercase()).or_else(wrong)
 }
 
 /// A refusal of something that can never be.

@@ -4,19 +4,16 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use super::blocking_draft::{BlockingDraft, ChangeTexts, DraftResult};
-use super::change::{unfitting, wrong};
-use super::change_groups::owner;
+use super::change::{short_name, unfitting, wrong};
 use super::client_index::ClientIndex;
-use super::records::{EXEMPT, PolicyRecord, txt};
-use crate::vocabulary::GroupMember;
+use crate::vocabulary::{EXEMPT, GroupMember};
 
 /// The most MAC addresses of a device. Some phones generate a new one each day.
 const MAX_MARKS: usize = 64;
 
 impl BlockingDraft {
     pub(super) fn name_device(&mut self, mark: &GroupMember, addresses: &[IpAddr], name: &str) -> DraftResult {
-        let name = &name.to_ascii_lowercase()[..];
-        let record = owner(PolicyRecord::Device(name))?;
+        let name = &short_name(name)?[..];
         if !mark.is_single() {
             return wrong(format!("{mark} is no single device"));
         }
@@ -44,7 +41,7 @@ impl BlockingDraft {
         };
         // The first ones are the oldest.
         marks.drain(..marks.len().saturating_sub(MAX_MARKS));
-        let texts = marks.iter().map(|mark| txt(&[mark.short_text()])).collect();
+
         // A group that lists the device by an address or by its former name lists it by its new name.
         let addresses = addresses.iter().map(|address| GroupMember::Network((*address).into()));
         let old: Vec<GroupMember> =
@@ -52,10 +49,7 @@ impl BlockingDraft {
         let groups = index.replace_members(&old, &[GroupMember::Device(name.to_owned())]);
         before.iter().for_each(|before| index.remove_device(before));
         index.set_device(name, marks);
-        *self.records().texts(&record) = texts;
-        if let Some(before) = before {
-            self.records().clear_texts(&owner(PolicyRecord::Device(&before))?);
-        }
+
         if !groups.is_empty() {
             said.push_str(&format!("it stays in the group {}, whatever address it gets\n", groups.join(", ")));
         }
@@ -63,15 +57,14 @@ impl BlockingDraft {
     }
 
     pub(super) fn forget_device(&mut self, name: &str) -> DraftResult {
-        let name = &name.to_ascii_lowercase()[..];
-        let record = owner(PolicyRecord::Device(name))?;
+        let name = &short_name(name)?[..];
         let index = self.clients();
         let Some(marks) = index.device(name).map(<[GroupMember]>::to_vec) else {
             return unfitting(format!("no device has the name {name}; `grapevine device` lists all"));
         };
         let groups = index.replace_members(&[GroupMember::Device(name.to_owned())], &marks);
         index.remove_device(name);
-        self.records().clear_texts(&record);
+
         let mut said = format!("{name} has no name any more\n");
         if !groups.is_empty() {
             let marks: Vec<String> = marks.iter().map(GroupMember::short_text).collect();

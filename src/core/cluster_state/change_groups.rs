@@ -1,28 +1,27 @@
 //! Creates, changes and removes client groups, and pauses.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use super::ChangeRefused;
 use super::blocking::time_text;
 use super::blocking_draft::{BlockingDraft, ChangeTexts, DraftResult};
-use super::change::{GroupClients, unfitting, wrong};
+use super::change::{GroupClients, short_name, unfitting, wrong};
 use super::client_index::ClientIndex;
-use super::records::{EXEMPT, PolicyRecord, policy_zone, txt};
+use crate::tables::Pause;
 use crate::vocabulary::{GroupMember, group_origin, plural};
-use crate::zone::{Name, Rdata, RecordType, rdata};
 
 /// The longest pause, in seconds.
 const MAX_PAUSE_S: u64 = 366 * 24 * 3600;
-/// The most bytes of words in one record. Further ones have a record each.
-const MAX_WORDS: usize = 60_000;
 
 impl BlockingDraft {
     pub(super) fn set_group(&mut self, name: &str, clients: &GroupClients, exempt: Option<bool>) -> DraftResult {
-        let name = &name.to_ascii_lowercase()[..];
-        owner(PolicyRecord::Group(name))?;
+        let name = &short_name(name)?[..];
         if matches!(clients, GroupClients::But { add, .. } if add.is_empty()) {
             self.known_group(name)?;
+        }
+        if !self.has_group(name) {
+            // An earlier group with this name can have left a pause.
+            self.pauses.insert(name.to_owned(), None);
         }
         self.new_zones.extend(group_origin(name));
         let index = self.clients();
@@ -59,36 +58,24 @@ impl BlockingDraft {
         Ok(ChangeTexts { note: format!("group {name}"), said })
     }
 
-    /// Writes the records of the groups that have changed.
-    pub(super) fn write_groups(&mut self) {
-        let Some(index) = self.clients.take() else { return };
-        for name in index.changed() {
-            let Ok(owner) = owner(PolicyRecord::Group(name)) else { continue };
-            let exempt = index.is_exempt(name).then(|| EXEMPT.to_owned());
-            let words: Vec<String> = index.clients(name).map(GroupMember::to_string).chain(exempt).collect();
-            self.set_words(&owner, &words);
-        }
-    }
-
     pub(super) fn remove_group(&mut self, name: &str) -> DraftResult {
-        let name = &name.to_ascii_lowercase()[..];
-        let pause = owner(PolicyRecord::Pause(Some(name)))?;
+        let name = &short_name(name)?[..];
         if !self.has_group(name) {
             return unfitting(format!("there is no group {name}; `grapevine group list` shows all"));
         }
-        let mut scopes = Vec::new();
-        for list in self.lists.values_mut().filter(|list| list.groups.iter().any(|group| group == name)) {
+        let lists: Vec<_> =
+            self.all_lists().filter(|list| list.groups.iter().any(|group| group == name)).cloned().collect();
+        for mut list in lists {
             if let ([_], list) = (&list.groups[..], &list.name) {
                 return unfitting(format!(
                     "the list {list} is only for the group {name}; first run `grapevine blocklist remove {list}`"
                 ));
             }
             list.groups.retain(|group| group != name);
-            scopes.push((owner(PolicyRecord::Scope(&list.name))?, list.groups.clone()));
+            self.update_list(list)?;
         }
         self.clients().remove_group(name);
-        self.records().clear_texts(&pause);
-        scopes.iter().for_each(|(owner, groups)| self.set_words(owner, groups));
+        self.pauses.insert(name.to_owned(), None);
         Ok(ChangeTexts { note: format!("group {name} removed"), said: format!("group {name} removed\n") })
     }
 
@@ -99,21 +86,21 @@ impl BlockingDraft {
             MAX_PAUSE_S.. => return wrong("a pause lasts a year at most"),
             _ => {}
         }
-        let end = time_text(self.now_ms / 1000 + seconds);
-        self.records().set(&owner(PolicyRecord::Pause(group.as_deref()))?, RecordType::TXT, txt(&[&end]));
-        let said = format!("nothing is blocked{} until {end}\n", whom(group.as_deref()));
+        let until_s = self.now_ms / 1000 + seconds;
+        self.set_pause(group.as_deref(), until_s);
+        let said = format!("nothing is blocked{} until {}\n", whom(group.as_deref()), time_text(until_s));
         Ok(ChangeTexts { note: "pause".to_owned(), said })
     }
 
     pub(super) fn resume(&mut self, group: Option<&str>) -> DraftResult {
         let group = group.map(|group| self.known_group(group)).transpose()?;
-        let end_s = match &group {
-            Some(group) => self.before.group(group).map_or(0, |group| group.paused_until_s),
-            None => self.before.paused_until_s,
-        };
-        self.records().clear_texts(&owner(PolicyRecord::Pause(group.as_deref()))?);
+        let end_s =
+            self.before.rows.pauses.get(group.as_deref().unwrap_or(Pause::ALL_CLIENTS)).map(|pause| pause.until_s);
+        if end_s.is_some() {
+            self.set_pause(group.as_deref(), 0);
+        }
         let now_s = self.now_ms / 1000;
-        let said = if end_s > now_s {
+        let said = if end_s > Some(now_s) {
             format!("names are blocked again{}\n", whom(group.as_deref()))
         } else {
             self.before.told_pauses(now_s)
@@ -121,39 +108,20 @@ impl BlockingDraft {
         Ok(ChangeTexts { note: "pause".to_owned(), said })
     }
 
-    pub(super) fn separate_words(&mut self) -> DraftResult {
-        let before = Arc::clone(&self.before);
-        let groups = before.groups.iter().map(|group| PolicyRecord::Group(&group.name));
-        for record in groups.chain(before.lists.iter().map(|list| PolicyRecord::Scope(&list.name))) {
-            let texts = self.records().texts(&owner(record)?);
-            let words = texts.iter().flat_map(|text| rdata::strings(text.as_wire())).filter(|word| !word.is_empty());
-            *texts = words.map(|word| Rdata::new([&[word.len() as u8], word].concat())).collect();
-        }
-        Ok(ChangeTexts { note: "a record for each client of a group".to_owned(), said: String::new() })
+    fn set_pause(&mut self, group: Option<&str>, until_s: u64) {
+        let group = group.unwrap_or(Pause::ALL_CLIENTS).to_owned();
+        self.pauses.insert(group.clone(), Some(Pause { group, until_s }));
     }
 
     /// The name of a group in lower case. The group must exist.
     pub(super) fn known_group(&self, name: &str) -> Result<String, ChangeRefused> {
-        let name = name.to_ascii_lowercase();
-        owner(PolicyRecord::Group(&name))?;
+        let name = short_name(name)?;
         if !self.has_group(&name) {
             return unfitting(format!(
                 "there is no group {name}; make it with `grapevine group set {name} ADDRESS...`"
             ));
         }
         Ok(name)
-    }
-
-    /// Gives a name these words, in any order. Nodes of earlier releases read one record, so it has all words. If there
-    /// are several records, each word has its own: then concurrent additions and removals merge word by word.
-    pub(super) fn set_words(&mut self, owner: &Name, words: &[String]) {
-        let texts = self.records().texts(owner);
-        let bytes: usize = words.iter().map(|word| word.len() + 1).sum();
-        *texts = match words {
-            [] => BTreeSet::new(),
-            _ if texts.len() > 1 || bytes > MAX_WORDS => words.iter().map(|word| txt(&[word])).collect(),
-            _ => BTreeSet::from([txt(words)]),
-        };
     }
 }
 
@@ -185,11 +153,6 @@ impl ClientIndex {
             None => format!("{client} is not in the group {group}"),
         })
     }
-}
-
-pub(super) fn owner(record: PolicyRecord<'_>) -> Result<Name, ChangeRefused> {
-    let problem = || wrong("use up to 63 letters, digits and hyphens for the names of groups, lists and devices");
-    record.owner(&policy_zone()).map_or_else(problem, Ok)
 }
 
 fn whom(group: Option<&str>) -> String {

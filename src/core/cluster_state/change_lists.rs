@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::blocking::{Blocklist, ListPurpose};
+use super::blocking::ListPurpose;
 use super::blocking_draft::{BlockingDraft, ChangeTexts, DraftResult};
-use super::change::{unfitting, wrong};
-use super::records::{PolicyRecord, policy_zone, txt};
-use crate::vocabulary::{HIDDEN, Hours, group_origin, list_origin, shown_url, without_secrets};
-use crate::zone::{Name, RecordType};
+use super::change::{ChangeRefused, unfitting, wrong};
+use crate::tables::{ListRefresh, RowId, Subscription};
+use crate::update::without_root;
+use crate::vocabulary::{HIDDEN, Hours, group_origin, is_short_name, list_origin, shown_url, without_secrets};
+use crate::zone::Name;
 
 /// What people read if there are no lists.
 const NO_LISTS: &str = "no lists; add one with `grapevine blocklist add NAME URL`\n";
@@ -22,49 +23,43 @@ impl BlockingDraft {
         groups: &[String],
         hours: Option<Hours>,
     ) -> DraftResult {
-        let name = &name.to_ascii_lowercase()[..];
-        let owners = ListOwners::of(name)?;
-        let source = checked_source(source).or_else(wrong)?;
-        let mut groups: Vec<String> = groups.iter().map(|group| self.known_group(group)).collect::<Result<_, _>>()?;
-        let mut seen = BTreeSet::new();
-        groups.retain(|group| seen.insert(group.clone()));
-        let known = self.lists.remove(name);
-        let records = self.records();
-        records.set(&owners.source, RecordType::TXT, txt(&[&source]));
-        match purpose {
-            // Any text counts.
-            ListPurpose::Allow if known.as_ref().is_some_and(|known| known.purpose == purpose) => {}
-            ListPurpose::Allow => records.set(&owners.allows, RecordType::TXT, txt(&["yes"])),
-            ListPurpose::Block => drop(records.clear_texts(&owners.allows)),
-        }
-        self.set_words(&owners.scope, &groups);
-        *self.records().texts(&owners.hours) = hours.iter().map(|hours| txt(&[hours.to_label()])).collect();
-        if known.as_ref().is_some_and(|known| (&known.source, known.purpose) != (&source, purpose)) {
+        let name = list_name(name)?;
+        let source = self.tables.open_url(&checked_source(source).or_else(wrong)?);
+        let groups = self.known_groups(groups)?;
+        let (is_allowlist, is_for_all) = (purpose == ListPurpose::Allow, groups.is_empty());
+        let list = Subscription { name: name.clone(), source, is_allowlist, is_for_all, groups, hours };
+        let known = self.list(&name).cloned();
+        if known.as_ref().is_some_and(|known| (&known.source, known.is_allowlist) != (&list.source, is_allowlist)) {
             // Most of the list can be replaced.
-            self.request_refresh(&owners);
+            self.request_refresh(&name);
         }
-        let said = told(name, known.as_ref(), &source, purpose, &groups, hours);
-        if let Some(zone) = list_origin(name) {
-            self.new_zones.insert(zone.clone());
-            let list = Blocklist { name: name.to_owned(), zone, source, wanted: String::new(), purpose, groups, hours };
-            self.lists.insert(name.to_owned(), list);
-        }
+        let said = told(known.as_ref(), &list);
+        self.new_zones.extend(list_origin(&name));
+        self.lists.insert(name.clone(), Some(list));
+        Ok(ChangeTexts { note: format!("blocklist {name}"), said })
+    }
+
+    pub(super) fn set_list_groups(&mut self, name: &str, groups: &[String]) -> DraftResult {
+        let (name, groups) = (list_name(name)?, self.known_groups(groups)?);
+        let Some(known) = self.list(&name) else { return unfitting(no_list(&name)) };
+        let said = format!("list {name} is for {}\n", whom(&groups));
+        self.update_list(Subscription { is_for_all: groups.is_empty(), groups, ..known.clone() })?;
         Ok(ChangeTexts { note: format!("blocklist {name}"), said })
     }
 
     pub(super) fn refresh_lists(&mut self, names: &[String]) -> DraftResult {
         let names: Vec<String> = match names {
-            [] => self.lists.keys().cloned().collect(),
+            [] => self.all_lists().map(|list| list.name.clone()).collect(),
             names => names.iter().map(|name| name.to_ascii_lowercase()).collect(),
         };
         if names.is_empty() {
             return Ok(ChangeTexts { said: NO_LISTS.to_owned(), ..ChangeTexts::default() });
         }
         for name in &names {
-            if !self.lists.contains_key(name) {
+            if self.list(name).is_none() {
                 return unfitting(no_list(name));
             }
-            self.request_refresh(&ListOwners::of(name)?);
+            self.request_refresh(name);
         }
         let are = if names.len() == 1 { "is" } else { "are" };
         let said = format!("{} {are} read now; `grapevine blocklist list` shows the result\n", names.join(", "));
@@ -72,49 +67,58 @@ impl BlockingDraft {
     }
 
     pub(super) fn remove_list(&mut self, name: &str) -> DraftResult {
-        let name = &name.to_ascii_lowercase()[..];
-        let ListOwners { source, scope, allows, refresh, hours } = ListOwners::of(name)?;
-        let removed = [source, scope, allows, refresh, hours].map(|owner| self.records().clear_texts(&owner));
+        let name = &list_name(name)?[..];
+        let is_stored = |id: RowId| self.tables.has_key(&id) || self.before.rows.recorded.contains(&id);
+        let exists = self.lists.get(name).map_or_else(|| is_stored(RowId::of::<Subscription>(name)), Option::is_some);
         // Its zone can be left if a node stopped between the two edits.
         let has_zone = list_origin(name).is_some_and(|zone| self.zones.get(&zone).is_some());
-        if !removed.contains(&true) && !has_zone {
+        if !exists && !has_zone {
             return unfitting(no_list(name));
         }
-        self.lists.remove(name);
+        self.lists.insert(name.to_owned(), None);
+        self.refreshes.insert(name.to_owned(), None);
         Ok(ChangeTexts { note: format!("blocklist {name} removed"), said: format!("list {name} removed\n") })
     }
 
+    fn list(&self, name: &str) -> Option<&Subscription> {
+        self.lists.get(name).map_or_else(|| self.before.rows.lists.get(name), Option::as_ref)
+    }
+
+    pub(super) fn all_lists(&self) -> impl Iterator<Item = &Subscription> {
+        let unchanged = self.before.rows.lists.values().filter(|list| !self.lists.contains_key(&list.name));
+        unchanged.chain(self.lists.values().flatten())
+    }
+
+    /// Changes a list, but not its source. That would overwrite a URL that cannot be decrypted.
+    pub(super) fn update_list(&mut self, list: Subscription) -> Result<(), ChangeRefused> {
+        if list.source == Subscription::LOCKED_SOURCE {
+            return unfitting(format!("the list {} cannot be changed: {}", list.name, without_root(&list.name)));
+        }
+        self.lists.insert(list.name.clone(), Some(list));
+        Ok(())
+    }
+
+    fn known_groups(&self, groups: &[String]) -> Result<Vec<String>, ChangeRefused> {
+        let mut groups: Vec<String> = groups.iter().map(|group| self.known_group(group)).collect::<Result<_, _>>()?;
+        let mut seen = BTreeSet::new();
+        groups.retain(|group| seen.insert(group.clone()));
+        Ok(groups)
+    }
+
     /// Makes a node read the list now.
-    fn request_refresh(&mut self, owners: &ListOwners) {
-        let now = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(self.now_ms)).to_string();
-        self.records().set(&owners.refresh, RecordType::TXT, txt(&[now]));
+    fn request_refresh(&mut self, list: &str) {
+        let requested = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(self.now_ms)).to_string();
+        self.refreshes.insert(list.to_owned(), Some(ListRefresh { list: list.to_owned(), requested }));
     }
 }
 
-/// The owners of the records about a list.
-struct ListOwners {
-    source: Name,
-    scope: Name,
-    allows: Name,
-    refresh: Name,
-    hours: Name,
+fn list_name(name: &str) -> Result<String, ChangeRefused> {
+    let name = name.to_ascii_lowercase();
+    if is_short_name(&name) { Ok(name) } else { wrong(format!("{name:?}: use letters, digits and hyphens only")) }
 }
 
-impl ListOwners {
-    fn of(name: &str) -> Result<ListOwners, super::ChangeRefused> {
-        let owner = |record: PolicyRecord<'_>| {
-            record
-                .owner(&policy_zone())
-                .map_or_else(|| wrong(format!("{name:?}: use letters, digits and hyphens only")), Ok)
-        };
-        Ok(ListOwners {
-            source: owner(PolicyRecord::Source(name))?,
-            scope: owner(PolicyRecord::Scope(name))?,
-            allows: owner(PolicyRecord::Allows(name))?,
-            refresh: owner(PolicyRecord::Wanted(name))?,
-            hours: owner(PolicyRecord::Hours(name))?,
-        })
-    }
+fn whom(groups: &[String]) -> String {
+    if groups.is_empty() { "all clients".to_owned() } else { groups.join(", ") }
 }
 
 fn no_list(name: &str) -> String {
@@ -163,16 +167,9 @@ pub fn checked_source(text: &str) -> Result<String, String> {
 }
 
 /// What has happened to a list. `known` is how it was before.
-fn told(
-    name: &str,
-    known: Option<&Blocklist>,
-    source: &str,
-    purpose: ListPurpose,
-    groups: &[String],
-    hours: Option<Hours>,
-) -> String {
-    let whom = |groups: &[String]| if groups.is_empty() { "all clients".to_owned() } else { groups.join(", ") };
-    let what = if purpose == ListPurpose::Allow { "allowed" } else { "blocked" };
+fn told(known: Option<&Subscription>, list: &Subscription) -> String {
+    let (Subscription { name, source, groups, .. }, hours) = (list, list.hours);
+    let what = if list.is_allowlist { "allowed" } else { "blocked" };
     let place = format!("`grapevine blocklist list` shows when its names are {what}");
     let Some(known) = known else {
         let whom = if groups.is_empty() { String::new() } else { format!(" for {}", whom(groups)) };
@@ -180,16 +177,16 @@ fn told(
         return format!("list {name} added{whom}{when}; {place}\n");
     };
     let mut changes = Vec::new();
-    if known.source != source {
-        changes.push(match (shown_url(source), known.shown_source()) {
+    if known.source != *source {
+        changes.push(match (shown_url(source), shown_url(&known.source)) {
             (new, old) if new == old => format!("{new} has another password or token now"),
             (new, old) => format!("it comes from {new} now, and no longer from {old}"),
         });
     }
-    if known.purpose != purpose {
+    if known.is_allowlist != list.is_allowlist {
         changes.push(format!("its names are {what} now"));
     }
-    if known.groups != groups {
+    if BTreeSet::from_iter(&known.groups) != BTreeSet::from_iter(groups) {
         changes.push(format!("it was for {}, and is for {} now", whom(&known.groups), whom(groups)));
     }
     if known.hours != hours {

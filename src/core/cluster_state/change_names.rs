@@ -4,10 +4,11 @@ use super::blocking::ListPurpose;
 use super::blocking_draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::change::{ChangeRefused, ForWhom, unfitting, wrong};
 use super::expressions::{expression_owner, expression_strings, rules_for};
-use super::records::{policy_zone, txt};
 use super::subject::Subject;
 use super::zone_rules::hours_owner;
+use crate::vocabulary::policy_zone;
 use crate::vocabulary::{Hours, NamePattern, PatternAction, group_origin, plural};
+use crate::zone::rdata::txt;
 use crate::zone::{Name, Rdata, RecordType};
 
 /// The target of an alias that stands for no name, and the one for the real answer.

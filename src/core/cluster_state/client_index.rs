@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::blocking::Blocking;
+use super::blocking_draft::Changed;
+use crate::tables::{Device, Group};
 use crate::vocabulary::GroupMember;
 
 /// The groups and devices during a series of changes.
@@ -16,8 +18,8 @@ pub(super) struct ClientIndex {
     /// The device that has an address.
     device_names: BTreeMap<GroupMember, String>,
     last_position: u64,
-    /// The groups whose records must be written again.
-    changed: BTreeSet<String>,
+    changed_groups: BTreeSet<String>,
+    changed_devices: BTreeSet<String>,
 }
 
 #[derive(Debug, Default)]
@@ -37,7 +39,8 @@ impl ClientIndex {
             index.set_exempt(&group.name, group.is_exempt);
             group.clients.iter().for_each(|client| index.add(&group.name, client));
         }
-        index.changed.clear();
+        index.changed_groups.clear();
+        index.changed_devices.clear();
         index
     }
 
@@ -114,16 +117,30 @@ impl ClientIndex {
     pub(super) fn remove_group(&mut self, group: &str) {
         self.clear(group);
         self.groups.remove(group);
-        self.changed.insert(group.to_owned());
+        self.changed_groups.insert(group.to_owned());
     }
 
-    /// The groups that were changed or removed.
-    pub(super) fn changed(&self) -> impl Iterator<Item = &String> {
-        self.changed.iter()
+    /// The rows of the groups that were changed or removed.
+    pub(super) fn changed_groups(&self) -> Changed<Group> {
+        let row = |name: &String| {
+            let group = self.groups.get(name)?;
+            Some(Group {
+                name: name.clone(),
+                clients: group.clients.values().cloned().collect(),
+                is_exempt: group.is_exempt,
+            })
+        };
+        self.changed_groups.iter().map(|name| (name.clone(), row(name))).collect()
+    }
+
+    /// The same for devices.
+    pub(super) fn changed_devices(&self) -> Changed<Device> {
+        let row = |name: &String| Some(Device { name: name.clone(), addresses: self.devices.get(name)?.clone() });
+        self.changed_devices.iter().map(|name| (name.clone(), row(name))).collect()
     }
 
     fn change(&mut self, group: &str) -> &mut IndexedGroup {
-        self.changed.insert(group.to_owned());
+        self.changed_groups.insert(group.to_owned());
         self.groups.entry(group.to_owned()).or_default()
     }
 
@@ -154,6 +171,7 @@ impl ClientIndex {
     }
 
     pub(super) fn remove_device(&mut self, name: &str) {
+        self.changed_devices.insert(name.to_owned());
         for mark in self.devices.remove(name).unwrap_or_default() {
             self.device_names.remove(&mark);
         }

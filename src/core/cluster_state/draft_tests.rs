@@ -1,4 +1,4 @@
-//! A series of changes in one draft has the same result as the same changes one at a time, each read back from the records.
+//! A series of changes in one draft has the same result as the same changes one at a time, each read back from its stored form.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -6,9 +6,9 @@ use std::net::IpAddr;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use super::tests::{Decisions, NOW_MS};
+use super::tests::Decisions;
 use super::*;
-use crate::vocabulary::{GroupMember, Hours};
+use crate::vocabulary::{GroupMember, Hours, catalog_name};
 use crate::zone::Name;
 
 fn random_change(rng: &mut StdRng) -> BlockingChange {
@@ -45,15 +45,22 @@ fn random_change(rng: &mut StdRng) -> BlockingChange {
     }
 }
 
-/// Everything that decides answers. The order of a group's clients does not.
+/// Everything that decides answers. The order of clients and addresses does not.
 fn meaning(decisions: &Decisions) -> impl PartialEq + std::fmt::Debug {
     let zones = decisions.snapshot();
     let blocking = zones.state().blocking();
     let group = |group: &ClientGroup| {
         (group.name.clone(), group.clients.iter().cloned().collect::<BTreeSet<_>>(), group.is_exempt)
     };
-    let names: BTreeMap<Name, _> = zones.iter().map(|zone| (zone.origin().clone(), listed_names(zone))).collect();
-    (blocking.groups.iter().map(group).collect::<Vec<_>>(), blocking.devices.clone(), blocking.lists.clone(), names)
+    let device = |device: &NamedDevice| (device.name.clone(), device.marks().collect::<BTreeSet<_>>());
+    let mut names: BTreeMap<Name, _> = zones.iter().map(|zone| (zone.origin().clone(), listed_names(zone))).collect();
+    names.retain(|zone, names| !names.is_empty() && *zone != catalog_name());
+    (
+        Vec::from_iter(blocking.groups.iter().map(group)),
+        Vec::from_iter(blocking.devices.iter().map(device)),
+        blocking.lists.clone(),
+        names,
+    )
 }
 
 #[test]
@@ -61,28 +68,47 @@ fn a_draft_accepts_and_means_the_same_as_single_changes() {
     let mut accepted = 0;
     for seed in 0..40 {
         let (mut rng, mut singly) = (StdRng::seed_from_u64(seed), Decisions::with(""));
-        for _ in 0..3 {
-            let (mut together, zones, mut changes) = (singly.clone(), singly.snapshot(), Vec::new());
-            let draft_of = |changes: &[BlockingChange]| {
-                let mut draft = BlockingDraft::new(zones.state().blocking().clone(), zones.zones().clone(), NOW_MS);
-                changes.iter().try_for_each(|change| draft.apply(change, zones.get(&change.zone()))).map(|()| draft)
-            };
+        for round in 0..3 {
+            // The later rounds move the records of the first one into the tables.
+            singly.has_old_member = round == 0 && seed % 2 == 0;
+            let (mut together, mut changes) = (singly.clone(), Vec::new());
             for _ in 0..20 {
                 changes.push(random_change(&mut rng));
-                let change = &changes[changes.len() - 1];
-                let single = singly.check(change);
-                assert_eq!(draft_of(&changes).is_ok(), single.is_ok(), "seed {seed}: {changes:#?}");
+                let single = singly.check(&changes[changes.len() - 1]);
+                assert_eq!(together.check_all(None, &changes).is_ok(), single.is_ok(), "seed {seed}: {changes:#?}");
                 match single {
-                    Ok(checked) => singly.apply(change.zone(), &checked.records),
+                    Ok(edits) => singly.commit(&edits),
                     Err(_) => drop(changes.pop()),
                 }
             }
             accepted += changes.len();
-            for (zone, checked) in draft_of(&changes).expect("each was accepted").finish() {
-                together.apply(zone, &checked.records);
-            }
+            together.commit(&together.check_all(None, &changes).expect("each was accepted"));
             assert_eq!(meaning(&together), meaning(&singly), "seed {seed}: {changes:#?}");
         }
     }
     assert!(accepted > 1000, "{accepted}");
+}
+
+#[test]
+fn records_and_tables_mean_the_same_also_after_a_switch_in_either_direction() {
+    for seed in 0..20 {
+        let (mut rng, mut as_records) = (StdRng::seed_from_u64(seed), Decisions::with(""));
+        as_records.has_old_member = true;
+        let mut switching = as_records.clone();
+        for step in 0..80 {
+            if step % 20 == 19 {
+                switching.has_old_member ^= true;
+            }
+            if step == 39 {
+                let back = switching.check_all(Some(EntryChange::SwitchBack), &[BlockingChange::Rewrite]);
+                switching.commit(&back.expect("records can hold every row"));
+                assert!(switching.snapshot().state().tables().suits_old_nodes(), "seed {seed}");
+            }
+            let change = random_change(&mut rng);
+            let [one, other] =
+                [&mut as_records, &mut switching].map(|it| it.check(&change).map(|edits| it.commit(&edits)));
+            assert_eq!(one, other, "seed {seed}, step {step}");
+            assert_eq!(meaning(&as_records), meaning(&switching), "seed {seed}, step {step}: {change:?}");
+        }
+    }
 }

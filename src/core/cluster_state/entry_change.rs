@@ -1,10 +1,10 @@
 //! Commands that change the tables. Several can be one edit, and each is checked against the result of those before it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::ClusterSnapshot;
-use super::change::{ChangeRefused, unfitting};
+use super::change::{ChangeRefused, CheckedChange, unfitting};
 use super::revocations::bounded;
+use super::{BlockingDraft, ClusterSnapshot};
 use crate::replica::{EntryEdit, Observation, observations_of};
 use crate::tables::{
     Author, DeletedZone, Key, Kind, Logout, MissedChange, RowChange, RowDelta, RowId, Rule, Secondary, TableDraft,
@@ -230,6 +230,16 @@ impl EntryDraft<'_> {
             EntryChange::SwitchBack => self.rows.switch_back()?,
         }
         Ok(())
+    }
+
+    /// Adds the rows that changes of blocking write, and returns their edits of policy zones.
+    pub fn add_blocking(&mut self, draft: BlockingDraft) -> Result<BTreeMap<Name, CheckedChange>, ChangeRefused> {
+        Ok(draft.finish(&mut self.rows)?)
+    }
+
+    /// Whether groups, devices, lists or pauses have changed in the tables.
+    pub fn changes_policy(&self) -> bool {
+        self.rows.changes_policy()
     }
 
     /// The edit of the catalog, and a note about it for the history.

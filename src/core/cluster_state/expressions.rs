@@ -179,7 +179,7 @@ mod tests {
         let mut zone = Zone::new(origin.clone(), soa, 1);
         let empty = zone.clone();
         for rule in &rules {
-            let record = super::super::records::txt(&expression_strings(rule));
+            let record = crate::zone::rdata::txt(&expression_strings(rule));
             let texts = crate::zone::RrsetBuf::new(RecordType::TXT, 300, [&record]);
             zone.set(&expression_owner(&rule.expression, &origin).expect("it is short"), vec![texts]);
         }

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::expressions::read_expressions;
-use super::records::special;
 use super::zone_rules::TIMED;
+use crate::vocabulary::special_label;
 use crate::vocabulary::{Hours, PatternAction};
 use crate::zone::{Name, NameEntry, RecordType, WILDCARD, Zone};
 
@@ -31,7 +31,7 @@ pub fn listed_names(zone: &Zone) -> Vec<ListedName> {
             return None;
         }
         let name = entry.name().to_string().strip_suffix(&below)?.to_owned();
-        if special(entry.owner(), zone.origin()).is_none() {
+        if special_label(entry.owner(), zone.origin()).is_none() {
             return Some(ListedName { action: describe(entry)?, name, hours: None });
         }
         // Other records are about lists and clients.

@@ -64,11 +64,6 @@ impl RecordDraft {
         owners.iter().filter(|owner| self.clear(owner)).count() > 0
     }
 
-    /// Removes the TXT records of a name. Returns whether it had any.
-    pub(super) fn clear_texts(&mut self, owner: &Name) -> bool {
-        !std::mem::take(self.texts(owner)).is_empty()
-    }
-
     /// The net changes. Records that stay are not among them, so concurrent edits on other nodes merge record by record.
     pub(super) fn finish(self) -> Vec<Change> {
         let mut changes = Vec::new();

@@ -3,15 +3,15 @@
 use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
 
-use super::blocking::{Blocking, BlockingReader, IgnoredRecord};
+use super::blocking::{Blocking, BlockingReader};
 use super::client_rules::{ClientRules, PolicyZone};
 use super::decisions::Decisions;
-use super::records::{is_generated, policy_zone};
+use super::generated_zone::is_generated;
 use super::zone_rules::ZoneRules;
 use crate::replica::{catalog_name, following_zones};
-use crate::tables::Tables;
+use crate::tables::{IgnoredRecord, Tables};
 use crate::update::KeySealer;
-use crate::vocabulary::{GroupMember, HardwareAddress, POLICY_ZONE, Revocations};
+use crate::vocabulary::{GroupMember, HardwareAddress, POLICY_ZONE, Revocations, policy_zone};
 use crate::zone::{Name, NameMap, Zone, ZoneSet};
 
 /// Everything that people have decided for all nodes.
@@ -25,7 +25,7 @@ pub struct ClusterState {
     /// The same as `decisions`, from that version. `decisions` is replaced only if its content changes.
     latest: Arc<Decisions>,
     expired: Vec<Name>,
-    reader: BlockingReader,
+    pub(super) reader: BlockingReader,
     blocking: Arc<Blocking>,
     /// The rules in the policy zone and in those of all lists and groups.
     zones: NameMap<Arc<ZoneRules>>,
@@ -68,9 +68,19 @@ impl ClusterState {
 
     /// The state in these zones, which are a later version. The cost depends on what has changed.
     pub(super) fn after(self: &Arc<ClusterState>, zones: &ZoneSet) -> Arc<ClusterState> {
+        let looked_at = (zones.get(&catalog_name()).map(|catalog| catalog.version()), self.sealer.generation());
+        let is_same_catalog = looked_at == self.looked_at;
+        let (mut latest, mut decisions) = (Arc::clone(&self.latest), Arc::clone(&self.decisions));
+        if !is_same_catalog {
+            let (next, differs) = self.latest.after(zones);
+            latest = Arc::new(next);
+            if differs {
+                decisions = Arc::clone(&latest);
+            }
+        }
         let mut reader = self.reader.clone();
         let policy_zone = &self.policy_zone().name;
-        let blocking = Arc::clone(reader.read(zones.get(policy_zone)));
+        let blocking = Arc::clone(reader.read(zones.get(policy_zone), latest.tables()));
         let (lists, groups) =
             (blocking.lists.iter().map(|list| &list.zone), blocking.groups.iter().map(|group| &group.zone));
         let names = [policy_zone].into_iter().chain(groups).chain(lists);
@@ -90,18 +100,8 @@ impl ClusterState {
             rules.insert(zone.origin().clone(), of_zone);
         }
         has_new_rules |= rules.len() != self.zones.len();
-        let looked_at = (zones.get(&catalog_name()).map(|catalog| catalog.version()), self.sealer.generation());
-        let is_same_catalog = looked_at == self.looked_at;
         if is_same && !has_new_rules && is_same_catalog {
             return Arc::clone(self);
-        }
-        let (mut latest, mut decisions) = (Arc::clone(&self.latest), Arc::clone(&self.decisions));
-        if !is_same_catalog {
-            let (next, differs) = self.latest.after(zones);
-            latest = Arc::new(next);
-            if differs {
-                decisions = Arc::clone(&latest);
-            }
         }
         let expired = if is_same_catalog { self.expired.clone() } else { expired_zones(&decisions, zones) };
         let new = || Arc::new(ClientRules::new(&blocking, &rules));

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use super::*;
 use crate::master::ZoneFile;
-use crate::vocabulary::{GroupMember, Hours, POLICY_ZONE};
+use crate::tables::{Author, IgnoredRecord};
+use crate::update::KeySealer;
+use crate::vocabulary::{GroupMember, Hours, POLICY_ZONE, catalog_name};
 use crate::zone::{Change, Name, Zone, ZoneContent, ZoneSet};
 
 /// 2026-01-31T18:00:00Z
@@ -17,7 +19,16 @@ fn name(text: &str) -> Name {
 
 /// The zones of a cluster, without its nodes.
 #[derive(Clone, Default)]
-pub(super) struct Decisions(BTreeMap<Name, ZoneContent>);
+pub(super) struct Decisions {
+    zones: BTreeMap<Name, ZoneContent>,
+    /// Whether a member runs release 135870b, so that changes are written as records.
+    pub(super) has_old_member: bool,
+    pub(super) node: &'static str,
+    version: u64,
+}
+
+/// The changes of each zone, and the text for the user.
+pub(super) struct Edits(Vec<(Name, Vec<Change>)>, String);
 
 impl Decisions {
     /// With these records in the policy zone, as an earlier release or a person wrote them.
@@ -25,53 +36,76 @@ impl Decisions {
         let text = format!("$TTL 60\n@ SOA a. b. 1 2 3 4 5\n NS a.\n{records}");
         let mut include = |_: &str| Err(String::new());
         let file = ZoneFile::parse("rpz", text.as_bytes(), &name(POLICY_ZONE), &mut include).expect("a zone");
-        Decisions(BTreeMap::from([(name(POLICY_ZONE), file.zone().to_content())]))
+        Decisions { zones: BTreeMap::from([(name(POLICY_ZONE), file.zone().to_content())]), ..Decisions::default() }
     }
 
     pub(super) fn snapshot(&self) -> ClusterSnapshot {
-        ZoneSet::new(self.0.values().map(|zone| Arc::new(Zone::from_content(zone)))).into()
+        let versioned = |content: &ZoneContent| {
+            let mut zone = Zone::from_content(content);
+            zone.set_version(self.version.to_be_bytes());
+            Arc::new(zone)
+        };
+        let zones = ZoneSet::new(self.zones.values().map(versioned));
+        ClusterSnapshot::sealed_by(Arc::new(KeySealer::new(vec![[1; 32]]))).next(Arc::new(zones))
     }
 
-    pub(super) fn check(&self, change: &BlockingChange) -> Result<CheckedChange, ChangeRefused> {
+    pub(super) fn check_all(
+        &self,
+        entry: Option<EntryChange>,
+        changes: &[BlockingChange],
+    ) -> Result<Edits, ChangeRefused> {
         let zones = self.snapshot();
-        let mut draft = BlockingDraft::new(zones.state().blocking().clone(), zones.zones().clone(), NOW_MS);
-        draft.apply(change, zones.get(&change.zone()))?;
-        Ok(draft.finish().into_values().next().expect("the edit of its zone"))
+        let author = Author::new(NOW_MS, &format!("ns{}", self.node), "ann");
+        let mut entries = EntryDraft::new(&zones, zones.state().tables().clone(), author, !self.has_old_member);
+        entry.iter().try_for_each(|entry| entries.apply(entry))?;
+        let mut draft = draft(&zones);
+        changes.iter().try_for_each(|change| draft.apply(change, zones.get(&change.zone())))?;
+        let checked = entries.add_blocking(draft)?;
+        let said = checked.values().map(|checked| checked.said.as_str()).collect();
+        let edits = checked.into_iter().map(|(zone, checked)| (zone, checked.records));
+        Ok(Edits(edits.chain([(catalog_name(), entries.finish().0)]).filter(|(_, it)| !it.is_empty()).collect(), said))
+    }
+
+    pub(super) fn check(&self, change: &BlockingChange) -> Result<Edits, ChangeRefused> {
+        self.check_all(None, std::slice::from_ref(change))
+    }
+
+    /// Applies edits, also concurrent ones.
+    pub(super) fn commit(&mut self, edits: &Edits) {
+        edits.0.iter().for_each(|(zone, changes)| self.apply(zone.clone(), changes));
     }
 
     pub(super) fn apply(&mut self, zone: Name, changes: &[Change]) {
-        let content = self.0.entry(zone.clone()).or_insert_with(|| new_policy_zone(&zone).to_content());
+        self.version += 1;
+        let content = self.zones.entry(zone.clone()).or_insert_with(|| new_policy_zone(&zone).to_content());
         for change in changes {
             match change {
-                Change::Add(record) => assert!(content.add(record.clone()), "{record:?}"),
-                Change::Remove(key) => {
-                    let place = (key.owner.clone(), key.rtype);
-                    let rrset = content.rrsets.get_mut(&place).expect("it is there");
-                    assert!(rrset.rdatas.remove(&key.rdata));
-                    if rrset.rdatas.is_empty() {
-                        content.rrsets.remove(&place);
-                    }
-                }
+                Change::Add(record) => content.add(record.clone()),
+                Change::Remove(key) => content.remove(key.clone()),
                 other => panic!("{other:?}"),
-            }
+            };
         }
     }
 
     /// Makes a change, and returns what it says.
-    fn make(&mut self, change: BlockingChange) -> String {
-        let checked = self.check(&change).unwrap_or_else(|refused| panic!("{change:?}: {refused}"));
-        self.apply(change.zone(), &checked.records);
-        checked.said
+    pub(super) fn make(&mut self, change: BlockingChange) -> String {
+        let edits = self.check(&change).unwrap_or_else(|refused| panic!("{change:?}: {refused}"));
+        self.commit(&edits);
+        edits.1
     }
 
     fn refusal(&self, change: BlockingChange) -> String {
-        self.check(&change).expect_err("it is refused").to_string()
+        self.check(&change).err().expect("it is refused").to_string()
     }
 
-    fn ignored(&self) -> Vec<String> {
+    pub(super) fn ignored(&self) -> Vec<String> {
         let ignored = self.snapshot().state().ignored();
         ignored.into_iter().map(|IgnoredRecord { record, why }| format!("{record}: {why}")).collect()
     }
+}
+
+fn draft(zones: &ClusterSnapshot) -> BlockingDraft {
+    BlockingDraft::new(&zones.state().reader, zones.state().tables().clone(), zones.zones().clone(), NOW_MS)
 }
 
 fn names(place: ForWhom, names: &[&str], action: Option<ListPurpose>) -> BlockingChange {
@@ -79,12 +113,12 @@ fn names(place: ForWhom, names: &[&str], action: Option<ListPurpose>) -> Blockin
     BlockingChange::Names { place, names, action, hours: None }
 }
 
-fn group(name: &str, clients: &[&str]) -> BlockingChange {
+pub(super) fn group(name: &str, clients: &[&str]) -> BlockingChange {
     let clients = clients.iter().map(|client| GroupMember::read(client).expect("a client")).collect();
     BlockingChange::SetGroup { name: name.to_owned(), clients: GroupClients::All(clients), exempt: None }
 }
 
-fn list(name: &str, groups: &[&str]) -> BlockingChange {
+pub(super) fn list(name: &str, groups: &[&str]) -> BlockingChange {
     BlockingChange::SetList {
         name: name.to_owned(),
         source: format!("https://{}.example/", name.to_ascii_lowercase()),
@@ -130,29 +164,6 @@ fn what_separated_nodes_wrote_is_united() {
 }
 
 #[test]
-fn what_people_add_and_remove_on_separated_nodes_is_united() {
-    let mut decided = Decisions::default();
-    decided.make(group("kids", &["192.0.2.17", "192.0.2.18"]));
-    decided.make(list("adult", &["kids"]));
-    assert!(decided.snapshot().state().blocking().has_joined_words);
-    decided.make(BlockingChange::SeparateWords);
-    let zones = decided.snapshot();
-    assert!(!zones.state().blocking().has_joined_words && zones.state().blocking().groups[0].clients.len() == 2);
-    // Two nodes change the same state, and each gets the records of the other one.
-    let change = |add: &[&str], remove: &[&str]| {
-        let read = |all: &[&str]| all.iter().map(|client| GroupMember::read(client).expect("a client")).collect();
-        let clients = GroupClients::But { add: read(add), remove: read(remove) };
-        BlockingChange::SetGroup { name: "kids".to_owned(), clients, exempt: None }
-    };
-    let (one, other) = (change(&["192.0.2.19"], &["192.0.2.17"]), change(&["192.0.2.20"], &[]));
-    let records = [one, other].map(|change| decided.check(&change).expect("it is right").records);
-    records.iter().for_each(|records| decided.apply(name(POLICY_ZONE), records));
-    let kids = decided.snapshot().state().blocking().groups[0].clone();
-    let clients: Vec<String> = kids.clients.iter().map(|client| client.to_string()).collect();
-    assert_eq!(clients, ["192.0.2.18/32", "192.0.2.19/32", "192.0.2.20/32"]);
-}
-
-#[test]
 fn records_that_make_no_sense_are_named_and_the_others_count() {
     let decided = Decisions::with(
         "kids.rpz-group TXT 192.0.2.17 tablet\nguests.rpz-group TXT 192.0.2.17\nold.rpz-scope TXT kids\n\
@@ -192,7 +203,7 @@ fn names_are_blocked_allowed_and_left_to_the_lists_again() {
     let block = |action| names(ForWhom::Everybody, &all, action);
     let blocked = "3 names blocked on all nodes, and everything below\n";
     assert_eq!(decided.make(block(Some(ListPurpose::Block))), blocked);
-    assert_eq!(decided.check(&block(Some(ListPurpose::Block))).map(|same| same.records), Ok(Vec::new()));
+    assert_eq!(decided.check(&block(Some(ListPurpose::Block))).map(|same| same.0), Ok(Vec::new()));
     let listed = |decided: &Decisions| -> Vec<String> {
         let zones = decided.snapshot();
         let listed = listed_names(zones.get(&name(POLICY_ZONE)).expect("the zone"));
@@ -212,7 +223,7 @@ fn names_are_blocked_allowed_and_left_to_the_lists_again() {
     let missing = decided.refusal(names(ForWhom::Everybody, &["ads.example"], None));
     assert_eq!(missing, "ads.example is not among the names that you blocked or allowed");
 
-    decided.0.insert(name("corp.example."), new_policy_zone(&name("corp.example.")).to_content());
+    decided.zones.insert(name("corp.example."), new_policy_zone(&name("corp.example.")).to_content());
     let own = decided.refusal(names(ForWhom::Everybody, &["www.corp.example"], Some(ListPurpose::Block)));
     assert!(own.contains("your own zone corp.example."), "{own}");
     let long = format!("{}example", "x123456789.".repeat(22));
@@ -233,8 +244,7 @@ fn a_policy_zone_can_have_any_name() {
         assert!(zone_rules::ZoneRules::of(&empty, Some(&rules)).counts_same(&rules));
 
         let zones = ClusterSnapshot::from(ZoneSet::new([Arc::clone(&empty)]));
-        let blocking = zones.state().blocking();
-        let draft = || BlockingDraft::new(blocking.clone(), zones.zones().clone(), NOW_MS);
+
         let change = |subject: &str, hours| BlockingChange::Names {
             place: ForWhom::Zone(zone.clone()),
             names: vec![Subject::read(subject).expect("a name")],
@@ -242,7 +252,7 @@ fn a_policy_zone_can_have_any_name() {
             hours,
         };
         for change in [change("a.example", None), change("/^ads/", None), change("a.example", Some(hours))] {
-            let refused = draft().apply(&change, Some(&empty)).err().map(|refused| refused.to_string());
+            let refused = draft(&zones).apply(&change, Some(&empty)).err().map(|refused| refused.to_string());
             assert!(refused.is_none_or(|why| why.contains("policy zone")
                 || why.contains("can have hours")
                 || why.contains("only names")));
@@ -260,7 +270,7 @@ fn groups_have_one_name_in_any_letters() {
     let of_group = ForWhom::Group("KIDS".to_owned());
     let said = decided.make(names(of_group.clone(), &["games.example"], Some(ListPurpose::Block)));
     assert_eq!(said, "1 name blocked for the group kids on all nodes, and everything below\n");
-    assert!(decided.0.contains_key(&name("kids.group.")));
+    assert!(decided.zones.contains_key(&name("kids.group.")));
 
     let more = |add: &[&str], remove: &[&str]| {
         let read = |all: &[&str]| all.iter().map(|client| GroupMember::read(client).expect("a client")).collect();
@@ -310,7 +320,7 @@ fn a_change_says_what_it_does_to_a_list() {
     assert!(said.contains("from https://other.example/ now, and no longer from https://ads.example/"), "{said}");
     assert!(said.contains("its names are allowed now"), "{said}");
     assert_eq!(decided.snapshot().state().blocking().lists[0].wanted, "2026-01-31T18:00:00.000Z");
-    assert_eq!(decided.check(&other).map(|same| same.records), Ok(Vec::new()));
+    assert_eq!(decided.check(&other).map(|same| same.0), Ok(Vec::new()));
     assert!(decided.refusal(list("ads", &["nobody"])).starts_with("there is no group nobody"));
     assert!(decided.refusal(list("a.b", &[])).contains("letters, digits and hyphens"));
     let refresh = |names: &[&str]| BlockingChange::RefreshLists(names.iter().map(|name| (*name).to_owned()).collect());
@@ -319,7 +329,7 @@ fn a_change_says_what_it_does_to_a_list() {
     assert_eq!(told(&mut decided, BlockingChange::RemoveList("ADS".to_owned())), "list ads removed\n");
     assert!(decided.refusal(BlockingChange::RemoveList("ads".to_owned())).starts_with("there is no list ads"));
     assert!(told(&mut decided, refresh(&[])).starts_with("no lists"));
-    assert_eq!(decided.0[&self::name(POLICY_ZONE)].rrsets.len(), 1, "nothing is left but the name server");
+    assert_eq!(decided.snapshot().state().blocking().rows, crate::tables::PolicyRows::default(), "nothing is left");
 }
 
 #[test]
@@ -397,13 +407,13 @@ fn a_state_follows_the_zones_and_shares_what_has_not_changed() {
     assert!(last.state().blocking().lists.is_empty() && !matches(&last));
 }
 
-fn device(mark: &str, name: &str, addresses: &[&str]) -> BlockingChange {
+pub(super) fn device(mark: &str, name: &str, addresses: &[&str]) -> BlockingChange {
     let mark = GroupMember::read(mark).expect("a device");
     let addresses = addresses.iter().map(|address| address.parse().expect("an address")).collect();
     BlockingChange::NameDevice { mark, addresses, name: name.to_owned() }
 }
 
-fn members(decided: &Decisions, group: &str) -> Vec<String> {
+pub(super) fn members(decided: &Decisions, group: &str) -> Vec<String> {
     let zones = decided.snapshot();
     zones
         .state()

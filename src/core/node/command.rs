@@ -271,7 +271,7 @@ pub struct DirectEdit {
 pub struct Decide {
     /// The change.
     pub change: ClusterChange,
-    /// Which members to wait for before the answer.
+    /// Which members to wait for before the answer. A change of blocking with rows is answered like [`Together`], without a wait.
     pub wait: Option<Wait>,
     /// Where it comes from. Without a note, the change has one of its own.
     pub source: EditSource,

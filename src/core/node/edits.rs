@@ -25,7 +25,8 @@ use self::waiter::Waiter;
 use super::outbox::Timer;
 use super::state::NodeState;
 use super::{Applied, Command, CommandError, Detail, Effect, PersistId, Severity, Ticket};
-use crate::cluster_state::BlockingReader;
+use crate::cluster_state::{BlockingReader, ClusterChange};
+use crate::node::{Decide, Part, Together};
 use crate::replica::{Batch, Changed, EditError, FileNote, StageError, Staged, Stated, Write, catalog_name};
 use crate::vocabulary::Wait;
 use crate::zone::Name;
@@ -87,6 +88,12 @@ impl Edits {
             (Some(ticket), Command::FromFile { command, note }) => {
                 self.file_notes.hold(ticket, note);
                 *command
+            }
+            // The catalog and the policy zone change together.
+            (_, Command::Decide(Decide { change: ClusterChange::Blocking(change), source, .. }))
+                if change.has_rows() =>
+            {
+                Command::Together(Together { parts: vec![Part::Decide(change.into())], dry_run: false, source })
             }
             (_, command) => command,
         };

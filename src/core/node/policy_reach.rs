@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{Command, Decide, Declare, DirectEdit, Part};
-use crate::cluster_state::{BlockingChange, ClusterChange, PolicyRecord, file_of, zone_of_removed};
+use crate::cluster_state::{BlockingChange, ClusterChange, EntryChange, file_of, zone_of_removed};
+use crate::tables::{Group, PolicyRecord, RowDelta, Subscription, Tables};
 use crate::vocabulary::{POLICY_ZONE, group_origin, list_origin};
 use crate::zone::{Change, Name, RecordType, Zone, rdata};
 
@@ -22,7 +23,7 @@ pub struct PolicyReach {
 
 impl Command {
     /// `None` if the command does not edit the policy zone.
-    pub fn policy_reach(&self) -> Option<PolicyReach> {
+    pub fn policy_reach(&self, tables: &Tables) -> Option<PolicyReach> {
         let policy_zone: Name = POLICY_ZONE.parse().expect("a name");
         let mut reach = PolicyReach::default();
         match self {
@@ -30,6 +31,13 @@ impl Command {
                 let mut parts = together.parts.iter().filter(|part| part.zone() == policy_zone).peekable();
                 parts.peek()?;
                 parts.for_each(|part| reach.add_part(part));
+                for part in &together.parts {
+                    if let Part::Decide(ClusterChange::Entry(change)) = part
+                        && let EntryChange::Undo { rows, .. } = &**change
+                    {
+                        reach.add_restored(rows, tables);
+                    }
+                }
                 reach.is_dry_run = together.dry_run;
             }
             _ if self.zone() != policy_zone => return None,
@@ -72,6 +80,17 @@ impl PolicyReach {
             }
             BlockingChange::SetGroup { name, .. } => self.zones.extend(group_origin(&name.to_ascii_lowercase())),
             _ => {}
+        }
+    }
+
+    fn add_restored(&mut self, rows: &RowDelta, tables: &Tables) {
+        // The node refuses an undo without an inverse.
+        for reversal in rows.inverse(tables).unwrap_or_default() {
+            if let Some((_, Some(Subscription { name, source, .. }))) = reversal.rows() {
+                self.add_list(&name, &source);
+            } else if let Some((_, Some(Group { name, .. }))) = reversal.rows() {
+                self.zones.extend(group_origin(&name));
+            }
         }
     }
 

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use super::state::NodeState;
-use super::{Command, Decide};
-use crate::cluster_state::{EntryChange, EntryDraft};
+use super::{Command, Decide, Part, Together};
+use crate::cluster_state::{BlockingChange, EntryChange, EntryDraft};
 use crate::membership::Member;
 use crate::rendezvous::choose_member;
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::{Author, Tables};
-use crate::vocabulary::MemberState;
+use crate::vocabulary::{MemberState, policy_zone};
 use crate::zone::ZoneSet;
 
 /// How long tombstones are kept. After that, a removal no longer wins over a concurrent undo or addition of the same row.
@@ -75,8 +75,14 @@ impl TableUpkeep {
         let mut commands = state.settle_missed_edits();
         if let Some((change, note)) = change {
             let source = EditSource { note: note.to_owned(), ..EditSource::new(EditOrigin::System) };
-            if change != EntryChange::SwitchBack || self.may_convert(state) {
+            if change != EntryChange::SwitchBack {
                 commands.push(Command::Decide(Decide { change: change.into(), wait: None, source }));
+            } else if self.may_convert(state) {
+                let has_policy_zone =
+                    state.replica.serving(&policy_zone()).is_some() && !state.replica.is_whole(&policy_zone());
+                let rewrite = has_policy_zone.then(|| Part::Decide(BlockingChange::Rewrite.into()));
+                let parts = [Part::Decide(change.into())].into_iter().chain(rewrite).collect();
+                commands.push(Command::Together(Together { parts, dry_run: false, source }));
             }
         }
         commands

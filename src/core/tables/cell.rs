@@ -107,6 +107,11 @@ impl Cell {
         digest(&self.value)
     }
 
+    /// Whether it only repeats a value from the zone `rpz`. Nodes can copy a row concurrently, so every change wins over it.
+    pub(super) fn is_copy(&self) -> bool {
+        !self.is_old && self.author.node.is_empty()
+    }
+
     pub(super) fn secrecy(&self, schema: &Schema) -> Secrecy {
         let has_secret = || self.value.iter().chain(&self.register.element).any(|text| without_secrets(text) != *text);
         match schema.field(&self.register.field).map(|field| field.secrecy) {
@@ -181,6 +186,11 @@ pub fn is_logged(owner: &[u8]) -> bool {
         Some(table) => Schema::named(table).is_none_or(|schema| schema.role != Role::Internal),
         None => migration::schema_at(owner).is_some_and(|schema| schema.role != Role::Internal),
     }
+}
+
+/// Whether a name of the catalog, given in wire form, belongs to the blocking configuration.
+pub fn is_policy_cell(owner: &[u8]) -> bool {
+    table_at(owner).and_then(Schema::named).is_some_and(Schema::is_policy)
 }
 
 /// The numbers of rows that these removed and added records of the catalog had before and have after a change.

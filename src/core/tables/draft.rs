@@ -50,6 +50,9 @@ pub enum TableError {
     /// An undo needs a secret that cannot be decrypted.
     #[error("its {0} is encrypted with a cluster key that has since been rotated; make the opposite change instead")]
     Rotated(&'static str),
+    /// An undo needs a change that the history lacks.
+    #[error("the history of this node lacks a part of the change; run the command on the node that made it")]
+    NotInHistory,
     /// An undo concerns a table of a later release.
     #[error("a later release made the change; undo it on an upgraded node")]
     LaterChange,
@@ -89,7 +92,7 @@ impl RowChange {
 
     /// Removes a row if it exists.
     pub fn discard<K: Kind>(key: &str) -> RowChange {
-        RowChange { id: RowId { table: K::TABLE, key: key.to_owned() }, row: None, exists: None }
+        RowChange { id: RowId::of::<K>(key), row: None, exists: None }
     }
 
     /// The key, if this removes a row of the kind.
@@ -258,6 +261,11 @@ impl TableDraft {
     /// The credentials that the changes revoke.
     pub fn revoked(&self) -> BTreeSet<CredentialId> {
         self.before.revoked_in(&self.tables, &self.changed)
+    }
+
+    /// Whether the changes concern the blocking configuration.
+    pub fn changes_policy(&self) -> bool {
+        self.changed.iter().any(|id| id.schema().is_policy())
     }
 
     /// The number of cells and old forms that the changes remove and add.

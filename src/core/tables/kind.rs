@@ -19,6 +19,10 @@ pub trait Kind: Serialize + DeserializeOwned + Clone + Send + Sync + 'static {
     const NOUN: &'static str;
     /// How the history and undo treat the rows.
     const ROLE: Role;
+    /// The permission to list its rows.
+    const READ_BY: Permission = Permission::Admin;
+    /// The permission to change a row, and to undo that.
+    const CHANGED_BY: Permission = Permission::Admin;
     /// All fields.
     const FIELDS: &'static [Field];
 
@@ -73,18 +77,33 @@ impl Role {
     }
 }
 
+/// A permission of a client.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Permission {
+    /// Every client has it.
+    Public,
+    /// The scope `read`.
+    Read,
+    /// The scope `edit:rpz`. The history of the zone `rpz` lists the changes of such tables.
+    EditPolicy,
+    /// The scope `admin`.
+    Admin,
+}
+
 /// A field of a row.
 #[derive(Clone, Copy, Debug)]
 pub struct Field {
     pub(super) name: &'static str,
     pub(super) merge: Merge,
     pub(super) secrecy: Secrecy,
+    pub(super) is_listed: bool,
 }
 
 /// How concurrent values of a field merge.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Merge {
     Latest,
+    Highest,
     Lowest(fn(&Value, &Value) -> Option<Value>),
     All,
     List,
@@ -99,12 +118,17 @@ pub(super) enum Secrecy {
 
 impl Field {
     const fn new(name: &'static str, merge: Merge) -> Field {
-        Field { name, merge, secrecy: Secrecy::Plain }
+        Field { name, merge, secrecy: Secrecy::Plain, is_listed: true }
     }
 
     /// Of concurrent values, the latest wins.
     pub const fn latest(name: &'static str) -> Field {
         Field::new(name, Merge::Latest)
+    }
+
+    /// A number or a string. Of concurrent values, the highest wins, and that is no conflict.
+    pub const fn highest(name: &'static str) -> Field {
+        Field::new(name, Merge::Highest)
     }
 
     /// A permission. Concurrent values, also those of other instances, are combined by `lower`, which returns `None` for a
@@ -123,9 +147,14 @@ impl Field {
         Field::new(name, Merge::List)
     }
 
-    /// The same field, encrypted with the cluster key.
+    /// The same field, encrypted with the cluster key and omitted from listings.
     pub const fn sealed(self) -> Field {
-        Field { secrecy: Secrecy::Sealed, ..self }
+        Field { secrecy: Secrecy::Sealed, ..self.unlisted() }
+    }
+
+    /// The same field, omitted from listings.
+    pub const fn unlisted(self) -> Field {
+        Field { is_listed: false, ..self }
     }
 
     /// The same field, encrypted where it has a URL with a password or a token.
@@ -138,6 +167,7 @@ impl Field {
 pub(super) trait AnyRow: Any + Send + Sync {
     fn alias(&self) -> Option<String>;
     fn check(&self) -> Result<(), String>;
+    fn fields(&self) -> Fields;
 }
 
 impl<K: Kind> AnyRow for K {
@@ -147,6 +177,10 @@ impl<K: Kind> AnyRow for K {
 
     fn check(&self) -> Result<(), String> {
         Kind::check(self)
+    }
+
+    fn fields(&self) -> Fields {
+        to_fields(self)
     }
 }
 
@@ -159,6 +193,10 @@ pub struct Schema {
     pub noun: &'static str,
     /// See [`Kind::ROLE`].
     pub role: Role,
+    /// See [`Kind::READ_BY`].
+    pub read_by: Permission,
+    /// See [`Kind::CHANGED_BY`].
+    pub changed_by: Permission,
     pub(super) fields: &'static [Field],
     pub(super) read: fn(&Fields) -> Option<Arc<dyn AnyRow>>,
     pub(super) describe: fn(Option<&Fields>, Option<&Fields>) -> String,
@@ -170,6 +208,8 @@ impl Schema {
             table: K::TABLE,
             noun: K::NOUN,
             role: K::ROLE,
+            read_by: K::READ_BY,
+            changed_by: K::CHANGED_BY,
             fields: K::FIELDS,
             read: |fields| Some(Arc::new(from_fields::<K>(fields)?)),
             describe: |before, after| {
@@ -185,6 +225,16 @@ impl Schema {
 
     pub(super) fn field(&self, name: &str) -> Option<&Field> {
         self.fields.iter().find(|field| field.name == name)
+    }
+
+    /// The schemas of the tables that users manage row by row.
+    pub fn listed() -> impl Iterator<Item = &'static Schema> {
+        super::kinds::SCHEMAS.iter().filter(|schema| schema.role.is_configuration())
+    }
+
+    /// Whether the table is a part of the blocking configuration.
+    pub(super) fn is_policy(&self) -> bool {
+        self.changed_by == Permission::EditPolicy
     }
 
     /// Whether this is the schema of a kind.

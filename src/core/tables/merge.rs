@@ -87,6 +87,9 @@ impl<'c> Registers<'c> {
         if current.is_empty() {
             current.extend(stored.iter().filter(|cell| !cell.is_old));
         }
+        if !current.iter().all(|cell| cell.is_copy()) {
+            current.retain(|cell| !cell.is_copy());
+        }
         current.sort_by_key(|cell| (&cell.author, &cell.value));
         current
     }
@@ -155,6 +158,12 @@ impl<'c> Registers<'c> {
                     continue;
                 }
                 Merge::Lowest(_) => self.values(instances, name)?,
+                Merge::Highest => {
+                    let highest = |(one, _): &(Value, _), (other, _): &(Value, _)| {
+                        (one.as_u64(), one.as_str()).cmp(&(other.as_u64(), other.as_str()))
+                    };
+                    self.values(&[instance], name)?.into_iter().max_by(highest).into_iter().collect()
+                }
                 Merge::Latest | Merge::All => self.values(&[instance], name)?,
             };
             // A new value from an old node can belong to another account, which the other values must not open.

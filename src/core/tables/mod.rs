@@ -14,13 +14,15 @@
 //! set        the change of a setting
 //! order      positions of list elements
 //! undo       the inverse of a change in the history
-//! migration  the forms of release 135870b
+//! listing    the rows of any table, without secrets
+//! migration   the forms of release 135870b, including its records in the zone `rpz`
 //! ```
 
 mod cell;
 mod draft;
 mod kind;
 mod kinds;
+mod listing;
 mod merge;
 mod migration;
 mod order;
@@ -30,11 +32,13 @@ mod slot_edit;
 mod store;
 mod undo;
 
-pub use cell::{Author, is_logged, row_counts};
+pub use cell::{Author, is_logged, is_policy_cell, row_counts};
 pub use draft::{RowChange, TableDraft, TableError};
-pub use kind::{Field, Kind, Role, Schema};
+pub use kind::{Field, Kind, Permission, Role, Schema};
 pub use kinds::*;
+pub use listing::ListedRow;
 pub use merge::Overruled;
+pub use migration::policy::{IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter};
 pub use slot::{Row, Trouble};
 pub use store::{RowId, Tables};
 pub use undo::{Reversal, RowDelta};

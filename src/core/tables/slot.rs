@@ -51,8 +51,8 @@ pub enum Trouble {
 }
 
 pub(super) struct StoredRow {
-    value: Arc<dyn AnyRow>,
-    author: Author,
+    pub(super) value: Arc<dyn AnyRow>,
+    pub(super) author: Author,
     overruled: Vec<Overruled>,
     /// Identifies this version of a credential.
     pub(super) credential: Option<CredentialId>,

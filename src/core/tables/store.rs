@@ -24,9 +24,20 @@ pub struct RowId {
 }
 
 impl RowId {
+    /// The id of a row of this kind.
+    pub fn of<K: Kind>(key: &str) -> RowId {
+        RowId { table: K::TABLE, key: key.to_owned() }
+    }
+
     /// The schema of the table.
     pub fn schema(&self) -> &'static Schema {
         Schema::named(self.table).expect("ids are made only for registered tables")
+    }
+}
+
+impl fmt::Display for RowId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.schema().noun, self.key)
     }
 }
 
@@ -37,6 +48,8 @@ pub struct Tables {
     /// The generation of the sealer with which the cells were decrypted.
     generation: u64,
     catalog: Option<Arc<Zone>>,
+    /// Rises with each change of the blocking configuration, and of the cluster keys.
+    policy_version: u64,
     slots: BTreeMap<&'static str, Map<String, Arc<Slot>>>,
     aliases: Map<(&'static str, String), String>,
     credentials: Map<CredentialId, RowId>,
@@ -59,7 +72,10 @@ impl Tables {
         let mut changed = BTreeSet::new();
         if self.generation != self.sealer.generation() || catalog.is_none() {
             changed.extend(self.ids());
-            *self = Tables { revoked: Arc::clone(&self.revoked), ..Tables::new(Arc::clone(&self.sealer)) };
+            let policy_version =
+                self.policy_version + u64::from(self.generation != self.sealer.generation() || !changed.is_empty());
+            *self =
+                Tables { revoked: Arc::clone(&self.revoked), policy_version, ..Tables::new(Arc::clone(&self.sealer)) };
         }
         let before = std::mem::replace(&mut self.catalog, catalog.cloned());
         let (mut removed, mut added) = (Vec::new(), Vec::new());
@@ -115,6 +131,7 @@ impl Tables {
     }
 
     fn replace(&mut self, id: RowId, slot: Option<Slot>) {
+        self.policy_version += u64::from(id.schema().is_policy());
         let table = self.slots.entry(id.table).or_default();
         if let Some(old) = table.get(&id.key) {
             for row in &old.rows {
@@ -182,13 +199,22 @@ impl Tables {
     }
 
     fn typed<'t, K: Kind>(&'t self, slot: &'t Slot) -> impl Iterator<Item = Row<'t, K>> {
-        let applies = |row: &&StoredRow| row.credential.is_none_or(|id| !self.revoked.contains(&id));
-        slot.rows.iter().filter(applies).filter_map(StoredRow::typed)
+        self.applying(slot).filter_map(StoredRow::typed)
+    }
+
+    fn applying<'t>(&'t self, slot: &'t Slot) -> impl Iterator<Item = &'t StoredRow> {
+        slot.rows.iter().filter(|row| row.credential.is_none_or(|id| !self.revoked.contains(&id)))
+    }
+
+    /// The rows of a table of any kind, each with its key.
+    pub(super) fn untyped(&self, table: &str) -> impl Iterator<Item = (&String, &StoredRow)> {
+        let slots = self.slots.get(table).into_iter().flat_map(Map::iter);
+        slots.flat_map(|(key, slot)| self.applying(slot).map(move |row| (key, row)))
     }
 
     /// The elements of the lists of a row that several changes have removed concurrently, in JSON.
     pub fn removed_twice<K: Kind>(&self, key: &str) -> BTreeSet<String> {
-        let id = RowId { table: K::TABLE, key: key.to_owned() };
+        let id = RowId::of::<K>(key);
         let cells = Decoded::new(id.schema(), self.records(&id), self.context()).cells.into_iter();
         let removed = cells
             .filter(|(cell, _)| cell.value.is_none() && !cell.is_old)
@@ -205,7 +231,7 @@ impl Tables {
 
     /// Whether a key has a trouble.
     pub fn has_trouble<K: Kind>(&self, key: &str, trouble: Trouble) -> bool {
-        self.troubles.contains(&(trouble, RowId { table: K::TABLE, key: key.to_owned() }))
+        self.troubles.contains(&(trouble, RowId::of::<K>(key)))
     }
 
     /// The number of rows under a key with [`Trouble::Locked`].
@@ -224,6 +250,16 @@ impl Tables {
         self.tombstones.iter().take_while(move |(at_ms, _)| *at_ms < time_ms).map(|(_, id)| id)
     }
 
+    /// A number that rises whenever the groups, devices, lists or pauses may have changed.
+    pub fn policy_version(&self) -> u64 {
+        self.policy_version
+    }
+
+    /// Decrypts a URL from the zone `rpz`. It stays encrypted if no cluster key fits.
+    pub fn open_url(&self, text: &str) -> String {
+        self.sealer.open_url(text).unwrap_or_else(|| text.to_owned())
+    }
+
     /// Whether this version of a credential is stored, even if it is hidden.
     pub fn has_credential(&self, id: &CredentialId) -> bool {
         self.credentials.contains_key(id)
@@ -237,6 +273,12 @@ impl Tables {
 
     pub(super) fn ids(&self) -> impl Iterator<Item = RowId> {
         self.slots.iter().flat_map(|(table, slots)| slots.keys().map(|key| RowId { table, key: key.clone() }))
+    }
+
+    /// Whether a key is in use, also by a row that does not apply.
+    pub fn has_key(&self, id: &RowId) -> bool {
+        let is_hidden = |trouble: &Trouble| matches!(trouble, Trouble::Invalid | Trouble::Later);
+        self.slot(id).is_some_and(|slot| !slot.rows.is_empty() || slot.troubles.iter().any(is_hidden))
     }
 
     pub(super) fn key_count(&self, table: &str) -> usize {

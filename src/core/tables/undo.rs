@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell, is_logged, places};
+use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell, is_logged, is_policy_cell, places};
 use super::draft::{RowChange, TableDraft, TableError};
-use super::kind::{Fields, Kind, Role, Schema, from_fields};
+use super::kind::{Fields, Kind, Permission, Role, Schema, from_fields};
 use super::merge::Image;
 use super::slot::Decoded;
 use super::store::{RowId, Tables};
@@ -37,6 +37,11 @@ impl Reversal {
         (self.change.id.table == K::TABLE).then(|| (self.present.as_ref().and_then(from_fields), restored))
     }
 
+    /// A description of the change.
+    pub fn describe(&self) -> String {
+        (self.change.id.schema().describe)(self.present.as_ref(), self.change.row.as_ref().map(|(_, fields)| fields))
+    }
+
     /// The credential whose earlier access is restored, such as `token ci`.
     pub fn restored_credential(&self) -> Option<String> {
         let id = &self.change.id;
@@ -60,6 +65,27 @@ impl RowDelta {
                 self.added.insert(record);
             }
         }
+    }
+
+    /// Its part in the blocking configuration.
+    pub fn of_policy(mut self) -> RowDelta {
+        [&mut self.removed, &mut self.added]
+            .into_iter()
+            .for_each(|side| side.retain(|it| is_policy_cell(it.owner.as_wire())));
+        self
+    }
+
+    /// The rows that it changed, except those of later releases.
+    pub fn ids(&self, tables: &Tables) -> BTreeSet<RowId> {
+        let places = self.removed.iter().chain(&self.added).flat_map(|record| places(record, &tables.sealer));
+        places.map(|(schema, key)| RowId { table: schema.table, key }).collect()
+    }
+
+    /// The permission to make the change, and to undo it.
+    pub fn permission(&self) -> Permission {
+        let mut records = self.removed.iter().chain(&self.added).peekable();
+        let is_policy = records.peek().is_some() && records.all(|record| is_policy_cell(record.owner.as_wire()));
+        if is_policy { Permission::EditPolicy } else { Permission::Admin }
     }
 
     /// The whole rows that the change removed. `tables` supplies the cluster keys.

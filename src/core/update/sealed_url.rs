@@ -11,8 +11,6 @@ use crate::zone::{Change, Rdata, Record, RecordKey, RecordType, Zone, rdata};
 /// Comes before the URL within the seal. Otherwise, whoever edits the policy zone could pass off a sealed TSIG key as a URL
 /// and have it sent somewhere.
 const PURPOSE: &str = "list ";
-/// The most bytes in a string of a TXT record (RFC 1035 §3.3).
-const MAX_STRING: usize = 255;
 
 /// Why the URL of a list cannot be opened, and what to do.
 pub fn without_root(list: &str) -> String {
@@ -31,11 +29,11 @@ impl KeySealer {
     }
 
     /// The text for a URL with a secret. `None` if it has none.
-    pub(super) fn seal_url(&self, url: &str) -> Option<String> {
+    pub(crate) fn seal_url(&self, url: &str) -> Option<String> {
         let shown = without_secrets(url);
         let in_record = shown.replace(HIDDEN, HIDDEN_IN_RECORDS);
         let seal = || Some(format!("{in_record}{SEAL_MARK}{}", self.seal_text(&format!("{PURPOSE}{url}"))?));
-        (shown != url).then(seal).flatten()
+        (shown != url && !is_sealed_url(url)).then(seal).flatten()
     }
 
     /// The record of a private list with its URL sealed by the newest root. `None` if it is no such record, or is so already.
@@ -45,9 +43,7 @@ impl KeySealer {
         }
         let text = rdata::joined_strings(record.rdata.as_wire())?;
         let sealed = self.seal_url(&self.open_url(&text)?).filter(|sealed| *sealed != text)?;
-        let strings = sealed.as_bytes().chunks(MAX_STRING);
-        let wire: Vec<u8> = strings.flat_map(|string| [&[string.len() as u8], string].concat()).collect();
-        Some(RecordKey { rdata: Rdata::new(wire), ..record.clone() })
+        Some(RecordKey { rdata: rdata::txt(&[sealed]), ..record.clone() })
     }
 
     /// The changes that seal all URLs in the policy zone. Those that a former root has sealed are sealed again. With

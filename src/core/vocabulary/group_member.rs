@@ -4,11 +4,14 @@ use std::fmt;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::{HardwareAddress, network};
 
 /// The word for all devices that nobody has named or put into a group.
 const NEW: &str = "new";
+/// The word that marks an exempt group in the zone `rpz`. No device has this name.
+pub const EXEMPT: &str = "exempt";
 /// The longest name of a device, a group or a list. It is a label of a name.
 const MAX_NAME: usize = 63;
 
@@ -70,6 +73,24 @@ impl fmt::Display for GroupMember {
             GroupMember::New => f.write_str(NEW),
         }
     }
+}
+
+impl Serialize for GroupMember {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for GroupMember {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        GroupMember::read(&String::deserialize(deserializer)?).ok_or_else(|| de::Error::custom("not a client"))
+    }
+}
+
+/// Checks the name of a device, a list or a group.
+pub fn check_short_name(name: &str) -> Result<(), String> {
+    const RULE: &str = "use up to 63 letters, digits and hyphens for the names of groups, lists and devices";
+    if is_short_name(name) { Ok(()) } else { Err(RULE.to_owned()) }
 }
 
 /// Whether a device, a list or a group can have this name: letters, digits and hyphens.

@@ -90,6 +90,18 @@ impl Hours {
 }
 
 /// `from 20:00 to 07:00 on weekdays`
+impl serde::Serialize for Hours {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&self.to_label())
+    }
+}
+
+impl<'de> serde::Deserialize<'de> for Hours {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Hours::of_label(&String::deserialize(deserializer)?).ok_or_else(|| serde::de::Error::custom("not a schedule"))
+    }
+}
+
 impl fmt::Display for Hours {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Hours { from, to, days } = *self;

@@ -46,7 +46,7 @@ pub use device::{ClientDevice, Sighting};
 pub use edits::{By, EditId, KnownEdit};
 pub use exported_catalog::member_owner;
 pub use failed_logins::FailedLogins;
-pub use group_member::{GroupMember, is_short_name};
+pub use group_member::{EXEMPT, GroupMember, check_short_name, is_short_name};
 pub use hardware_address::HardwareAddress;
 pub use health::{MemberHealth, OwnAnswer};
 pub use held::{Decision, FileRemarks, HeldDiagnostic, HeldFile, HeldOn};
@@ -68,7 +68,9 @@ pub use now::Now;
 pub use parent_answer::ParentAnswer;
 pub use pasted_name::{asked_name, expression_within, name_within};
 pub use plural::plural;
-pub use policy_zones::{POLICY_ZONE, group_of, group_origin, is_list_record, list_of, list_origin};
+pub use policy_zones::{
+    POLICY_ZONE, group_of, group_origin, is_list_record, list_of, list_origin, policy_zone, special_label,
+};
 pub use queries::{
     AnswerSource, AskingClient, FoundQueries, GapCause, KeptQuery, KeptSpan, QueryGap, QuerySearch, WantedAnswers,
     WantedClients, WantedNames,

@@ -2,13 +2,32 @@
 
 use crate::zone::Name;
 
-/// The policy zone for all clients, which people edit. It also has the subscriptions and the groups.
+/// The policy zone for all clients, which users edit.
 pub const POLICY_ZONE: &str = "rpz.";
 /// The domains that the others are in.
 const LISTS: &str = "list.";
 const GROUPS: &str = "group.";
 /// The part of the policy zone with the sources of lists.
 const SOURCES: &str = "rpz-list.rpz.";
+
+/// [`POLICY_ZONE`] as a name.
+pub fn policy_zone() -> Name {
+    POLICY_ZONE.parse().expect("a name")
+}
+
+/// Splits the owner of a record that is no rule about a name: the part before the special label, and that label. Both are in wire
+/// form, the label without its length. `None` for all other names in the zone.
+pub fn special_label<'o>(owner: &'o [u8], origin: &Name) -> Option<(&'o [u8], &'o [u8])> {
+    let relative = owner.get(..owner.len().checked_sub(origin.as_wire().len())?)?;
+    let (mut start, mut last) = (0, None);
+    while let Some(&length) = relative.get(start) {
+        last = Some(start);
+        start += 1 + usize::from(length);
+    }
+    let last = last?;
+    let label = relative.get(last + 1..)?;
+    label.starts_with(b"rpz-").then_some((&relative[..last], label))
+}
 
 /// The zone of a blocklist.
 pub fn list_origin(list: &str) -> Option<Name> {

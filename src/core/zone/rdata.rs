@@ -222,6 +222,12 @@ pub fn strings(mut rdata: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
+/// TXT rdata. Strings of more than 255 bytes are split (RFC 1035 §3.3).
+pub fn txt<S: AsRef<str>>(strings: &[S]) -> super::Rdata {
+    let parts = strings.iter().flat_map(|string| string.as_ref().as_bytes().chunks(usize::from(u8::MAX)));
+    super::Rdata::new(parts.flat_map(|part| [&[part.len() as u8], part].concat()).collect::<Vec<u8>>())
+}
+
 /// Whether rdata of this type can be equal although the bytes differ, because names may have any case (RFC 4034 §6.2).
 pub fn may_spell_differently(rtype: RecordType) -> bool {
     shape(rtype).iter().any(|field| matches!(field, Field::CompressibleName | Field::Name))

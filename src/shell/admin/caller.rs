@@ -16,8 +16,10 @@ use super::needs::Needs;
 use crate::account;
 use crate::cluster_state::ClusterSnapshot;
 use crate::ports::CredentialCheck;
+use crate::tables::Permission;
 use crate::tables::User;
 use crate::update::{NotCovered, PersonRights, RecordsScope, TokenScope};
+use crate::vocabulary::policy_zone;
 use crate::vocabulary::{group_of, list_of};
 use crate::zone::{Change, Name, RecordType, Zone};
 
@@ -230,6 +232,16 @@ impl Caller {
     /// Whether the client may read passwords and tokens in the settings, and quotations from blocklists.
     pub(super) fn sees_secrets(&self) -> bool {
         self.is_admin
+    }
+
+    /// Whether the client has the permission that a table requires.
+    pub(super) fn has(&self, permission: Permission) -> bool {
+        match permission {
+            Permission::Public => true,
+            Permission::Read => self.may(Needs::PolicyReader, None),
+            Permission::EditPolicy => self.may(Needs::Editor, Some(&policy_zone())),
+            Permission::Admin => self.sees_secrets(),
+        }
     }
 
     /// Whether the client may read the records of a zone, also earlier ones.

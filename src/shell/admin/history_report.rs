@@ -97,6 +97,9 @@ pub struct RollbackReport {
     pub changes: Vec<String>,
     /// The serial after the rollback. `null` if it was not made.
     pub serial: Option<u32>,
+    /// The parts that are not rolled back, with the reasons.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// The edits that the records of a zone come from.

@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::api::access::{AddKeys, AddedRule, SharedKey};
 use super::api::adopt::{AdoptZone, Adopted};
 use super::api::answers::AskReport;
-use super::api::block::{GroupRequest, ListRequest, NamesRequest, PauseRequest};
+use super::api::block::{GroupRequest, ListGroupsRequest, ListRequest, NamesRequest, PauseRequest};
 use super::api::blocking::BlockingReport;
 use super::api::change_set::{ChangeSet, ChangedSet};
 use super::api::cluster_keys::KeyRotation;
@@ -40,6 +40,7 @@ use super::report::{DecisionReport, Deleted, Status, WaitReport, ZoneReport};
 use super::service_report::ServiceAddress;
 use crate::cluster_state::ListedName;
 use crate::node::{MemberView, ZoneView};
+use crate::tables::ListedRow;
 use crate::vocabulary::{
     CachedAnswer, ClusterSetting, Decision, Drain, FlushReport, ListState, MemberEvent, ResolverReport,
 };
@@ -104,6 +105,8 @@ pub const UNSIGN: ApiRequest<Option<UnsignZone>, Option<SignedZone>> =
     post_body("/v1/zones/{origin}/unsign", "End the signing of the zone, once the parent zone has forgotten it")
         .longer_by(15);
 pub const SIGNED_ZONES: ApiRequest<(), Vec<SignedZone>> = get("/v1/signed", "The zones that the cluster signs");
+pub const TABLE_ROWS: ApiRequest<(), Vec<ListedRow>> =
+    get("/v1/tables/{name}", "The rows of a table of the cluster's configuration, without secrets");
 pub const CONFLICTS: ApiRequest<(), ConflictsReport> = get("/v1/conflicts", "What concurrent edits left to settle");
 pub const CHANGES: ApiRequest<(), Vec<ZoneChange>> = get("/v1/changes", "The changes of all zones, the newest first");
 pub const CHANGE_TOGETHER: ApiRequest<ChangeSet, ChangedSet> =
@@ -147,6 +150,8 @@ pub const FIGURES: ApiRequest<(), FiguresReport> =
     get("/v1/figures", "Figures about the queries of all nodes, with the most frequent names and clients");
 pub const SET_LIST: ApiRequest<ListRequest, Edited> =
     post_body("/v1/blocklists", "Subscribe to a blocklist, or change it");
+pub const SET_LIST_GROUPS: ApiRequest<ListGroupsRequest, Edited> =
+    post_body("/v1/blocklists/groups", "Set the groups that a blocklist is for");
 pub const REFRESH_LISTS: ApiRequest<Vec<String>, Edited> =
     post_body("/v1/blocklists/refresh", "Read blocklists again now, or all of them if no name is given");
 pub const REMOVE_LIST: ApiRequest<String, Edited> =

@@ -12,7 +12,7 @@ use super::api::block::ChangeOptions;
 use super::api::{
     access, adopt, answers, backup, block, blocking, change_set, cluster_keys, conflicts, credentials, decide, declare,
     devices, events, explain, find, history, lists, mirrors, people, queries, records, resolver, service, session,
-    setting_change, settings, signing, status, token, undo, wait, zone_records, zones,
+    setting_change, settings, signing, status, tables, token, undo, wait, zone_records, zones,
 };
 use super::api_request::ApiRequest;
 use super::console;
@@ -74,6 +74,7 @@ pub(super) fn routes() -> Vec<ApiRoute> {
         on(UNSIGN, Admin, signing::unsign),
         on(SIGNED_ZONES, Reader, signing::list),
         on(CONFLICTS, Reader, conflicts::conflicts),
+        on(TABLE_ROWS, PolicyReader, tables::rows),
         on(CHANGES, Reader, events::changes).query::<events::ChangesQuery>(),
         on(CHANGE_TOGETHER, AnyEditor, change_set::change).takes_up_to(declare::MAX_BODY).may_be_pending(),
         on(UNDO_CHANGE, AnyEditor, undo::routes::undo),
@@ -97,6 +98,7 @@ pub(super) fn routes() -> Vec<ApiRoute> {
         on(FORGET_DEVICE, PolicyEditor, devices::forget).changes_blocking(),
         on(SET_LIST, PolicyEditor, block::set_list).changes_blocking(),
         on(REFRESH_LISTS, PolicyEditor, block::refresh_lists).changes_blocking(),
+        on(SET_LIST_GROUPS, PolicyEditor, block::set_list_groups).changes_blocking(),
         on(REMOVE_LIST, PolicyEditor, block::remove_list).changes_blocking(),
         on(LIST_STATES, PolicyReader, lists::lists),
         on(LIST_URL, Admin, lists::url),

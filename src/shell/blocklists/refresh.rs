@@ -166,7 +166,7 @@ impl ListRefresher {
     }
 
     /// Records the inherited files in the catalog, so that their lists outlast this node's data directory.
-    fn approve_inherited(&mut self) {
+    async fn approve_inherited(&mut self) {
         let sources = self.subscribed.iter().map(|list| &list.source);
         let is_missing = |source: &&String| {
             self.ports.inherited.contains(*source) && !self.read_from.decisions().is_approved_file(source)
@@ -179,11 +179,11 @@ impl ListRefresher {
         let change =
             EntryChange::Rows(add.into_iter().map(|source| RowChange::put(&ListFile { source })).collect()).into();
         let source = EditSource { who: "blocklist".to_owned(), ..EditSource::new(EditOrigin::System) };
-        // The catalog shows whether it has worked.
-        let _ = self
-            .ports
-            .commands
-            .try_send((Command::Decide(Decide { change, wait: None, source }), oneshot::channel().0));
+        let (reply, result) = oneshot::channel();
+        let command = Command::Decide(Decide { change, wait: None, source });
+        if self.ports.commands.send((command, reply)).await.is_ok() && matches!(result.await, Ok(Ok(_))) {
+            tracing::info!("the local files of blocklists from an earlier release are approved for the cluster");
+        }
     }
 
     async fn refresh(&mut self) {
@@ -193,7 +193,7 @@ impl ListRefresher {
             return;
         }
         if view.synced {
-            self.approve_inherited();
+            self.approve_inherited().await;
         }
         let (decisions, inherited) = (self.read_from.decisions(), &self.ports.inherited);
         let is_approved = |source: &str| decisions.is_approved_file(source) || inherited.contains(source);

@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use super::convert::convert;
 use crate::answer::{Policies, PolicyEffect};
-use crate::cluster_state::{ClusterSnapshot, ListPurpose, PolicyRecord, answers_owner, disabled_owner, txt};
+use crate::cluster_state::{ClusterSnapshot, ListPurpose, answers_owner, disabled_owner};
+use crate::tables::PolicyRecord;
 use crate::vocabulary::POLICY_ZONE;
+use crate::zone::rdata::txt;
 use crate::zone::{Name, RecordType, RrsetBuf, Zone, ZoneSet};
 
 const BLOCKED: Option<PolicyEffect> = Some(PolicyEffect::Blocked);

@@ -156,7 +156,8 @@ impl Updates {
             let zones = self.zones.load();
             zones.get(origin).is_some_and(|zone| !zones.state().is_restricted(zone))
         };
-        if let Some(other) = command.policy_reach().into_iter().flat_map(|reach| reach.zones).find(is_ordinary) {
+        let reach = command.policy_reach(self.zones.load().state().tables());
+        if let Some(other) = reach.into_iter().flat_map(|reach| reach.zones).find(is_ordinary) {
             return Err((Rcode::REFUSED, format!("the zone {other} would become a policy zone; use another name")));
         }
         let (reply, result) = oneshot::channel();

@@ -73,6 +73,11 @@ pub(super) const TEMPLATES: &[Template] = &[
     reversible("blocklist add l{a} {dir}/list{b}.txt", "/blocklists"),
     reversible("blocklist add l{a} http://user:secret@127.0.0.1:9/{b}", ""),
     reversible("blocklist remove l{a}", "/blocklists/remove"),
+    reversible("blocklist add l{a} {dir}/list{b}.txt --group g{b}", ""),
+    // No command calls this route, so the model does.
+    reversible("assign l{a} g{b}", "/blocklists/groups"),
+    reversible("record add rpz g{a}.rpz-group TXT 10.8.{a}.{b}", ""),
+    reversible("zone undo rpz 3", ""),
 ];
 
 /// The mutating routes without a generator, and why.

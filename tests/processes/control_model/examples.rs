@@ -7,7 +7,7 @@ use crate::support::cluster::Cluster;
 use crate::support::harness::{Node, ORIGIN, free_address, said, until};
 
 /// Runs commands on each of two nodes while the other one is stopped, and waits until they agree again.
-fn partition(cluster: &mut Cluster, sides: [&[&str]; 2]) {
+pub(super) fn partition(cluster: &mut Cluster, sides: [&[&str]; 2]) {
     cluster.await_equal();
     cluster.nodes[1].terminate();
     sides[0].iter().for_each(|line| drop(run(&cluster.nodes[0], line)));
@@ -21,7 +21,7 @@ fn partition(cluster: &mut Cluster, sides: [&[&str]; 2]) {
     until("the nodes to agree", || cluster.running().all(is_in_sync));
 }
 
-fn run(node: &Node, line: &str) -> String {
+pub(super) fn run(node: &Node, line: &str) -> String {
     node.told(&Vec::from_iter(line.split(' ')))
 }
 

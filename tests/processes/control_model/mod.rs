@@ -3,6 +3,7 @@
 //! `commands` has the generators, `facts` observes a node, and `laws` says what must hold. `scripts/control-model` runs many
 //! sequences.
 
+mod blocking;
 mod commands;
 mod examples;
 mod facts;

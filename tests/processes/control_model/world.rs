@@ -85,6 +85,13 @@ impl Member {
         child.wait_with_output().expect("it ends")
     }
 
+    /// Sends a request, and reports its success like a command.
+    fn post(&self, path: &str, body: &Value) -> Output {
+        let request =
+            self.agent.post(format!("http://{}{path}", self.http)).header("authorization", &self.authorization);
+        output_of(request.send(body.to_string()).expect("a response").status() == 200)
+    }
+
     /// The session cookie of a user.
     fn log_in(&self, name: &str, password: &str) -> String {
         let body = json!({"name": name, "password": password}).to_string();
@@ -129,6 +136,7 @@ impl World {
         let password = format!("password-{}", self.credentials.len());
         let output = match words[..] {
             ["session", "password", name] => self.change_own_password(member, name, &password),
+            ["assign", list, group] => member.post("/v1/blocklists/groups", &json!({"name": list, "groups": [group]})),
             _ => member.command(&words, &password),
         };
         println!("node{on}$ grapevine {line}\n{}", said(&output).trim_end());
@@ -158,7 +166,7 @@ impl World {
             let body = json!({"old": format!("password-{number}"), "new": new}).to_string();
             request.send(body).expect("a response").status() == 200
         });
-        Output { status: ExitStatus::from_raw(i32::from(!is_changed) << 8), stdout: Vec::new(), stderr: Vec::new() }
+        output_of(is_changed)
     }
 
     pub(super) fn facts_of(&self, member: usize) -> Facts {
@@ -190,4 +198,8 @@ impl World {
         }
         node.start();
     }
+}
+
+fn output_of(is_success: bool) -> Output {
+    Output { status: ExitStatus::from_raw(i32::from(!is_success) << 8), stdout: Vec::new(), stderr: Vec::new() }
 }

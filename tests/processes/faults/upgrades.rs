@@ -215,6 +215,7 @@ fn lists_of_local_files_and_revocations_work_across_an_upgrade() {
         cluster.nodes[0].start();
         fs::write(&list, format!("before.example\n{name}\n")).expect("the directory is ours");
         until("the list to be read again", || has_rule(&cluster.nodes[1], name));
+        until("the approval of its file", || cluster.nodes[0].log().contains("are approved for the cluster"));
     }
     assert_eq!(cluster.nodes[0].log().matches("remove the list if no administrator added it").count(), 1);
     cluster.await_equal();
@@ -230,6 +231,8 @@ fn lists_of_local_files_and_revocations_work_across_an_upgrade() {
 
 /// Adds one row of each kind, and removes those with another tag.
 fn change_each_kind(node: &Node, tag: u8, removed: Option<u8>) {
+    // The change with tag 4 would move the shared group into the tables, where the forgotten node cannot remove a client.
+    let group = |tag: u8| if tag == 4 { "g4" } else { "shared" };
     let mut lines = vec![
         format!("token add t{tag}"),
         format!("tsig add k{tag}"),
@@ -237,9 +240,18 @@ fn change_each_kind(node: &Node, tag: u8, removed: Option<u8>) {
         format!("zone mirror m{tag}.test 127.0.0.1:9"),
         format!("settings add dns.rrl.exempt 10.{tag}.0.0/24"),
         format!("settings set dns.rrl.slip {tag}"),
+        format!("device name 00:00:5e:00:53:0{tag} d{tag}"),
+        format!("group add g{tag} d{tag}"),
+        format!("group add {} 10.{tag}.1.0/24", group(tag)),
+        format!("blocklist add l{tag} http://127.0.0.1:9/{tag} --group g{tag}"),
+        format!("pause 1h --group g{tag}"),
     ];
     lines.extend(removed.into_iter().flat_map(|tag| {
         [
+            format!("blocklist remove l{tag}"),
+            format!("group remove {} 10.{tag}.1.0/24", group(tag)),
+            format!("group remove g{tag}"),
+            format!("device forget d{tag}"),
             format!("token remove t{tag}"),
             format!("access remove k{tag} transfer all"),
             format!("tsig remove k{tag}"),
@@ -253,11 +265,28 @@ fn change_each_kind(node: &Node, tag: u8, removed: Option<u8>) {
 fn await_tags(cluster: &Cluster, tags: &[u8]) {
     for node in cluster.running() {
         wait_for("the same configuration", || {
-            let listings = [&["token", "list"][..], &["tsig", "list"], &["access", "list"], &["settings"]];
+            let listings = [
+                &["token", "list"][..],
+                &["tsig", "list"],
+                &["access", "list"],
+                &["settings"],
+                &["device"],
+                &["group", "list"],
+                &["blocklist", "list"],
+                &["pause"],
+            ];
             let listed = listings.map(|command| node.told(command));
             let is_right = |tag: u8| {
-                let marks =
-                    [format!("t{tag} "), format!("k{tag}."), format!("k{tag}. transfer"), format!("10.{tag}.0.0/24")];
+                let marks = [
+                    format!("t{tag} "),
+                    format!("k{tag}."),
+                    format!("k{tag}. transfer"),
+                    format!("10.{tag}.0.0/24"),
+                    format!("d{tag} "),
+                    format!("10.{tag}.1.0/24"),
+                    format!("l{tag} "),
+                    format!("group g{tag} "),
+                ];
                 listed.iter().zip(marks).all(|(listing, mark)| listing.contains(&mark) == tags.contains(&tag))
             };
             if (1..9).all(is_right) { Ok(()) } else { Err(listed) }

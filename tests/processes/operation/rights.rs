@@ -201,7 +201,8 @@ fn a_restored_backup_approves_no_file_and_the_zone_of_a_former_list_stays_privat
     let mut node = node.flag("--allow-transfer", "192.0.2.53");
     node.start();
     std::fs::write(scene.path("ads"), "ads.example\n").expect("the directory is ours");
-    node.told(&["blocklist", "add", "ads", text(&scene.path("ads"))]);
+    node.told(&["block", "tracker.example"]);
+    node.told(&["record", "add", "rpz", &format!("ads.rpz-list TXT file://one{}", text(&scene.path("ads")))]);
     until("the list to be read", || said_of(&node, &["zone", "show", "ads.list"]).contains("ads.example"));
     node.told(&["record", "delete", "rpz", "ads.rpz-list TXT"]);
     assert!(dig(node.dns, &["ads.example.ads.list", "CNAME"]).contains("REFUSED"));

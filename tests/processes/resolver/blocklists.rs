@@ -156,7 +156,13 @@ fn the_password_of_a_private_list_is_read_by_nobody_but_the_nodes() {
         assert!(status == "200" && !body.contains(PASSWORD), "{path}: {body}");
     }
     let changes = |options: &[&str]| curl(&at, "/v1/changes?limit=100", options).1;
-    assert!(changes(&["-H", &token]).contains("ann:...@") && !changes(&[]).contains("ann:"), "{}", changes(&[]));
+    assert!(
+        changes(&["-H", &token]).contains("blocklist paid") && !changes(&[]).contains("blocklist paid"),
+        "{}",
+        changes(&[])
+    );
+    let rows = curl(&at, "/v1/tables/blocklist", &["-H", &token]).1;
+    assert!(rows.contains(&shown) && curl(&at, "/v1/tables/token", &["-H", &token]).0 == "403", "{rows}");
     until("the zone's file", || node.file("rpz").exists());
     let backup = curl(&at, "/api/v1/servers/localhost/search-data?q=*ann*", &[]).1;
     for text in [node.log(), node.read_file("rpz"), node.told(&["zone", "log", "rpz"]), backup] {
@@ -176,7 +182,8 @@ fn urls_are_sealed_once_every_member_can_read_that() {
     second.kill();
     until("the failure to be noticed", || first.sees_alive(1));
     let url = format!("http://ann:{PASSWORD}@{}/hosts", free_address());
-    let added = said(&first.ctl(&["blocklist", "add", "paid", &url]));
+    first.told(&["block", "ads.example"]);
+    let added = said(&first.ctl(&["record", "add", "rpz", &format!("paid.rpz-list TXT {url}")]));
     assert!(added.contains("sealed once n2"), "{added}");
     let stored = |node: &Node| node.told(&["zone", "show", "rpz"]);
     assert!(stored(&first).contains(PASSWORD));
@@ -188,13 +195,16 @@ fn urls_are_sealed_once_every_member_can_read_that() {
     // The nodes and the commands on their machines can read it.
     let same = second.told(&["blocklist", "add", "paid", &url]);
     assert!(same.contains("nothing has changed"), "{same}");
-    let other = second.told(&["blocklist", "add", "paid", &url.replace(PASSWORD, "pass-4712")]);
+    second.told(&["blocklist", "add", "second", &url]);
+    let other = second.told(&["blocklist", "add", "second", &url.replace(PASSWORD, "pass-4712")]);
     assert!(other.contains("ann:…@") && other.contains("has another password"), "{other}");
 
     // With a new key it is sealed again, and the old key goes.
     let before = stored(&first);
     first.told(&["keys", "rotate"]);
     assert!(stored(&first) != before && stored(&first).contains("sealed:"));
+    let same = first.told(&["blocklist", "add", "second", &url.replace(PASSWORD, "pass-4712")]);
+    assert!(same.contains("nothing has changed"), "{same}");
     first.terminate();
     second.terminate();
 }
@@ -208,7 +218,7 @@ fn without_a_key_a_url_stays_and_the_command_says_so() {
     let url = format!("http://ann:{PASSWORD}@{}/hosts", free_address());
     let added = said(&node.ctl(&["blocklist", "add", "paid", &url]));
     assert!(added.contains("this cluster has no key") && !added.contains(PASSWORD), "{added}");
-    assert!(node.told(&["zone", "show", "rpz"]).contains(&url));
+    assert!(node.told(&["blocklist", "list"]).contains("http://ann:…@"));
     let port = node.dns.port().to_string();
     let answer = said(&run("dig", &["@127.0.0.1", "-p", &port, "paid.rpz-list.rpz", "TXT"]));
     assert!(answer.contains("REFUSED") && !answer.contains(PASSWORD), "{answer}");

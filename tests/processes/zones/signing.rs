@@ -195,10 +195,12 @@ fn signatures_stay_until_the_parent_zone_has_forgotten_the_key() {
     let ending = plain(node.told(&["dnssec", "unsign", ORIGIN, "--yes"]));
     assert!(ending.contains("Remove the DS records from the parent zone"), "{ending}");
     let records = |rtype: &str| dig(cluster.nodes[1].dns, &["+short", ORIGIN, rtype]);
-    assert_eq!((records("CDS").trim(), records("DNSKEY").lines().count()), ("0 0 0 00", 1));
+    until("the other node to sign", || records("CDS").trim() == "0 0 0 00");
+    assert_eq!(records("DNSKEY").lines().count(), 1);
     assert!(said(&node.ctl(&["dnssec", "roll", ORIGIN])).contains("`grapevine dnssec sign"));
     let stays = plain(node.told(&["dnssec", "sign", ORIGIN]));
-    assert!(stays.contains("The parent zone names the key") && records("CDS").contains(" 13 2 "), "{stays}");
+    assert!(stays.contains("The parent zone names the key"), "{stays}");
+    until("the other node to sign", || records("CDS").contains(" 13 2 "));
 
     // The zone of the cluster that is closest above is not always the parent.
     node.told(&["record", "add", "test", "sub NS elsewhere.example.", "--wait", "all"]);
@@ -227,8 +229,10 @@ fn a_zone_stays_signed_when_its_serial_begins_anew() {
     let first: u32 = serial(&cluster.nodes[0]).expect("a serial");
     for (old, new) in [(first, first.wrapping_add((1 << 31) - 1)), (first.wrapping_add((1 << 31) - 1), 1)] {
         until("the file to have the serial", || cluster.nodes[0].read_file(ORIGIN).contains(&old.to_string()));
-        let file = cluster.nodes[0].read_file(ORIGIN);
-        cluster.nodes[0].save(ORIGIN, &file.replace(&old.to_string(), &new.to_string()));
+        let saved = cluster.nodes[0].read_file(ORIGIN).replace(&old.to_string(), &new.to_string());
+        cluster.nodes[0].save(ORIGIN, &saved);
+        // The next save must be based on the new version.
+        until("the node to rewrite the file", || cluster.nodes[0].read_file(ORIGIN) != saved);
         until("the new serial", || cluster.nodes.iter().all(|node| serial(node) == Some(new)));
         assert!(cluster.nodes.iter().all(|node| keys(node) == key), "serial {new}");
     }
@@ -380,4 +384,30 @@ fn answers_of_two_providers_are_valid_with_the_keys_that_either_serves() {
         }
     });
     until("the parent zone to be offered both", || dig(nodes[0].dns, &[ORIGIN, "CDS", "+short"]).lines().count() == 2);
+}
+
+#[test]
+fn undo_reverts_a_dnssec_command_unless_the_parent_zone_or_caches_forbid_it() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let records = |rtype: &str| dig(node.dns, &["+short", ORIGIN, rtype]);
+    node.save("test", "$TTL 60\n@ SOA ns1 host 1 2 3 4 60\n NS ns1\nns1 A 127.0.0.1\nexample NS ns1\n");
+    until("the parent zone", || dig(node.dns, &["+short", "test", "NS"]).contains("ns1.test"));
+    node.told(&["dnssec", "sign", ORIGIN]);
+    node.told(&["undo"]);
+    until("the signatures to go", || records("DNSKEY").is_empty());
+
+    let told = node.told(&["dnssec", "sign", ORIGIN]);
+    let changes: serde_json::Value = serde_json::from_str(&node.told(&["changes", "--json"])).expect("JSON");
+    let signing =
+        changes.as_array().and_then(|all| all.iter().find(|change| change["who"] != "")).expect("it is listed");
+    let (_, ds) = told.rsplit_once(" IN ").expect("a record");
+    node.told(&["record", "add", "test", &format!("example {}", ds.trim())]);
+    let refused = node.ctl(&["undo", &signing["number"].to_string()]);
+    assert!(!refused.status.success() && !records("DNSKEY").is_empty(), "{}", said(&refused));
+
+    node.told(&["dnssec", "unsign", ORIGIN, "--yes"]);
+    until("the request to delete the DS record", || records("CDS").trim() == "0 0 0 00");
+    node.told(&["undo"]);
+    until("the key to stay", || records("CDS").contains(" 13 2 "));
 }

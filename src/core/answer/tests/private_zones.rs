@@ -4,7 +4,8 @@ use std::net::IpAddr;
 
 use super::fixture::{Ask, CLIENT, Reply, content, server, zones};
 use crate::answer::{Context, Outcome, TransferRights, answer};
-use crate::cluster_state::{ClusterSnapshot, PolicyRecord};
+use crate::cluster_state::ClusterSnapshot;
+use crate::tables::PolicyRecord;
 use crate::vocabulary::{POLICY_ZONE, group_origin, list_origin};
 use crate::zone::Name;
 

@@ -11,13 +11,14 @@ use crate::vocabulary::{POLICY_ZONE, Wait};
 
 impl Edits {
     /// A draft that begins with the present blocking configuration.
-    pub(super) fn blocking_draft(&mut self, state: &NodeState) -> BlockingDraft {
+    pub(super) fn blocking_draft(&mut self, state: &mut NodeState) -> BlockingDraft {
+        let tables = state.tables().clone();
         let policy_zone = state.replica.serving(&POLICY_ZONE.parse().expect("a name"));
-        let blocking = self.decided.read(policy_zone.map(|zone| zone.snapshot()));
-        BlockingDraft::new(blocking.clone(), state.served(), state.out.now().wall_ms)
+        self.decided.read(policy_zone.map(|zone| zone.snapshot()), &tables);
+        BlockingDraft::new(&self.decided, tables, state.served(), state.out.now().wall_ms)
     }
 
-    /// The edit of a change. `None` if the change is refused, and its command answered. The zone has no edit under way.
+    /// The edit of a change that writes no rows. `None` if the change is refused, and its command answered. The zone has no edit under way.
     pub(super) fn decide(
         &mut self,
         state: &mut NodeState,
@@ -27,10 +28,15 @@ impl Edits {
         source: EditSource,
     ) -> Option<QueuedEdit> {
         let zone = change.zone();
+        let zones = state.served();
+        let mut entries = state.entry_draft(&zones, &source);
         let (mut draft, edited) = (self.blocking_draft(state), state.replica.serving(&zone));
         let checked = match draft.apply(change, edited.map(|zone| zone.snapshot())) {
             Ok(()) if edited.is_none() => Err(CommandError::NoSuchZone(zone.clone())),
-            Ok(()) => Ok(draft.finish().remove(&zone).unwrap_or_default()),
+            Ok(()) => entries
+                .add_blocking(draft)
+                .map(|mut edits| edits.remove(&zone).unwrap_or_default())
+                .map_err(CommandError::Decision),
             Err(refused) => Err(CommandError::Decision(refused)),
         };
         let checked = match checked {

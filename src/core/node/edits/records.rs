@@ -100,6 +100,10 @@ impl Edits {
             (None, Some(zone)) => Some((zone.state().incarnation(), zone.state().version().clone())),
             // The catalog is replicated, but not served.
             (Some(batch), None) if *zone == catalog_name() => Some(version_with(batch)),
+            (None, None) if *zone == catalog_name() => state
+                .replica
+                .get(state.replica.catalog_id())
+                .map(|catalog| (catalog.state().incarnation(), catalog.state().version().clone())),
             (_, None) => None,
         };
         let stated = match &batch {

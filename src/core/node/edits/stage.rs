@@ -110,7 +110,10 @@ impl Edits {
                 let source = state.signed(&configure.source);
                 state.replica.stage_entries(configure.edit.changes(), &source, actor, now)
             }
-            Command::Decide(Decide { change: ClusterChange::Entry(change), source, .. }) => {
+            Command::Decide(Decide { change: ClusterChange::Entry(change), source, wait }) => {
+                if wait.is_some() {
+                    self.expect(ticket, *wait, Some(Detail::default()));
+                }
                 let zones = state.served();
                 let mut draft = state.entry_draft(&zones, source);
                 if let Err(refused) = draft.apply(change) {

@@ -10,7 +10,8 @@ use crate::cluster_state::{BlockingChange, BlockingDraft, CheckedChange, Cluster
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Together};
 use crate::replica::{Batch, CatalogDraft, EditMode, EditRequest, EditSource, Staged, ZoneReplica, catalog_name};
-use crate::zone::{Change, Name, Zone};
+use crate::vocabulary::policy_zone;
+use crate::zone::{Change, Name, Zone, served_serial};
 
 /// The result of one of the changes, while it is being stored.
 #[derive(Debug)]
@@ -161,16 +162,13 @@ impl Draft<'_> {
             };
             staged.map_err(|reason| named(&zone, reason))?;
         }
-        for (zone, CheckedChange { records: changes, note, said }) in policies.finish() {
-            if self.state.replica.serving(&zone).is_none() {
-                // The client makes the zone first, unless it only tries.
-                let detail = Detail { created: true, changes, said, ..Detail::default() };
-                self.results.push(PartResult { zone, changed: true, detail });
-                continue;
-            }
-            let source = self.source.clone().or_noted(note);
-            self.edit(&zone, &changes, EditMode::InOrder, None, &source).map_err(|reason| named(&zone, reason))?;
-            self.results.iter_mut().last().into_iter().for_each(|result| result.detail.said.clone_from(&said));
+        let policy_edits = entries.add_blocking(policies).map_err(CommandError::Decision)?;
+        let policy_note = policy_edits.get(&policy_zone()).map(|edit| edit.note.clone()).unwrap_or_default();
+        for (zone, edit) in policy_edits {
+            self.edit_policy(&zone, edit).map_err(|reason| named(&zone, reason))?;
+        }
+        if entries.changes_policy() {
+            self.log_in_policy_zone(policy_note.clone())?;
         }
         let (edits, note) = entries.finish();
         let is_requested =
@@ -180,6 +178,8 @@ impl Draft<'_> {
             let detail = Detail { said: format!("{note}\n"), ..Detail::default() };
             self.results.push(PartResult { zone: catalog_name(), changed: true, detail });
             catalog.note(note);
+        } else {
+            catalog.note(policy_note);
         }
         if !catalog.is_empty() {
             catalog.rename(&self.source.note);
@@ -187,6 +187,37 @@ impl Draft<'_> {
             let staged = self.state.replica.stage_draft(catalog, &self.source, actor, now_ms);
             // It comes first, because it creates zones.
             self.staged.insert(0, staged.map_err(|error| refusal(error, &catalog_name()))?);
+        }
+        Ok(())
+    }
+
+    fn edit_policy(
+        &mut self,
+        zone: &Name,
+        CheckedChange { records: changes, note, said }: CheckedChange,
+    ) -> Result<(), CommandError> {
+        if self.state.replica.serving(zone).is_none() {
+            // The client makes the zone first, unless it only tries.
+            let detail = Detail { created: true, changes, said, ..Detail::default() };
+            self.results.push(PartResult { zone: zone.clone(), changed: true, detail });
+            return Ok(());
+        }
+        self.edit(zone, &changes, EditMode::InOrder, None, &self.source.clone().or_noted(note))?;
+        self.results.last_mut().into_iter().for_each(|result| result.detail.said.clone_from(&said));
+        Ok(())
+    }
+
+    /// Raises the serial of the zone `rpz`, unless it is edited anyway. Its history has an entry for each change of blocking.
+    fn log_in_policy_zone(&mut self, note: String) -> Result<(), CommandError> {
+        let zone = policy_zone();
+        let position = self.results.iter().position(|result| result.zone == zone);
+        let serial = self.state.replica.serving(&zone).map(|zone| served_serial(zone.state().serial() + 1));
+        if serial.is_none() || position.is_some_and(|position| self.results[position].changed) {
+            return Ok(());
+        }
+        self.edit(&zone, &[], EditMode::InOrder, serial, &self.source.clone().or_noted(note))?;
+        if let Some(position) = position {
+            self.results[position].detail.said = self.results.swap_remove(position).detail.said;
         }
         Ok(())
     }

@@ -225,8 +225,7 @@ fn no_decision_is_lost_when_nodes_that_were_separated_meet_again() {
                 let at = rng.random_range(0..3);
                 number += 1;
                 let wanted = match rng.random_range(0..12) {
-                    0 => Some((AnyChange::Typed(BlockingChange::SeparateWords.into()), String::new())),
-                    1 | 2 => removal(&mut rng, &world.decided(at)),
+                    0..=2 => removal(&mut rng, &world.decided(at)),
                     3 => {
                         restarts += 1;
                         let disk = world.disks[at].clone();
@@ -296,7 +295,10 @@ fn changes_that_arrive_together_are_based_on_each_other() {
     assert!((0..5).all(|number| world.done.remove(&Ticket(number)).is_some_and(|done| done.is_ok())));
     assert_eq!(world.snapshot(0).state().blocking().groups[0].clients.len(), 5);
     let said = world.decide(0, &BlockingChange::RemoveGroup("KIDS".to_owned()).into()).expect("it is there");
-    assert_eq!(said.detail.map(|detail| detail.said.clone()).as_deref(), Some("group kids removed\n"));
+    assert_eq!(
+        said.detail.and_then(|set| Some(set.parts[0].1.detail.as_ref()?.said.clone())).as_deref(),
+        Some("group kids removed\n")
+    );
     let refused = world.decide(0, &BlockingChange::RemoveGroup("kids".to_owned()).into());
     assert!(matches!(refused, Err(CommandError::Decision(_))), "{refused:?}");
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::tables::{Field, Kind, Role};
+use crate::tables::{Field, Kind, Permission, Role};
 use crate::zone::Name;
 
 /// A catalog zone of the cluster's zones.
@@ -16,6 +16,7 @@ impl Kind for CatalogZone {
     const TABLE: &str = "catalog-zone";
     const NOUN: &str = "catalog zone";
     const ROLE: Role = Role::Configuration;
+    const READ_BY: Permission = Permission::Public;
     const FIELDS: &[Field] = &[Field::latest("origin")];
 
     fn key(&self) -> String {

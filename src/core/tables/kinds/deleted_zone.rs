@@ -37,7 +37,7 @@ impl MissedChange {
 /// Whether it fits a cell, which has up to four characters for each byte of rdata.
 pub fn fits(&self) -> bool {
 match self {
-MissedChange::Remove(RecordKey { rdata, .. }) | MissedChange::Add(Record { rdata, .. }) => rdata.as_wire().len() <= 15_000,
+MissedChange::Remove(RecordKey { rdata, .. }) | MissedChange::Add(Record { rdata, .. }) => { rdata.as_wire().len() <= 15_000 }
 MissedChange::Ttl(..) => true,
 }
 }

@@ -1,12 +1,13 @@
 //! Secondary zones and their primaries.
 
 pub use crate::vocabulary::MirroredZone as Secondary;
-use crate::tables::{Field, Kind, Role};
+use crate::tables::{Field, Kind, Permission, Role};
 
 impl Kind for Secondary {
     const TABLE: &str = "secondary";
     const NOUN: &str = "secondary zone";
     const ROLE: Role = Role::Configuration;
+    const READ_BY: Permission = Permission::Public;
     const FIELDS: &[Field] =
         &[Field::latest("origin"), Field::list("primaries"), Field::latest("key"), Field::latest("is_catalog")];
 

@@ -38,7 +38,7 @@ impl Kind for Token {
     const TABLE: &str = "token";
     const NOUN: &str = "token";
     const ROLE: Role = Role::Credential;
-    const FIELDS: &[Field] = &[Field::latest("name"), Field::latest("scope"), Field::latest("hash")];
+    const FIELDS: &[Field] = &[Field::latest("name"), Field::latest("scope"), Field::latest("hash").unlisted()];
 
     fn key(&self) -> String {
         self.name.clone()

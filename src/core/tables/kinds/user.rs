@@ -46,7 +46,7 @@ impl Kind for User {
     const TABLE: &str = "user";
     const NOUN: &str = "user";
     const ROLE: Role = Role::Credential;
-    const FIELDS: &[Field] = &[Field::latest("name"), Field::lowest("rights", intersection), Field::all("hash")];
+    const FIELDS: &[Field] = &[Field::latest("name"), Field::lowest("rights", intersection), Field::all("hash").unlisted()];
 
     fn key(&self) -> String {
         User::key_of(&self.name)

@@ -5,9 +5,12 @@
 //! removal by an old node applies however late it arrives, and there is no conversion that a crash could interrupt.
 //!
 //! Until the [`super::Format`] marker exists, changes are written in the old forms.
+//!
+//! The blocking configuration has other old forms and rules: see [`policy`].
 
 mod authors;
 mod forms;
+pub(super) mod policy;
 mod read;
 mod setting_log;
 mod write;

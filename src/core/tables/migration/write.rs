@@ -38,7 +38,11 @@ impl Tables {
 
     /// The keys with cells that old nodes lack, although they know the kind.
     pub fn hidden_from_old_nodes(&self) -> impl Iterator<Item = RowId> {
-        self.ids().filter(|id| Form::of(id.table).is_some() && self.records(id).any(is_cell))
+        let is_hidden = |id: &RowId| match Form::of(id.table) {
+            Some(_) => self.records(id).any(is_cell),
+            None => id.schema().is_policy() && self.has_key(id),
+        };
+        self.ids().filter(is_hidden)
     }
 
     /// Whether old nodes see the whole configuration, and will see its changes.
@@ -66,7 +70,7 @@ impl TableDraft {
         let mut counts = BTreeMap::<&str, usize>::new();
         let has_old_form = |id: &RowId| !tables.records(id).all(is_cell);
         tables.ids().filter(has_old_form).for_each(|id| *counts.entry(id.table).or_default() += 1);
-        for id in tables.hidden_from_old_nodes() {
+        for id in tables.hidden_from_old_nodes().filter(|id| !id.schema().is_policy()) {
             let decoded = Decoded::new(id.schema(), tables.records(&id), tables.context());
             let rewrite =
                 |image: Option<Image>| image.and_then(|it| Some((self.old_form(&id, &it.fields).ok()?, it.author)));

@@ -288,6 +288,7 @@ fn the_golden_cells_of_each_kind() {
         rdata: Rdata::new([192, 0, 2, 1].as_slice()),
     });
     let sessions = crate::vocabulary::EndedSessions { user: "eve".to_owned(), first_ms: 1, last_ms: 2, expires_s: 3 };
+    let clients = |texts: &[&str]| texts.iter().filter_map(|text| crate::vocabulary::GroupMember::read(text)).collect();
     let [mut one, _] = partition(&[
         RowChange::put(&CatalogZone { origin: "cat.example.".parse().expect("a name") }),
         RowChange::put(&DeletedZone {
@@ -301,6 +302,22 @@ fn the_golden_cells_of_each_kind() {
                 MissedChange::Ttl(a.owner.clone(), a.rtype, 60),
             ],
             is_restored: true,
+        }),
+        RowChange::put(&Device { name: "tv".to_owned(), addresses: clients(&["00:00:5e:00:53:01", "192.0.2.1"]) }),
+        RowChange::put(&Group {
+            name: "kids".to_owned(),
+            clients: clients(&["tv", "new", "2001:db8::/64"]),
+            is_exempt: true,
+        }),
+        RowChange::put(&ListRefresh { list: "ads".to_owned(), requested: "2026-01-31T18:00:00.000Z".to_owned() }),
+        RowChange::put(&Pause { group: Pause::ALL_CLIENTS.to_owned(), until_s: 7 }),
+        RowChange::put(&Subscription {
+            name: "ads".to_owned(),
+            source: "https://ann:secret@lists.example/".to_owned(),
+            is_allowlist: true,
+            is_for_all: false,
+            groups: vec!["kids".to_owned()],
+            hours: crate::vocabulary::Hours::of_label("2000-0700-sat-sun"),
         }),
         RowChange::put(&Irreversible { what: "keys rotated".to_owned(), at_ms: 7 }),
         RowChange::put(&ListFile { source: "file://ns1/etc/hosts".to_owned() }),

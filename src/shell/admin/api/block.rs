@@ -21,13 +21,13 @@ use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, HandlerState, parse_origin};
 use crate::cluster_state::{
-    BlockingChange, ForWhom, GroupClients, ListPurpose, PolicyRecord, Subject, checked_source, new_policy_zone, txt,
-    zone_of_removed,
+    BlockingChange, ForWhom, GroupClients, ListPurpose, Subject, checked_source, new_policy_zone, zone_of_removed,
 };
+
 use crate::node::{Command, CommandError, Decide, Declare, Part, Together};
 use crate::replica::{EditOrigin, EditSource};
 use crate::vocabulary::{Hours, POLICY_ZONE, Wait, WaitFor, group_of};
-use crate::zone::{Change, Name, Record, RecordType, rdata};
+use crate::zone::Name;
 
 /// How a change is made.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -90,6 +90,16 @@ pub struct ListRequest {
     /// When it counts, if not always.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hours: Option<HoursRequest>,
+}
+
+/// The groups of a list.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ListGroupsRequest {
+    /// The name of the list.
+    pub name: String,
+    /// The groups that it is for. Without any, it is for all clients.
+    pub groups: Vec<String>,
 }
 
 /// A group to make or to change.
@@ -163,10 +173,20 @@ pub(in crate::admin) async fn set_list(
     Query(options): Query<ChangeOptions>,
     body: Bytes,
 ) -> ChangeAnswer {
-    let (change, readable) = shared.list_change(read(&body)?).await?;
+    let (change, readable) = shared.list_change(read(&body)?)?;
     let (_, Json(mut edited)) = shared.change_blocking(change, options, &caller).await?;
     edited.warnings.extend(readable);
     Ok(answer(edited))
+}
+
+pub(in crate::admin) async fn set_list_groups(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let ListGroupsRequest { name, groups } = read(&body)?;
+    shared.change_blocking(BlockingChange::SetListGroups { name, groups }, options, &caller).await
 }
 
 pub(in crate::admin) async fn refresh_lists(
@@ -296,11 +316,11 @@ impl HandlerState {
     }
 
     /// The change of a list. If others can read a secret in its URL, there is a warning.
-    pub(super) async fn list_change(&self, request: ListRequest) -> Result<(BlockingChange, Option<String>), ApiError> {
+    pub(super) fn list_change(&self, request: ListRequest) -> Result<(BlockingChange, Option<String>), ApiError> {
         let ListRequest { name, source, allow, groups, hours } = request;
         let hours = hours.as_ref().map(HoursRequest::read).transpose()?;
         let source = checked_source(&source).map_err(bad)?;
-        let (source, readable) = self.sealed_source(&name.to_ascii_lowercase(), source).await;
+        let readable = self.readable_url(&source);
         let purpose = if allow { ListPurpose::Allow } else { ListPurpose::Block };
         Ok((BlockingChange::SetList { name, source, purpose, groups, hours }, readable))
     }
@@ -364,7 +384,7 @@ impl HandlerState {
     ) -> ChangeAnswer {
         let wait = options.wait()?;
         let (zone, leftover) = (change.zone(), zone_of_removed(&change));
-        let caller = &if leftover.is_some() { caller.in_one_change() } else { caller.clone() };
+        let caller = &if change.has_rows() { caller.in_one_change() } else { caller.clone() };
         let source = EditSource {
             who: who(options.who.as_deref(), caller.who()),
             note: options.note.unwrap_or_default(),
@@ -381,14 +401,19 @@ impl HandlerState {
             }
             applied => applied,
         }?;
+        let applied =
+            applied.detail.as_ref().and_then(|detail| detail.parts.first()).map_or(&applied, |(_, part)| part);
         if let Some(zone) = leftover.filter(|zone| self.admin.zones.load().get(zone).is_some()) {
-            match self.command(Command::Delete { zone, source }, Duration::ZERO).await? {
+            match self.command(Command::Delete { zone, source: source.clone() }, Duration::ZERO).await? {
                 Ok(_) | Err(CommandError::NoSuchZone(_)) => {}
                 Err(error) => return Err(ApiError::from(error).after("it was removed")),
             }
         }
         let message = applied.detail.as_ref().map(|detail| detail.said.clone()).unwrap_or_default();
-        let edited = Edited { held, message, ..report(&zone, &applied, false) };
+        let mut edited = Edited { held, message, ..report(&zone, applied, false) };
+        if change.has_rows() {
+            edited.spread = self.spread_of_zone(zone.clone(), &source, wait).await;
+        }
         if edited.changed {
             tracing::info!(zone = %zone, serial = edited.serial, changes = edited.changes.len(), "what is blocked was changed");
         }
@@ -417,23 +442,5 @@ impl HandlerState {
         };
         let parts = zones.into_iter().map(declare).collect();
         self.carry_out(Command::Together(Together { parts, dry_run: false, source }), Duration::ZERO).await.map(drop)
-    }
-
-    /// The text for the URL of a list in the policy zone, and a warning if others can read a secret in it.
-    async fn sealed_source(&self, list: &str, source: String) -> (String, Option<String>) {
-        let zone: Name = POLICY_ZONE.parse().expect("a name");
-        let Some(owner) = PolicyRecord::Source(list).owner(&zone) else { return (source, None) };
-        let record = Record { owner, rtype: RecordType::TXT, ttl: 0, rdata: txt(&[&source]) };
-        let mut changes = [Change::Add(record)];
-        let readable = self.seal_urls(&zone, &mut changes).await;
-        let zones = self.admin.zones.load();
-        let known = zones.state().blocking().list(list).map(|list| list.source.clone());
-        // The same URL can be sealed with another key, or not yet.
-        let same = known.filter(|known| self.admin.sealer.open_url(known).as_ref() == Some(&source));
-        let sealed = match changes {
-            [Change::Add(record)] => rdata::joined_strings(record.rdata.as_wire()),
-            _ => None,
-        };
-        (same.or(sealed).unwrap_or(source), readable)
     }
 }

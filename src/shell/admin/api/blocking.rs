@@ -12,7 +12,8 @@ use super::versions;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, parse_origin};
-use crate::cluster_state::{IgnoredRecord, ListPurpose, ListedName, listed_names};
+use crate::cluster_state::{ListPurpose, ListedName, listed_names};
+use crate::tables::IgnoredRecord;
 use crate::vocabulary::GroupMember;
 use crate::zone::Name;
 

@@ -19,15 +19,19 @@ use super::devices::NameDevice;
 use super::records::{Edited, RecordVerb, RecordsRequest, parse_wait, report, who};
 use super::setting_change::ChangeSetting;
 use super::versions::blocking;
+use futures_util::future::OptionFuture;
+
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::needs::Needs;
 use crate::admin::state::{Ctx, HandlerState};
 use crate::cluster_state::{BlockingChange, ClusterChange, EntryChange, ForWhom, ListPurpose};
+use crate::node::Decide;
 use crate::node::{Applied, Command, Declare, Part, Together};
 use crate::replica::{EditOrigin, EditSource, EditTerms, catalog_name};
 use crate::update::AccessRule;
 use crate::vocabulary::{POLICY_ZONE, Wait, WaitFor};
+use crate::vocabulary::{Spread, policy_zone};
 use crate::zone::{Name, RecordType};
 
 /// The most changes at once.
@@ -248,7 +252,7 @@ impl HandlerState {
             OneChange::Allow(of) => names(of, Some(ListPurpose::Allow)).await?,
             OneChange::Unblock(of) => names(of, None).await?,
             OneChange::List(request) => {
-                let (change, readable) = self.list_change(request).await?;
+                let (change, readable) = self.list_change(request)?;
                 warnings.extend(readable);
                 change
             }
@@ -337,12 +341,18 @@ impl HandlerState {
         let message = applied.detail.as_ref().map(|detail| detail.said.clone()).unwrap_or_default();
         let warnings = if dry_run { Vec::new() } else { self.doubts(&zone, &applied) };
         let edited = Edited { warnings, message, ..report(&zone, &applied, dry_run) };
-        if wait.is_none() {
-            return edited;
-        }
-        let waited = self.await_members(zone, EditSource { request: None, ..source.clone() }, wait).await;
-        let spread = waited.ok().and_then(|waited| waited.detail.as_ref()?.spread);
-        Edited { spread, ..edited }
+        Edited { spread: self.spread_of_zone(zone, source, wait).await, ..edited }
+    }
+
+    /// Waits until enough members have the present version of a zone. For `rpz`, that includes the tables.
+    pub(super) async fn spread_of_zone(&self, zone: Name, source: &EditSource, wait: Option<Wait>) -> Option<Spread> {
+        let (timeout, source) = (wait?.timeout, EditSource { request: None, ..source.clone() });
+        let spread = |waited: Result<Applied, ApiError>| waited.ok()?.detail.as_ref()?.spread;
+        let nothing = Decide { change: EntryChange::Rows(Vec::new()).into(), wait, source: source.clone() };
+        let of_tables =
+            OptionFuture::from((zone == policy_zone()).then(|| self.carry_out(Command::Decide(nothing), timeout)));
+        let (of_zone, of_tables) = tokio::join!(self.await_members(zone, source, wait), of_tables);
+        spread(of_zone).into_iter().chain(of_tables.and_then(spread)).min_by_key(|spread| spread.seen)
     }
 
     /// The policy zones that changes of blocking need, and that nobody has made yet.

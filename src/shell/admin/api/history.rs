@@ -1,7 +1,6 @@
 //! The requests about a zone's past: its log, older versions, rollback, and the edits that its records come from.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
@@ -12,18 +11,17 @@ use tokio::sync::oneshot;
 use super::alias_notices::alias_comments;
 use super::authorship::{by, change_id, set_of};
 use super::edit_index::{EditIndex, edits_of};
+use super::undo::zone_undo::ZoneUndo;
 use super::versions::{blocking, delta_lines, difference, versions};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::history_report::{BlameReport, DiffReport, LogEntry, LogReport, RollbackReport, VersionReport};
 use crate::admin::state::{Admin, Ctx, HandlerState, ask, parse_origin};
 use crate::master::{record_to_text, render};
-use crate::node::{Command, CommandError, Edit, Inspection, InspectionResult};
-use crate::replica::{
-    EditOrigin, EditSource, HistoryEntry, HistoryPage, HistoryQuery, catalog_name, is_following,
-    without_alias_addresses,
-};
-use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
+use crate::node::{CommandError, Inspection, InspectionResult};
+use crate::replica::{HistoryEntry, HistoryPage, HistoryQuery, catalog_name, is_following, without_alias_addresses};
+use crate::tables::is_policy_cell;
+use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, ZoneDelta, served_serial};
 
 /// The most entries in one answer. A client continues from the number of the last one.
 const MAX_LOG: usize = 1000;
@@ -206,15 +204,19 @@ pub(in crate::admin) async fn rollback(
     })
     .await?;
     let changes = shared.permitted(&caller, &origin, changes)?;
-    let mut report = RollbackReport { origin: origin.clone(), to: query.serial, from, changes: lines, serial: None };
-    if query.dry_run.is_some_and(|value| value != "false") || changes.is_empty() {
+    let mut undo = ZoneUndo::new(origin.clone(), changes, format!("rollback to serial {}", query.serial));
+    let warnings = Vec::from_iter(
+        shared
+            .add_policy_rows(&mut undo, &caller, query.serial, from)
+            .await?
+            .map(|error| format!("groups, devices, lists and pauses are not rolled back: {error}")),
+    );
+    let changes = [lines, undo.described_rows.clone()].concat();
+    let mut report = RollbackReport { origin: origin.clone(), to: query.serial, from, changes, serial: None, warnings };
+    if query.dry_run.is_some_and(|value| value != "false") || undo.is_empty() {
         return Ok(Json(report));
     }
-    let note = format!("rollback to serial {}", query.serial);
-    let source = EditSource { note, who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
-    let command = Command::Edit(Edit { zone: origin.clone(), changes, serial: None, source });
-    let applied = shared.submit(&caller, command, Duration::ZERO).await??;
-    let serial = served_serial(applied.serial);
+    let serial = served_serial(shared.apply_zone_undo(undo, &caller, false).await?.serial);
     tracing::info!(zone = %origin, to = query.serial, serial, "zone rolled back by command");
     report.serial = Some(serial);
     Ok(Json(report))
@@ -243,6 +245,14 @@ pub(in crate::admin) async fn blame(
     Ok(Json(BlameReport { origin: zone, records }))
 }
 
+/// Whether an edit of the catalog changes only groups, devices, lists or pauses. The zone `rpz` has an entry for that change.
+fn is_listed_for_policy_zone(entry: &HistoryEntry) -> bool {
+    let is_policy = |delta: &ZoneDelta| {
+        delta.removed.iter().chain(&delta.added).all(|record| is_policy_cell(record.owner.as_wire()))
+    };
+    entry.zone == catalog_name() && entry.delta.as_ref().is_some_and(is_policy)
+}
+
 impl Admin {
     /// Reads the entries that people count as changes. New addresses of an alias are none.
     pub(in crate::admin) async fn read_changes(
@@ -255,7 +265,9 @@ impl Admin {
         loop {
             let page = self.read_history(zone, older_than, limit.max(1)).await?;
             older_than = page.entries.last().map(|(number, _)| *number);
-            let is_change = |entry: &HistoryEntry| !entry.cause.made().is_some_and(|made| is_following(&made.source));
+            let is_change = |entry: &HistoryEntry| {
+                !entry.cause.made().is_some_and(|made| is_following(&made.source) || is_listed_for_policy_zone(entry))
+            };
             let (count, before) = (page.entries.len(), found.entries.len());
             found.entries.extend(page.entries.into_iter().filter(|(_, entry)| is_change(entry)));
             found.more = page.more || found.entries.len() > limit;

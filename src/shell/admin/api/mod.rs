@@ -51,6 +51,7 @@ pub(super) mod signing;
 pub(super) mod span;
 pub(super) mod status;
 mod table_notices;
+pub(super) mod tables;
 mod text_search;
 pub(super) mod token;
 pub(super) mod undo;

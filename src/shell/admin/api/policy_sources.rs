@@ -29,7 +29,8 @@ impl HandlerState {
         command: Command,
         patience: Duration,
     ) -> Result<Result<Applied, CommandError>, ApiError> {
-        let Some(PolicyReach { files, subscribed, zones, is_dry_run }) = command.policy_reach() else {
+        let reach = command.policy_reach(self.admin.zones.load().state().tables());
+        let Some(PolicyReach { files, subscribed, zones, is_dry_run }) = reach else {
             return self.command(command, patience).await;
         };
         zones.iter().try_for_each(|zone| self.check_takeover(caller, zone))?;

@@ -1,5 +1,5 @@
 //! Seals the passwords and tokens in the URLs of lists and settings, once all members can read that. A member of an earlier
-//! release would lose them. In the same way, groups of clients get a record for each client.
+//! release would lose them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,16 +9,18 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::admin::state::{Admin, HandlerState};
-use crate::cluster_state::{BlockingChange, EntryChange};
+use crate::cluster_state::EntryChange;
 use crate::node::{Command, Decide, Edit};
 use crate::rendezvous::choose_member;
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::Trouble;
-use crate::vocabulary::{ClusterSetting, POLICY_ZONE, SEALED_URLS, SEVERAL_RECORDS};
+use crate::vocabulary::{ClusterSetting, POLICY_ZONE, SEALED_URLS, without_secrets};
 use crate::zone::{Change, Name, Record, RecordKey, Zone};
 
 /// How often the policy zone is looked at. People and programs can write URLs into its file, too.
 const LOOK_EVERY: Duration = Duration::from_secs(10);
+
+const NO_KEY: &str = "this cluster has no key to seal it with; `grapevine keygen` makes one";
 
 /// Seals the URLs in the policy zone until `stop`, and seals them again when the cluster's key changes. One member does it
 /// for all.
@@ -30,27 +32,24 @@ pub async fn keep_urls_sealed(admin: Admin, stop: CancellationToken) {
         let obstacles = [lists.map(|why| readable(&why)), settings.map(|why| readable_setting(&why))];
         obstacles.iter().flatten().filter(|why| !told.contains(why)).for_each(|why| tracing::warn!("{why}"));
         told = obstacles.into_iter().flatten().collect();
-        stop.run_until_cancelled(shared.separate_words()).await;
     }
 }
 
 /// The warning about URLs that are not sealed.
 fn readable(obstacle: &str) -> String {
-    format!(
-        "whoever reads the zone {POLICY_ZONE} or its file sees a password or a token in the URL of a list: {obstacle}"
-    )
+    format!("a password or a token in the URL of a list is stored unencrypted: {obstacle}")
 }
 
-/// The same about a setting.
+/// The same about a row of the tables.
 fn readable_setting(obstacle: &str) -> String {
-    format!("whoever may transfer all zones sees a password or a token in the value of a setting: {obstacle}")
+    format!("a password or a token in the cluster's configuration is stored unencrypted: {obstacle}")
 }
 
 impl HandlerState {
     /// Why URLs cannot be sealed now. A member that is down can be one of an earlier release.
     async fn obstacle_to_sealing(&self) -> Option<String> {
         if !self.admin.keys.is_secret() {
-            return Some("this cluster has no key to seal it with; `grapevine keygen` makes one".to_owned());
+            return Some(NO_KEY.to_owned());
         }
         self.obstacle_to(SEALED_URLS).await
     }
@@ -95,18 +94,18 @@ impl HandlerState {
         obstacle
     }
 
-    /// Seals all settings with secrets. Returns why not, if some stay readable.
+    /// Seals the secrets in the URLs of the tables. Returns why not, if some stay readable.
     async fn seal_settings(&self) -> Option<String> {
         self.admin.decisions().tables().with_trouble(Trouble::Unsealed).next()?;
         let obstacle = self.obstacle_to_sealing().await;
         let view = self.view().await;
         if obstacle.is_none() && choose_member(&POLICY_ZONE, view.names_alive()) == Some(&view.name) {
-            let source = EditSource { note: "settings sealed".to_owned(), ..EditSource::new(EditOrigin::System) };
+            let source = EditSource { note: "URLs sealed".to_owned(), ..EditSource::new(EditOrigin::System) };
             let (reply, result) = oneshot::channel();
             let command =
                 Command::Decide(Decide { change: EntryChange::Reseal(Trouble::Unsealed).into(), wait: None, source });
             if self.admin.commands.send((command, reply)).await.is_ok() && matches!(result.await, Ok(Ok(_))) {
-                tracing::info!("passwords and tokens in settings are sealed with the cluster's key");
+                tracing::info!("passwords and tokens in the configuration are sealed with the cluster's key");
             }
         }
         obstacle
@@ -120,26 +119,9 @@ impl HandlerState {
         self.obstacle_to_sealing().await.map(|obstacle| readable_setting(&obstacle))
     }
 
-    /// Gives each client of a group a record of its own, once all members can read that. Then what people add and remove on
-    /// separated nodes is united exactly. One member does it for all.
-    async fn separate_words(&self) {
-        let is_separate = || !self.admin.zones.load().state().blocking().has_joined_words;
-        if is_separate() || self.obstacle_to(SEVERAL_RECORDS).await.is_some() {
-            return;
-        }
-        let view = self.view().await;
-        if !is_separate() && choose_member(&POLICY_ZONE, view.names_alive()) == Some(&view.name) {
-            let decide = Decide {
-                change: BlockingChange::SeparateWords.into(),
-                wait: None,
-                source: EditSource::new(EditOrigin::System),
-            };
-            let (reply, result) = oneshot::channel();
-            if self.admin.commands.send((Command::Decide(decide), reply)).await.is_ok() {
-                // A failure is repeated soon.
-                let _ = result.await;
-            }
-        }
+    /// A warning if the URL of a new list has a secret that cannot be encrypted.
+    pub(super) fn readable_url(&self, url: &str) -> Option<String> {
+        (!self.admin.keys.is_secret() && without_secrets(url) != url).then(|| readable(NO_KEY))
     }
 
     /// Whether a URL in the policy zone needs a former key of the cluster.

@@ -9,7 +9,7 @@ use crate::admin::state::HandlerState;
 use crate::cluster_state::{RivalSettings, SettingLog};
 use crate::node::{MemberView, PROTOCOL, View};
 use crate::tables::{
-    Kind, Role, RowId, Secondary, Setting, SettingChange, SettingHead, SigningKeys, Tables, Trouble, User,
+    Kind, Role, RowId, Secondary, Setting, SettingChange, SettingHead, SigningKeys, Subscription, Tables, Trouble, User,
 };
 use crate::vocabulary::without_secrets;
 
@@ -19,7 +19,7 @@ impl HandlerState {
         let decisions = self.admin.decisions();
         let of_row = |(trouble, id): (Trouble, &RowId)| ConfigurationConflict {
             kind: id.schema().noun.to_owned(),
-            name: (id.schema().role != Role::Credential || caller.sees_secrets()).then(|| id.key.clone()),
+            name: caller.has(id.schema().read_by).then(|| id.key.clone()),
             why: conflict_of(trouble, id).to_owned(),
         };
         let of_setting = |(key, why)| {
@@ -56,9 +56,9 @@ impl HandlerState {
                 |id: RowId| if id.schema().is::<Setting>() { id.key } else { format!("some {}s", id.schema().noun) };
             let lacking = Vec::from_iter(BTreeSet::from_iter(tables.hidden_from_old_nodes().map(name))).join(", ");
             problems.push(format!(
-"members of an earlier release ({active}) lack a part of the cluster's configuration: {lacking}; if this persists, it \
-                 exceeds their limits, so shorten it or upgrade them"
-));
+                "members of an earlier release ({active}) lack a part of the cluster's configuration: {lacking}; if this \
+                 persists, it exceeds their limits, so shorten it or upgrade them"
+            ));
         }
         problems
     }
@@ -108,6 +108,9 @@ fn conflict_of(trouble: Trouble, id: &RowId) -> &'static str {
         Trouble::Invalid if id.schema().is::<Secondary>() => {
             "concurrent changes have removed all its primaries; `grapevine zone mirror ORIGIN PRIMARY` sets them again"
         }
+        Trouble::Invalid if id.schema().is::<Subscription>() => {
+            "concurrent changes have removed all its groups, so it does not apply; `grapevine blocklist add` sets them again, and `blocklist remove` removes it"
+        }
         Trouble::Invalid => "concurrent changes have merged into an invalid value, which does not apply; set it again",
         _ if id.schema().is::<User>() => {
             "changed concurrently, so the lower scope applies, or several passwords work; `grapevine person rights` or `person password` sets it again"
@@ -147,5 +150,5 @@ fn locked(tables: &Tables) -> Vec<String> {
 /// The members that run the last release, or ran it when they were last seen.
 fn old_members(view: &View) -> impl Iterator<Item = &MemberView> {
     let active = view.members.iter().filter(|member| member.state.is_active());
-    active.chain(view.missing()).filter(|member| member.protocol <= PROTOCOL)
+    active.chain(view.missing()).filter(|member| !member.this_node && member.protocol <= PROTOCOL)
 }

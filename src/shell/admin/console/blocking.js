@@ -39,8 +39,7 @@ function has(report, it, group) {
 }
 
 /**
- * Gives a list to a group, or takes it away. This edits only the record with the list's groups: `/v1/blocklists` replaces the
- * whole list, and needs its source, which may be a secret URL or a file that only an administrator may name.
+ * Gives a list to a group, or takes it away.
  * @param {string} name @param {string} group @param {boolean} isWanted
  */
 async function assignList(name, group, isWanted) {
@@ -54,8 +53,7 @@ async function assignList(name, group, isWanted) {
 
 /** Sets the groups of a list. Without any, it is for all clients. @param {string} name @param {string[]} groups */
 function setScope(name, groups) {
-  const edit = groups.length ? `replace ${name}.rpz-scope TXT ${groups.join(" ")}` : `delete ${name}.rpz-scope TXT`;
-  return post("/v1/zones/rpz/records", { lines: edit, note: `blocklist ${name}`, wait: "all" });
+  return post("/v1/blocklists/groups?wait=all", { name, groups });
 }
 
 /** Adds a list under a name that no other list has. @param {string} source @param {string} group */

@@ -210,7 +210,8 @@ impl Planted {
         let aliases = ["to-catalog", "to-policy", "flattened"].map(|label| format!("{label}.{ORIGIN}"));
         let others =
             ["paid", "paid.rpz-list.rpz", "kids.rpz-group.rpz", "games.example", "nas.lan.rpz"].map(str::to_owned);
-        [&internal[..], &aliases, &others].concat()
+        let tables = Vec::from_iter(grapevine::tables::Schema::listed().map(|schema| schema.table.to_owned()));
+        [&internal[..], &aliases, &others, &tables].concat()
     }
 
     /// The parameters with which a route returns the most.

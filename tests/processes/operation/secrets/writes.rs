@@ -86,6 +86,7 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
             let pages = planted.pages.iter().enumerate().map(|(at, page)| (format!("page{at}"), page));
             here(lists().chain(pages).map(|(name, source)| json!({"name": name, "source": source})).collect())
         }
+        ("POST", "blocklists/groups") => here(vec![json!({"name": "paid", "groups": []})]),
         ("POST", "blocklists/refresh") => here(vec![json!([])]),
         ("POST", "blocklists/remove" | "groups/remove" | "devices/forget") => here(vec![json!("none")]),
         ("POST", "groups") => here(vec![

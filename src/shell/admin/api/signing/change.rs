@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use tokio::time::{Instant, sleep};
 
-use super::{refused, unusable};
+use super::{now_s, refused, unusable};
 use crate::admin::api::authorship::{SIGNED, UNSIGNED};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
@@ -16,21 +16,35 @@ use crate::replica::{EditOrigin, EditSource, EditTerms, catalog_name, signing_pl
 use crate::signing::{ClosedPlan, SigningPlan};
 use crate::tables::{Kind, RowChange, SigningKeys, Trouble};
 use crate::vocabulary::{Wait, WaitFor};
-use crate::zone::{Change, Name, served_serial};
+use crate::zone::{Change, Name, serial_gt, served_serial};
 
 /// How long live members may take to know a new plan before the zone changes.
 const SPREAD_TIME: Duration = Duration::from_secs(5);
 const LOOK_AGAIN: Duration = Duration::from_millis(20);
 /// The most plans of a zone that are kept, for secondaries that have older versions.
-const KEPT: usize = 10;
+pub(super) const KEPT: usize = 10;
 
 impl Admin {
     /// All plans that this node can decrypt, each with the key of its row.
-    fn sealed_plans(&self) -> Vec<(SigningPlan, String)> {
+    pub(super) fn sealed_plans(&self) -> Vec<(SigningPlan, String)> {
         let decisions = self.decisions();
         let rows = decisions.tables().all::<SigningKeys>();
         let (texts, keys): (Vec<String>, Vec<String>) = rows.map(|row| (row.plan.clone(), row.key())).unzip();
         self.signing.read(&texts).into_iter().zip(keys).filter_map(|(plan, key)| Some((plan?, key))).collect()
+    }
+
+    /// Whether the zone has left the plan `base`, or is about to leave it for another plan than `next`.
+    fn is_superseded(&self, base: &SigningPlan, next: &SigningPlan) -> bool {
+        // A plan that is not activated in this time was abandoned.
+        let is_recent = |plan: &SigningPlan| u64::from(now_s().abs_diff(plan.changed_s)) <= 2 * SPREAD_TIME.as_secs();
+        let is_rival = |(plan, _): &(SigningPlan, String)| {
+            plan.origin == base.origin
+                && serial_gt(plan.from_serial, base.from_serial)
+                && plan.keys != next.keys
+                && is_recent(plan)
+        };
+        self.present_plan(&base.origin).ok().flatten().as_ref() != Some(base)
+            || self.sealed_plans().iter().any(is_rival)
     }
 
     /// The signed zones whose keys this node cannot open, such as after a backup was restored into another cluster.
@@ -62,14 +76,35 @@ impl Admin {
 }
 
 impl HandlerState {
-    /// Signs a zone by this plan from now on. A zone that is signed elsewhere is taken over in that moment. The last plans stay
-    /// in the catalog, for secondaries that have earlier versions, and for a zone that is made anew.
+    /// Signs a zone by this plan from now on. A zone that is signed elsewhere is taken over in that moment.
     pub(super) async fn put_plan(
         &self,
         plan: SigningPlan,
         is_foreign: bool,
         caller: &Caller,
     ) -> Result<SigningPlan, ApiError> {
+        let plan = self.publish_plan(plan, caller).await?;
+        if is_foreign {
+            self.take_over(plan.origin.clone(), caller).await?;
+        }
+        self.activate_plan(plan, caller).await
+    }
+
+    /// Makes an automatic step from the plan `base`. Returns `false` if it yields to a concurrent change, which it would overwrite.
+    pub(super) async fn step_plan(&self, base: &SigningPlan, next: SigningPlan) -> Result<bool, ApiError> {
+        if self.admin.is_superseded(base, &next) {
+            return Ok(false);
+        }
+        let next = self.publish_plan(next, &Caller::default()).await?;
+        if self.admin.is_superseded(base, &next) {
+            return Ok(false);
+        }
+        self.activate_plan(next, &Caller::default()).await.map(|_| true)
+    }
+
+    /// Stores a plan in the catalog, and waits until the members have it. The last plans stay, for secondaries that have earlier
+    /// versions, and for a zone that is created again.
+    async fn publish_plan(&self, plan: SigningPlan, caller: &Caller) -> Result<SigningPlan, ApiError> {
         let origin = &plan.origin.clone();
         let gone = || ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}"));
         let serial = self.admin.zones.load().get(origin).map(|zone| zone.serial()).ok_or_else(gone)?;
@@ -87,25 +122,30 @@ impl HandlerState {
         let mut known = self.admin.sealed_plans();
         known.retain(|(plan, _)| plan.origin == *origin);
         known.sort_by_key(|(known, _)| std::cmp::Reverse(plan.from_serial.wrapping_sub(known.from_serial)));
-        let note = if plan.keys.is_empty() { UNSIGNED } else { SIGNED }.to_owned();
-        let source = EditSource { note, who: caller.who().to_owned(), ..EditSource::new(EditOrigin::System) };
         let surplus = (known.len() + 1).saturating_sub(KEPT);
         let mut rows =
             Vec::from_iter(known.iter().take(surplus).map(|(_, key)| RowChange::discard::<SigningKeys>(key)));
         rows.push(RowChange::put(&SigningKeys { plan: plan.to_string() }));
-        let without_key =
-            || ApiError::new(StatusCode::CONFLICT, "the cluster has no key to seal those of zones".to_owned());
-        let sealed = self.admin.sealer.seal_text(&plan.to_string()).ok_or_else(without_key)?;
-        let in_zone = plan.in_zone(&sealed);
-        let decide = Decide { change: EntryChange::Rows(rows).into(), wait: None, source: source.clone() };
+        self.in_zone(&plan)?;
+        let decide = Decide { change: EntryChange::Rows(rows).into(), wait: None, source: source_of(&plan, caller) };
         self.carry_out(Command::Decide(decide), Duration::ZERO).await?;
         let (since, mut silent) = (Instant::now(), Vec::new());
         while !self.is_served_everywhere(&catalog_name(), &mut silent).await && since.elapsed() < SPREAD_TIME {
             sleep(LOOK_AGAIN).await;
         }
-        if is_foreign {
-            self.take_over(origin.clone(), caller).await?;
-        }
+        Ok(plan)
+    }
+
+    /// The form in which the zone refers to a plan.
+    fn in_zone(&self, plan: &SigningPlan) -> Result<Vec<u8>, ApiError> {
+        let without_key =
+            || ApiError::new(StatusCode::CONFLICT, "the cluster has no key to seal those of zones".to_owned());
+        Ok(plan.in_zone(&self.admin.sealer.seal_text(&plan.to_string()).ok_or_else(without_key)?))
+    }
+
+    /// Switches the zone to a published plan.
+    async fn activate_plan(&self, plan: SigningPlan, caller: &Caller) -> Result<SigningPlan, ApiError> {
+        let (origin, in_zone, source) = (&plan.origin.clone(), self.in_zone(&plan)?, source_of(&plan, caller));
         let changes = vec![Change::SignBy(in_zone.clone())];
         let edit = Edit { zone: origin.clone(), changes, serial: Some(plan.from_serial), source };
         let wait = Some(Wait { level: WaitFor::All, timeout: SPREAD_TIME });
@@ -121,4 +161,9 @@ impl HandlerState {
         let has_plan = self.admin.zones.load().get(origin).is_some_and(|zone| signing_plans(zone).contains(&in_zone));
         if has_plan { Ok(plan) } else { touched.map(|_| plan) }
     }
+}
+
+fn source_of(plan: &SigningPlan, caller: &Caller) -> EditSource {
+    let note = if plan.keys.is_empty() { UNSIGNED } else { SIGNED }.to_owned();
+    EditSource { note, who: caller.who().to_owned(), ..EditSource::new(EditOrigin::System) }
 }

@@ -6,6 +6,7 @@ mod parent;
 mod parent_watch;
 mod renewal;
 mod report;
+mod undo;
 
 use axum::Json;
 use axum::body::Bytes;
@@ -92,14 +93,8 @@ pub(in crate::admin) async fn sign(
                 "{origin} has keys already; `grapevine dnssec roll {origin}` gives it a new one"
             )));
         }
-        let mut plan = SigningPlan { denial: denial.unwrap_or(known.denial), ..known.clone() };
-        if known.is_ending() {
-            let parent = shared.parent_records(&origin).await;
-            let is_named = parent.is_some_and(|parent| parent.names_one(&known, KeyUse::Past));
-            let is_for = if is_named { KeyUse::Current } else { KeyUse::Next };
-            let stays = |planned: &PlannedKey| PlannedKey { is_for, ..planned.clone() };
-            plan = plan.with_keys(plan.keys.iter().map(stays).collect(), now_s);
-        }
+        let plan = if known.is_ending() { shared.continued(&known).await } else { known.clone() };
+        let plan = SigningPlan { denial: denial.unwrap_or(known.denial), ..plan };
         return if plan == known {
             Ok(Json(shared.report(known).await))
         } else {
@@ -241,6 +236,14 @@ impl HandlerState {
     fn signed_plan(&self, origin: &Name) -> Result<SigningPlan, ApiError> {
         let plan = self.admin.present_plan(origin)?;
         plan.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("the cluster does not sign {origin}")))
+    }
+
+    /// The plan that keeps the keys of one whose signing ends.
+    async fn continued(&self, ending: &SigningPlan) -> SigningPlan {
+        let is_named =
+            self.parent_records(&ending.origin).await.is_some_and(|parent| parent.names_one(ending, KeyUse::Past));
+        let is_for = if is_named { KeyUse::Current } else { KeyUse::Next };
+        ending.with_keys(ending.keys.iter().map(|planned| PlannedKey { is_for, ..planned.clone() }).collect(), now_s())
     }
 
     /// Signs the zone by this plan from now on, if all live members can do that.

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{now_s, refused};
-use crate::admin::caller::Caller;
+
 use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, HandlerState};
 use crate::node::View;
@@ -93,10 +93,11 @@ impl HandlerState {
             observed.step = None;
             let changed = async {
                 self.check_clock(&view).await?;
-                self.put_plan(next, false, &Caller::default()).await
+                self.step_plan(&plan, next).await
             };
             match changed.await {
-                Ok(_) => tracing::info!(zone = %plan.origin, "{what}"),
+                Ok(true) => tracing::info!(zone = %plan.origin, "{what}"),
+                Ok(false) => observed.step = Some(Instant::now() + CHECK_EVERY),
                 Err(error) => tracing::error!(zone = %plan.origin, "{what}, but this failed: {}", error.message()),
             }
         }

@@ -19,7 +19,7 @@ use crate::vocabulary::{ChangeName, ChangeOutline, Inquiry, Reply, WHOLE_CHANGES
 use crate::zone::{Name, served_serial};
 
 /// How long before its author's timestamp a change can appear in the history of a node, because clocks differ.
-const CLOCK_OFFSET_MS: u64 = 24 * 3600 * 1000;
+pub(super) const CLOCK_OFFSET_MS: u64 = 24 * 3600 * 1000;
 
 /// How a request names a change.
 pub(super) enum Selector {
@@ -115,7 +115,7 @@ fn not_found() -> ApiError {
     ApiError::new(StatusCode::NOT_FOUND, message.to_owned())
 }
 
-pub(super) fn refused(message: impl std::fmt::Display) -> ApiError {
+pub(in crate::admin::api) fn refused(message: impl std::fmt::Display) -> ApiError {
     ApiError::new(StatusCode::CONFLICT, format!("nothing was undone: {message}"))
 }
 

@@ -8,3 +8,6 @@ mod plan;
 pub(in crate::admin) mod routes;
 mod rows;
 pub(in crate::admin) mod zone_edit;
+pub(super) mod zone_undo;
+
+pub(super) use change::refused;

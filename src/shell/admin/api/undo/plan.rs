@@ -1,21 +1,23 @@
 //! Works out the inverse of a change, or refuses. It changes nothing.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
+use std::slice;
 
 use super::change::{RecordedChange, refused};
 use super::fetch::FetchedVersions;
-use crate::admin::api::authorship::is_dnssec_command;
+
 use crate::admin::api::versions::versions;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::needs::Needs;
 use crate::admin::state::HandlerState;
-use crate::cluster_state::{PolicyRecord, is_generated, listed_names};
+use crate::cluster_state::{BlockingUndo, ClientGroup, is_generated, listed_names};
+
 use crate::node::{Part, ZoneView};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, catalog_name};
-use crate::tables::{DeletedZone, RowDelta};
-use crate::vocabulary::{ClusterSetting, POLICY_ZONE, list_of};
-use crate::zone::{Change, Name, RecordType, Zone, ZoneDelta, rdata, served_serial};
+use crate::tables::{DeletedZone, Permission, PolicyRecord, RowDelta, Subscription, Tables};
+use crate::vocabulary::{ClusterSetting, list_origin, policy_zone};
+use crate::zone::{Change, Name, RecordType, Zone, rdata, served_serial};
 
 /// The inverse of a change.
 #[derive(Default)]
@@ -38,28 +40,42 @@ pub(super) struct Planner<'a> {
     pub(super) caller: &'a Caller,
     pub(super) accept_loss: bool,
     pub(super) plan: Plan,
+    /// The effect of the change on the tables.
+    rows: &'a RowDelta,
     /// If the present entry is from another node, its versions, unless that node's history lacks its records.
     fetched: Option<Option<&'a FetchedVersions>>,
 }
 
 /// Refuses a client that may not undo every part of a change. This comes first, because other refusals describe the change.
 pub(super) fn check_rights(shared: &HandlerState, caller: &Caller, change: &RecordedChange) -> Result<(), ApiError> {
+    let downloads = downloads(change, shared.admin.zones.load().state().tables());
     change.entries.iter().try_for_each(|entry| match entry.cause {
-        _ if entry.zone == catalog_name() => shared.check_right(caller, Needs::Admin, None),
-        _ if is_download(entry, change) => Ok(()),
+        _ if entry.zone == catalog_name() => match rows_of(slice::from_ref(entry)).permission() {
+            Permission::EditPolicy => shared.check_right(caller, Needs::Editor, Some(&policy_zone())),
+            _ => shared.check_right(caller, Needs::Admin, None),
+        },
         Cause::Edit(_) => shared.check_right(caller, Needs::RecordEditor, Some(&entry.zone)),
+        _ if downloads.contains(&entry.zone) => Ok(()),
         _ => shared.check_right(caller, Needs::Editor, Some(&entry.zone)),
     })
 }
 
-/// Whether an entry creates or deletes the rules of a blocklist, whose subscription the same change adds or removes.
-fn is_download(entry: &HistoryEntry, change: &RecordedChange) -> bool {
-    let Some(list) = list_of(&entry.zone).filter(|_| !matches!(entry.cause, Cause::Edit(_))) else { return false };
-    let subscription = PolicyRecord::Source(&list).owner(&POLICY_ZONE.parse().expect("a name"));
-    let mut deltas = change.entries.iter().filter_map(|other| other.delta.as_ref());
-    deltas.any(|delta| {
-        delta.removed.iter().chain(&delta.added).any(|record| Some(&record.owner) == subscription.as_ref())
-    })
+/// The net effect of history entries on the tables.
+pub(super) fn rows_of(entries: &[HistoryEntry]) -> RowDelta {
+    let (mut rows, catalog) = (RowDelta::default(), catalog_name());
+    let deltas = entries.iter().filter(|entry| entry.zone == catalog).filter_map(|entry| entry.delta.as_ref());
+    deltas.for_each(|delta| rows.append(delta));
+    rows
+}
+
+/// The zones of the blocklists whose subscriptions a change concerns. It can have created or deleted them too.
+fn downloads(change: &RecordedChange, tables: &Tables) -> BTreeSet<Name> {
+    let of_zone =
+        change.entries.iter().filter(|entry| entry.zone == policy_zone()).filter_map(|entry| entry.delta.as_ref());
+    let records = of_zone.flat_map(|delta| delta.removed.iter().chain(&delta.added));
+    let recorded = records.filter_map(|record| PolicyRecord::at(record.owner.as_wire())).map(PolicyRecord::row);
+    let ids = recorded.chain(rows_of(&change.entries).ids(tables));
+    ids.filter(|id| id.schema().is::<Subscription>()).filter_map(|id| list_origin(&id.key)).collect()
 }
 
 impl Planner<'_> {
@@ -69,18 +85,16 @@ impl Planner<'_> {
         change: &RecordedChange,
         accept_loss: bool,
     ) -> Result<Plan, ApiError> {
-        let mut planner = Planner { shared, caller, accept_loss, plan: Plan::default(), fetched: None };
-        let of_catalog: Vec<_> = change.entries.iter().filter(|it| it.zone == catalog_name()).collect();
-        let edits: Vec<&ZoneDelta> = of_catalog.iter().filter_map(|entry| entry.delta.as_ref()).collect();
-        if edits.len() < of_catalog.len() {
+        if change.entries.iter().any(|entry| entry.zone == catalog_name() && entry.delta.is_none()) {
             return Err(refused("the history has only the size of this change, because the disk was full"));
         }
-        let mut rows = RowDelta::default();
-        edits.iter().for_each(|edit| rows.append(edit));
-        let secondaries = planner.rows(rows, change.description()).await?;
+        let rows = rows_of(&change.entries);
+        let mut planner = Planner { shared, caller, accept_loss, plan: Plan::default(), rows: &rows, fetched: None };
+        let secondaries = planner.rows(rows.clone(), change.description()).await?;
+        let downloads = downloads(change, shared.admin.zones.load().state().tables());
         for (index, entry) in change.entries.iter().enumerate().filter(|(_, entry)| entry.zone != catalog_name()) {
             planner.fetched = change.fetched.as_ref().map(|versions| versions[index].as_ref());
-            if is_download(entry, change) {
+            if downloads.contains(&entry.zone) && !matches!(entry.cause, Cause::Edit(_)) {
                 planner.download(entry).await;
             } else if !secondaries.contains(&entry.zone) {
                 planner.zone(entry).await?;
@@ -93,10 +107,6 @@ impl Planner<'_> {
         let zone = &entry.zone;
         let serial_now = self.shared.admin.zones.load().get(zone).map(|zone| zone.serial());
         match (&entry.cause, entry.before, entry.after) {
-            (Cause::Edit(made), ..) if is_dnssec_command(&made.source) => Err(refused(format_args!(
-                "the change is a DNSSEC step for {zone}, and resolvers may have cached its result; `grapevine dnssec status` \
-                 shows the state, and `grapevine dnssec sign`, `roll` and `unsign` change it safely"
-            ))),
             (Cause::Edit(_), ..) if serial_now.is_none() => {
                 Err(refused(format_args!("zone {zone} has been deleted since; undo its deletion first")))
             }
@@ -156,6 +166,7 @@ impl Planner<'_> {
 
     async fn edit(&mut self, zone: &Name, before: u32, after: u32) -> Result<(), ApiError> {
         let [before, after_it] = self.versions(zone, [before, after]).await?;
+        let edit = (*zone == policy_zone()).then(|| before.diff(&after_it));
         let (changes, edited_since) = self.shared.way_back(before, after_it, self.caller).await?;
         if let Some(first) = edited_since.first() {
             let others =
@@ -165,9 +176,9 @@ impl Planner<'_> {
                  revert only the other records"
             )));
         }
-        if zone.to_string() == POLICY_ZONE {
+        if let Some(edit) = edit {
             self.check_urls(&changes)?;
-            self.removed_lists_and_groups(zone, &changes)?;
+            self.removed_lists_and_groups(&edit, &changes)?;
         }
         self.plan.parts.push(Part::Records { zone: zone.clone(), changes, serial: None, terms: EditTerms::default() });
         Ok(())
@@ -189,37 +200,22 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Deletes the rules of the lists that these edits of the policy zone remove, and refuses to remove a group with rules.
-    fn removed_lists_and_groups(&mut self, origin: &Name, changes: &[Change]) -> Result<(), ApiError> {
+    /// Deletes the rules of the lists that the undo removes, and refuses to remove a group with rules.
+    fn removed_lists_and_groups(&mut self, edit: &[Change], revert: &[Change]) -> Result<(), ApiError> {
         let zones = self.shared.admin.zones.load();
-        let mut growth = BTreeMap::<&Name, isize>::new();
-        for change in changes {
-            match change {
-                Change::Add(record) => *growth.entry(&record.owner).or_default() += 1,
-                Change::Remove(key) => *growth.entry(&key.owner).or_default() -= 1,
-                _ => {}
-            }
-        }
-        let zone_if_removed = |record: PolicyRecord<'_>| {
-            let owner = record.owner(origin)?;
-            let count = zones.get(origin)?.get(owner.as_wire())?.get(RecordType::TXT)?.rdatas().count();
-            zones
-                .get(&record.zone()?)
-                .filter(|_| growth.get(&owner).is_some_and(|growth| count.saturating_add_signed(*growth) == 0))
-        };
-        let blocking = zones.state().blocking();
-        for group in &blocking.groups {
-            if zone_if_removed(PolicyRecord::Group(&group.name)).is_some_and(|zone| !listed_names(zone).is_empty()) {
-                let name = &group.name;
+        let Some(zone) = zones.get(&policy_zone()) else { return Ok(()) };
+        let (now, undo) = (zones.state().blocking(), BlockingUndo { rows: self.rows, edit, revert });
+        let after = zones.state().blocking_after(zone, undo).map_err(refused)?;
+        for ClientGroup { name, zone, .. } in now.groups.iter().filter(|group| after.group(&group.name).is_none()) {
+            if zones.get(zone).is_some_and(|zone| !listed_names(zone).is_empty()) {
                 return Err(refused(format_args!(
                     "the group {name} has rules by now; `grapevine group remove {name}` removes both"
                 )));
             }
         }
-        let downloaded = blocking.lists.iter().filter_map(|list| zone_if_removed(PolicyRecord::Source(&list.name)));
-        self.plan
-            .parts
-            .extend(downloaded.filter(|zone| is_generated(zone)).map(|zone| Part::Delete(zone.origin().clone())));
+        let removed = now.lists.iter().filter(|list| after.list(&list.name).is_none());
+        let downloaded = removed.filter(|list| zones.get(&list.zone).is_some_and(|zone| is_generated(zone)));
+        self.plan.parts.extend(downloaded.map(|list| Part::Delete(list.zone.clone())));
         Ok(())
     }
 

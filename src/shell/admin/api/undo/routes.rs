@@ -7,8 +7,9 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::change::{RecordedChange, Selector, refused};
-use super::plan::{Plan, Planner, check_rights};
+use super::plan::{Plan, Planner, check_rights, rows_of};
 use crate::admin::api::access::read;
+use crate::admin::api::authorship::is_dnssec_command;
 use crate::admin::api::authorship::{is_atomic, request_of};
 use crate::admin::api::change_set::ChangedSet;
 use crate::admin::api::revocation::Confirmation;
@@ -16,10 +17,12 @@ use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::needs::Needs;
 use crate::admin::state::{Ctx, HandlerState, parse_origin};
+use crate::replica::HistoryEntry;
+use crate::zone::served_serial;
 
 use crate::node::Together;
 use crate::replica::{EditOrigin, EditSource, catalog_name};
-use crate::tables::{RowDelta, Secondary, Tables};
+use crate::tables::{Secondary, Tables};
 use crate::vocabulary::Revocations;
 use crate::zone::Name;
 
@@ -160,6 +163,18 @@ impl HandlerState {
             if matches!(selector, Selector::Deletion(_)) { None } else { self.complete(&mut change).await? };
         // A fetched change can have further parts.
         check_rights(self, caller, &change)?;
+        if let [HistoryEntry { zone, after: Some(serial), .. }] = &change.entries[..]
+            && is_dnssec_command(&change.made.source)
+        {
+            self.check_right(caller, Needs::Editor, Some(zone))?;
+            self.undo_dnssec_command(zone, served_serial(*serial), dry_run, caller).await?;
+            let (description, result) =
+                (format!("DNSSEC step for {zone}"), ChangedSet { changed: true, dry_run, ..ChangedSet::default() });
+            return Ok((
+                Confirmation::default(),
+                UndoneChange { id: change.id, note: note_of(&description), description, result },
+            ));
+        }
         let settings_guard = self.settings_lock.lock().await;
         let mut plan = Planner::plan(self, caller, &change, accept_loss || dry_run).await?;
         plan.warnings.extend(unverified);
@@ -197,9 +212,7 @@ impl HandlerState {
 
 /// Reduces a change to the deletion of one zone, which must have been a primary zone.
 fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> Result<(), ApiError> {
-    let mut rows = RowDelta::default();
-    change.entries.iter().filter_map(|entry| entry.delta.as_ref()).for_each(|delta| rows.append(delta));
-    if rows.removed(tables).get::<Secondary>(&zone.to_string()).is_some() {
+    if rows_of(&change.entries).removed(tables).get::<Secondary>(&zone.to_string()).is_some() {
         return Err(refused(format_args!(
             "{zone} was a secondary zone; `grapevine undo --id {}` restores it as one",
             change.id

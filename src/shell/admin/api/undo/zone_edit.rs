@@ -1,23 +1,23 @@
 //! `zone undo`: reverts one edit of a zone, except for the RRsets that were edited since.
 
-use std::time::Duration;
-
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
 
+use super::change::refused;
+use super::zone_undo::ZoneUndo;
 use crate::admin::api::authorship::by;
-
 use crate::admin::api::edit_index::id_of;
 use crate::admin::api::records::{Edited, report};
 use crate::admin::api::versions::{blocking, versions};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, Ctx, HandlerState, parse_origin};
-use crate::node::{Command, CommandError, DirectEdit, Edit};
-use crate::replica::{EditOrigin, EditSource, EditTerms, HistoryEntry};
-use crate::vocabulary::{By, EditId, Inquiry, KnownEdit, Reply};
+use crate::node::CommandError;
+use crate::replica::HistoryEntry;
+use crate::tables::TableError;
+use crate::vocabulary::{By, EditId, Inquiry, KnownEdit, Reply, policy_zone};
 use crate::zone::{Change, Name, TakenBack, Zone, served_serial};
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
@@ -41,15 +41,20 @@ pub(in crate::admin) async fn undo(
     let origin = parse_origin(&origin)?;
     let (before, after) = shared.find_edit(&origin, query.serial, query.log_of.as_deref()).await?;
     let mut found = versions(&shared.admin, &origin, &[Some(before), Some(after)]).await?;
-    let (changes, stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
-    let note = format!("undo of serial {after}");
-    let source = EditSource { note, who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
-    let dry_run = query.dry_run.is_some_and(|value| value != "false");
-    let edit = Edit { zone: origin.clone(), changes, serial: None, source };
-    let command =
-        Command::Direct(DirectEdit { edit, wait: None, dry_run, prerequisites: None, terms: EditTerms::default() });
-    let applied = shared.submit(&caller, command, Duration::ZERO).await??;
-    Ok(Json(Edited { stays, ..report(&origin, &applied, dry_run) }))
+    let edit = if origin == policy_zone() { found[0].diff(&found[1]) } else { Vec::new() };
+    let (changes, mut stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
+    let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
+    undo.edit = edit;
+    match shared.add_policy_rows(&mut undo, &caller, before, after).await? {
+        Some(TableError::ChangedSince(row)) => stays.push(row.to_string()),
+        Some(error) => return Err(refused(error)),
+        None => {}
+    }
+    let (dry_run, rows) = (query.dry_run.is_some_and(|value| value != "false"), undo.described_rows.clone());
+    let mut edited =
+        Edited { stays, ..report(&origin, &shared.apply_zone_undo(undo, &caller, dry_run).await?, dry_run) };
+    edited.changes.extend(rows);
+    Ok(Json(edited))
 }
 
 impl HandlerState {

@@ -1,4 +1,4 @@
-//! The records of the policy zone that say what is decided about lists and clients: TXT records below special labels.
+//! The owners of the TXT records in the zone `rpz` that define lists, groups, devices and pauses.
 //!
 //! ```text
 //! ads.rpz-list     TXT "https://example.net/hosts.txt"   a list, and where it comes from
@@ -12,15 +12,11 @@
 //! kids.rpz-pause   TXT "2026-01-31T18:00:00Z"            the same for a group
 //! ```
 
-use crate::vocabulary::{POLICY_ZONE, group_of, group_origin, is_short_name, list_of, list_origin};
-use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Soa, Zone, ZoneContent, rdata};
+use std::fmt;
 
-/// What the labels of all such records begin with.
-const PREFIX: &[u8] = b"rpz-";
-/// The most bytes in a string of a TXT record (RFC 1035 §3.3).
-const MAX_STRING: usize = 255;
-/// The word that frees a group from lists and names for all clients.
-pub(super) const EXEMPT: &str = "exempt";
+use crate::tables::{Device, Group, ListRefresh, Pause, RowId, Subscription};
+use crate::vocabulary::{group_origin, is_short_name, list_origin};
+use crate::zone::Name;
 
 /// A kind of record, with the list or the group that it is about.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -90,6 +86,20 @@ impl<'a> PolicyRecord<'a> {
         }
     }
 
+    /// The row that the record is a part of.
+    pub fn row(self) -> RowId {
+        match self {
+            PolicyRecord::Source(list)
+            | PolicyRecord::Allows(list)
+            | PolicyRecord::Scope(list)
+            | PolicyRecord::Hours(list) => RowId::of::<Subscription>(list),
+            PolicyRecord::Wanted(list) => RowId::of::<ListRefresh>(list),
+            PolicyRecord::Group(group) => RowId::of::<Group>(group),
+            PolicyRecord::Device(device) => RowId::of::<Device>(device),
+            PolicyRecord::Pause(group) => RowId::of::<Pause>(group.unwrap_or(Pause::ALL_CLIENTS)),
+        }
+    }
+
     /// The zone of the group or the list that the record is about.
     pub fn zone(self) -> Option<Name> {
         match (self, self.parts().1?) {
@@ -110,74 +120,21 @@ impl<'a> PolicyRecord<'a> {
     }
 }
 
-/// The cluster's policy zone.
-pub(super) fn policy_zone() -> Name {
-    POLICY_ZONE.parse().expect("a name")
-}
-
-/// A policy zone without rules. It is the same on every node, so two separated nodes make the same one.
-pub fn new_policy_zone(origin: &Name) -> Zone {
-    let name = |text: &str| Rdata::new(text.parse::<Name>().expect("a name").as_wire());
-    let (mname, rname) = (name("localhost."), name("nobody.invalid."));
-    let soa = Soa {
-        ttl: 300,
-        mname: mname.clone(),
-        rname,
-        serial: 1,
-        refresh: 3600,
-        retry: 600,
-        expire: 86400,
-        minimum: 300,
-    };
-    let mut content = ZoneContent::new(origin.clone(), soa);
-    content.add(Record { owner: origin.clone(), rtype: RecordType::NS, ttl: 300, rdata: mname });
-    Zone::from_content(&content)
-}
-
-/// Whether the cluster has created a zone for a list or a group, which may not exist any more.
-pub fn is_generated(zone: &Zone) -> bool {
-    zone.soa().rname.as_wire() == b"\x06nobody\x07invalid\0"
-        && (list_of(zone.origin()).is_some() || group_of(zone.origin()).is_some())
-}
-
-/// Splits the owner of a record that is no rule about a name: the part before the special label, and that label. Both are in wire
-/// form, the label without its length. `None` for all other names in the zone.
-pub(super) fn special<'o>(owner: &'o [u8], origin: &Name) -> Option<(&'o [u8], &'o [u8])> {
-    let relative = owner.get(..owner.len().checked_sub(origin.as_wire().len())?)?;
-    let (mut start, mut last) = (0, None);
-    while let Some(&length) = relative.get(start) {
-        last = Some(start);
-        start += 1 + usize::from(length);
-    }
-    let last = last?;
-    let label = relative.get(last + 1..)?;
-    label.starts_with(PREFIX).then_some((&relative[..last], label))
-}
-
-/// The strings of each TXT record of a name.
-pub(super) fn texts(entry: NameEntry<'_>) -> Vec<Vec<String>> {
-    let records = entry.get(RecordType::TXT).into_iter().flat_map(|texts| texts.rdatas());
-    let text = |string: &[u8]| String::from_utf8_lossy(string).into_owned();
-    records.map(|record| rdata::strings(record).map(text).collect()).collect()
-}
-
-/// TXT rdata. Long strings are split.
-pub fn txt<S: AsRef<str>>(strings: &[S]) -> Rdata {
-    let mut wire = Vec::new();
-    for string in strings {
-        for part in string.as_ref().as_bytes().chunks(MAX_STRING) {
-            wire.push(part.len() as u8);
-            wire.extend_from_slice(part);
+/// The owner, relative to the zone.
+impl fmt::Display for PolicyRecord<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.parts() {
+            (label, Some(name)) => write!(f, "{name}.{label}"),
+            (label, None) => f.write_str(label),
         }
     }
-    Rdata::new(wire)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::codec::golden::Golden;
-    use crate::vocabulary::{group_origin, list_origin};
+    use crate::vocabulary::special_label;
 
     fn owner(record: PolicyRecord<'_>) -> String {
         record.owner(&"rpz.example.".parse().expect("a name")).expect("a name").to_string()
@@ -208,14 +165,14 @@ mod tests {
 
     #[test]
     fn the_owner_of_a_record_leads_back_to_its_kind() {
-        let origin = policy_zone();
+        let origin = crate::vocabulary::policy_zone();
         for record in [PolicyRecord::Source("ads"), PolicyRecord::Group("kids"), PolicyRecord::Pause(None)] {
             let owner = record.owner(&origin).expect("a name");
-            let (name, label) = special(owner.as_wire(), &origin).expect("it is special");
+            let (name, label) = special_label(owner.as_wire(), &origin).expect("it is special");
             let name = name.split_first().map(|(_, name)| std::str::from_utf8(name).expect("letters"));
             assert_eq!(PolicyRecord::of(std::str::from_utf8(label).expect("letters"), name), Some(record));
         }
-        assert!(special("ads.example.rpz.".parse::<Name>().expect("a name").as_wire(), &origin).is_none());
+        assert!(special_label("ads.example.rpz.".parse::<Name>().expect("a name").as_wire(), &origin).is_none());
         for strange in ["", "a.b", "a b", "ümlaut", &"x".repeat(64)] {
             assert_eq!(PolicyRecord::Group(strange).owner(&origin), None, "{strange}");
         }

@@ -1,0 +1,53 @@
+//! Lists the rows of any table without their secrets.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::kind::{Field, Schema, Secrecy};
+use super::slot::StoredRow;
+use super::store::Tables;
+use crate::vocabulary::shown_url;
+
+/// A row of the cluster's configuration.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ListedRow {
+    /// Its key. After a conflict, several rows can have the same one.
+    pub key: String,
+    /// Its fields, without secrets.
+    pub fields: BTreeMap<String, Value>,
+    /// The user or token of its last change. Empty if that is unknown.
+    pub who: String,
+    /// The node that accepted that change. Empty if that is unknown.
+    pub node: String,
+    /// The time of that change in milliseconds since 1970. 0 if it is unknown.
+    pub changed_ms: u64,
+}
+
+impl Tables {
+    /// The rows of a table, in the order of their keys.
+    pub fn listing(&self, schema: &Schema) -> Vec<ListedRow> {
+        let listed = |(key, StoredRow { value, author, .. }): (&String, &StoredRow)| {
+            let mut all = value.fields();
+            let shown = |field: &Field| Some((field.name.to_owned(), shown(field, all.remove(field.name)?)));
+            let fields = schema.fields.iter().filter(|field| field.is_listed).filter_map(shown).collect();
+            ListedRow {
+                key: key.clone(),
+                fields,
+                who: author.who.clone(),
+                node: author.node.clone(),
+                changed_ms: author.at_ms,
+            }
+        };
+        self.untyped(schema.table).map(listed).collect()
+    }
+}
+
+fn shown(field: &Field, value: Value) -> Value {
+    match value {
+        Value::String(url) if field.secrecy == Secrecy::SealedUrls => shown_url(&url).into(),
+        Value::Array(elements) => elements.into_iter().map(|element| shown(field, element)).collect(),
+        value => value,
+    }
+}

@@ -1,0 +1,13 @@
+//! The blocking configuration of release 135870b: TXT records in the zone `rpz`.
+//!
+//! Users can still write these records, so they are read together with the tables, and add to a row with the same key. After
+//! the switch, a command that changes a row moves it into its table, and deletes its records. Before the switch, commands
+//! write records.
+
+mod read;
+mod record;
+mod write;
+
+pub use read::{IgnoredRecord, PolicyRecords, PolicyRows};
+pub use record::PolicyRecord;
+pub use write::{PolicyKind, PolicyWriter};

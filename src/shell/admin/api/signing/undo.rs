@@ -1,0 +1,65 @@
+//! Undoes a DNSSEC command, if neither the parent's DS record nor caches forbid that.
+
+use super::change::KEPT;
+use super::now_s;
+use crate::admin::api::undo::refused;
+use crate::admin::caller::Caller;
+use crate::admin::error::ApiError;
+use crate::admin::state::HandlerState;
+use crate::signing::SigningPlan;
+use crate::zone::{Name, serial_gt};
+
+impl HandlerState {
+    /// Undoes the command that led to this serial of a zone.
+    pub(in crate::admin::api) async fn undo_dnssec_command(
+        &self,
+        zone: &Name,
+        serial: u32,
+        dry_run: bool,
+        caller: &Caller,
+    ) -> Result<(), ApiError> {
+        let restored = self.plan_before(zone, serial).await?;
+        if !dry_run {
+            self.change(restored, false, caller).await.map(drop)?;
+        }
+        Ok(())
+    }
+
+    async fn plan_before(&self, zone: &Name, serial: u32) -> Result<SigningPlan, ApiError> {
+        let refuse = |why: &str| {
+            refused(format_args!(
+                "the change is a DNSSEC step for {zone}, and {why}; `grapevine dnssec status` shows the state, and `grapevine \
+                 dnssec sign`, `roll` and `unsign` change it safely"
+            ))
+        };
+        let plans = Vec::from_iter(
+            self.admin.sealed_plans().into_iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *zone),
+        );
+        let earlier = plans.iter().filter(|plan| serial_gt(serial, plan.from_serial));
+        let before = earlier.min_by_key(|plan| serial.wrapping_sub(plan.from_serial));
+        let Some(after) =
+            plans.iter().find(|plan| plan.from_serial == serial).filter(|_| before.is_some() || plans.len() < KEPT)
+        else {
+            return Err(refuse("the cluster no longer has the keys from before it"));
+        };
+        if after.keys.is_empty() {
+            return Err(refuse("resolvers may have cached unsigned answers"));
+        }
+        let is_unchanged =
+            |now: &SigningPlan| (&now.keys, now.denial, now.roll_days) == (&after.keys, after.denial, after.roll_days);
+        let Some(now) = self.admin.present_plan(zone)?.filter(is_unchanged) else {
+            return Err(refuse("its signing has changed since"));
+        };
+        match before.filter(|before| !before.keys.is_empty()) {
+            None => match self.reason_to_stay_signed(zone).await {
+                Some(reason) => Err(refuse(&reason)),
+                None => Ok(now.with_keys(Vec::new(), now_s())),
+            },
+            Some(before) if before.keys == after.keys => {
+                Ok(SigningPlan { denial: before.denial, roll_days: before.roll_days, ..now })
+            }
+            Some(_) if after.is_ending() => Ok(self.continued(&now).await),
+            Some(_) => Err(refuse("resolvers and the parent zone may have seen its keys")),
+        }
+    }
+}
