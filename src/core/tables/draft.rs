@@ -245,7 +245,7 @@ impl TableDraft {
     }
 
     pub(super) fn edit(&mut self, removed: &[RecordKey], added: &[RecordKey]) {
-        self.changed.append(&mut self.tables.apply(removed, added));
+        self.changed.extend(self.tables.apply(removed, added));
         for record in removed {
             if !self.added.remove(record) {
                 self.removed.insert(record.clone());

@@ -3,8 +3,9 @@
 use serde_json::Value;
 
 use super::examples::{partition, run};
+use crate::support::client::dig;
 use crate::support::cluster::Cluster;
-use crate::support::harness::{Node, dig, free_address, said};
+use crate::support::harness::{Node, free_address, said};
 
 /// Nodes that resolve. Blocked names need no upstream.
 fn start(count: usize) -> Cluster {

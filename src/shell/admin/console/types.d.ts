@@ -63,6 +63,7 @@ export type ListReport = { allow: boolean, groups: (string)[], hours: string | n
 export type ListRequest = { allow?: boolean, groups?: (string)[], hours?: HoursRequest | null, name: string, source: string };
 export type ListState = { name: string, problem: string | null, read: string | null, read_ms: number | null, rules: number | null };
 export type ListedName = { action: string, hours: string | null, name: string };
+export type ListedRow = { changed_ms: number, fields: Record<string, unknown>, key: string, node: string, who: string };
 export type LogEntry = { actor?: string, added: number, at_ms: number, changes: (string)[], count?: number, id: string | null, incarnation: string | null, kept: boolean, made_ms?: number, more_changes: number, node?: string, note?: string, number: number, removed: number, request?: string | null, serial: number | null, serial_before: number | null, set?: string | null, version: string, via?: string, what: string, who?: string };
 export type LogIn = { name: string, password: string };
 export type LogReport = { entries: (LogEntry)[], more: boolean, origin: DomainName };

@@ -106,6 +106,8 @@ impl Client<'_> {
         let problem = match self.send(method, &url, (method != "get").then(|| body.clone())) {
             Ok((status, _)) if status < 500 => return None,
             Ok((status, answer)) => format!("{status} {answer}"),
+            // The node refuses a body beyond its limit without reading the rest.
+            Err(error) if body.len() > 1 << 16 && error.contains("Broken pipe") => return None,
             Err(error) => error,
         };
         Some(format!("{problem:.1000} after {method} {url:.1000} {body:.1000}"))
