@@ -50,8 +50,11 @@ pub(super) fn run(args: &ZoneRollbackArgs) -> Result<Exit, CommandFailure> {
     }
     done.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
     let outcome = match done.serial {
+        Some(serial) if !done.warnings.is_empty() => {
+            format!("{} is rolled back to serial {}, with warnings; its serial is now {serial}", done.origin, done.to)
+        }
         Some(serial) => format!("{} is as it was at serial {}; its serial is now {serial}", done.origin, done.to),
-        None if done.changes.is_empty() => {
+        None if done.changes.is_empty() && done.warnings.is_empty() => {
             format!("{} is the same as at serial {}: nothing to change", done.origin, done.to)
         }
         None => format!("nothing was changed: {} stays at serial {}", done.origin, done.from),

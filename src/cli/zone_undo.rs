@@ -46,6 +46,7 @@ pub(super) fn run(args: &ZoneUndoArgs) -> Result<Exit, CommandFailure> {
 
 /// Prints what was taken back.
 fn show(edited: &Edited) -> Result<(), CommandFailure> {
+    edited.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
     let stays = edited.stays.iter().map(|records| format!("= {records} was changed later, and stays as it is\n"));
     print(&format!("{}{}{}\n", render_changes(edited), stays.collect::<String>(), outcome(edited)))
 }

@@ -9,10 +9,11 @@ use std::sync::Arc;
 use super::blocking::{Blocking, BlockingReader};
 use super::change::{BlockingChange, ChangeRefused, CheckedChange};
 use super::client_index::ClientIndex;
+use super::entry_change::EntryDraft;
 use super::record_draft::RecordDraft;
 use crate::tables::{
-    Device, Group, ListRefresh, Pause, PolicyKind, PolicyRecords, PolicyWriter, RowId, Subscription, TableDraft,
-    TableError, Tables,
+    Device, Group, ListRefresh, Pause, PolicyKind, PolicyRecords, PolicyWriter, RowId, Subscription, TableError,
+    Tables, Trouble,
 };
 use crate::vocabulary::policy_zone;
 use crate::zone::{Name, Zone, ZoneSet};
@@ -103,7 +104,7 @@ impl BlockingDraft {
             BlockingChange::ForgetDevice(name) => self.forget_device(name),
             BlockingChange::Pause { group, seconds } => self.pause(group.as_deref(), *seconds),
             BlockingChange::Resume(group) => self.resume(group.as_deref()),
-            BlockingChange::Rewrite => Ok(self.rewrite()),
+            BlockingChange::Rewrite { is_for_old_nodes } => Ok(self.rewrite(*is_for_old_nodes)),
         }?;
         let edit = self.edits.entry(origin).or_default();
         edit.notes.extend(Some(note).filter(|note| !note.is_empty()));
@@ -116,13 +117,13 @@ impl BlockingDraft {
         self.edits.contains_key(zone)
     }
 
-    /// Writes the changed rows, and returns the edit of each zone that a change was about.
-    pub(super) fn finish(mut self, rows: &mut TableDraft) -> Result<BTreeMap<Name, CheckedChange>, TableError> {
+    /// Adds the changed rows to `entries`, and returns the edit of each zone that a change was about.
+    pub fn finish(mut self, entries: &mut EntryDraft<'_>) -> Result<BTreeMap<Name, CheckedChange>, ChangeRefused> {
         if let Some(index) = &self.clients {
             self.groups.extend(index.changed_groups());
             self.devices.extend(index.changed_devices());
         }
-        let (mut writer, before) = (PolicyWriter::new(rows, &self.records), &self.before.rows);
+        let (mut writer, before) = (PolicyWriter::new(&mut entries.rows, &self.records), &self.before.rows);
         write(&mut writer, &before.lists, &self.lists)?;
         write(&mut writer, &before.refreshes, &self.refreshes)?;
         write(&mut writer, &before.groups, &self.groups)?;
@@ -138,17 +139,25 @@ impl BlockingDraft {
         Ok(edits)
     }
 
-    /// Marks all rows of the tables as changed.
-    fn rewrite(&mut self) -> ChangeTexts {
-        fn stored<K: PolicyKind>(rows: &BTreeMap<String, K>, tables: &Tables) -> Changed<K> {
-            let stored = rows.iter().filter(|(key, _)| tables.has_key(&RowId::of::<K>(key)));
-            stored.map(|(key, row)| (key.clone(), Some(row.clone()))).collect()
+    /// Marks the rows as changed that are not stored in the form which the cluster uses.
+    fn rewrite(&mut self, is_for_old_nodes: bool) -> ChangeTexts {
+        fn stored<K: PolicyKind>(rows: &BTreeMap<String, K>, ids: &[RowId]) -> Changed<K> {
+            ids.iter()
+                .filter(|id| id.schema().is::<K>())
+                .map(|id| (id.key.clone(), rows.get(&id.key).cloned()))
+                .collect()
         }
-        let (rows, tables) = (&self.before.rows, &self.tables);
-        (self.lists, self.refreshes) = (stored(&rows.lists, tables), stored(&rows.refreshes, tables));
-        (self.groups, self.devices) = (stored(&rows.groups, tables), stored(&rows.devices, tables));
-        self.pauses = stored(&rows.pauses, tables);
-        self.lists.retain(|_, list| list.as_ref().is_some_and(|list| list.source != Subscription::LOCKED_SOURCE));
+        // Records cannot hold these rows.
+        let kept = BTreeSet::from_iter(
+            [Trouble::Invalid, Trouble::Later].into_iter().flat_map(|it| self.tables.with_trouble(it)),
+        );
+        let mut ids = Vec::from_iter(self.tables.with_trouble(Trouble::Late).cloned());
+        ids.extend(self.tables.policy_ids().filter(|id| is_for_old_nodes && !kept.contains(id)));
+        let rows = &self.before.rows;
+        (self.lists, self.refreshes) = (stored(&rows.lists, &ids), stored(&rows.refreshes, &ids));
+        (self.groups, self.devices) = (stored(&rows.groups, &ids), stored(&rows.devices, &ids));
+        self.pauses = stored(&rows.pauses, &ids);
+        self.lists.retain(|_, list| list.as_ref().is_none_or(|list| list.source != Subscription::LOCKED_SOURCE));
         ChangeTexts::default()
     }
 

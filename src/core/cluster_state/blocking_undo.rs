@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Blocking, ClusterState};
-use crate::tables::{Author, PolicyRecord, RowDelta, RowId, TableDraft, TableError};
+use crate::tables::{Author, PolicyRecord, RowChange, RowDelta, RowId, TableDraft, TableError};
 use crate::zone::{Change, Zone};
 
 /// An undo, as far as it concerns blocking.
@@ -18,22 +18,32 @@ pub struct BlockingUndo<'a> {
 }
 
 impl ClusterState {
-    /// The blocking configuration after an undo. `zone` is the present zone `rpz`.
-    ///
-    /// An undo finds nothing to revert in the place that a row has left, and would report success. That is an error here.
-    pub fn blocking_after(&self, zone: &Zone, undo: BlockingUndo<'_>) -> Result<Blocking, TableError> {
-        let (rows, tables) = (undo.rows.clone().of_policy(), self.tables());
-        let (written, reverted) = (rows.ids(tables), BTreeSet::from_iter(undo.revert.iter().filter_map(row_of)));
+    /// The rows of an undo that have moved since. It would find nothing to revert in their former place, and report success.
+    /// `zone` is the present zone `rpz`.
+    pub fn moved_rows(&self, zone: &Zone, undo: BlockingUndo<'_>) -> BTreeSet<RowId> {
+        let (written, reverted) =
+            (undo.rows.ids(self.tables()), BTreeSet::from_iter(undo.revert.iter().filter_map(row_of)));
         let is_in_zone = |id: &&RowId| self.blocking().rows.recorded.contains(id) && !reverted.contains(id);
         let is_gone = |change: &&Change| matches!(change, Change::Add(record) if !zone.has(&record.key()));
-        let is_in_table = |id: &RowId| tables.has_key(id) && !written.contains(id);
-        let moved = undo.edit.iter().filter(is_gone).filter_map(row_of).find(is_in_table);
-        if let Some(id) = moved.or_else(|| written.iter().find(is_in_zone).cloned()) {
-            return Err(TableError::ChangedSince(id));
-        }
-        let mut draft = TableDraft::new(tables.clone(), Author::default());
-        draft.undo(&rows)?;
-        Ok(Blocking::new(self.reader.records.rows_after(undo.revert, draft.tables())))
+        let is_in_table = |id: &RowId| self.tables().has_key(id) && !written.contains(id);
+        let in_table = undo.edit.iter().filter(is_gone).filter_map(row_of).filter(is_in_table);
+        in_table.chain(written.iter().filter(is_in_zone).cloned()).collect()
+    }
+
+    /// The blocking configuration after these changes of rows and of records of the zone `rpz`.
+    pub fn blocking_after(&self, rows: &[RowChange], records: &[Change]) -> Result<Blocking, TableError> {
+        let mut draft = TableDraft::new(self.tables().clone(), Author::default());
+        rows.iter().try_for_each(|row| draft.change(row).map(drop))?;
+        Ok(Blocking::new(self.reader.records.rows_after(records, draft.tables())))
+    }
+}
+
+impl Blocking {
+    /// The references between groups, devices and lists that are broken here, but not in an earlier configuration.
+    pub fn broken_since(&self, earlier: &Blocking) -> Vec<String> {
+        let known = BTreeSet::from_iter(earlier.ignored.iter().map(|ignored| &ignored.why));
+        let references = self.ignored[self.rows.ignored.len()..].iter().filter(|ignored| !known.contains(&ignored.why));
+        references.map(|ignored| format!("{}: {}", ignored.record, ignored.why)).collect()
     }
 }
 

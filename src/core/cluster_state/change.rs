@@ -113,8 +113,11 @@ pub enum BlockingChange {
     },
     /// Ends a pause now.
     Resume(Option<String>),
-    /// Stores all rows again. After [`EntryChange::SwitchBack`], that turns them into records, which old nodes read.
-    Rewrite,
+    /// Stores the rows with late changes again.
+    Rewrite {
+        /// Whether it follows [`EntryChange::SwitchBack`], and turns all rows into records.
+        is_for_old_nodes: bool,
+    },
 }
 
 /// Whom the names are blocked for.

@@ -7,6 +7,7 @@ use super::blocking::time_text;
 use super::blocking_draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::change::{GroupClients, short_name, unfitting, wrong};
 use super::client_index::ClientIndex;
+use super::listed_names::listed_names;
 use crate::tables::Pause;
 use crate::vocabulary::{GroupMember, group_origin, plural};
 
@@ -54,7 +55,15 @@ impl BlockingDraft {
         let is_new = !existed && matches!(clients, GroupClients::But { .. });
         let has = if is_new { "is new and has" } else { "has" };
         let lost = losses(&gone, was_exempt && !is_exempt);
-        let said = format!("group {name} {has} {} on all nodes\n{lost}", plural(count, "client"));
+        let mut said = format!("group {name} {has} {} on all nodes\n{lost}", plural(count, "client"));
+        let zone = group_origin(name).filter(|_| !existed);
+        let rules = zone.and_then(|zone| self.zones.get(&zone)).map_or(0, |zone| listed_names(zone).len());
+        if rules > 0 {
+            said += &format!(
+                "it keeps {} of an earlier group; `grapevine block --group {name}` and `allow --group {name}` list them\n",
+                plural(rules, "rule")
+            );
+        }
         Ok(ChangeTexts { note: format!("group {name}"), said })
     }
 
@@ -89,7 +98,7 @@ impl BlockingDraft {
         let until_s = self.now_ms / 1000 + seconds;
         self.set_pause(group.as_deref(), until_s);
         let said = format!("nothing is blocked{} until {}\n", whom(group.as_deref()), time_text(until_s));
-        Ok(ChangeTexts { note: "pause".to_owned(), said })
+        Ok(ChangeTexts { note: format!("pause{}", whom(group.as_deref())), said })
     }
 
     pub(super) fn resume(&mut self, group: Option<&str>) -> DraftResult {
@@ -105,7 +114,7 @@ impl BlockingDraft {
         } else {
             self.before.told_pauses(now_s)
         };
-        Ok(ChangeTexts { note: "pause".to_owned(), said })
+        Ok(ChangeTexts { note: format!("pause{} ended", whom(group.as_deref())), said })
     }
 
     fn set_pause(&mut self, group: Option<&str>, until_s: u64) {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::blocking::Blocking;
-use super::blocking_draft::Changed;
+
 use crate::tables::{Device, Group};
 use crate::vocabulary::GroupMember;
 
@@ -121,7 +121,7 @@ impl ClientIndex {
     }
 
     /// The rows of the groups that were changed or removed.
-    pub(super) fn changed_groups(&self) -> Changed<Group> {
+    pub(super) fn changed_groups(&self) -> BTreeMap<String, Option<Group>> {
         let row = |name: &String| {
             let group = self.groups.get(name)?;
             Some(Group {
@@ -134,7 +134,7 @@ impl ClientIndex {
     }
 
     /// The same for devices.
-    pub(super) fn changed_devices(&self) -> Changed<Device> {
+    pub(super) fn changed_devices(&self) -> BTreeMap<String, Option<Device>> {
         let row = |name: &String| Some(Device { name: name.clone(), addresses: self.devices.get(name)?.clone() });
         self.changed_devices.iter().map(|name| (name.clone(), row(name))).collect()
     }

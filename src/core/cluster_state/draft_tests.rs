@@ -100,7 +100,8 @@ fn records_and_tables_mean_the_same_also_after_a_switch_in_either_direction() {
                 switching.has_old_member ^= true;
             }
             if step == 39 {
-                let back = switching.check_all(Some(EntryChange::SwitchBack), &[BlockingChange::Rewrite]);
+                let back = switching
+                    .check_all(Some(EntryChange::SwitchBack), &[BlockingChange::Rewrite { is_for_old_nodes: true }]);
                 switching.commit(&back.expect("records can hold every row"));
                 assert!(switching.snapshot().state().tables().suits_old_nodes(), "seed {seed}");
             }

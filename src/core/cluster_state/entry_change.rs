@@ -1,10 +1,10 @@
 //! Commands that change the tables. Several can be one edit, and each is checked against the result of those before it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use super::change::{ChangeRefused, CheckedChange, unfitting};
+use super::ClusterSnapshot;
+use super::change::{ChangeRefused, unfitting};
 use super::revocations::bounded;
-use super::{BlockingDraft, ClusterSnapshot};
 use crate::replica::{EntryEdit, Observation, observations_of};
 use crate::tables::{
     Author, DeletedZone, Key, Kind, Logout, MissedChange, RowChange, RowDelta, RowId, Rule, Secondary, TableDraft,
@@ -158,7 +158,7 @@ impl EntryChange {
 /// The tables after some changes.
 pub struct EntryDraft<'z> {
     zones: &'z ZoneSet,
-    rows: TableDraft,
+    pub(super) rows: TableDraft,
     /// The size of the edit if no change has an effect.
     idle_size: usize,
     observed: Vec<Change>,
@@ -230,11 +230,6 @@ impl EntryDraft<'_> {
             EntryChange::SwitchBack => self.rows.switch_back()?,
         }
         Ok(())
-    }
-
-    /// Adds the rows that changes of blocking write, and returns their edits of policy zones.
-    pub fn add_blocking(&mut self, draft: BlockingDraft) -> Result<BTreeMap<Name, CheckedChange>, ChangeRefused> {
-        Ok(draft.finish(&mut self.rows)?)
     }
 
     /// Whether groups, devices, lists or pauses have changed in the tables.

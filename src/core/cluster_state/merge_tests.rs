@@ -134,3 +134,35 @@ fn only_a_change_of_a_row_itself_moves_it_out_of_the_zone() {
     decided.make(kids(&[], &["192.0.2.4"], None));
     assert_eq!((names(&decided), members(&decided, "kids").len()), (3, 3));
 }
+
+#[test]
+fn changes_that_are_concurrent_with_the_conversion_for_an_old_node_apply() {
+    let [_, mut away] = starts();
+    let mut converted = away.clone();
+    converted.has_old_member = true;
+    let rewrite = |decided: &mut Decisions, entry, is_for_old_nodes| {
+        let edits = decided.check_all(entry, &[BlockingChange::Rewrite { is_for_old_nodes }]);
+        decided.commit(&edits.expect("records can hold every row"));
+    };
+    rewrite(&mut converted, Some(EntryChange::SwitchBack), true);
+    for change in [kids(&["192.0.2.3"], &["192.0.2.1"], Some(true)), BlockingChange::RemoveGroup("guests".to_owned())] {
+        let edits = away.check(&change).expect("a valid change");
+        away.commit(&edits);
+        converted.commit(&edits);
+    }
+    let meaning = |decided: &Decisions| {
+        let blocking = decided.snapshot().state().blocking().clone();
+        let group = |it: &ClientGroup| {
+            (it.name.clone(), std::collections::BTreeSet::from_iter(it.clients.clone()), it.is_exempt)
+        };
+        (Vec::from_iter(blocking.groups.iter().map(group)), blocking.lists.clone(), blocking.ignored.clone())
+    };
+    assert_eq!(meaning(&converted), meaning(&away));
+    for has_old_member in [true, false] {
+        let mut stored = converted.clone();
+        stored.has_old_member = has_old_member;
+        rewrite(&mut stored, None, false);
+        assert_eq!(meaning(&stored), meaning(&away));
+        assert_eq!(stored.snapshot().state().tables().with_trouble(Trouble::Late).count(), 0);
+    }
+}

@@ -60,7 +60,7 @@ impl Decisions {
         entry.iter().try_for_each(|entry| entries.apply(entry))?;
         let mut draft = draft(&zones);
         changes.iter().try_for_each(|change| draft.apply(change, zones.get(&change.zone())))?;
-        let checked = entries.add_blocking(draft)?;
+        let checked = draft.finish(&mut entries)?;
         let said = checked.values().map(|checked| checked.said.as_str()).collect();
         let edits = checked.into_iter().map(|(zone, checked)| (zone, checked.records));
         Ok(Edits(edits.chain([(catalog_name(), entries.finish().0)]).filter(|(_, it)| !it.is_empty()).collect(), said))

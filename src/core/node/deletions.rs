@@ -8,6 +8,7 @@ use super::{Command, Decide, Edit, Severity};
 use crate::cluster_state::EntryChange;
 use crate::replica::{ActorId, Dot, EditMode, EditOrigin, EditRequest, EditSource, VersionVector, ZoneReplica};
 use crate::tables::{DeletedZone, Kind, MissedChange, RowChange};
+use crate::vocabulary::policy_zone;
 use crate::zone::{Change, Name};
 
 /// The deletions of one name that are remembered.
@@ -28,6 +29,9 @@ impl NodeState {
         let earlier = self.tables().with_prefix::<DeletedZone>(&format!("{origin} "));
         let outdated = earlier.iter().rev().skip(MAX_GENERATIONS - 1);
         let mut rows: Vec<RowChange> = outdated.map(|row| RowChange::discard::<DeletedZone>(&row.key())).collect();
+        if *origin == policy_zone() {
+            rows.extend(self.tables().policy_ids().map(RowChange::discard_id));
+        }
         let catalog = self.replica.catalog();
         if let Some(zone) =
             self.replica.serving(origin).filter(|zone| !zone.snapshot().is_signed()).map(ZoneReplica::state)

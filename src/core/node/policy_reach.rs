@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Command, Decide, Declare, DirectEdit, Part};
 use crate::cluster_state::{BlockingChange, ClusterChange, EntryChange, file_of, zone_of_removed};
-use crate::tables::{Group, PolicyRecord, RowDelta, Subscription, Tables};
+use crate::tables::{Group, PolicyRecord, Subscription, Tables};
 use crate::vocabulary::{POLICY_ZONE, group_origin, list_origin};
 use crate::zone::{Change, Name, RecordType, Zone, rdata};
 
@@ -32,10 +32,8 @@ impl Command {
                 parts.peek()?;
                 parts.for_each(|part| reach.add_part(part));
                 for part in &together.parts {
-                    if let Part::Decide(ClusterChange::Entry(change)) = part
-                        && let EntryChange::Undo { rows, .. } = &**change
-                    {
-                        reach.add_restored(rows, tables);
+                    if let Part::Decide(ClusterChange::Entry(change)) = part {
+                        reach.add_rows(change, tables);
                     }
                 }
                 reach.is_dry_run = together.dry_run;
@@ -83,14 +81,16 @@ impl PolicyReach {
         }
     }
 
-    fn add_restored(&mut self, rows: &RowDelta, tables: &Tables) {
-        // The node refuses an undo without an inverse.
-        for reversal in rows.inverse(tables).unwrap_or_default() {
-            if let Some((_, Some(Subscription { name, source, .. }))) = reversal.rows() {
-                self.add_list(&name, &source);
-            } else if let Some((_, Some(Group { name, .. }))) = reversal.rows() {
-                self.zones.extend(group_origin(&name));
-            }
+    fn add_rows(&mut self, change: &EntryChange, tables: &Tables) {
+        let rows = match change {
+            EntryChange::Rows(rows) => rows.clone(),
+            // The node refuses an undo without an inverse.
+            EntryChange::Undo { rows, .. } => rows.inverse(tables).into_iter().flatten().map(|it| it.change).collect(),
+            _ => return,
+        };
+        for row in rows {
+            row.written().into_iter().for_each(|Subscription { name, source, .. }| self.add_list(&name, &source));
+            self.zones.extend(row.written().and_then(|Group { name, .. }| group_origin(&name)));
         }
     }
 

@@ -7,8 +7,8 @@ use super::{Command, Decide, Part, Together};
 use crate::cluster_state::{BlockingChange, EntryChange, EntryDraft};
 use crate::membership::Member;
 use crate::rendezvous::choose_member;
-use crate::replica::{EditOrigin, EditSource};
-use crate::tables::{Author, Tables};
+use crate::replica::{ClientRequest, EditOrigin, EditSource};
+use crate::tables::{Author, Tables, Trouble};
 use crate::vocabulary::{MemberState, policy_zone};
 use crate::zone::ZoneSet;
 
@@ -75,13 +75,16 @@ impl TableUpkeep {
         let mut commands = state.settle_missed_edits();
         if let Some((change, note)) = change {
             let source = EditSource { note: note.to_owned(), ..EditSource::new(EditOrigin::System) };
-            if change != EntryChange::SwitchBack {
+            let is_for_old_nodes = change == EntryChange::SwitchBack;
+            if !is_for_old_nodes && !has_late_changes(state.tables()) {
                 commands.push(Command::Decide(Decide { change: change.into(), wait: None, source }));
             } else if self.may_convert(state) {
-                let has_policy_zone =
+                let is_editable =
                     state.replica.serving(&policy_zone()).is_some() && !state.replica.is_whole(&policy_zone());
-                let rewrite = has_policy_zone.then(|| Part::Decide(BlockingChange::Rewrite.into()));
+                let rewrite = is_editable.then(|| Part::Decide(BlockingChange::Rewrite { is_for_old_nodes }.into()));
                 let parts = [Part::Decide(change.into())].into_iter().chain(rewrite).collect();
+                let id = format!("{}conversion-{}", ClientRequest::SET, now.wall_ms);
+                let source = EditSource { request: Some(ClientRequest { id, hash: [0; 8] }), ..source };
                 commands.push(Command::Together(Together { parts, dry_run: false, source }));
             }
         }
@@ -97,6 +100,9 @@ impl TableUpkeep {
         if !tables.is_switched() && state.are_all_upgraded() && tables.has_old_forms() {
             return Some((EntryChange::Switch, "all members are upgraded"));
         }
+        if has_late_changes(&tables) {
+            return Some((EntryChange::Rows(Vec::new()), "changes from during the conversion merged"));
+        }
         // The clock of a machine that has just started can be far off.
         let expiry_ms = now.wall_ms.saturating_sub(TOMBSTONE_MS);
         tables.with_tombstones_before(expiry_ms).next().filter(|_| now.mono.as_secs() > 3600)?;
@@ -108,4 +114,8 @@ impl TableUpkeep {
         let version = Some(state.replica.catalog_snapshot().version());
         std::mem::replace(&mut self.converted, version) != version
     }
+}
+
+fn has_late_changes(tables: &Tables) -> bool {
+    tables.with_trouble(Trouble::Late).next().is_some()
 }

@@ -72,6 +72,11 @@ pub struct ClientRequest {
     pub hash: [u8; 8],
 }
 
+impl ClientRequest {
+    /// The id of each edit of an atomic set begins with this.
+    pub const SET: &str = "set:";
+}
+
 impl EditSource {
     /// An edit without further information.
     pub fn new(origin: EditOrigin) -> EditSource {

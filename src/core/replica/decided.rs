@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::catalog::{TTL, catalog_name};
 use super::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, Write};
-use crate::tables::{is_logged, row_counts};
+use crate::tables::{is_logged, is_policy_cell, row_counts};
 use crate::zone::{DeltaRecorder, Record, RecordKey, Zone, ZoneDelta};
 
 impl Replica {
@@ -34,12 +34,14 @@ impl Replica {
     }
 
     fn decided(&self, batch: &Batch) -> Option<HistoryEntry> {
-        if batch.source.origin == EditOrigin::System {
-            return None;
-        }
-
+        // Of the nodes' own edits, a rollback of the zone `rpz` needs those that convert its rows. They are a part of a set.
+        let is_listed = match (batch.source.origin, &batch.source.request) {
+            (EditOrigin::System, None) => return None,
+            (EditOrigin::System, Some(_)) => is_policy_cell,
+            _ => is_logged,
+        };
         let record = |RecordKey { owner, rtype, rdata }: &RecordKey| {
-            is_logged(owner.as_wire()).then(|| Record {
+            is_listed(owner.as_wire()).then(|| Record {
                 owner: owner.clone(),
                 rtype: *rtype,
                 ttl: TTL,

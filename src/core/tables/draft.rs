@@ -6,7 +6,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::cell::{Author, Cell, Unreadable, is_sealed};
-use super::kind::{Fields, Kind, Secrecy, to_fields};
+use super::kind::{Fields, Kind, Secrecy, from_fields, to_fields};
 use super::migration;
 use super::slot::{Decoded, Trouble};
 use super::slot_edit::SlotEdit;
@@ -50,9 +50,6 @@ pub enum TableError {
     /// An undo needs a secret that cannot be decrypted.
     #[error("its {0} is encrypted with a cluster key that has since been rotated; make the opposite change instead")]
     Rotated(&'static str),
-    /// An undo needs a change that the history lacks.
-    #[error("the history of this node lacks a part of the change; run the command on the node that made it")]
-    NotInHistory,
     /// An undo concerns a table of a later release.
     #[error("a later release made the change; undo it on an upgraded node")]
     LaterChange,
@@ -92,7 +89,17 @@ impl RowChange {
 
     /// Removes a row if it exists.
     pub fn discard<K: Kind>(key: &str) -> RowChange {
-        RowChange { id: RowId::of::<K>(key), row: None, exists: None }
+        RowChange::discard_id(RowId::of::<K>(key))
+    }
+
+    /// The same for a row of any kind.
+    pub fn discard_id(id: RowId) -> RowChange {
+        RowChange { id, row: None, exists: None }
+    }
+
+    /// The row, if this writes one of the kind.
+    pub fn written<K: Kind>(&self) -> Option<K> {
+        self.row.as_ref().filter(|_| self.id.table == K::TABLE).and_then(|(_, fields)| from_fields(fields))
     }
 
     /// The key, if this removes a row of the kind.

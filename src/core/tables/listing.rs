@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::cell::{Cell, places};
 use super::kind::{Field, Schema, Secrecy};
 use super::slot::StoredRow;
 use super::store::Tables;
 use crate::vocabulary::shown_url;
+use crate::zone::RecordKey;
 
 /// A row of the cluster's configuration.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -41,6 +43,21 @@ impl Tables {
             }
         };
         self.untyped(schema.table).map(listed).collect()
+    }
+
+    /// Describes a cell of the blocking configuration for the history, such as `group kids: clients 192.0.2.1/32`. `None` if it
+    /// has no value of its own.
+    pub fn describe_cell(&self, record: &RecordKey) -> Option<String> {
+        let (schema, key) = places(record, &self.sealer).pop().filter(|(schema, _)| schema.is_policy())?;
+        let cell = Cell::decode(record, &self.sealer).ok()?;
+        let (field, value) = (schema.field(&cell.register.field)?, cell.value?);
+        let text = match shown(field, cell.register.element.unwrap_or(value).parse().ok()?) {
+            Value::String(text) if text == key && cell.register.field == schema.fields[0].name => return None,
+            Value::Null => return None,
+            Value::String(text) => text,
+            value => value.to_string(),
+        };
+        Some(format!("{} {key}: {} {text}", schema.noun, field.name))
     }
 }
 

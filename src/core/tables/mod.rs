@@ -41,7 +41,7 @@ pub use merge::Overruled;
 pub use migration::policy::{IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter};
 pub use slot::{Row, Trouble};
 pub use store::{RowId, Tables};
-pub use undo::{Reversal, RowDelta};
+pub use undo::{Reversal, RowDelta, RowReversals};
 
 #[cfg(test)]
 mod tests;

@@ -42,6 +42,8 @@ pub enum Trouble {
     Invalid,
     /// A row is from a later release, and does not apply.
     Later,
+    /// It has changes that were concurrent with its conversion into records of the zone `rpz`.
+    Late,
     /// No cluster key decrypts a part of it.
     Locked,
     /// A part of it is encrypted with a former cluster key.
@@ -53,7 +55,7 @@ pub enum Trouble {
 pub(super) struct StoredRow {
     pub(super) value: Arc<dyn AnyRow>,
     pub(super) author: Author,
-    overruled: Vec<Overruled>,
+    pub(super) overruled: Vec<Overruled>,
     /// Identifies this version of a credential.
     pub(super) credential: Option<CredentialId>,
 }
@@ -129,7 +131,11 @@ impl Slot {
     pub(super) fn new(schema: &Schema, key: &str, records: BTreeSet<RecordKey>, context: Context<'_>) -> Slot {
         let decoded = Decoded::new(schema, &records, context);
         let (mut rows, mut troubles) = (Vec::new(), sealing_troubles(schema, key, &decoded, context.sealer));
-        for image in decoded.images(schema) {
+        let images = decoded.images(schema);
+        if images.is_empty() && migration::policy::has_late_cells(&decoded) {
+            troubles.insert(Trouble::Late);
+        }
+        for image in images {
             match image.and_then(|image| Some(((schema.read)(&image.fields)?, image))) {
                 None if decoded.has(Unreadable::Locked) => {}
                 None => drop(troubles.insert(Trouble::Later)),

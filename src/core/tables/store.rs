@@ -275,6 +275,21 @@ impl Tables {
         self.slots.iter().flat_map(|(table, slots)| slots.keys().map(|key| RowId { table, key: key.clone() }))
     }
 
+    /// The keys of the blocking configuration that are in use.
+    pub fn policy_ids(&self) -> impl Iterator<Item = RowId> {
+        self.ids().filter(|id| id.schema().is_policy() && self.has_key(id))
+    }
+
+    /// The fields of a row that have concurrent values.
+    pub fn conflicting_fields(&self, id: &RowId) -> BTreeSet<&'static str> {
+        self.slot(id)
+            .into_iter()
+            .flat_map(|slot| &slot.rows)
+            .flat_map(|row| &row.overruled)
+            .map(|it| it.field)
+            .collect()
+    }
+
     /// Whether a key is in use, also by a row that does not apply.
     pub fn has_key(&self, id: &RowId) -> bool {
         let is_hidden = |trouble: &Trouble| matches!(trouble, Trouble::Invalid | Trouble::Later);

@@ -21,10 +21,14 @@ pub struct RowDelta {
     added: BTreeSet<RecordKey>,
 }
 
+/// For each row, the change that restores it. `None` if it needs none.
+pub type RowReversals = BTreeMap<RowId, Result<Option<Reversal>, TableError>>;
+
 /// The change of one row by an undo.
 #[derive(Debug)]
 pub struct Reversal {
-    change: RowChange,
+    /// The change.
+    pub change: RowChange,
     present: Option<Fields>,
     /// Whether the restored row is not among the present ones.
     is_new: bool,
@@ -105,20 +109,58 @@ impl RowDelta {
 
     /// The changes that undo it in these tables, except those of [`Role::Managed`]. A row that is already restored needs none.
     pub fn inverse(&self, tables: &Tables) -> Result<Vec<Reversal>, TableError> {
+        if self.removed.iter().chain(&self.added).any(|it| is_cell(it) && places(it, &tables.sealer).is_empty()) {
+            return Err(TableError::LaterChange);
+        }
+        self.inverse_by_row(tables).into_values().filter_map(Result::transpose).collect()
+    }
+
+    /// The same for each row on its own.
+    pub fn inverse_by_row(&self, tables: &Tables) -> RowReversals {
+        self.by_row(tables).into_iter().map(|(id, sides)| (id.clone(), reversal(tables, id, &sides))).collect()
+    }
+
+    /// The changes that return the rows to their state before the delta, which has all changes since then.
+    pub fn rollback(&self, tables: &Tables) -> RowReversals {
+        self.by_row(tables).into_iter().map(|(id, sides)| (id.clone(), rollback(tables, id, &sides))).collect()
+    }
+
+    /// The removed and the added records of each row.
+    fn by_row(&self, tables: &Tables) -> BTreeMap<RowId, [Vec<&RecordKey>; 2]> {
         let mut by_row = BTreeMap::<RowId, [Vec<&RecordKey>; 2]>::new();
         for (side, records) in [&self.removed, &self.added].into_iter().enumerate() {
             for record in records {
-                let places = places(record, &tables.sealer);
-                if places.is_empty() && is_cell(record) {
-                    return Err(TableError::LaterChange);
-                }
-                for (schema, key) in places.into_iter().filter(|(schema, _)| schema.role.is_configuration()) {
+                for (schema, key) in
+                    places(record, &tables.sealer).into_iter().filter(|(schema, _)| schema.role.is_configuration())
+                {
                     by_row.entry(RowId { table: schema.table, key }).or_default()[side].push(record);
                 }
             }
         }
-        by_row.into_iter().filter_map(|(id, sides)| reversal(tables, id, &sides).transpose()).collect()
+        by_row
     }
+}
+
+fn rollback(
+    tables: &Tables,
+    id: RowId,
+    [removed, added]: &[Vec<&RecordKey>; 2],
+) -> Result<Option<Reversal>, TableError> {
+    let (schema, added) = (id.schema(), BTreeSet::from_iter(added));
+    let earlier = tables.records(&id).filter(|record| !added.contains(record)).chain(removed.iter().copied());
+    let earlier = Decoded::new(schema, earlier, tables.context());
+    let present = Decoded::new(schema, tables.records(&id), tables.context());
+    let (Some(mut before), Some(mut now)) = (readable(&earlier, schema), readable(&present, schema)) else {
+        return Err(TableError::Later(id));
+    };
+    let is_valid = |image: &Image| (schema.read)(&image.fields).is_some_and(|row| row.check().is_ok());
+    let (before, present) = (before.pop().filter(is_valid), now.pop().map(|image| image.fields));
+    if before.is_some() && earlier.has(Unreadable::Locked) {
+        return Err(TableError::Rotated(schema.noun));
+    }
+    let differs = before.as_ref().map(|image| &image.fields) != present.as_ref();
+    let row = before.map(|image| (Some(image.instance), image.fields));
+    Ok(differs.then_some(Reversal { change: RowChange { id, row, exists: None }, present, is_new: false }))
 }
 
 fn rows_in(records: &BTreeSet<RecordKey>, tables: &Tables) -> Tables {
@@ -160,6 +202,10 @@ fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<
         !before.is_empty() && others.iter().any(|(cell, _)| own.contains(&cell.register) && cell.value.is_some());
     if is_shared || before.len() > 1 || before.iter().any(|image| !image.overruled.is_empty()) {
         return Err(TableError::Ambiguous(id));
+    }
+    // The removal of a row that records of `rpz` define leaves only a tombstone here.
+    if schema.is_policy() && [&before, &after, &now].iter().all(|images| images.is_empty()) {
+        return Ok(None);
     }
     if is_same(&before, &after) || !is_same(&now, &before) && !is_same(&now, &after) {
         return Err(TableError::ChangedSince(id));

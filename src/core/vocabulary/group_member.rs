@@ -32,7 +32,10 @@ impl GroupMember {
     /// Reads `192.0.2.17`, `198.51.100.0/24`, `00:00:5e:00:53:01`, `kitchen-tablet` or `new`.
     pub fn read(text: &str) -> Option<GroupMember> {
         if let Some(network) = network(text) {
-            return Some(GroupMember::Network(network.trunc()));
+            // Nodes see clients with IPv4-mapped addresses (RFC 4291 §2.5.5.2) as IPv4 clients.
+            let prefix = network.prefix_len().checked_sub(96).filter(|_| network.addr().to_canonical().is_ipv4());
+            let mapped = prefix.and_then(|prefix| IpNet::new(network.addr().to_canonical(), prefix).ok());
+            return Some(GroupMember::Network(mapped.unwrap_or(network).trunc()));
         }
         if let Ok(hardware) = text.parse() {
             return Some(GroupMember::Hardware(hardware));
@@ -108,6 +111,7 @@ mod tests {
         for (text, expected) in [
             ("192.0.2.17", "192.0.2.17/32"),
             ("192.0.2.17/24", "192.0.2.0/24"),
+            ("::ffff:192.0.2.17", "192.0.2.17/32"),
             ("2001:DB8::17", "2001:db8::17/128"),
             ("00-00-5E-00-53-01", "00:00:5e:00:53:01"),
             ("Kitchen-Tablet", "kitchen-tablet"),

@@ -32,13 +32,16 @@ fn a_change_of_a_group_is_one_entry_in_the_history_of_rpz_which_zone_undo_and_ro
     run(node, "group add kids 127.0.0.3");
     let second = newest(node);
     assert_eq!((&second["origin"], &second["note"]), (&"rpz.".into(), &"group kids".into()));
+    assert_eq!(second["changes"], serde_json::json!(["+group kids: clients 127.0.0.3/32"]));
     assert_eq!(run(node, "changes").matches("group kids").count(), 2);
     assert!(!run(node, "zone show rpz").contains("kids") && is_blocked(node, 3));
 
     run(node, "group add kids 127.0.0.4");
     assert!(run(node, &format!("zone undo rpz {}", second["serial"])).contains("~ group kids changed"));
     assert!(!is_blocked(node, 3) && is_blocked(node, 4));
-    run(node, "pause 1h --group kids");
+    for line in ["pause 1h --group kids", "group add guests 127.0.0.9", "group remove guests"] {
+        run(node, line);
+    }
     run(node, &format!("zone rollback rpz {} --yes", first["serial"]));
     assert!(is_blocked(node, 2) && !is_blocked(node, 4));
     run(node, "undo");
@@ -52,6 +55,9 @@ fn an_undo_returns_a_moved_group_to_the_zone_and_refuses_an_edit_of_its_former_r
     run(node, "block ads.example");
     run(node, "record add rpz kids.rpz-group TXT 127.0.0.2");
     run(node, "block games.example --group kids");
+    run(node, "group remove kids");
+    run(node, "undo");
+    assert!(is_blocked(node, 2));
     run(node, "record add rpz kids.rpz-group TXT 127.0.0.3");
     let by_hand = newest(node);
     run(node, "group add kids 127.0.0.4");
@@ -85,4 +91,21 @@ fn clients_merge_and_two_sources_of_a_list_are_a_conflict_after_a_partition() {
         );
         assert!(run(node, "conflicts").contains("blocklist ads: changed concurrently"));
     }
+}
+
+#[test]
+fn groups_go_and_return_with_the_zone_rpz_and_an_undo_leaves_no_group_without_its_device() {
+    let cluster = start(1);
+    let node = &cluster.nodes[0];
+    run(node, "device name 127.0.0.2 tablet");
+    let named = newest(node);
+    run(node, "group add kids tablet");
+    run(node, "block games.example --group kids");
+    let refused = said(&node.ctl(&["undo", &named["number"].to_string()]));
+    assert!(refused.contains("a later change depends on it") && is_blocked(node, 2), "{refused}");
+
+    run(node, "zone delete rpz --yes");
+    assert!(!run(node, "group list").contains("kids") && !node.ctl(&["group", "remove", "kids"]).status.success());
+    run(node, "undo");
+    assert!(is_blocked(node, 2));
 }

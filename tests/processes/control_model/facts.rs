@@ -95,7 +95,10 @@ impl Observer<'_> {
             items(&group["clients"]).for_each(|client| self.note(format!("group {name}/{client}"), "is a member"));
             self.names(&format!("{name}.group"), &format!("group {name}"));
         }
-        items(&blocking["lists"]).for_each(|list| self.note(format!("list {}", list["name"]), &list["source"]));
+        for list in items(&blocking["lists"]) {
+            self.note(format!("list {}", list["name"]), &list["source"]);
+            items(&list["groups"]).for_each(|group| self.note(format!("list {}/{group}", list["name"]), "applies"));
+        }
         items(&blocking["active_pauses"]).for_each(|pause| self.note("pause".to_owned(), pause));
         for device in items(&self.member.get("/v1/devices")["devices"]).filter(|device| device["is_named"] == true) {
             items(&device["hardware"])

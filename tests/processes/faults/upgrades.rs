@@ -289,7 +289,7 @@ fn await_tags(cluster: &Cluster, tags: &[u8]) {
                 ];
                 listed.iter().zip(marks).all(|(listing, mark)| listing.contains(&mark) == tags.contains(&tag))
             };
-            if (1..9).all(is_right) { Ok(()) } else { Err(listed) }
+            if (1..9).all(is_right) { Ok(()) } else { Err(listed.concat()) }
         });
     }
 }
@@ -318,6 +318,7 @@ fn each_kind_is_changed_on_old_and_new_nodes_before_during_and_after_the_switch(
     let name = cluster.nodes[1].name.clone();
     until("the member to be forgotten", || cluster.nodes[0].ctl(&["members", "forget", &name]).status.success());
     change_each_kind(&cluster.nodes[0], 4, None);
+    let serial = cluster.nodes[0].zone("rpz").expect("the zone")["serial"].to_string();
     assert!(!said(&cluster.nodes[0].ctl(&["status"])).contains(WAITS));
     cluster.nodes[0].terminate();
     cluster.nodes[1].start();
@@ -331,4 +332,9 @@ fn each_kind_is_changed_on_old_and_new_nodes_before_during_and_after_the_switch(
     until("the upgrade to end", || cluster.running().all(|node| !said(&node.ctl(&["status"])).contains(WAITS)));
     change_each_kind(&cluster.nodes[1], 6, Some(4));
     await_tags(&cluster, &[3, 5, 6]);
+
+    // The group g4 was a row at that serial, and has been converted into records since.
+    cluster.nodes[0].told(&["zone", "rollback", "rpz", &serial, "--yes"]);
+    let groups = cluster.nodes[0].told(&["group", "list"]);
+    assert!(groups.contains("10.4.1.0/24") && !groups.contains("g6"), "{groups}");
 }

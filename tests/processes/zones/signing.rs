@@ -409,5 +409,5 @@ fn undo_reverts_a_dnssec_command_unless_the_parent_zone_or_caches_forbid_it() {
     node.told(&["dnssec", "unsign", ORIGIN, "--yes"]);
     until("the request to delete the DS record", || records("CDS").trim() == "0 0 0 00");
     node.told(&["undo"]);
-    until("the key to stay", || records("CDS").contains(" 13 2 "));
+    until("the key to stay", || records("CDS").trim() != "0 0 0 00" && !records("DNSKEY").is_empty());
 }

@@ -33,8 +33,8 @@ impl Edits {
         let (mut draft, edited) = (self.blocking_draft(state), state.replica.serving(&zone));
         let checked = match draft.apply(change, edited.map(|zone| zone.snapshot())) {
             Ok(()) if edited.is_none() => Err(CommandError::NoSuchZone(zone.clone())),
-            Ok(()) => entries
-                .add_blocking(draft)
+            Ok(()) => draft
+                .finish(&mut entries)
                 .map(|mut edits| edits.remove(&zone).unwrap_or_default())
                 .map_err(CommandError::Decision),
             Err(refused) => Err(CommandError::Decision(refused)),

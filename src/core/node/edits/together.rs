@@ -162,7 +162,7 @@ impl Draft<'_> {
             };
             staged.map_err(|reason| named(&zone, reason))?;
         }
-        let policy_edits = entries.add_blocking(policies).map_err(CommandError::Decision)?;
+        let policy_edits = policies.finish(&mut entries).map_err(CommandError::Decision)?;
         let policy_note = policy_edits.get(&policy_zone()).map(|edit| edit.note.clone()).unwrap_or_default();
         for (zone, edit) in policy_edits {
             self.edit_policy(&zone, edit).map_err(|reason| named(&zone, reason))?;
@@ -281,10 +281,8 @@ impl Draft<'_> {
     /// Adds a change of blocking to the draft.
     fn decide(&self, change: &BlockingChange, zone: &Name, policies: &mut BlockingDraft) -> Result<(), CommandError> {
         let edited = self.state.replica.serving(zone).map(|zone| zone.snapshot());
-        if edited.is_none() && !self.dry_run {
-            return Err(CommandError::NoSuchZone(zone.clone()));
-        }
-        policies.apply(change, edited).map_err(CommandError::Decision)
+        policies.apply(change, edited).map_err(CommandError::Decision)?;
+        if edited.is_none() && !self.dry_run { Err(CommandError::NoSuchZone(zone.clone())) } else { Ok(()) }
     }
 }
 

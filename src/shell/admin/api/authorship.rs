@@ -13,14 +13,15 @@ use crate::replica::{
 };
 use crate::vocabulary::{By, without_quote};
 
-/// The request of each change of a set begins with this.
-const SET: &str = "set:";
-/// The same for the edits of a command that takes several requests. The nonce keeps them from counting as retries.
+const SET: &str = ClientRequest::SET;
+/// The prefix for the edits of a command that takes several requests. The nonce keeps them from counting as retries.
 const PART: &str = "part:";
 
-/// The notes of the edits that change how a zone is signed.
+/// The beginnings of the notes of the edits that change how a zone is signed.
 pub(super) const SIGNED: &str = "signed";
 pub(super) const UNSIGNED: &str = "not signed any more";
+/// The end of such a note if the zone was a secondary zone, or signed elsewhere.
+pub(super) const TAKEN_OVER: &str = "taken over";
 
 pub(in crate::admin) fn by(made: &Authorship) -> By {
     let EditSource { origin, who, node, note, request } = made.source.clone();
@@ -44,7 +45,9 @@ pub(super) fn is_atomic(source: &EditSource) -> bool {
 
 /// Whether a user changed how a zone is signed. The nodes' own steps have no author.
 pub(super) fn is_dnssec_command(source: &EditSource) -> bool {
-    source.origin == EditOrigin::System && !source.who.is_empty() && [SIGNED, UNSIGNED].contains(&source.note.as_str())
+    source.origin == EditOrigin::System
+        && !source.who.is_empty()
+        && [SIGNED, UNSIGNED].iter().any(|note| source.note.starts_with(note))
 }
 
 /// The cluster-wide id of the change that an entry belongs to. `None` if its edit is unknown.
@@ -62,6 +65,11 @@ pub(super) fn change_id(entry: &HistoryEntry) -> Option<String> {
         }
         (_, set) => set.map_or_else(of_edit, str::to_owned),
     })
+}
+
+/// The same, only if the change can have several entries.
+pub(super) fn set_id(entry: &HistoryEntry) -> Option<String> {
+    set_of(&entry.cause.made()?.source).and_then(|_| change_id(entry))
 }
 
 /// A client's id for a single edit, changed if it would pass for that of a set.

@@ -13,7 +13,6 @@ use futures_util::stream;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
-use super::history::log_entry;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::history_report::LogEntry;
@@ -21,7 +20,7 @@ use crate::admin::report::Overview;
 use crate::admin::reports::Refresh;
 use crate::admin::state::{Ctx, HandlerState, SharedPulse};
 use crate::node::{MemberView, ZoneView};
-use crate::replica::{HistoryEntry, catalog_name};
+use crate::replica::catalog_name;
 use crate::vocabulary::HeldOn;
 use crate::zone::Name;
 
@@ -205,10 +204,12 @@ impl HandlerState {
     /// The newest changes before the one with this number.
     async fn changes(&self, limit: usize, before: Option<u64>) -> Result<Vec<ZoneChange>, ApiError> {
         let page = self.admin.read_changes(None, before, limit).await?;
-        let change = |(number, entry): &(u64, HistoryEntry)| ZoneChange {
-            origin: entry.zone.clone(),
-            entry: log_entry(*number, entry, RECORDS),
-        };
-        Ok(page.entries.iter().map(change).collect())
+        let logged = self.admin.log_entries(&page.entries, RECORDS).await?;
+        Ok(page
+            .entries
+            .into_iter()
+            .zip(logged)
+            .map(|((_, stored), entry)| ZoneChange { origin: stored.zone, entry })
+            .collect())
     }
 }

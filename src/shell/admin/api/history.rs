@@ -11,6 +11,7 @@ use tokio::sync::oneshot;
 use super::alias_notices::alias_comments;
 use super::authorship::{by, change_id, set_of};
 use super::edit_index::{EditIndex, edits_of};
+use super::policy_log::is_listed_for_policy_zone;
 use super::undo::zone_undo::ZoneUndo;
 use super::versions::{blocking, delta_lines, difference, versions};
 use crate::admin::caller::Caller;
@@ -20,8 +21,8 @@ use crate::admin::state::{Admin, Ctx, HandlerState, ask, parse_origin};
 use crate::master::{record_to_text, render};
 use crate::node::{CommandError, Inspection, InspectionResult};
 use crate::replica::{HistoryEntry, HistoryPage, HistoryQuery, catalog_name, is_following, without_alias_addresses};
-use crate::tables::is_policy_cell;
-use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, ZoneDelta, served_serial};
+
+use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
 
 /// The most entries in one answer. A client continues from the number of the last one.
 const MAX_LOG: usize = 1000;
@@ -49,7 +50,7 @@ pub(in crate::admin) async fn log(
         return Err(CommandError::NoSuchZone(origin).into());
     }
     let most = query.changes.unwrap_or(usize::MAX);
-    let entries = page.entries.into_iter().map(|(number, entry)| log_entry(number, &entry, most)).collect();
+    let entries = shared.admin.log_entries(&page.entries, most).await?;
     Ok(Json(LogReport { origin, entries, more: page.more }))
 }
 
@@ -205,13 +206,8 @@ pub(in crate::admin) async fn rollback(
     .await?;
     let changes = shared.permitted(&caller, &origin, changes)?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("rollback to serial {}", query.serial));
-    let warnings = Vec::from_iter(
-        shared
-            .add_policy_rows(&mut undo, &caller, query.serial, from)
-            .await?
-            .map(|error| format!("groups, devices, lists and pauses are not rolled back: {error}")),
-    );
-    let changes = [lines, undo.described_rows.clone()].concat();
+    shared.roll_back_policy_rows(&mut undo, &caller, query.serial).await?;
+    let (changes, warnings) = ([lines, undo.report.changes.clone()].concat(), undo.report.warnings.clone());
     let mut report = RollbackReport { origin: origin.clone(), to: query.serial, from, changes, serial: None, warnings };
     if query.dry_run.is_some_and(|value| value != "false") || undo.is_empty() {
         return Ok(Json(report));
@@ -243,14 +239,6 @@ pub(in crate::admin) async fn blame(
     let edits = EditIndex::find(&shared, &zone, edits_of(&standings)).await?;
     let records = standings.iter().map(|standing| edits.blame(standing)).collect();
     Ok(Json(BlameReport { origin: zone, records }))
-}
-
-/// Whether an edit of the catalog changes only groups, devices, lists or pauses. The zone `rpz` has an entry for that change.
-fn is_listed_for_policy_zone(entry: &HistoryEntry) -> bool {
-    let is_policy = |delta: &ZoneDelta| {
-        delta.removed.iter().chain(&delta.added).all(|record| is_policy_cell(record.owner.as_wire()))
-    };
-    entry.zone == catalog_name() && entry.delta.as_ref().is_some_and(is_policy)
 }
 
 impl Admin {

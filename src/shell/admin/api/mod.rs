@@ -36,6 +36,7 @@ pub(super) mod mirrors;
 pub(super) mod overview;
 pub(super) mod people;
 pub(super) mod permitted;
+mod policy_log;
 mod policy_sources;
 pub(super) mod queries;
 pub(super) mod records;

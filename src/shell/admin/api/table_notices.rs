@@ -20,7 +20,7 @@ impl HandlerState {
         let of_row = |(trouble, id): (Trouble, &RowId)| ConfigurationConflict {
             kind: id.schema().noun.to_owned(),
             name: caller.has(id.schema().read_by).then(|| id.key.clone()),
-            why: conflict_of(trouble, id).to_owned(),
+            why: conflict_of(trouble, id, decisions.tables()),
         };
         let of_setting = |(key, why)| {
             let hidden = || "changed concurrently; a token with the scope `read` shows the values".to_owned();
@@ -103,8 +103,8 @@ impl HandlerState {
     }
 }
 
-fn conflict_of(trouble: Trouble, id: &RowId) -> &'static str {
-    match trouble {
+fn conflict_of(trouble: Trouble, id: &RowId, tables: &Tables) -> String {
+    let text = match trouble {
         Trouble::Invalid if id.schema().is::<Secondary>() => {
             "concurrent changes have removed all its primaries; `grapevine zone mirror ORIGIN PRIMARY` sets them again"
         }
@@ -116,8 +116,14 @@ fn conflict_of(trouble: Trouble, id: &RowId) -> &'static str {
             "changed concurrently, so the lower scope applies, or several passwords work; `grapevine person rights` or `person password` sets it again"
         }
         _ if id.schema().role == Role::Credential => "added twice at the same time; remove it, and add it again",
-        _ => "changed concurrently, and the later value applies; set it again to resolve the conflict",
-    }
+        _ => {
+            let fields = Vec::from_iter(tables.conflicting_fields(id)).join(" and ");
+            return format!(
+                "changed concurrently, and the later value of {fields} applies; set it again to resolve the conflict"
+            );
+        }
+    };
+    text.to_owned()
 }
 
 /// The numbers of keys with these troubles, by the noun of their table.

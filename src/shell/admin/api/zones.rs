@@ -16,6 +16,7 @@ use crate::admin::state::{Ctx, ask, parse_origin};
 use crate::cluster_state::{all_mirrored_zones, mirrored_catalog_of};
 use crate::node::{Command, CommandError, ZoneView};
 use crate::vocabulary::HeldOn;
+use crate::vocabulary::policy_zone;
 use crate::zone::{NameEntry, served_serial};
 
 pub(in crate::admin) async fn zones(State(shared): Ctx) -> Json<Vec<ZoneView>> {
@@ -66,7 +67,7 @@ pub(in crate::admin) async fn delete(
     let expected =
         if shared.admin.has_signatures(&origin) { shared.reason_to_stay_signed(&origin).await } else { None };
     let followed = all_mirrored_zones(&shared.admin.zones.load()).into_iter().find(|mirror| mirror.origin == origin);
-    let caller = if followed.is_some() { caller.in_one_change() } else { caller };
+    let caller = if followed.is_some() || origin == policy_zone() { caller.in_one_change() } else { caller };
     shared.stop_following(&origin, &caller).await?;
     let (reply, result) = oneshot::channel();
     let source = source_of(&caller);
@@ -79,6 +80,8 @@ pub(in crate::admin) async fn delete(
     tracing::info!(zone = %origin, serial, "zone deleted by command");
     let restore = match followed {
         Some(mirror) => follow_command(&mirror),
+        // Its groups, devices, lists and pauses are not records.
+        None if origin == policy_zone() => "grapevine undo".to_owned(),
         None => format!("grapevine zone show {origin} --at {serial} | grapevine apply {origin} -"),
     };
     Ok(Json(Deleted { origin, serial, still_served, restore: Some(restore), warning: expected }))

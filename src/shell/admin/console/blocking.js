@@ -160,17 +160,25 @@ export function open(main, place) {
   function editGroup(group) {
     const name = make("input", { class: "plain-input", required: true, value: group?.name ?? "", disabled: Boolean(group), autocapitalize: "none", spellcheck: "false" });
     const clients = make("textarea", { class: "plain-input", rows: 5, spellcheck: "false", placeholder: "kitchen-tablet\n192.0.2.0/24" });
-    clients.value = [...(group?.devices ?? []), ...(group?.clients ?? []).map(shortClient)].join("\n");
+    /** @param {import("./types").GroupReport} [it] */
+    const membersOf = it => [...(it?.devices ?? []), ...(it?.clients ?? []).map(shortClient)];
+    const shown = new Set(membersOf(group));
+    clients.value = [...shown].join("\n");
     const exempt = make("input", { type: "checkbox" });
     exempt.checked = group?.exempt ?? false;
     /** @param {Event} event */
     const submit = async event => {
       event.preventDefault();
-      const request = { name: name.value.trim(), clients: clients.value.split(/[\s,]+/).filter(Boolean), exempt: exempt.checked };
+      const typed = new Set(clients.value.split(/[\s,]+/).filter(Boolean));
       const store = async () => {
-        const isTaken = !group && (await blockingReport()).groups.some(it => it.name === request.name.toLowerCase());
-        if (isTaken) throw new Error(words.groupExists(request.name));
-        return post("/v1/groups?wait=all", request);
+        const wanted = name.value.trim();
+        const present = (await blockingReport()).groups.find(it => it.name === wanted.toLowerCase());
+        if (present && !group) throw new Error(words.groupExists(wanted));
+        // Only the edits in this form apply, because others can have changed the group since it opened.
+        const kept = membersOf(present ?? group).filter(client => typed.has(client) || !shown.has(client));
+        const added = [...typed].filter(client => !shown.has(client));
+        const isExempt = present && exempt.checked === group?.exempt ? present.exempt : exempt.checked;
+        return post("/v1/groups?wait=all", { name: wanted, clients: [...kept, ...added], exempt: isExempt });
       };
       if (await save(store, said(words.done))) close();
     };

@@ -4,10 +4,12 @@
 //! the switch, a command that changes a row moves it into its table, and deletes its records. Before the switch, commands
 //! write records.
 
+mod late;
 mod read;
 mod record;
 mod write;
 
+pub(in crate::tables) use late::has_late_cells;
 pub use read::{IgnoredRecord, PolicyRecords, PolicyRows};
 pub use record::PolicyRecord;
 pub use write::{PolicyKind, PolicyWriter};

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use super::PolicyRecord;
+use super::late::apply_late_cells;
 use crate::tables::{Device, Group, Kind, ListRefresh, Pause, RowId, Subscription, Tables};
 use crate::vocabulary::{EXEMPT, GroupMember, Hours, is_short_name, policy_zone, shown_url, special_label};
 use crate::zone::{Change, Name, NameEntry, RecordType, Zone, rdata};
@@ -128,6 +129,11 @@ impl PolicyRecords {
             };
             rows.ignored.extend(problems.into_iter().map(|why| IgnoredRecord { record: record.to_string(), why }));
         }
+        apply_late_cells(&mut rows.lists, tables);
+        apply_late_cells(&mut rows.refreshes, tables);
+        apply_late_cells(&mut rows.groups, tables);
+        apply_late_cells(&mut rows.devices, tables);
+        apply_late_cells(&mut rows.pauses, tables);
         rows
     }
 

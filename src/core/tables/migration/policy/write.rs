@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
 
+use super::late::marker;
 use super::{PolicyRecord, PolicyRecords};
 use crate::tables::{
-    Author, Device, Group, Kind, ListRefresh, Pause, RowChange, RowId, Subscription, TableDraft, TableError,
+    Device, Group, Kind, ListRefresh, Pause, RowChange, RowId, Subscription, TableDraft, TableError, Trouble,
 };
 use crate::update::KeySealer;
 use crate::vocabulary::{EXEMPT, GroupMember, policy_zone};
@@ -41,25 +42,27 @@ impl<'d> PolicyWriter<'d> {
     pub fn write<K: PolicyKind>(&mut self, key: &str, before: Option<&K>, after: Option<&K>) -> Result<(), TableError> {
         let (id, origin) = (RowId::of::<K>(key), policy_zone());
         let tables = self.rows.tables().clone();
-        let has_row = tables.has_key(&id);
-        if !has_row && before.is_some() && before == after {
+        let (has_row, is_late) = (tables.has_key(&id), tables.has_trouble::<K>(key, Trouble::Late));
+        if !has_row && !is_late && before.is_some() && before == after {
             return Ok(());
         }
         for (record, owner) in K::records(key).into_iter().filter_map(|it| Some((it, it.owner(&origin)?))) {
             let [old, new] = [before, after].map(|row| row.map(|row| row.texts(record, &tables.sealer)));
             if tables.is_switched() {
                 self.set_texts(&owner, &[]);
-            } else if has_row || old.is_none() || old != new {
+            } else if has_row || is_late || old.is_none() || old != new {
                 self.set_texts(&owner, &new.unwrap_or_default());
             }
         }
+        if is_late || has_row && !tables.is_switched() {
+            self.rows.edit(&Vec::from_iter(tables.records(&id).cloned()), after.map(|_| marker(&id)).as_slice());
+        }
         if !tables.is_switched() {
-            self.rows.edit(&Vec::from_iter(tables.records(&id).filter(|_| has_row).cloned()), &[]);
             return Ok(());
         }
         // The change starts from a copy, so that its removals leave tombstones and win over the copy of another node.
         if let Some(before) = before.filter(|_| !has_row) {
-            let author = std::mem::replace(&mut self.rows.author, Author::default());
+            let author = std::mem::take(&mut self.rows.author);
             let copied = self.rows.change(&RowChange::put(before));
             self.rows.author = author;
             copied?;

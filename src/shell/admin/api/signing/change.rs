@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use tokio::time::{Instant, sleep};
 
 use super::{now_s, refused, unusable};
-use crate::admin::api::authorship::{SIGNED, UNSIGNED};
+use crate::admin::api::authorship::{SIGNED, TAKEN_OVER, UNSIGNED};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, HandlerState};
@@ -76,18 +76,20 @@ impl Admin {
 }
 
 impl HandlerState {
-    /// Signs a zone by this plan from now on. A zone that is signed elsewhere is taken over in that moment.
+    /// Signs a zone by this plan from now on. `step` describes the command for the history. With [`TAKEN_OVER`], a secondary zone or
+    /// one that is signed elsewhere is taken over in that moment.
     pub(super) async fn put_plan(
         &self,
         plan: SigningPlan,
-        is_foreign: bool,
+        step: &str,
         caller: &Caller,
     ) -> Result<SigningPlan, ApiError> {
-        let plan = self.publish_plan(plan, caller).await?;
-        if is_foreign {
+        let source = source_of(&plan, step, caller);
+        let plan = self.publish_plan(plan, source.clone()).await?;
+        if step == TAKEN_OVER {
             self.take_over(plan.origin.clone(), caller).await?;
         }
-        self.activate_plan(plan, caller).await
+        self.activate_plan(plan, source).await
     }
 
     /// Makes an automatic step from the plan `base`. Returns `false` if it yields to a concurrent change, which it would overwrite.
@@ -95,16 +97,17 @@ impl HandlerState {
         if self.admin.is_superseded(base, &next) {
             return Ok(false);
         }
-        let next = self.publish_plan(next, &Caller::default()).await?;
+        let source = source_of(&next, "", &Caller::default());
+        let next = self.publish_plan(next, source.clone()).await?;
         if self.admin.is_superseded(base, &next) {
             return Ok(false);
         }
-        self.activate_plan(next, &Caller::default()).await.map(|_| true)
+        self.activate_plan(next, source).await.map(|_| true)
     }
 
     /// Stores a plan in the catalog, and waits until the members have it. The last plans stay, for secondaries that have earlier
     /// versions, and for a zone that is created again.
-    async fn publish_plan(&self, plan: SigningPlan, caller: &Caller) -> Result<SigningPlan, ApiError> {
+    async fn publish_plan(&self, plan: SigningPlan, source: EditSource) -> Result<SigningPlan, ApiError> {
         let origin = &plan.origin.clone();
         let gone = || ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}"));
         let serial = self.admin.zones.load().get(origin).map(|zone| zone.serial()).ok_or_else(gone)?;
@@ -127,7 +130,7 @@ impl HandlerState {
             Vec::from_iter(known.iter().take(surplus).map(|(_, key)| RowChange::discard::<SigningKeys>(key)));
         rows.push(RowChange::put(&SigningKeys { plan: plan.to_string() }));
         self.in_zone(&plan)?;
-        let decide = Decide { change: EntryChange::Rows(rows).into(), wait: None, source: source_of(&plan, caller) };
+        let decide = Decide { change: EntryChange::Rows(rows).into(), wait: None, source };
         self.carry_out(Command::Decide(decide), Duration::ZERO).await?;
         let (since, mut silent) = (Instant::now(), Vec::new());
         while !self.is_served_everywhere(&catalog_name(), &mut silent).await && since.elapsed() < SPREAD_TIME {
@@ -144,8 +147,8 @@ impl HandlerState {
     }
 
     /// Switches the zone to a published plan.
-    async fn activate_plan(&self, plan: SigningPlan, caller: &Caller) -> Result<SigningPlan, ApiError> {
-        let (origin, in_zone, source) = (&plan.origin.clone(), self.in_zone(&plan)?, source_of(&plan, caller));
+    async fn activate_plan(&self, plan: SigningPlan, source: EditSource) -> Result<SigningPlan, ApiError> {
+        let (origin, in_zone) = (&plan.origin.clone(), self.in_zone(&plan)?);
         let changes = vec![Change::SignBy(in_zone.clone())];
         let edit = Edit { zone: origin.clone(), changes, serial: Some(plan.from_serial), source };
         let wait = Some(Wait { level: WaitFor::All, timeout: SPREAD_TIME });
@@ -163,7 +166,8 @@ impl HandlerState {
     }
 }
 
-fn source_of(plan: &SigningPlan, caller: &Caller) -> EditSource {
-    let note = if plan.keys.is_empty() { UNSIGNED } else { SIGNED }.to_owned();
+fn source_of(plan: &SigningPlan, step: &str, caller: &Caller) -> EditSource {
+    let state = if plan.keys.is_empty() { UNSIGNED } else { SIGNED };
+    let note = if step.is_empty() { state.to_owned() } else { format!("{state}: {step}") };
     EditSource { note, who: caller.who().to_owned(), ..EditSource::new(EditOrigin::System) }
 }

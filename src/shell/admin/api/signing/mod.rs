@@ -20,6 +20,7 @@ pub(in crate::admin) use self::report::ds_text;
 pub use self::report::{SignedZone, ZoneKeyReport};
 use super::access::read;
 use super::clocks::wall_ms;
+use crate::admin::api::authorship::TAKEN_OVER;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::{Ctx, HandlerState, parse_origin};
@@ -98,7 +99,9 @@ pub(in crate::admin) async fn sign(
         return if plan == known {
             Ok(Json(shared.report(known).await))
         } else {
-            shared.change(plan, false, &caller).await
+            shared
+                .change(plan, if known.is_ending() { "the keys stay" } else { "denial of existence changed" }, &caller)
+                .await
         };
     }
     let is_foreign = zone.signed || zone.mirrored;
@@ -129,7 +132,9 @@ pub(in crate::admin) async fn sign(
     // A zone that comes here keeps its way to deny names, unless somebody wants another one.
     let was_hashed = shared.admin.zones.load().get(&origin).is_some_and(|zone| zone.has_nsec3());
     let denial = denial.unwrap_or(if was_hashed { Denial::Nsec3 } else { Denial::Nsec });
-    let Json(mut report) = shared.change(SigningPlan::new(origin, now_s, keys, denial), is_foreign, &caller).await?;
+    let Json(mut report) = shared
+        .change(SigningPlan::new(origin, now_s, keys, denial), if is_foreign { TAKEN_OVER } else { "" }, &caller)
+        .await?;
     report.notes.extend(left_out);
     Ok(Json(report))
 }
@@ -145,7 +150,11 @@ pub(in crate::admin) async fn roll(
     let (plan, algorithm) = (shared.signed_plan(&origin)?, parse_algorithm(request.algorithm.as_deref())?);
     if let Some(days) = request.every_days {
         return shared
-            .change(SigningPlan { roll_days: Some(days).filter(|days| *days > 0), ..plan }, false, &caller)
+            .change(
+                SigningPlan { roll_days: Some(days).filter(|days| *days > 0), ..plan },
+                "rollover interval changed",
+                &caller,
+            )
             .await;
     }
     let is_changing = plan.has(KeyUse::Next) && !plan.is_first();
@@ -168,7 +177,13 @@ pub(in crate::admin) async fn roll(
             )));
         }
     };
-    shared.change(plan.with_keys(keys, now_s()), false, &caller).await
+    shared
+        .change(
+            plan.with_keys(keys, now_s()),
+            if request.finish { "key rollover finished" } else { "key rollover started" },
+            &caller,
+        )
+        .await
 }
 
 /// Ends the signing now if the parent zone has no DS record, and otherwise later.
@@ -201,9 +216,9 @@ pub(in crate::admin) async fn unsign(
     }
     if reason.is_some() && !request.now {
         let ending = plan.with_keys(end(&plan), now_s());
-        return shared.change(ending, false, &caller).await.map(|Json(report)| Json(Some(report)));
+        return shared.change(ending, "end of signing requested", &caller).await.map(|Json(report)| Json(Some(report)));
     }
-    let ended = shared.put_plan(plan.with_keys(Vec::new(), now_s()), false, &caller).await?;
+    let ended = shared.put_plan(plan.with_keys(Vec::new(), now_s()), "", &caller).await?;
     let Some(reason) = reason else { return Ok(Json(None)) };
     Ok(Json(Some(SignedZone { next: format!("{}.", capitalised(&reason)), ..shared.report(ended).await })))
 }
@@ -247,7 +262,7 @@ impl HandlerState {
     }
 
     /// Signs the zone by this plan from now on, if all live members can do that.
-    async fn change(&self, plan: SigningPlan, is_foreign: bool, caller: &Caller) -> Result<Json<SignedZone>, ApiError> {
+    async fn change(&self, plan: SigningPlan, step: &str, caller: &Caller) -> Result<Json<SignedZone>, ApiError> {
         let view = self.view().await;
         if let Some(silent) = self.member_without(&view, SIGNING).await {
             return Err(refused(format!(
@@ -255,7 +270,7 @@ impl HandlerState {
             )));
         }
         self.check_clock(&view).await?;
-        let plan = self.put_plan(plan, is_foreign, caller).await?;
+        let plan = self.put_plan(plan, step, caller).await?;
         Ok(Json(self.report(plan).await))
     }
 }

@@ -20,9 +20,15 @@ impl HandlerState {
     ) -> Result<(), ApiError> {
         let restored = self.plan_before(zone, serial).await?;
         if !dry_run {
-            self.change(restored, false, caller).await.map(drop)?;
+            self.change(restored, "undo", caller).await.map(drop)?;
         }
         Ok(())
+    }
+
+    /// Whether the parent zone has no DS record now, and the cluster has never seen one there.
+    async fn has_never_had_ds(&self, zone: &Name) -> bool {
+        self.parent_records(zone).await.is_some_and(|parent| parent.ds.is_empty())
+            && self.admin.parent_notes().get(zone).is_some_and(|note| note.ttl.is_none())
     }
 
     async fn plan_before(&self, zone: &Name, serial: u32) -> Result<SigningPlan, ApiError> {
@@ -52,13 +58,15 @@ impl HandlerState {
         };
         match before.filter(|before| !before.keys.is_empty()) {
             None => match self.reason_to_stay_signed(zone).await {
-                Some(reason) => Err(refuse(&reason)),
-                None => Ok(now.with_keys(Vec::new(), now_s())),
+                // The zone was unsigned before, so only a DS record that has appeared since can be cached.
+                Some(reason) if !now.is_first() || !self.has_never_had_ds(zone).await => Err(refuse(&reason)),
+                _ => Ok(now.with_keys(Vec::new(), now_s())),
             },
             Some(before) if before.keys == after.keys => {
                 Ok(SigningPlan { denial: before.denial, roll_days: before.roll_days, ..now })
             }
-            Some(_) if after.is_ending() => Ok(self.continued(&now).await),
+            // The waiting times of a rollover begin again.
+            Some(before) if after.is_ending() => Ok(now.with_keys(before.keys.clone(), now_s())),
             Some(_) => Err(refuse("resolvers and the parent zone may have seen its keys")),
         }
     }

@@ -121,7 +121,7 @@ pub(in crate::admin::api) fn refused(message: impl std::fmt::Display) -> ApiErro
 
 impl Admin {
     /// Visits the entries of the history, the newest first, until `visit` returns a result.
-    pub(super) async fn search_history<T>(
+    pub(in crate::admin::api) async fn search_history<T>(
         &self,
         zone: Option<&Name>,
         mut older_than: Option<u64>,

@@ -6,6 +6,7 @@ use std::slice;
 use super::change::{RecordedChange, refused};
 use super::fetch::FetchedVersions;
 
+use crate::admin::api::authorship::is_dnssec_command;
 use crate::admin::api::versions::versions;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
@@ -15,8 +16,8 @@ use crate::cluster_state::{BlockingUndo, ClientGroup, is_generated, listed_names
 
 use crate::node::{Part, ZoneView};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, catalog_name};
-use crate::tables::{DeletedZone, Permission, PolicyRecord, RowDelta, Subscription, Tables};
-use crate::vocabulary::{ClusterSetting, list_origin, policy_zone};
+use crate::tables::{DeletedZone, Group, Kind, Permission, PolicyRecord, RowDelta, Subscription, Tables};
+use crate::vocabulary::{ClusterSetting, group_origin, list_of, list_origin, policy_zone};
 use crate::zone::{Change, Name, RecordType, Zone, rdata, served_serial};
 
 /// The inverse of a change.
@@ -48,14 +49,23 @@ pub(super) struct Planner<'a> {
 
 /// Refuses a client that may not undo every part of a change. This comes first, because other refusals describe the change.
 pub(super) fn check_rights(shared: &HandlerState, caller: &Caller, change: &RecordedChange) -> Result<(), ApiError> {
-    let downloads = downloads(change, shared.admin.zones.load().state().tables());
+    let zones = shared.admin.zones.load();
+    let tables = zones.state().tables();
+    let owned =
+        &zones_of::<Subscription>(change, tables, list_origin) | &zones_of::<Group>(change, tables, group_origin);
     change.entries.iter().try_for_each(|entry| match entry.cause {
         _ if entry.zone == catalog_name() => match rows_of(slice::from_ref(entry)).permission() {
             Permission::EditPolicy => shared.check_right(caller, Needs::Editor, Some(&policy_zone())),
             _ => shared.check_right(caller, Needs::Admin, None),
         },
+        Cause::Edit(ref made) if is_dnssec_command(&made.source) => shared.check_right(caller, Needs::Admin, None),
         Cause::Edit(_) => shared.check_right(caller, Needs::RecordEditor, Some(&entry.zone)),
-        _ if downloads.contains(&entry.zone) => Ok(()),
+        // The commands that remove a list or a group delete its zone too.
+        _ if owned.contains(&entry.zone)
+            && zones.get(&entry.zone).is_none_or(|zone| is_generated(zone) || list_of(&entry.zone).is_some()) =>
+        {
+            Ok(())
+        }
         _ => shared.check_right(caller, Needs::Editor, Some(&entry.zone)),
     })
 }
@@ -68,14 +78,14 @@ pub(super) fn rows_of(entries: &[HistoryEntry]) -> RowDelta {
     rows
 }
 
-/// The zones of the blocklists whose subscriptions a change concerns. It can have created or deleted them too.
-fn downloads(change: &RecordedChange, tables: &Tables) -> BTreeSet<Name> {
+/// The zones of the lists or of the groups that a change concerns. It can have created or deleted them too.
+fn zones_of<K: Kind>(change: &RecordedChange, tables: &Tables, origin: fn(&str) -> Option<Name>) -> BTreeSet<Name> {
     let of_zone =
         change.entries.iter().filter(|entry| entry.zone == policy_zone()).filter_map(|entry| entry.delta.as_ref());
     let records = of_zone.flat_map(|delta| delta.removed.iter().chain(&delta.added));
     let recorded = records.filter_map(|record| PolicyRecord::at(record.owner.as_wire())).map(PolicyRecord::row);
     let ids = recorded.chain(rows_of(&change.entries).ids(tables));
-    ids.filter(|id| id.schema().is::<Subscription>()).filter_map(|id| list_origin(&id.key)).collect()
+    ids.filter(|id| id.schema().is::<K>()).filter_map(|id| origin(&id.key)).collect()
 }
 
 impl Planner<'_> {
@@ -91,7 +101,7 @@ impl Planner<'_> {
         let rows = rows_of(&change.entries);
         let mut planner = Planner { shared, caller, accept_loss, plan: Plan::default(), rows: &rows, fetched: None };
         let secondaries = planner.rows(rows.clone(), change.description()).await?;
-        let downloads = downloads(change, shared.admin.zones.load().state().tables());
+        let downloads = zones_of::<Subscription>(change, shared.admin.zones.load().state().tables(), list_origin);
         for (index, entry) in change.entries.iter().enumerate().filter(|(_, entry)| entry.zone != catalog_name()) {
             planner.fetched = change.fetched.as_ref().map(|versions| versions[index].as_ref());
             if downloads.contains(&entry.zone) && !matches!(entry.cause, Cause::Edit(_)) {
@@ -178,7 +188,7 @@ impl Planner<'_> {
         }
         if let Some(edit) = edit {
             self.check_urls(&changes)?;
-            self.removed_lists_and_groups(&edit, &changes)?;
+            self.blocking(&edit, &changes, after)?;
         }
         self.plan.parts.push(Part::Records { zone: zone.clone(), changes, serial: None, terms: EditTerms::default() });
         Ok(())
@@ -200,12 +210,25 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Deletes the rules of the lists that the undo removes, and refuses to remove a group with rules.
-    fn removed_lists_and_groups(&mut self, edit: &[Change], revert: &[Change]) -> Result<(), ApiError> {
+    /// Refuses to break later changes of blocking, and deletes the rules of the lists that the undo removes. The change has led
+    /// to `serial` of the zone `rpz`.
+    fn blocking(&mut self, edit: &[Change], revert: &[Change], serial: u32) -> Result<(), ApiError> {
         let zones = self.shared.admin.zones.load();
         let Some(zone) = zones.get(&policy_zone()) else { return Ok(()) };
         let (now, undo) = (zones.state().blocking(), BlockingUndo { rows: self.rows, edit, revert });
-        let after = zones.state().blocking_after(zone, undo).map_err(refused)?;
+        if let Some(row) = zones.state().moved_rows(zone, undo).first() {
+            return Err(refused(format_args!(
+                "{row} has moved between the zone rpz and the configuration since; undo the later change first, or make the opposite change"
+            )));
+        }
+        let reversals = self.rows.clone().of_policy().inverse(zones.state().tables()).map_err(refused)?;
+        let rows = Vec::from_iter(reversals.into_iter().map(|reversal| reversal.change));
+        let after = zones.state().blocking_after(&rows, revert).map_err(refused)?;
+        if let Some(problem) = after.broken_since(now).first().filter(|_| zone.soa().serial != serial) {
+            return Err(refused(format_args!(
+                "a later change depends on it, so undo that one first; the result would be {problem}"
+            )));
+        }
         for ClientGroup { name, zone, .. } in now.groups.iter().filter(|group| after.group(&group.name).is_none()) {
             if zones.get(zone).is_some_and(|zone| !listed_names(zone).is_empty()) {
                 return Err(refused(format_args!(

@@ -9,15 +9,18 @@ use serde::{Deserialize, Serialize};
 use super::change::{RecordedChange, Selector, refused};
 use super::plan::{Plan, Planner, check_rights, rows_of};
 use crate::admin::api::access::read;
+use crate::admin::api::authorship::TAKEN_OVER;
 use crate::admin::api::authorship::is_dnssec_command;
 use crate::admin::api::authorship::{is_atomic, request_of};
 use crate::admin::api::change_set::ChangedSet;
+use crate::admin::api::policy_log::is_listed_for_policy_zone;
 use crate::admin::api::revocation::Confirmation;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::needs::Needs;
 use crate::admin::state::{Ctx, HandlerState, parse_origin};
 use crate::replica::HistoryEntry;
+use crate::vocabulary::policy_zone;
 use crate::zone::served_serial;
 
 use crate::node::Together;
@@ -166,7 +169,11 @@ impl HandlerState {
         if let [HistoryEntry { zone, after: Some(serial), .. }] = &change.entries[..]
             && is_dnssec_command(&change.made.source)
         {
-            self.check_right(caller, Needs::Editor, Some(zone))?;
+            if change.made.source.note.ends_with(TAKEN_OVER) {
+                return Err(refused(format_args!(
+                    "{zone} was a secondary zone or signed elsewhere, and cannot return to that; delete it, and add it again"
+                )));
+            }
             self.undo_dnssec_command(zone, served_serial(*serial), dry_run, caller).await?;
             let (description, result) =
                 (format!("DNSSEC step for {zone}"), ChangedSet { changed: true, dry_run, ..ChangedSet::default() });
@@ -218,7 +225,8 @@ fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> R
             change.id
         )));
     }
-    change.entries.retain(|entry| entry.zone == *zone);
+    // The groups, devices, lists and pauses go and return with the zone `rpz`.
+    change.entries.retain(|entry| entry.zone == *zone || *zone == policy_zone() && is_listed_for_policy_zone(entry));
     Ok(())
 }
 

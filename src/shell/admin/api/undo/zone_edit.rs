@@ -5,7 +5,6 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
 
-use super::change::refused;
 use super::zone_undo::ZoneUndo;
 use crate::admin::api::authorship::by;
 use crate::admin::api::edit_index::id_of;
@@ -16,7 +15,7 @@ use crate::admin::error::ApiError;
 use crate::admin::state::{Admin, Ctx, HandlerState, parse_origin};
 use crate::node::CommandError;
 use crate::replica::HistoryEntry;
-use crate::tables::TableError;
+
 use crate::vocabulary::{By, EditId, Inquiry, KnownEdit, Reply, policy_zone};
 use crate::zone::{Change, Name, TakenBack, Zone, served_serial};
 
@@ -42,19 +41,13 @@ pub(in crate::admin) async fn undo(
     let (before, after) = shared.find_edit(&origin, query.serial, query.log_of.as_deref()).await?;
     let mut found = versions(&shared.admin, &origin, &[Some(before), Some(after)]).await?;
     let edit = if origin == policy_zone() { found[0].diff(&found[1]) } else { Vec::new() };
-    let (changes, mut stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
+    let (changes, stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
-    undo.edit = edit;
-    match shared.add_policy_rows(&mut undo, &caller, before, after).await? {
-        Some(TableError::ChangedSince(row)) => stays.push(row.to_string()),
-        Some(error) => return Err(refused(error)),
-        None => {}
-    }
-    let (dry_run, rows) = (query.dry_run.is_some_and(|value| value != "false"), undo.described_rows.clone());
-    let mut edited =
-        Edited { stays, ..report(&origin, &shared.apply_zone_undo(undo, &caller, dry_run).await?, dry_run) };
-    edited.changes.extend(rows);
-    Ok(Json(edited))
+    shared.undo_policy_rows(&mut undo, &caller, after, &edit).await?;
+    let (dry_run, rows) = (query.dry_run.is_some_and(|value| value != "false"), undo.report.clone());
+    let mut edited = report(&origin, &shared.apply_zone_undo(undo, &caller, dry_run).await?, dry_run);
+    edited.changes.extend(rows.changes);
+    Ok(Json(Edited { stays: [stays, rows.stays].concat(), warnings: rows.warnings, ..edited }))
 }
 
 impl HandlerState {

@@ -3,72 +3,126 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::change::CLOCK_OFFSET_MS;
-use crate::admin::api::authorship::{change_id, set_of, source_of};
+use super::change::{CLOCK_OFFSET_MS, refused};
+use super::plan::rows_of;
+use crate::admin::api::authorship::{change_id, set_id, source_of};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::needs::Needs;
 use crate::admin::state::{Admin, HandlerState};
-use crate::cluster_state::{BlockingUndo, EntryChange, row_of};
+use crate::cluster_state::{Blocking, BlockingUndo, EntryChange, row_of};
 use crate::node::{Applied, Command, DirectEdit, Edit, Part, Together};
-use crate::replica::{EditSource, EditTerms, HistoryEntry, catalog_name};
-use crate::tables::{Reversal, RowDelta, TableError};
+use crate::replica::{Cause, EditSource, EditTerms, HistoryEntry, catalog_name};
+use crate::tables::{RowChange, RowDelta, RowId, RowReversals, TableError};
 use crate::vocabulary::policy_zone;
 use crate::zone::{Change, Name, served_serial};
+
+const NOT_IN_HISTORY: &str = "the history of this node lacks a change of groups, devices, lists or pauses; run the command on \
+                              the node that accepted it";
 
 /// The changes that revert edits of a zone.
 pub(in crate::admin::api) struct ZoneUndo {
     zone: Name,
     records: Vec<Change>,
+    rows: Vec<RowChange>,
     note: String,
-    /// The changes of records by the edit, if only one is reverted.
-    pub(super) edit: Vec<Change>,
-    rows: RowDelta,
+    pub(in crate::admin::api) report: RowReport,
+}
+
+/// The effect of a [`ZoneUndo`] on the tables.
+#[derive(Clone, Default)]
+pub(in crate::admin::api) struct RowReport {
     /// A line for each row that changes, which begins with `~`.
-    pub(in crate::admin::api) described_rows: Vec<String>,
+    pub(in crate::admin::api) changes: Vec<String>,
+    /// The rows that stay because they were changed later.
+    pub(in crate::admin::api) stays: Vec<String>,
+    pub(in crate::admin::api) warnings: Vec<String>,
 }
 
 impl ZoneUndo {
     pub(in crate::admin::api) fn new(zone: Name, records: Vec<Change>, note: String) -> ZoneUndo {
-        ZoneUndo { zone, records, note, edit: Vec::new(), rows: RowDelta::default(), described_rows: Vec::new() }
+        ZoneUndo { zone, records, rows: Vec::new(), note, report: RowReport::default() }
     }
 
     pub(in crate::admin::api) fn is_empty(&self) -> bool {
-        self.records.is_empty() && self.described_rows.is_empty()
+        self.records.is_empty() && self.rows.is_empty()
+    }
+
+    /// Adds the rows that can be restored. The others stay as they are, with their records.
+    fn add(&mut self, reversals: RowReversals) {
+        let mut left = BTreeSet::new();
+        for (id, reversal) in reversals {
+            match reversal {
+                Ok(reversal) => {
+                    self.report.changes.extend(reversal.iter().map(|it| format!("~ {}", it.describe())));
+                    self.rows.extend(reversal.map(|it| it.change));
+                    continue;
+                }
+                Err(TableError::ChangedSince(_) | TableError::Ambiguous(_)) => self.report.stays.push(id.to_string()),
+                Err(error) => self.report.warnings.push(format!("{id} stays as it is, with its records: {error}")),
+            }
+            left.insert(id);
+        }
+        self.records.retain(|change| row_of(change).is_none_or(|id| !left.contains(&id)));
     }
 }
 
 impl HandlerState {
-    /// Adds the rows that changed between two serials of the zone `rpz`. If one of them cannot be restored, all stay as they
-    /// are, also those that are records, and the reason is returned.
-    pub(in crate::admin::api) async fn add_policy_rows(
+    /// Adds the rows that the edit of `rpz` with this serial has changed. `edit` has its changes of records.
+    pub(super) async fn undo_policy_rows(
         &self,
         undo: &mut ZoneUndo,
         caller: &Caller,
-        before: u32,
-        after: u32,
-    ) -> Result<Option<TableError>, ApiError> {
+        serial: u32,
+        edit: &[Change],
+    ) -> Result<(), ApiError> {
         let zones = self.admin.zones.load();
-        let Some(zone) = zones.get(&undo.zone).filter(|_| undo.zone == policy_zone()) else { return Ok(None) };
-        let (state, rows) = (zones.state(), self.admin.policy_rows(before, after).await?);
-        let reversals = rows.ok_or(TableError::NotInHistory).and_then(|rows| {
-            state.blocking_after(zone, BlockingUndo { rows: &rows, edit: &undo.edit, revert: &undo.records })?;
-            Ok((rows.inverse(state.tables())?, rows))
-        });
-        match reversals {
-            Ok((reversals, rows)) if !reversals.is_empty() => {
-                self.check_right(caller, Needs::Editor, Some(&undo.zone))?;
-                undo.described_rows =
-                    reversals.iter().map(Reversal::describe).map(|what| format!("~ {what}")).collect();
-                undo.rows = rows;
-                Ok(None)
-            }
-            Ok(_) => Ok(None),
-            Err(error) => {
-                undo.records.retain(|change| row_of(change).is_none());
-                Ok(Some(error))
+        let Some(zone) = zones.get(&undo.zone).filter(|_| undo.zone == policy_zone()) else { return Ok(()) };
+        let rows = self.admin.rows_of_edit(serial).await?.ok_or_else(|| refused(NOT_IN_HISTORY))?;
+        let mut reversals = rows.inverse_by_row(zones.state().tables());
+        let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
+        reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
+        undo.add(reversals);
+        self.check_rows(undo, caller).await
+    }
+
+    /// Adds the rows that have changed since this serial of `rpz`.
+    pub(in crate::admin::api) async fn roll_back_policy_rows(
+        &self,
+        undo: &mut ZoneUndo,
+        caller: &Caller,
+        serial: u32,
+    ) -> Result<(), ApiError> {
+        if undo.zone != policy_zone() {
+            return Ok(());
+        }
+        let rows = self.admin.rows_since(serial).await?;
+        undo.add(rows.ok_or_else(|| refused(NOT_IN_HISTORY))?.rollback(self.admin.zones.load().state().tables()));
+        self.check_rows(undo, caller).await
+    }
+
+    /// Checks the permission, and warns of the consequences outside the zone `rpz`.
+    async fn check_rows(&self, undo: &mut ZoneUndo, caller: &Caller) -> Result<(), ApiError> {
+        if !undo.rows.is_empty() {
+            self.check_right(caller, Needs::Editor, Some(&undo.zone))?;
+        }
+        let zones = self.admin.zones.load();
+        let now: &Blocking = zones.state().blocking();
+        let after = zones.state().blocking_after(&undo.rows, &undo.records).map_err(refused)?;
+        undo.report.warnings.extend(after.broken_since(now));
+        for group in
+            after.groups.iter().filter(|group| now.group(&group.name).is_none() && zones.get(&group.zone).is_none())
+        {
+            let deletion =
+                |_, entry: HistoryEntry| Some(change_id(&entry).filter(|_| matches!(entry.cause, Cause::Deleted(_))));
+            if let Some(id) = self.admin.search_history(Some(&group.zone), None, deletion).await?.flatten() {
+                undo.report.warnings.push(format!(
+                    "the group {} returns without its rules, which are in another zone; `grapevine undo --id {id}` restores them",
+                    group.name
+                ));
             }
         }
+        Ok(())
     }
 
     /// Returns the result for the zone.
@@ -78,17 +132,15 @@ impl HandlerState {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, ApiError> {
-        let ZoneUndo { zone, records: changes, note, rows, described_rows, .. } = undo;
+        let ZoneUndo { zone, records: changes, note, rows, .. } = undo;
         let terms = EditTerms::default();
-        if described_rows.is_empty() {
+        if rows.is_empty() {
             let edit = Edit { zone, changes, serial: None, source: EditSource { note, ..source_of(caller) } };
             let command = Command::Direct(DirectEdit { edit, wait: None, dry_run, prerequisites: None, terms });
             return Ok(self.submit(caller, command, Duration::ZERO).await??);
         }
-        let parts = vec![
-            Part::Records { zone, changes, serial: None, terms },
-            Part::Decide(EntryChange::Undo { rows, what: note.clone() }.into()),
-        ];
+        let parts =
+            vec![Part::Records { zone, changes, serial: None, terms }, Part::Decide(EntryChange::Rows(rows).into())];
         let source = EditSource { note, ..source_of(&caller.in_one_change()) };
         let applied =
             self.submit(caller, Command::Together(Together { parts, dry_run, source }), Duration::ZERO).await??;
@@ -97,36 +149,67 @@ impl HandlerState {
 }
 
 impl Admin {
-    /// The net effect on the blocking tables of the changes between two serials of the zone `rpz`. `None` if the history lacks one.
-    async fn policy_rows(&self, before: u32, after: u32) -> Result<Option<RowDelta>, ApiError> {
-        let (mut ids, mut without_records, mut oldest_ms, mut is_within) =
-            (BTreeSet::new(), BTreeSet::new(), u64::MAX, false);
-        let of_zone = |_, entry: HistoryEntry| {
-            let serial = entry.after.map(served_serial);
-            is_within |= serial == Some(after);
-            if is_within && serial == Some(before) {
+    /// The effect on the blocking tables of the change that led to a serial of `rpz`. `None` if the history lacks it.
+    async fn rows_of_edit(&self, serial: u32) -> Result<Option<RowDelta>, ApiError> {
+        let has_serial =
+            |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after.map(served_serial) == Some(serial));
+        let edit = self.search_history(Some(&policy_zone()), None, has_serial).await?;
+        let Some((id, edit)) = edit.and_then(|edit| Some((set_id(&edit)?, edit))) else {
+            return Ok(Some(RowDelta::default()));
+        };
+        let entries = self.catalog_entries(edit.at_ms, |_, entry| set_id(entry).as_ref() == Some(&id)).await?;
+        Ok((!entries.is_empty() || has_records(&edit)).then(|| rows_of(&entries).of_policy()))
+    }
+
+    /// The net effect on the blocking tables of all changes since a serial of `rpz`. `None` if the history lacks one.
+    async fn rows_since(&self, serial: u32) -> Result<Option<RowDelta>, ApiError> {
+        // The edits of the catalog and of `rpz` that belong to one change can arrive in any order.
+        let (mut later, mut missing, mut start, mut from_ms, mut last_kept) =
+            (BTreeSet::new(), BTreeSet::new(), u64::MAX, u64::MAX, None);
+        let visit = |number, entry: HistoryEntry| {
+            (start, from_ms) = (number, entry.at_ms);
+            if entry.after.map(served_serial) == Some(serial) {
+                last_kept = set_id(&entry);
                 return Some(());
             }
-            if is_within && entry.cause.made().is_some_and(|made| set_of(&made.source).is_some()) {
-                ids.extend(change_id(&entry));
-                without_records.extend(change_id(&entry).filter(|_| entry.removed + entry.added == 0));
-                oldest_ms = entry.at_ms;
-            }
+            later.extend(set_id(&entry));
+            missing.extend(set_id(&entry).filter(|_| !has_records(&entry)));
             None
         };
-        self.search_history(Some(&policy_zone()), None, of_zone).await?;
-        let mut deltas = Vec::new();
-        let of_catalog = |_, entry: HistoryEntry| {
-            let is_past = entry.at_ms.saturating_add(CLOCK_OFFSET_MS) < oldest_ms;
-            if let Some((id, delta)) = change_id(&entry).filter(|id| ids.contains(id)).zip(entry.delta) {
-                without_records.remove(&id);
-                deltas.push(delta);
+        self.search_history(Some(&policy_zone()), None, visit).await?;
+        let is_later = |number, entry: &HistoryEntry| match set_id(entry) {
+            Some(id) => later.contains(&id) || number > start && Some(id) != last_kept,
+            None => number > start,
+        };
+        let entries = self.catalog_entries(from_ms, is_later).await?;
+        for entry in entries.iter().filter(|entry| entry.delta.is_some()) {
+            match entry.cause.made() {
+                Some(_) => drop(set_id(entry).map(|id| missing.remove(&id))),
+                // The node has received the catalog in bulk.
+                None => missing.clear(),
             }
+        }
+        Ok(missing.is_empty().then(|| rows_of(&entries).of_policy()))
+    }
+
+    /// The selected entries of the catalog from about this time on, the oldest first.
+    async fn catalog_entries(
+        &self,
+        from_ms: u64,
+        is_selected: impl Fn(u64, &HistoryEntry) -> bool,
+    ) -> Result<Vec<HistoryEntry>, ApiError> {
+        let mut entries = Vec::new();
+        let visit = |number, entry: HistoryEntry| {
+            let is_past = entry.at_ms.saturating_add(CLOCK_OFFSET_MS) < from_ms;
+            entries.extend(Some(entry).filter(|entry| is_selected(number, entry)));
             is_past.then_some(())
         };
-        self.search_history(Some(&catalog_name()), None, of_catalog).await?;
-        let mut rows = RowDelta::default();
-        deltas.iter().rev().for_each(|delta| rows.append(delta));
-        Ok(without_records.is_empty().then(|| rows.of_policy()))
+        self.search_history(Some(&catalog_name()), None, visit).await?;
+        entries.reverse();
+        Ok(entries)
     }
+}
+
+fn has_records(entry: &HistoryEntry) -> bool {
+    entry.removed + entry.added > 0
 }
