@@ -151,7 +151,9 @@ impl BlockingDraft {
         let kept = BTreeSet::from_iter(
             [Trouble::Invalid, Trouble::Later].into_iter().flat_map(|it| self.tables.with_trouble(it)),
         );
-        let mut ids = Vec::from_iter(self.tables.with_trouble(Trouble::Late).cloned());
+        // The records of a conversion can arrive after its marker.
+        let late = self.tables.with_trouble(Trouble::Late).filter(|id| self.before.rows.recorded.contains(id));
+        let mut ids = Vec::from_iter(late.cloned());
         ids.extend(self.tables.policy_ids().filter(|id| is_for_old_nodes && !kept.contains(id)));
         let rows = &self.before.rows;
         (self.lists, self.refreshes) = (stored(&rows.lists, &ids), stored(&rows.refreshes, &ids));

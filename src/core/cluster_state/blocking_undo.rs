@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Blocking, ClusterState};
+use super::{Blocking, Blocklist, ClusterState};
 use crate::tables::{Author, PolicyRecord, RowChange, RowDelta, RowId, TableDraft, TableError};
 use crate::zone::{Change, Zone};
 
@@ -23,7 +23,7 @@ impl ClusterState {
     pub fn moved_rows(&self, zone: &Zone, undo: BlockingUndo<'_>) -> BTreeSet<RowId> {
         let (written, reverted) =
             (undo.rows.ids(self.tables()), BTreeSet::from_iter(undo.revert.iter().filter_map(row_of)));
-        let is_in_zone = |id: &&RowId| self.blocking().rows.recorded.contains(id) && !reverted.contains(id);
+        let is_in_zone = |id: &&RowId| self.tables().is_converted(id) && !reverted.contains(id);
         let is_gone = |change: &&Change| matches!(change, Change::Add(record) if !zone.has(&record.key()));
         let is_in_table = |id: &RowId| self.tables().has_key(id) && !written.contains(id);
         let in_table = undo.edit.iter().filter(is_gone).filter_map(row_of).filter(is_in_table);
@@ -39,6 +39,20 @@ impl ClusterState {
 }
 
 impl Blocking {
+    /// Warnings about the lists whose downloaded rules are still those for an earlier configuration.
+    pub fn stale_since(&self, earlier: &Blocking) -> Vec<String> {
+        let is_stale = |list: &&Blocklist| {
+            earlier.list(&list.name).is_some_and(|known| (&known.source, known.purpose) != (&list.source, list.purpose))
+        };
+        let warning = |list: &Blocklist| {
+            format!(
+                "the list {} keeps its present rules until its next download; `grapevine blocklist list` shows that",
+                list.name
+            )
+        };
+        self.lists.iter().filter(is_stale).map(warning).collect()
+    }
+
     /// The references between groups, devices and lists that are broken here, but not in an earlier configuration.
     pub fn broken_since(&self, earlier: &Blocking) -> Vec<String> {
         let known = BTreeSet::from_iter(earlier.ignored.iter().map(|ignored| &ignored.why));

@@ -56,6 +56,9 @@ impl BlockingDraft {
         let has = if is_new { "is new and has" } else { "has" };
         let lost = losses(&gone, was_exempt && !is_exempt);
         let mut said = format!("group {name} {has} {} on all nodes\n{lost}", plural(count, "client"));
+        if existed && is_exempt && !was_exempt {
+            said += "it is exempt now, so the rules for all clients do not apply to it\n";
+        }
         let zone = group_origin(name).filter(|_| !existed);
         let rules = zone.and_then(|zone| self.zones.get(&zone)).map_or(0, |zone| listed_names(zone).len());
         if rules > 0 {

@@ -1,6 +1,6 @@
 //! Concurrent changes of groups, devices, lists and pauses, and their move from the zone `rpz` into the tables.
 
-use super::tests::{Decisions, NOW_MS, device, group, list, members};
+use super::tests::{Decisions, Edits, NOW_MS, device, group, list, members};
 use super::*;
 use crate::tables::{Subscription, Trouble};
 use crate::vocabulary::{GroupMember, policy_zone};
@@ -140,16 +140,23 @@ fn changes_that_are_concurrent_with_the_conversion_for_an_old_node_apply() {
     let [_, mut away] = starts();
     let mut converted = away.clone();
     converted.has_old_member = true;
-    let rewrite = |decided: &mut Decisions, entry, is_for_old_nodes| {
-        let edits = decided.check_all(entry, &[BlockingChange::Rewrite { is_for_old_nodes }]);
+    let rewrite = |decided: &mut Decisions| {
+        let edits = decided.check(&BlockingChange::Rewrite { is_for_old_nodes: false });
         decided.commit(&edits.expect("records can hold every row"));
     };
-    rewrite(&mut converted, Some(EntryChange::SwitchBack), true);
+    let conversion =
+        converted.check_all(Some(EntryChange::SwitchBack), &[BlockingChange::Rewrite { is_for_old_nodes: true }]);
+    let Edits(mut conversion, _) = conversion.expect("records can hold every row");
+    let (catalog, marks) = conversion.pop().expect("the edit of the catalog");
+    converted.apply(catalog, &marks);
     for change in [kids(&["192.0.2.3"], &["192.0.2.1"], Some(true)), BlockingChange::RemoveGroup("guests".to_owned())] {
         let edits = away.check(&change).expect("a valid change");
         away.commit(&edits);
         converted.commit(&edits);
     }
+    // The records arrive last.
+    rewrite(&mut converted);
+    conversion.into_iter().for_each(|(zone, changes)| converted.apply(zone, &changes));
     let meaning = |decided: &Decisions| {
         let blocking = decided.snapshot().state().blocking().clone();
         let group = |it: &ClientGroup| {
@@ -161,7 +168,7 @@ fn changes_that_are_concurrent_with_the_conversion_for_an_old_node_apply() {
     for has_old_member in [true, false] {
         let mut stored = converted.clone();
         stored.has_old_member = has_old_member;
-        rewrite(&mut stored, None, false);
+        rewrite(&mut stored);
         assert_eq!(meaning(&stored), meaning(&away));
         assert_eq!(stored.snapshot().state().tables().with_trouble(Trouble::Late).count(), 0);
     }

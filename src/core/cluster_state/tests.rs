@@ -28,7 +28,7 @@ pub(super) struct Decisions {
 }
 
 /// The changes of each zone, and the text for the user.
-pub(super) struct Edits(Vec<(Name, Vec<Change>)>, String);
+pub(super) struct Edits(pub(super) Vec<(Name, Vec<Change>)>, pub(super) String);
 
 impl Decisions {
     /// With these records in the policy zone, as an earlier release or a person wrote them.

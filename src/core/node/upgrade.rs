@@ -24,8 +24,8 @@ const RETRY_TIME: Duration = Duration::from_secs(2);
 pub(super) struct TableUpkeep {
     old_member_since: Option<Duration>,
     next: Duration,
-    /// The version of the catalog that was last converted to the old forms.
-    converted: Option<[u8; 8]>,
+    /// The versions of the catalog and of the zone `rpz` at the last conversion.
+    converted: Option<([u8; 8], Option<[u8; 8]>)>,
 }
 
 impl NodeState {
@@ -76,7 +76,7 @@ impl TableUpkeep {
         if let Some((change, note)) = change {
             let source = EditSource { note: note.to_owned(), ..EditSource::new(EditOrigin::System) };
             let is_for_old_nodes = change == EntryChange::SwitchBack;
-            if !is_for_old_nodes && !has_late_changes(state.tables()) {
+            if !is_for_old_nodes && change != EntryChange::Rows(Vec::new()) {
                 commands.push(Command::Decide(Decide { change: change.into(), wait: None, source }));
             } else if self.may_convert(state) {
                 let is_editable =
@@ -100,22 +100,21 @@ impl TableUpkeep {
         if !tables.is_switched() && state.are_all_upgraded() && tables.has_old_forms() {
             return Some((EntryChange::Switch, "all members are upgraded"));
         }
-        if has_late_changes(&tables) {
-            return Some((EntryChange::Rows(Vec::new()), "changes from during the conversion merged"));
-        }
         // The clock of a machine that has just started can be far off.
         let expiry_ms = now.wall_ms.saturating_sub(TOMBSTONE_MS);
-        tables.with_tombstones_before(expiry_ms).next().filter(|_| now.mono.as_secs() > 3600)?;
-        Some((EntryChange::ExpireTombstones(expiry_ms), "old tombstones deleted"))
+        if now.mono.as_secs() > 3600 && tables.with_tombstones_before(expiry_ms).next().is_some() {
+            return Some((EntryChange::ExpireTombstones(expiry_ms), "old tombstones deleted"));
+        }
+        tables
+            .with_trouble(Trouble::Late)
+            .next()
+            .map(|_| (EntryChange::Rows(Vec::new()), "changes from during a conversion merged"))
     }
 
-    /// Whether the catalog has changed since the last attempt. Rows that the old forms cannot hold remain.
+    /// Whether anything has changed since the last attempt. Rows that the old forms cannot hold remain.
     fn may_convert(&mut self, state: &NodeState) -> bool {
-        let version = Some(state.replica.catalog_snapshot().version());
+        let of_policy = state.replica.serving(&policy_zone()).map(|zone| zone.snapshot().version());
+        let version = Some((state.replica.catalog_snapshot().version(), of_policy));
         std::mem::replace(&mut self.converted, version) != version
     }
-}
-
-fn has_late_changes(tables: &Tables) -> bool {
-    tables.with_trouble(Trouble::Late).next().is_some()
 }

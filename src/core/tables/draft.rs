@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::cell::{Author, Cell, Unreadable, is_sealed};
 use super::kind::{Fields, Kind, Secrecy, from_fields, to_fields};
+use super::merge::Image;
 use super::migration;
 use super::slot::{Decoded, Trouble};
 use super::slot_edit::SlotEdit;
@@ -63,6 +64,8 @@ pub struct RowChange {
     pub(super) row: Option<(Option<String>, Fields)>,
     /// Whether the key must be in use, or must not be.
     pub(super) exists: Option<bool>,
+    /// Whether it restores an earlier state.
+    is_revert: bool,
 }
 
 impl RowChange {
@@ -74,7 +77,7 @@ impl RowChange {
     /// Adds or changes a row. This resolves its conflicts.
     pub fn put<K: Kind>(row: &K) -> RowChange {
         let id = RowId { table: K::TABLE, key: row.key() };
-        RowChange { id, row: Some((row.instance(), to_fields(row))), exists: None }
+        RowChange { id, row: Some((row.instance(), to_fields(row))), exists: None, is_revert: false }
     }
 
     /// Changes a row that exists. Concurrent values that all apply stay, unless it has a new value for their field.
@@ -94,7 +97,12 @@ impl RowChange {
 
     /// The same for a row of any kind.
     pub fn discard_id(id: RowId) -> RowChange {
-        RowChange { id, row: None, exists: None }
+        RowChange { id, row: None, exists: None, is_revert: false }
+    }
+
+    /// Restores an earlier state of a row.
+    pub(super) fn revert(id: RowId, row: Option<Image>) -> RowChange {
+        RowChange { id, row: row.map(|image| (Some(image.instance), image.fields)), exists: None, is_revert: true }
     }
 
     /// The row, if this writes one of the kind.
@@ -163,7 +171,7 @@ impl TableDraft {
     /// The same, and records the removal of these list elements even if the row lacks them, so that it wins over a concurrent
     /// addition.
     pub(super) fn change_dropping(&mut self, change: &RowChange, dropped: &[Value]) -> Result<String, TableError> {
-        let RowChange { id, row, exists } = change;
+        let RowChange { id, row, exists, is_revert } = change;
         let (schema, tables) = (id.schema(), self.tables.clone());
         let decoded = Decoded::new(schema, tables.records(id), tables.context());
         let images = decoded.images(schema);
@@ -187,6 +195,9 @@ impl TableDraft {
         }
         if self.tables.writes_old_form(schema) && !self.forces_cells {
             self.write_old_form(id, fields)?;
+        } else if *is_revert && row.is_none() && migration::policy::is_moved(schema, &decoded) {
+            // The row returns to the zone `rpz`, so a tombstone would delete concurrent changes.
+            self.edit(&Vec::from_iter(tables.records(id).cloned()), &[migration::policy::marker(id)]);
         } else {
             let mut edit = SlotEdit::new(schema, &decoded, &self.author);
             match row {

@@ -84,8 +84,7 @@ pub enum Permission {
     Public,
     /// The scope `read`.
     Read,
-    /// The scope `queries`.
-    Queries,
+
     /// The scope `edit:rpz`. The history of the zone `rpz` lists the changes of such tables.
     EditPolicy,
     /// The scope `admin`.

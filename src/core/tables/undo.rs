@@ -10,7 +10,7 @@ use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell, is_logged, is_p
 use super::draft::{RowChange, TableDraft, TableError};
 use super::kind::{Fields, Kind, Permission, Role, Schema, from_fields};
 use super::merge::Image;
-use super::slot::Decoded;
+use super::slot::{Context, Decoded};
 use super::store::{RowId, Tables};
 use crate::zone::{Record, RecordKey, ZoneDelta};
 
@@ -77,6 +77,20 @@ impl RowDelta {
             .into_iter()
             .for_each(|side| side.retain(|it| is_policy_cell(it.owner.as_wire())));
         self
+    }
+
+    /// The difference between two earlier states, given all changes since each. It has a line for each value, after `-` or `+`.
+    pub fn difference(&self, since_other: &RowDelta, tables: &Tables) -> Vec<String> {
+        let only_in = |one: &RowDelta, other: &RowDelta, sign: char| {
+            let cells = one.removed.difference(&other.removed).chain(other.added.difference(&one.added));
+            BTreeSet::from_iter(cells.filter_map(|cell| tables.describe_cell(cell)).map(|line| (line, sign)))
+        };
+        let (removed, added) = (only_in(self, since_other, '-'), only_in(since_other, self, '+'));
+        // A value can have been written again.
+        let is_net = |(line, _): &&(String, char)| {
+            !(removed.contains(&(line.clone(), '-')) && added.contains(&(line.clone(), '+')))
+        };
+        removed.iter().chain(&added).filter(is_net).map(|(line, sign)| format!("{sign}{line}")).collect()
     }
 
     /// The rows that it changed, except those of later releases.
@@ -159,8 +173,7 @@ fn rollback(
         return Err(TableError::Rotated(schema.noun));
     }
     let differs = before.as_ref().map(|image| &image.fields) != present.as_ref();
-    let row = before.map(|image| (Some(image.instance), image.fields));
-    Ok(differs.then_some(Reversal { change: RowChange { id, row, exists: None }, present, is_new: false }))
+    Ok(differs.then(|| Reversal { change: RowChange::revert(id, before), present, is_new: false }))
 }
 
 fn rows_in(records: &BTreeSet<RecordKey>, tables: &Tables) -> Tables {
@@ -191,6 +204,14 @@ fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<
     };
     let is_same =
         |one: &[Image], other: &[Image]| one.iter().map(|it| &it.fields).eq(other.iter().map(|it| &it.fields));
+    // The change has added the row, and later ones have added elements, which would go with it.
+    let added = || readable(&Decoded::new(schema, sides[1].iter().copied(), context), schema).unwrap_or_default();
+    if schema.role != Role::Credential && before.is_empty() && !now.is_empty() && !is_same(&added(), &now) {
+        return Err(TableError::ChangedSince(id));
+    }
+    if schema.is_policy() && !before.is_empty() && after.is_empty() && now.is_empty() {
+        return restoration(id, &present, sides, context).map(Some);
+    }
     // Another user has made the same change concurrently, and has not undone it.
     let (own, others): (Vec<_>, Vec<_>) = present
         .cells
@@ -222,10 +243,31 @@ fn reversal(tables: &Tables, id: RowId, sides: &[Vec<&RecordKey>; 2]) -> Result<
     if now.is_empty() && present.cells.iter().any(is_by_other) {
         return Err(TableError::Ambiguous(id));
     }
-    let row = before.pop().map(|image| (Some(image.instance), image.fields));
-    let is_new = row.as_ref().is_some_and(|(_, fields)| now.iter().all(|image| image.fields != *fields));
+    let row = before.pop();
+    let is_new = row.as_ref().is_some_and(|row| now.iter().all(|image| image.fields != row.fields));
     let present = now.into_iter().next().map(|image| image.fields);
-    Ok(Some(Reversal { change: RowChange { id, row, exists: None }, present, is_new }))
+    Ok(Some(Reversal { change: RowChange::revert(id, row), present, is_new }))
+}
+
+/// Restores a removed row of the blocking configuration, with the changes that were concurrent with its removal.
+fn restoration(
+    id: RowId,
+    present: &Decoded<'_>,
+    [removed, added]: &[Vec<&RecordKey>; 2],
+    context: Context<'_>,
+) -> Result<Reversal, TableError> {
+    let (schema, added) = (id.schema(), BTreeSet::from_iter(added.iter().copied()));
+    let concurrent =
+        Vec::from_iter(present.cells.iter().filter(|(_, record)| record.is_some_and(|it| !added.contains(it))));
+    let replaced = BTreeSet::from_iter(concurrent.iter().map(|(cell, _)| &cell.register));
+    let earlier = Decoded::new(schema, removed.iter().copied(), context);
+    let kept = earlier.cells.iter().filter(|(cell, _)| !replaced.contains(&cell.register));
+    let merged = Decoded::new(schema, kept.chain(concurrent).filter_map(|(_, record)| *record), context);
+    // Without an image, another change has removed the row too.
+    let Some(image) = readable(&merged, schema).and_then(|mut images| images.pop()) else {
+        return Err(TableError::Ambiguous(id));
+    };
+    Ok(Reversal { change: RowChange::revert(id, Some(image)), present: None, is_new: true })
 }
 
 fn readable(decoded: &Decoded<'_>, schema: &Schema) -> Option<Vec<Image>> {

@@ -239,7 +239,7 @@ impl Caller {
         match permission {
             Permission::Public => true,
             Permission::Read => self.may(Needs::PolicyReader, None),
-            Permission::Queries => self.may(Needs::QueryReader, None),
+
             Permission::EditPolicy => self.may(Needs::Editor, Some(&policy_zone())),
             Permission::Admin => self.sees_secrets(),
         }

@@ -36,6 +36,10 @@ fn a_change_of_a_group_is_one_entry_in_the_history_of_rpz_which_zone_undo_and_ro
     assert_eq!(run(node, "changes").matches("group kids").count(), 2);
     assert!(!run(node, "zone show rpz").contains("kids") && is_blocked(node, 3));
 
+    assert_eq!(
+        run(node, &format!("zone diff rpz {}", first["serial"])).lines().last(),
+        Some("+group kids: clients 127.0.0.3/32")
+    );
     run(node, "group add kids 127.0.0.4");
     assert!(run(node, &format!("zone undo rpz {}", second["serial"])).contains("~ group kids changed"));
     assert!(!is_blocked(node, 3) && is_blocked(node, 4));
@@ -67,6 +71,10 @@ fn an_undo_returns_a_moved_group_to_the_zone_and_refuses_an_edit_of_its_former_r
     let refused = node.ctl(&["undo", &by_hand["number"].to_string()]);
     assert!(!refused.status.success() && is_blocked(node, 3), "{}", said(&refused));
     assert!(run(node, &format!("zone undo rpz {}", by_hand["serial"])).contains("= group kids was changed later"));
+    run(node, "group add kids 127.0.0.5");
+    let later = newest(node);
+    assert!(!node.ctl(&["undo", &moved["number"].to_string()]).status.success() && is_blocked(node, 5));
+    run(node, &format!("undo {}", later["number"]));
     run(node, &format!("undo {}", moved["number"]));
     run(node, &format!("undo {}", by_hand["number"]));
     assert!(is_blocked(node, 2) && run(node, "zone show rpz").contains("kids.rpz-group"));
@@ -108,4 +116,22 @@ fn groups_go_and_return_with_the_zone_rpz_and_an_undo_leaves_no_group_without_it
     assert!(!run(node, "group list").contains("kids") && !node.ctl(&["group", "remove", "kids"]).status.success());
     run(node, "undo");
     assert!(is_blocked(node, 2));
+}
+
+#[test]
+fn an_undo_keeps_the_clients_that_another_node_has_added_concurrently() {
+    let mut cluster = start(2);
+    for line in ["block ads.example", "record add rpz kids.rpz-group TXT 127.0.0.2", "block games.example --group kids"]
+    {
+        run(&cluster.nodes[0], line);
+    }
+    partition(&mut cluster, [&["group add kids 127.0.0.3", "undo"], &["group add kids 127.0.0.4"]]);
+    assert!(cluster.running().all(|node| is_blocked(node, 4) && !run(node, "group list").contains("127.0.0.3")));
+
+    run(&cluster.nodes[0], "group add kids 127.0.0.5");
+    partition(&mut cluster, [&["zone delete rpz --yes"], &["group add kids 127.0.0.6"]]);
+    let changes: Value = serde_json::from_str(&run(&cluster.nodes[0], "changes --json")).expect("JSON");
+    let deletion = changes.as_array().and_then(|all| all.iter().find(|change| change["what"] == "deleted"));
+    run(&cluster.nodes[0], &format!("undo {}", deletion.expect("it is listed")["number"]));
+    assert!([2, 5, 6].into_iter().all(|client| is_blocked(&cluster.nodes[0], client)));
 }

@@ -18,7 +18,7 @@ impl Kind for Device {
     const TABLE: &str = "device";
     const NOUN: &str = "device";
     const ROLE: Role = Role::Configuration;
-    const READ_BY: Permission = Permission::Queries;
+    const READ_BY: Permission = Permission::Read;
     const CHANGED_BY: Permission = Permission::EditPolicy;
     const FIELDS: &[Field] = &[Field::latest("name"), Field::list("addresses")];
 

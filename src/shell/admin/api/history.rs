@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use super::alias_notices::alias_comments;
 use super::authorship::{by, change_id, set_of};
 use super::edit_index::{EditIndex, edits_of};
-use super::policy_log::is_listed_for_policy_zone;
+
 use super::undo::zone_undo::ZoneUndo;
 use super::versions::{blocking, delta_lines, difference, versions};
 use crate::admin::caller::Caller;
@@ -97,9 +97,10 @@ pub(in crate::admin) async fn diff(
 ) -> Result<Json<DiffReport>, ApiError> {
     let origin = parse_origin(&origin)?;
     let found = versions(&shared.admin, &origin, &[Some(query.from), query.to]).await?;
+    let rows = shared.row_difference(&origin, found[0].soa().serial, found[1].soa().serial).await?;
     blocking(move || {
         let [from, to] = &found[..] else { unreachable!("two versions were requested") };
-        let changes = difference(from, to);
+        let changes = [difference(from, to), rows].concat();
         Json(DiffReport { origin, from: from.soa().serial, to: to.soa().serial, changes })
     })
     .await
@@ -207,7 +208,8 @@ pub(in crate::admin) async fn rollback(
     let changes = shared.permitted(&caller, &origin, changes)?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("rollback to serial {}", query.serial));
     shared.roll_back_policy_rows(&mut undo, &caller, query.serial).await?;
-    let (changes, warnings) = ([lines, undo.report.changes.clone()].concat(), undo.report.warnings.clone());
+    let lines = lines.into_iter().filter(|line| undo.includes(line));
+    let (changes, warnings) = (lines.chain(undo.report.changes.clone()).collect(), undo.report.warnings.clone());
     let mut report = RollbackReport { origin: origin.clone(), to: query.serial, from, changes, serial: None, warnings };
     if query.dry_run.is_some_and(|value| value != "false") || undo.is_empty() {
         return Ok(Json(report));
@@ -253,11 +255,12 @@ impl Admin {
         loop {
             let page = self.read_history(zone, older_than, limit.max(1)).await?;
             older_than = page.entries.last().map(|(number, _)| *number);
-            let is_change = |entry: &HistoryEntry| {
-                !entry.cause.made().is_some_and(|made| is_following(&made.source) || is_listed_for_policy_zone(entry))
+            let listed = self.listed_for_policy_zone(&page.entries).await?;
+            let is_change = |(number, entry): &(u64, HistoryEntry)| {
+                !listed.contains(number) && !entry.cause.made().is_some_and(|made| is_following(&made.source))
             };
             let (count, before) = (page.entries.len(), found.entries.len());
-            found.entries.extend(page.entries.into_iter().filter(|(_, entry)| is_change(entry)));
+            found.entries.extend(page.entries.into_iter().filter(is_change));
             found.more = page.more || found.entries.len() > limit;
             let is_whole = found.entries.len() == before + count;
             if is_whole || found.entries.len() >= limit || !page.more {

@@ -8,7 +8,7 @@ use super::versions::blocking;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::Ctx;
-use crate::tables::{ListedRow, Permission, Schema};
+use crate::tables::{ListedRow, Schema};
 
 pub(in crate::admin) async fn rows(
     State(shared): Ctx,
@@ -20,8 +20,7 @@ pub(in crate::admin) async fn rows(
         return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no table {name:?}; use one of {known}")));
     };
     if !caller.has(schema.read_by) {
-        let scope = if schema.read_by == Permission::Queries { "queries" } else { "admin" };
-        return Err(shared.lacks(&caller, &format!("listing the table {name}"), scope));
+        return Err(shared.lacks(&caller, &format!("listing the table {name}"), "admin"));
     }
     let tables = shared.admin.zones.load().state().tables().clone();
     blocking(move || Json(tables.listing(schema))).await

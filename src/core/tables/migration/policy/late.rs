@@ -1,24 +1,37 @@
-//! Changes of a row that were concurrent with its conversion into records, when an old node joined.
+//! Changes of a row that were concurrent with its conversion into records: by an undo of its move, or because an old node joined.
 //!
 //! The conversion leaves a marker in the table. Cells that arrive beside it apply on top of the records, until a node stores the result.
 
 use std::collections::BTreeMap;
 
-use crate::tables::cell::{Cell, Register};
+use crate::tables::cell::{Cell, PRESENCE, Register};
 use crate::tables::kind::{from_fields, to_fields};
 use crate::tables::merge::Registers;
 use crate::tables::migration::read::{old_cell, row_cells};
 use crate::tables::slot::Decoded;
-use crate::tables::{Author, Kind, RowId, Tables, Trouble};
+use crate::tables::{Author, Kind, RowId, Schema, Tables, Trouble};
 use crate::zone::RecordKey;
 
 /// The field of the marker. Rows ignore fields that begin with `_`.
 const CONVERTED: &str = "_converted";
 
 /// The marker of a row, which is the same on all nodes.
-pub(super) fn marker(id: &RowId) -> RecordKey {
+pub(in crate::tables) fn marker(id: &RowId) -> RecordKey {
     let cell = old_cell(Register::new("", CONVERTED, None), Some("true".to_owned()), &Author::default());
     cell.encode(id.schema(), &id.key, None).expect("plain cells need no key")
+}
+
+/// Whether a row was copied from records.
+pub(in crate::tables) fn is_moved(schema: &Schema, decoded: &Decoded<'_>) -> bool {
+    schema.is_policy() && decoded.cells.iter().any(|(cell, _)| cell.register.field == PRESENCE && cell.is_copy())
+}
+
+impl Tables {
+    /// Whether a row has been converted into records.
+    pub fn is_converted(&self, id: &RowId) -> bool {
+        let marker = marker(id);
+        !self.has_key(id) && self.records(id).any(|record| *record == marker)
+    }
 }
 
 /// Whether a key has the marker and other cells.

@@ -9,7 +9,7 @@ mod read;
 mod record;
 mod write;
 
-pub(in crate::tables) use late::has_late_cells;
+pub(in crate::tables) use late::{has_late_cells, is_moved, marker};
 pub use read::{IgnoredRecord, PolicyRecords, PolicyRows};
 pub use record::PolicyRecord;
 pub use write::{PolicyKind, PolicyWriter};

@@ -6,32 +6,47 @@ use crate::admin::api::undo::refused;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
 use crate::admin::state::HandlerState;
+use crate::replica::HistoryEntry;
 use crate::signing::SigningPlan;
-use crate::zone::{Name, serial_gt};
+use crate::zone::{Name, RecordType, ZoneDelta, serial_gt};
 
 impl HandlerState {
-    /// Undoes the command that led to this serial of a zone.
+    /// Undoes the command that led to this serial of a zone at this time.
     pub(in crate::admin::api) async fn undo_dnssec_command(
         &self,
         zone: &Name,
         serial: u32,
+        at_ms: u64,
         dry_run: bool,
         caller: &Caller,
     ) -> Result<(), ApiError> {
-        let restored = self.plan_before(zone, serial).await?;
+        let restored = self.plan_before(zone, serial, at_ms).await?;
         if !dry_run {
             self.change(restored, "undo", caller).await.map(drop)?;
         }
         Ok(())
     }
 
-    /// Whether the parent zone has no DS record now, and the cluster has never seen one there.
-    async fn has_never_had_ds(&self, zone: &Name) -> bool {
-        self.parent_records(zone).await.is_some_and(|parent| parent.ds.is_empty())
-            && self.admin.parent_notes().get(zone).is_some_and(|note| note.ttl.is_none())
+    /// Whether the parent zone has had no DS record since this time. A parent in the cluster can change between two checks.
+    async fn has_had_no_ds(&self, zone: &Name, since_ms: u64) -> Result<bool, ApiError> {
+        let local =
+            zone.parent().and_then(|above| Some(self.admin.zones.load().find(above.as_wire())?.origin().clone()));
+        if let Some(parent) = local {
+            let concerns_ds =
+                |delta: &ZoneDelta| delta.removed.iter().any(|it| it.rtype == RecordType::DS && it.owner == *zone);
+            let visit = |_, entry: HistoryEntry| match entry.at_ms < since_ms {
+                true => Some(false),
+                false => entry.delta.as_ref().is_none_or(concerns_ds).then_some(true),
+            };
+            if self.admin.search_history(Some(&parent), None, visit).await? == Some(true) {
+                return Ok(false);
+            }
+        }
+        Ok(self.parent_records(zone).await.is_some_and(|parent| parent.ds.is_empty())
+            && self.admin.parent_notes().get(zone).is_some_and(|note| note.ttl.is_none()))
     }
 
-    async fn plan_before(&self, zone: &Name, serial: u32) -> Result<SigningPlan, ApiError> {
+    async fn plan_before(&self, zone: &Name, serial: u32, at_ms: u64) -> Result<SigningPlan, ApiError> {
         let refuse = |why: &str| {
             refused(format_args!(
                 "the change is a DNSSEC step for {zone}, and {why}; `grapevine dnssec status` shows the state, and `grapevine \
@@ -59,7 +74,7 @@ impl HandlerState {
         match before.filter(|before| !before.keys.is_empty()) {
             None => match self.reason_to_stay_signed(zone).await {
                 // The zone was unsigned before, so only a DS record that has appeared since can be cached.
-                Some(reason) if !now.is_first() || !self.has_never_had_ds(zone).await => Err(refuse(&reason)),
+                Some(reason) if !now.is_first() || !self.has_had_no_ds(zone, at_ms).await? => Err(refuse(&reason)),
                 _ => Ok(now.with_keys(Vec::new(), now_s())),
             },
             Some(before) if before.keys == after.keys => {

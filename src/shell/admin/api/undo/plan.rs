@@ -17,6 +17,7 @@ use crate::cluster_state::{BlockingUndo, ClientGroup, is_generated, listed_names
 use crate::node::{Part, ZoneView};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, catalog_name};
 use crate::tables::{DeletedZone, Group, Kind, Permission, PolicyRecord, RowDelta, Subscription, Tables};
+use crate::update::KeySealer;
 use crate::vocabulary::{ClusterSetting, group_origin, list_of, list_origin, policy_zone};
 use crate::zone::{Change, Name, RecordType, Zone, rdata, served_serial};
 
@@ -68,6 +69,13 @@ pub(super) fn check_rights(shared: &HandlerState, caller: &Caller, change: &Reco
         }
         _ => shared.check_right(caller, Needs::Editor, Some(&entry.zone)),
     })
+}
+
+/// Whether a change adds a record with a URL that no cluster key decrypts.
+pub(super) fn has_locked_url(change: &Change, sealer: &KeySealer) -> bool {
+    let Change::Add(record) = change else { return false };
+    let text = rdata::joined_strings(record.rdata.as_wire()).filter(|_| record.rtype == RecordType::TXT);
+    text.is_some_and(|text| sealer.open_url(&text).is_none())
 }
 
 /// The net effect of history entries on the tables.
@@ -196,16 +204,10 @@ impl Planner<'_> {
 
     /// Refuses to restore the URL of a list that the cluster cannot decrypt.
     fn check_urls(&self, changes: &[Change]) -> Result<(), ApiError> {
-        for change in changes {
-            if let Change::Add(record) = change
-                && record.rtype == RecordType::TXT
-                && let Some(text) = rdata::joined_strings(record.rdata.as_wire())
-                && self.shared.admin.sealer.open_url(&text).is_none()
-            {
-                return Err(refused(
-                    "the URL of the list is encrypted with a cluster key that has since been rotated; use `grapevine blocklist add`",
-                ));
-            }
+        if changes.iter().any(|change| has_locked_url(change, &self.shared.admin.sealer)) {
+            return Err(refused(
+                "the URL of the list is encrypted with a cluster key that has since been rotated; use `grapevine blocklist add`",
+            ));
         }
         Ok(())
     }
@@ -229,6 +231,7 @@ impl Planner<'_> {
                 "a later change depends on it, so undo that one first; the result would be {problem}"
             )));
         }
+        self.plan.warnings.extend(after.stale_since(now));
         for ClientGroup { name, zone, .. } in now.groups.iter().filter(|group| after.group(&group.name).is_none()) {
             if zones.get(zone).is_some_and(|zone| !listed_names(zone).is_empty()) {
                 return Err(refused(format_args!(

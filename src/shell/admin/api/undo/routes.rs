@@ -13,7 +13,7 @@ use crate::admin::api::authorship::TAKEN_OVER;
 use crate::admin::api::authorship::is_dnssec_command;
 use crate::admin::api::authorship::{is_atomic, request_of};
 use crate::admin::api::change_set::ChangedSet;
-use crate::admin::api::policy_log::is_listed_for_policy_zone;
+use crate::admin::api::policy_log::has_only_policy_rows;
 use crate::admin::api::revocation::Confirmation;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
@@ -166,7 +166,7 @@ impl HandlerState {
             if matches!(selector, Selector::Deletion(_)) { None } else { self.complete(&mut change).await? };
         // A fetched change can have further parts.
         check_rights(self, caller, &change)?;
-        if let [HistoryEntry { zone, after: Some(serial), .. }] = &change.entries[..]
+        if let [HistoryEntry { zone, after: Some(serial), at_ms, .. }] = &change.entries[..]
             && is_dnssec_command(&change.made.source)
         {
             if change.made.source.note.ends_with(TAKEN_OVER) {
@@ -174,7 +174,7 @@ impl HandlerState {
                     "{zone} was a secondary zone or signed elsewhere, and cannot return to that; delete it, and add it again"
                 )));
             }
-            self.undo_dnssec_command(zone, served_serial(*serial), dry_run, caller).await?;
+            self.undo_dnssec_command(zone, served_serial(*serial), *at_ms, dry_run, caller).await?;
             let (description, result) =
                 (format!("DNSSEC step for {zone}"), ChangedSet { changed: true, dry_run, ..ChangedSet::default() });
             return Ok((
@@ -226,7 +226,7 @@ fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> R
         )));
     }
     // The groups, devices, lists and pauses go and return with the zone `rpz`.
-    change.entries.retain(|entry| entry.zone == *zone || *zone == policy_zone() && is_listed_for_policy_zone(entry));
+    change.entries.retain(|entry| entry.zone == *zone || *zone == policy_zone() && has_only_policy_rows(entry));
     Ok(())
 }
 

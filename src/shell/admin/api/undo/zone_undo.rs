@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::change::{CLOCK_OFFSET_MS, refused};
-use super::plan::rows_of;
+use super::plan::{has_locked_url, rows_of};
 use crate::admin::api::authorship::{change_id, set_id, source_of};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
@@ -13,7 +13,8 @@ use crate::admin::state::{Admin, HandlerState};
 use crate::cluster_state::{Blocking, BlockingUndo, EntryChange, row_of};
 use crate::node::{Applied, Command, DirectEdit, Edit, Part, Together};
 use crate::replica::{Cause, EditSource, EditTerms, HistoryEntry, catalog_name};
-use crate::tables::{RowChange, RowDelta, RowId, RowReversals, TableError};
+use crate::tables::{Kind, PolicyRecord, RowChange, RowDelta, RowId, RowReversals, Subscription, TableError};
+use crate::update::KeySealer;
 use crate::vocabulary::policy_zone;
 use crate::zone::{Change, Name, served_serial};
 
@@ -25,6 +26,8 @@ pub(in crate::admin::api) struct ZoneUndo {
     zone: Name,
     records: Vec<Change>,
     rows: Vec<RowChange>,
+    /// The rows that stay as they are, with their records.
+    left: BTreeSet<RowId>,
     note: String,
     pub(in crate::admin::api) report: RowReport,
 }
@@ -41,16 +44,24 @@ pub(in crate::admin::api) struct RowReport {
 
 impl ZoneUndo {
     pub(in crate::admin::api) fn new(zone: Name, records: Vec<Change>, note: String) -> ZoneUndo {
-        ZoneUndo { zone, records, rows: Vec::new(), note, report: RowReport::default() }
+        ZoneUndo { zone, records, rows: Vec::new(), left: BTreeSet::new(), note, report: RowReport::default() }
     }
 
     pub(in crate::admin::api) fn is_empty(&self) -> bool {
         self.records.is_empty() && self.rows.is_empty()
     }
 
+    /// Whether it makes the change in a line such as `+kids.rpz-group.rpz. 300 IN TXT …`.
+    pub(in crate::admin::api) fn includes(&self, line: &str) -> bool {
+        let owner = line.get(1..).and_then(|rest| rest.split(' ').next()?.parse::<Name>().ok());
+        owner.and_then(|owner| Some(PolicyRecord::at(owner.as_wire())?.row())).is_none_or(|id| !self.left.contains(&id))
+    }
+
     /// Adds the rows that can be restored. The others stay as they are, with their records.
-    fn add(&mut self, reversals: RowReversals) {
-        let mut left = BTreeSet::new();
+    fn add(&mut self, mut reversals: RowReversals, sealer: &KeySealer) {
+        let locked = self.records.iter().filter(|change| has_locked_url(change, sealer)).filter_map(row_of);
+        reversals.extend(locked.map(|id| (id, Err(TableError::Rotated(Subscription::NOUN)))));
+
         for (id, reversal) in reversals {
             match reversal {
                 Ok(reversal) => {
@@ -61,9 +72,9 @@ impl ZoneUndo {
                 Err(TableError::ChangedSince(_) | TableError::Ambiguous(_)) => self.report.stays.push(id.to_string()),
                 Err(error) => self.report.warnings.push(format!("{id} stays as it is, with its records: {error}")),
             }
-            left.insert(id);
+            self.left.insert(id);
         }
-        self.records.retain(|change| row_of(change).is_none_or(|id| !left.contains(&id)));
+        self.records.retain(|change| row_of(change).is_none_or(|id| !self.left.contains(&id)));
     }
 }
 
@@ -82,7 +93,7 @@ impl HandlerState {
         let mut reversals = rows.inverse_by_row(zones.state().tables());
         let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
         reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
-        undo.add(reversals);
+        undo.add(reversals, &self.admin.sealer);
         self.check_rows(undo, caller).await
     }
 
@@ -97,8 +108,27 @@ impl HandlerState {
             return Ok(());
         }
         let rows = self.admin.rows_since(serial).await?;
-        undo.add(rows.ok_or_else(|| refused(NOT_IN_HISTORY))?.rollback(self.admin.zones.load().state().tables()));
+        undo.add(
+            rows.ok_or_else(|| refused(NOT_IN_HISTORY))?.rollback(self.admin.zones.load().state().tables()),
+            &self.admin.sealer,
+        );
         self.check_rows(undo, caller).await
+    }
+
+    /// The lines that a difference between two serials of a zone has for its rows.
+    pub(in crate::admin::api) async fn row_difference(
+        &self,
+        zone: &Name,
+        from: u32,
+        to: u32,
+    ) -> Result<Vec<String>, ApiError> {
+        if *zone != policy_zone() {
+            return Ok(Vec::new());
+        }
+        Ok(match (self.admin.rows_since(from).await?, self.admin.rows_since(to).await?) {
+            (Some(from), Some(to)) => from.difference(&to, self.admin.zones.load().state().tables()),
+            _ => vec![format!("; {NOT_IN_HISTORY}")],
+        })
     }
 
     /// Checks the permission, and warns of the consequences outside the zone `rpz`.
@@ -109,7 +139,7 @@ impl HandlerState {
         let zones = self.admin.zones.load();
         let now: &Blocking = zones.state().blocking();
         let after = zones.state().blocking_after(&undo.rows, &undo.records).map_err(refused)?;
-        undo.report.warnings.extend(after.broken_since(now));
+        undo.report.warnings.extend([after.broken_since(now), after.stale_since(now)].concat());
         for group in
             after.groups.iter().filter(|group| now.group(&group.name).is_none() && zones.get(&group.zone).is_none())
         {
