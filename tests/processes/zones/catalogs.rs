@@ -91,6 +91,8 @@ fn other_servers_take_their_zones_from_a_catalog() {
         node.terminate();
         node.start();
     }
+    // A consumer whose first transfer failed during the restarts retries on the next NOTIFY.
+    cluster.nodes[0].told(&["record", "add", ORIGIN, "notified A 192.0.2.7", "--wait", "all"]);
     for consumer in &consumers {
         until("the zone that existed", || serial(consumer.at, ORIGIN).is_some());
     }

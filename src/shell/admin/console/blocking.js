@@ -162,8 +162,8 @@ export function open(main, place) {
     const clients = make("textarea", { class: "plain-input", rows: 5, spellcheck: "false", placeholder: "kitchen-tablet\n192.0.2.0/24" });
     /** @param {import("./types").GroupReport} [it] */
     const membersOf = it => [...(it?.devices ?? []), ...(it?.clients ?? []).map(shortClient)];
-    const shown = new Set(membersOf(group));
-    clients.value = [...shown].join("\n");
+    const listed = new Set(membersOf(group));
+    clients.value = [...listed].join("\n");
     const exempt = make("input", { type: "checkbox" });
     exempt.checked = group?.exempt ?? false;
     /** @param {Event} event */
@@ -175,8 +175,8 @@ export function open(main, place) {
         const present = (await blockingReport()).groups.find(it => it.name === wanted.toLowerCase());
         if (present && !group) throw new Error(words.groupExists(wanted));
         // Only the edits in this form apply, because others can have changed the group since it opened.
-        const kept = membersOf(present ?? group).filter(client => typed.has(client) || !shown.has(client));
-        const added = [...typed].filter(client => !shown.has(client));
+        const kept = membersOf(present ?? group).filter(client => typed.has(client) || !listed.has(client));
+        const added = [...typed].filter(client => !listed.has(client));
         const isExempt = present && exempt.checked === group?.exempt ? present.exempt : exempt.checked;
         return post("/v1/groups?wait=all", { name: wanted, clients: [...kept, ...added], exempt: isExempt });
       };
