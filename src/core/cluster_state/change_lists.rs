@@ -6,7 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use super::blocking::ListPurpose;
 use super::blocking_draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::change::{ChangeRefused, unfitting, wrong};
-use crate::tables::{ListRefresh, RowId, Subscription};
+use crate::tables::{ListRefresh, RowId, Subscription, Trouble};
 use crate::update::without_root;
 use crate::vocabulary::{HIDDEN, Hours, group_origin, is_short_name, list_origin, shown_url, without_secrets};
 use crate::zone::Name;
@@ -29,7 +29,10 @@ impl BlockingDraft {
         let (is_allowlist, is_for_all) = (purpose == ListPurpose::Allow, groups.is_empty());
         let list = Subscription { name: name.clone(), source, is_allowlist, is_for_all, groups, hours };
         let known = self.list(&name).cloned();
-        if known.as_ref().is_some_and(|known| (&known.source, known.is_allowlist) != (&list.source, is_allowlist)) {
+        // After a conflict, its zone can have the rules of both sources.
+        if self.tables.has_trouble::<Subscription>(&name, Trouble::Conflict)
+            || known.as_ref().is_some_and(|known| (&known.source, known.is_allowlist) != (&list.source, is_allowlist))
+        {
             // Most of the list can be replaced.
             self.request_refresh(&name);
         }

@@ -2,7 +2,7 @@
 
 use super::tests::{Decisions, Edits, NOW_MS, device, group, list, members};
 use super::*;
-use crate::tables::{Subscription, Trouble};
+use crate::tables::{Group, Schema, Subscription, Trouble};
 use crate::vocabulary::{GroupMember, policy_zone};
 
 const RECORDS: &str = "kids.rpz-group TXT 192.0.2.1 192.0.2.2\nguests.rpz-group TXT 192.0.2.9\n\
@@ -92,6 +92,7 @@ fn two_sources_of_a_list_are_a_conflict_until_it_is_set_again() {
     );
     decided.make(from("https://b.example/"));
     assert_eq!(conflicts(&decided), 0);
+    assert!(!decided.snapshot().state().blocking().lists[0].wanted.is_empty(), "it is downloaded again");
 }
 
 #[test]
@@ -122,6 +123,11 @@ fn only_a_change_of_a_row_itself_moves_it_out_of_the_zone() {
     decided.make(BlockingChange::Pause { group: Some("kids".to_owned()), seconds: 60 });
     decided.make(BlockingChange::RefreshLists(Vec::new()));
     assert_eq!(names(&decided), 4);
+    let groups = Schema::listed().find(|schema| schema.is::<Group>()).expect("the table");
+    assert_eq!(
+        Vec::from_iter(decided.snapshot().state().listing(groups).into_iter().map(|row| row.key)),
+        ["guests", "kids"]
+    );
     decided.make(kids(&["192.0.2.3"], &[], None));
     assert_eq!((names(&decided), members(&decided, "kids").len()), (3, 3));
 

@@ -9,7 +9,7 @@ use super::decisions::Decisions;
 use super::generated_zone::is_generated;
 use super::zone_rules::ZoneRules;
 use crate::replica::{catalog_name, following_zones};
-use crate::tables::{IgnoredRecord, Tables};
+use crate::tables::{IgnoredRecord, ListedRow, Schema, Tables};
 use crate::update::KeySealer;
 use crate::vocabulary::{GroupMember, HardwareAddress, POLICY_ZONE, Revocations, policy_zone};
 use crate::zone::{Name, NameMap, Zone, ZoneSet};
@@ -136,6 +136,11 @@ impl ClusterState {
     /// The cluster's configuration.
     pub fn tables(&self) -> &Tables {
         self.latest.tables()
+    }
+
+    /// The rows of one table, without secrets.
+    pub fn listing(&self, schema: &Schema) -> Vec<ListedRow> {
+        self.tables().listing(schema, &self.blocking.rows)
     }
 
     /// The settings, keys, rules and tokens, and the plans by which zones are signed.

@@ -83,8 +83,7 @@ impl TableUpkeep {
                     state.replica.serving(&policy_zone()).is_some() && !state.replica.is_whole(&policy_zone());
                 let rewrite = is_editable.then(|| Part::Decide(BlockingChange::Rewrite { is_for_old_nodes }.into()));
                 let parts = [Part::Decide(change.into())].into_iter().chain(rewrite).collect();
-                let id = format!("{}conversion-{}", ClientRequest::SET, now.wall_ms);
-                let source = EditSource { request: Some(ClientRequest { id, hash: [0; 8] }), ..source };
+                let source = EditSource { request: Some(ClientRequest::of_set("conversion", now.wall_ms)), ..source };
                 commands.push(Command::Together(Together { parts, dry_run: false, source }));
             }
         }
@@ -97,7 +96,8 @@ impl TableUpkeep {
         if needs_old_forms && !tables.suits_old_nodes() {
             return Some((EntryChange::SwitchBack, "configuration converted for a member of an earlier release"));
         }
-        if !tables.is_switched() && state.are_all_upgraded() && tables.has_old_forms() {
+        let has_policy_zone = state.replica.serving(&policy_zone()).is_some();
+        if !tables.is_switched() && state.are_all_upgraded() && (has_policy_zone || tables.has_old_forms()) {
             return Some((EntryChange::Switch, "all members are upgraded"));
         }
         // The clock of a machine that has just started can be far off.

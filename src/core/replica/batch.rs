@@ -75,6 +75,11 @@ pub struct ClientRequest {
 impl ClientRequest {
     /// The id of each edit of an atomic set begins with this.
     pub const SET: &str = "set:";
+
+    /// The id for a set that a node forms itself at this time.
+    pub fn of_set(purpose: &str, wall_ms: u64) -> ClientRequest {
+        ClientRequest { id: format!("{}{purpose}-{wall_ms}", ClientRequest::SET), hash: [0; 8] }
+    }
 }
 
 impl EditSource {

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::cell::{Cell, places};
-use super::kind::{Field, Schema, Secrecy};
-use super::slot::StoredRow;
+use super::cell::{Author, Cell, places};
+use super::kind::{Field, Fields, Schema, Secrecy};
+use super::migration::policy::PolicyRows;
 use super::store::Tables;
 use crate::vocabulary::shown_url;
 use crate::zone::RecordKey;
@@ -28,10 +28,9 @@ pub struct ListedRow {
 }
 
 impl Tables {
-    /// The rows of a table, in the order of their keys.
-    pub fn listing(&self, schema: &Schema) -> Vec<ListedRow> {
-        let listed = |(key, StoredRow { value, author, .. }): (&String, &StoredRow)| {
-            let mut all = value.fields();
+    /// The rows of a table, in the order of their keys. `policy` has the blocking configuration, including its records.
+    pub fn listing(&self, schema: &Schema, policy: &PolicyRows) -> Vec<ListedRow> {
+        let listed = |key: &String, mut all: Fields, author: &Author| {
             let shown = |field: &Field| Some((field.name.to_owned(), shown(field, all.remove(field.name)?)));
             let fields = schema.fields.iter().filter(|field| field.is_listed).filter_map(shown).collect();
             ListedRow {
@@ -42,7 +41,16 @@ impl Tables {
                 changed_ms: author.at_ms,
             }
         };
-        self.untyped(schema.table).map(listed).collect()
+        if !schema.is_policy() {
+            return self.untyped(schema.table).map(|(key, row)| listed(key, row.value.fields(), &row.author)).collect();
+        }
+        let (authors, unknown) =
+            (BTreeMap::from_iter(self.untyped(schema.table).map(|(key, row)| (key, &row.author))), Author::default());
+        policy
+            .fields(schema)
+            .into_iter()
+            .map(|(key, fields)| listed(key, fields, authors.get(key).copied().unwrap_or(&unknown)))
+            .collect()
     }
 
     /// Describes a cell of the blocking configuration for the history, such as `group kids: clients 192.0.2.1/32`. `None` if it

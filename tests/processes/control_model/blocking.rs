@@ -112,6 +112,11 @@ fn groups_go_and_return_with_the_zone_rpz_and_an_undo_leaves_no_group_without_it
     let refused = said(&node.ctl(&["undo", &named["number"].to_string()]));
     assert!(refused.contains("a later change depends on it") && is_blocked(node, 2), "{refused}");
 
+    for line in ["group remove kids", "undo", "undo --yes"] {
+        run(node, line);
+    }
+    assert!(!run(node, "group list").contains("kids"));
+    run(node, "undo");
     run(node, "zone delete rpz --yes");
     assert!(!run(node, "group list").contains("kids") && !node.ctl(&["group", "remove", "kids"]).status.success());
     run(node, "undo");

@@ -7,7 +7,8 @@ use super::{Edits, Waiter, refusal};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Annotate, Command, CommandError, Decide, Detail, Edit, Ticket};
-use crate::replica::{CatalogDraft, EditOrigin, EditRequest, EditSource, Wanted};
+use crate::replica::{CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted};
+use crate::vocabulary::policy_zone;
 use crate::zone::Name;
 
 impl Edits {
@@ -79,7 +80,11 @@ impl Edits {
                 state.replica.stage_create(contents, &source, actor, now)
             }
             Command::Delete { zone, source } => {
-                let (source, zones, deletion) = (state.signed(source), state.served(), state.deletion(zone));
+                let (mut source, zones, deletion) = (state.signed(source), state.served(), state.deletion(zone));
+                if *zone == policy_zone() {
+                    // Its groups, devices, lists and pauses go with it, as one change.
+                    source.request.get_or_insert_with(|| ClientRequest::of_set("deletion", now));
+                }
                 let (mut catalog, mut entries) = (CatalogDraft::default(), state.entry_draft(&zones, &source));
                 if let Err(refused) = entries.apply(&deletion) {
                     return self.done(state, ticket, Err(CommandError::Decision(refused)));

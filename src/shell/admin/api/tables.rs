@@ -22,6 +22,6 @@ pub(in crate::admin) async fn rows(
     if !caller.has(schema.read_by) {
         return Err(shared.lacks(&caller, &format!("listing the table {name}"), "admin"));
     }
-    let tables = shared.admin.zones.load().state().tables().clone();
-    blocking(move || Json(tables.listing(schema))).await
+    let state = shared.admin.zones.load().state().clone();
+    blocking(move || Json(state.listing(schema))).await
 }

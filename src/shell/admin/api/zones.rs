@@ -67,7 +67,7 @@ pub(in crate::admin) async fn delete(
     let expected =
         if shared.admin.has_signatures(&origin) { shared.reason_to_stay_signed(&origin).await } else { None };
     let followed = all_mirrored_zones(&shared.admin.zones.load()).into_iter().find(|mirror| mirror.origin == origin);
-    let caller = if followed.is_some() || origin == policy_zone() { caller.in_one_change() } else { caller };
+    let caller = if followed.is_some() { caller.in_one_change() } else { caller };
     shared.stop_following(&origin, &caller).await?;
     let (reply, result) = oneshot::channel();
     let source = source_of(&caller);

@@ -6,7 +6,8 @@ use std::time::UNIX_EPOCH;
 
 use super::PolicyRecord;
 use super::late::apply_late_cells;
-use crate::tables::{Device, Group, Kind, ListRefresh, Pause, RowId, Subscription, Tables};
+use crate::tables::kind::{Fields, to_fields};
+use crate::tables::{Device, Group, Kind, ListRefresh, Pause, RowId, Schema, Subscription, Tables};
 use crate::vocabulary::{EXEMPT, GroupMember, Hours, is_short_name, policy_zone, shown_url, special_label};
 use crate::zone::{Change, Name, NameEntry, RecordType, Zone, rdata};
 
@@ -171,6 +172,15 @@ impl PolicyRecords {
 
 /// Each `read_` method adds the records of one owner, and returns the reasons why parts of them are ignored.
 impl PolicyRows {
+    /// The rows of one table, by key.
+    pub(in crate::tables) fn fields(&self, schema: &Schema) -> Vec<(&String, Fields)> {
+        fn of<'r, K: Kind>(rows: &'r BTreeMap<String, K>, schema: &Schema) -> Vec<(&'r String, Fields)> {
+            rows.iter().take_while(|_| schema.is::<K>()).map(|(key, row)| (key, to_fields(row))).collect()
+        }
+        let PolicyRows { lists, refreshes, groups, devices, pauses, .. } = self;
+        [of(lists, schema), of(refreshes, schema), of(groups, schema), of(devices, schema), of(pauses, schema)].concat()
+    }
+
     /// Reports a part of a row that has no effect. `record` is its place if the row has records.
     pub fn ignore(&self, record: PolicyRecord<'_>, why: String) -> IgnoredRecord {
         let row = record.row();

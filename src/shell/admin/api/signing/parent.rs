@@ -106,12 +106,17 @@ impl HandlerState {
         }
     }
 
-    /// The DS records at the parent of a zone, from this cluster or from the parent's own servers.
-    async fn find_parent_records(&self, origin: &Name) -> Option<ParentAnswer> {
-        let above = origin.parent()?;
+    /// The parent of a zone, if this cluster is authoritative for it.
+    pub(super) fn local_parent(&self, origin: &Name) -> Option<Arc<Zone>> {
         // A zone further up can have delegated the parent to other servers.
         let is_parent = |zone: &&Arc<Zone>| !is_wire_occluded(zone, origin.as_wire());
-        if let Some(parent) = self.admin.zones.load().find(above.as_wire()).filter(is_parent) {
+        self.admin.zones.load().find(origin.parent()?.as_wire()).filter(is_parent).cloned()
+    }
+
+    /// The DS records at the parent of a zone, from this cluster or from the parent's own servers.
+    async fn find_parent_records(&self, origin: &Name) -> Option<ParentAnswer> {
+        origin.parent()?;
+        if let Some(parent) = self.local_parent(origin) {
             let ds = parent.get(origin.as_wire()).and_then(|entry| entry.get(RecordType::DS));
             let (ttl, data) = (ds.map(|ds| ds.ttl), ds.iter().flat_map(|ds| ds.rdatas().map(<[u8]>::to_vec)));
             return Some(ParentAnswer { ds: data.collect(), ttl, is_direct: true });

@@ -27,23 +27,18 @@ impl HandlerState {
         Ok(())
     }
 
-    /// Whether the parent zone has had no DS record since this time. A parent in the cluster can change between two checks.
+    /// Whether the history of the parent zone proves that it has had no DS record since this time. Queries to a parent outside the
+    /// cluster cannot prove that.
     async fn has_had_no_ds(&self, zone: &Name, since_ms: u64) -> Result<bool, ApiError> {
-        let local =
-            zone.parent().and_then(|above| Some(self.admin.zones.load().find(above.as_wire())?.origin().clone()));
-        if let Some(parent) = local {
-            let concerns_ds =
-                |delta: &ZoneDelta| delta.removed.iter().any(|it| it.rtype == RecordType::DS && it.owner == *zone);
-            let visit = |_, entry: HistoryEntry| match entry.at_ms < since_ms {
-                true => Some(false),
-                false => entry.delta.as_ref().is_none_or(concerns_ds).then_some(true),
-            };
-            if self.admin.search_history(Some(&parent), None, visit).await? == Some(true) {
-                return Ok(false);
-            }
-        }
-        Ok(self.parent_records(zone).await.is_some_and(|parent| parent.ds.is_empty())
-            && self.admin.parent_notes().get(zone).is_some_and(|note| note.ttl.is_none()))
+        let Some(parent) = self.local_parent(zone) else { return Ok(false) };
+        let concerns_ds =
+            |delta: &ZoneDelta| delta.removed.iter().any(|it| it.rtype == RecordType::DS && it.owner == *zone);
+        let visit = |_, entry: HistoryEntry| match entry.at_ms < since_ms {
+            true => Some(true),
+            false => (entry.cause.made().is_none() || entry.delta.as_ref().is_none_or(concerns_ds)).then_some(false),
+        };
+        let has_ds = parent.get(zone.as_wire()).is_some_and(|entry| entry.get(RecordType::DS).is_some());
+        Ok(!has_ds && self.admin.search_history(Some(parent.origin()), None, visit).await? == Some(true))
     }
 
     async fn plan_before(&self, zone: &Name, serial: u32, at_ms: u64) -> Result<SigningPlan, ApiError> {

@@ -14,9 +14,9 @@ use crate::cluster_state::all_mirrored_zones;
 use crate::node::MemberView;
 use crate::ports::PublishedZones;
 use crate::replica::{Authorship, Cause, EditOrigin, HistoryEntry, catalog_name};
-use crate::tables::CatalogZone;
-use crate::vocabulary::{ChangeName, ChangeOutline, Inquiry, Reply, WHOLE_CHANGES, list_of};
-use crate::zone::{Name, served_serial};
+use crate::tables::{CatalogZone, is_policy_cell};
+use crate::vocabulary::{ChangeName, ChangeOutline, Inquiry, Reply, WHOLE_CHANGES, list_of, policy_zone};
+use crate::zone::{Name, Record, served_serial};
 
 /// How long before its author's timestamp a change can appear in the history of a node, because clocks differ.
 pub(super) const CLOCK_OFFSET_MS: u64 = 24 * 3600 * 1000;
@@ -64,6 +64,14 @@ impl RecordedChange {
             0..=3 => parts.join(", "),
             count => format!("{}, and {} more", parts[..2].join(", "), count - 2),
         }
+    }
+
+    /// Whether it has rows of the blocking configuration, but not their edit of the zone `rpz`.
+    fn lacks_policy_edit(&self) -> bool {
+        let is_policy = |record: &Record| is_policy_cell(record.owner.as_wire());
+        let mut deltas = self.entries.iter().filter_map(|entry| entry.delta.as_ref());
+        deltas.any(|delta| delta.removed.iter().chain(&delta.added).any(is_policy))
+            && self.entries.iter().all(|entry| entry.zone != policy_zone())
     }
 
     fn outline(&self) -> ChangeOutline {
@@ -291,7 +299,9 @@ impl HandlerState {
         match others.iter().find(|(node, _)| node == author) {
             Some((_, outline)) if outline.digest == own.digest => Ok(None),
             Some(_) => Err(incomplete(author)),
-            None if change.is_followed_by_gap => Err(incomplete("a node that was up at the time")),
+            None if change.is_followed_by_gap || change.lacks_policy_edit() => {
+                Err(incomplete("a node that was up at the time"))
+            }
             None => {
                 Ok(Some(format!("{author}, which made the change, has not confirmed that this node has all of it")))
             }

@@ -1,7 +1,8 @@
 //! Works out the inverse of a change, or refuses. It changes nothing.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
+use std::sync::Arc;
 
 use super::change::{RecordedChange, refused};
 use super::fetch::FetchedVersions;
@@ -44,6 +45,8 @@ pub(super) struct Planner<'a> {
     pub(super) plan: Plan,
     /// The effect of the change on the tables.
     rows: &'a RowDelta,
+    /// The groups that the undo removes.
+    removed_groups: Vec<ClientGroup>,
     /// If the present entry is from another node, its versions, unless that node's history lacks its records.
     fetched: Option<Option<&'a FetchedVersions>>,
 }
@@ -107,7 +110,15 @@ impl Planner<'_> {
             return Err(refused("the history has only the size of this change, because the disk was full"));
         }
         let rows = rows_of(&change.entries);
-        let mut planner = Planner { shared, caller, accept_loss, plan: Plan::default(), rows: &rows, fetched: None };
+        let mut planner = Planner {
+            shared,
+            caller,
+            accept_loss,
+            plan: Plan::default(),
+            rows: &rows,
+            removed_groups: Vec::new(),
+            fetched: None,
+        };
         let secondaries = planner.rows(rows.clone(), change.description()).await?;
         let downloads = zones_of::<Subscription>(change, shared.admin.zones.load().state().tables(), list_origin);
         for (index, entry) in change.entries.iter().enumerate().filter(|(_, entry)| entry.zone != catalog_name()) {
@@ -118,7 +129,30 @@ impl Planner<'_> {
                 planner.zone(entry).await?;
             }
         }
+        planner.check_removed_groups()?;
         Ok(planner.plan)
+    }
+
+    /// Refuses to remove a group whose rules would stay.
+    fn check_removed_groups(&self) -> Result<(), ApiError> {
+        /// The SOA and the NS record.
+        const EMPTY_ZONE: usize = 2;
+        let zones = self.shared.admin.zones.load();
+        let parts = BTreeMap::from_iter(self.plan.parts.iter().map(|part| (part.zone(), part)));
+        let keeps_rules = |zone: &Arc<Zone>| match parts.get(zone.origin()) {
+            Some(Part::Delete(_)) => false,
+            Some(Part::Records { changes, .. }) => {
+                zone.record_count()
+                    > EMPTY_ZONE + changes.iter().filter(|change| matches!(change, Change::Remove(_))).count()
+            }
+            _ => !listed_names(zone).is_empty(),
+        };
+        match self.removed_groups.iter().find(|group| zones.get(&group.zone).is_some_and(keeps_rules)) {
+            Some(ClientGroup { name, .. }) => Err(refused(format_args!(
+                "the group {name} has rules by now; `grapevine group remove {name}` removes both"
+            ))),
+            None => Ok(()),
+        }
     }
 
     async fn zone(&mut self, entry: &HistoryEntry) -> Result<(), ApiError> {
@@ -232,13 +266,7 @@ impl Planner<'_> {
             )));
         }
         self.plan.warnings.extend(after.stale_since(now));
-        for ClientGroup { name, zone, .. } in now.groups.iter().filter(|group| after.group(&group.name).is_none()) {
-            if zones.get(zone).is_some_and(|zone| !listed_names(zone).is_empty()) {
-                return Err(refused(format_args!(
-                    "the group {name} has rules by now; `grapevine group remove {name}` removes both"
-                )));
-            }
-        }
+        self.removed_groups.extend(now.groups.iter().filter(|group| after.group(&group.name).is_none()).cloned());
         let removed = now.lists.iter().filter(|list| after.list(&list.name).is_none());
         let downloaded = removed.filter(|list| zones.get(&list.zone).is_some_and(|zone| is_generated(zone)));
         self.plan.parts.extend(downloaded.map(|list| Part::Delete(list.zone.clone())));
