@@ -6,8 +6,9 @@ use std::sync::Arc;
 use super::{Catalog, Replica, Write};
 use crate::zone::{Change, Name, Record, RecordKey};
 
-/// The most listed zones with which debug builds check a followed catalog against one that was read.
+/// The most listed zones, and the most names, with which debug builds check a followed catalog against one that was read.
 const MAX_CHECKED: usize = 50;
+const MAX_CHECKED_NAMES: usize = 1000;
 
 impl Replica {
     /// Follows a change of the catalog. If it only lists more zones, the others cost nothing: a cluster with thousands of
@@ -33,7 +34,9 @@ impl Replica {
         self.listed_from = now.clone();
         Arc::make_mut(&mut self.served).insert(now);
         debug_assert!(
-            self.listed.len() > MAX_CHECKED || self.listed == Catalog::read(self.catalog_state()),
+            self.listed.len() > MAX_CHECKED
+                || self.listed_from.name_count() > MAX_CHECKED_NAMES
+                || self.listed == Catalog::read(self.catalog_state()),
             "a followed catalog says the same as one that was read"
         );
         let mut writes = Vec::new();

@@ -34,13 +34,15 @@ pub enum MissedChange {
 }
 
 impl MissedChange {
-/// Whether it fits a cell, which has up to four characters for each byte of rdata.
-pub fn fits(&self) -> bool {
-match self {
-MissedChange::Remove(RecordKey { rdata, .. }) | MissedChange::Add(Record { rdata, .. }) => { rdata.as_wire().len() <= 15_000 }
-MissedChange::Ttl(..) => true,
-}
-}
+    /// Whether it fits a cell, which has up to four characters for each byte of rdata.
+    pub fn fits(&self) -> bool {
+        match self {
+            MissedChange::Remove(RecordKey { rdata, .. }) | MissedChange::Add(Record { rdata, .. }) => {
+                rdata.as_wire().len() <= 15_000
+            }
+            MissedChange::Ttl(..) => true,
+        }
+    }
 }
 
 impl From<MissedChange> for Change {

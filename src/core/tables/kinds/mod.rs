@@ -1,9 +1,28 @@
 //! The kinds of configuration, one in each file.
 
-/// Declares the modules, exports the kinds, and lists their schemas.
+mod catalog_zone;
+mod deleted_zone;
+mod device;
+mod format;
+mod group;
+mod irreversible;
+mod list_file;
+mod list_refresh;
+mod logout;
+mod pause;
+mod rule;
+mod secondary;
+mod setting;
+mod setting_change;
+mod signing_keys;
+mod subscription;
+mod token;
+mod tsig_key;
+mod user;
+
+/// Exports the kinds, and lists their schemas. It does not declare the modules, because rustfmt would skip them.
 macro_rules! register {
     ($($module:ident :: $kind:ident),* $(,)?) => {
-        $(mod $module;)*
         $(pub use $module::$kind;)*
         pub(super) static SCHEMAS: &[super::Schema] = &[$(super::Schema::of::<$kind>()),*];
     };

@@ -1,7 +1,7 @@
 //! Secondary zones and their primaries.
 
-pub use crate::vocabulary::MirroredZone as Secondary;
 use crate::tables::{Field, Kind, Permission, Role};
+pub use crate::vocabulary::MirroredZone as Secondary;
 
 impl Kind for Secondary {
     const TABLE: &str = "secondary";

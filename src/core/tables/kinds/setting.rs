@@ -19,7 +19,7 @@ pub struct Setting {
     /// The last change. Every change writes it, so concurrent changes are recognized.
     pub head: SettingHead,
     /// The elements in TOML, if the value is a list. If it is unset, they are those of the default, so that a concurrent change
-/// of the list starts from them.
+    /// of the list starts from them.
     pub elements: Vec<String>,
 }
 
@@ -38,10 +38,10 @@ pub struct SettingHead {
 
 impl SettingHead {
     fn is_list(&self) -> bool {
-self.value.as_deref() == Some(EMPTY_LIST)
-}
+        self.value.as_deref() == Some(EMPTY_LIST)
+    }
 
-/// Whether it sets a value that is no list.
+    /// Whether it sets a value that is no list.
     pub fn is_single(&self) -> bool {
         self.value.as_ref().is_some_and(|value| value != EMPTY_LIST)
     }
@@ -66,23 +66,30 @@ impl Kind for Setting {
     const TABLE: &str = "setting";
     const NOUN: &str = "setting";
     const ROLE: Role = Role::Managed;
-    const FIELDS: &[Field] =
-        &[Field::latest("key"), Field::lowest("head", merge_heads).with_sealed_urls(), Field::list("elements").with_sealed_urls()];
+    const FIELDS: &[Field] = &[
+        Field::latest("key"),
+        Field::lowest("head", merge_heads).with_sealed_urls(),
+        Field::list("elements").with_sealed_urls(),
+    ];
 
     fn key(&self) -> String {
         self.key.clone()
     }
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
-/// Of a longer list, the note has only the difference.
-const MAX_SHOWN: usize = 4;
-let is_long = |setting: &&Setting| setting.head.is_list() && setting.elements.len() > MAX_SHOWN;
-if let Some((before, after)) = before.filter(is_long).zip(after.filter(is_long)) {
-let [old, new] = [before, after].map(|setting| BTreeSet::from_iter(&setting.elements));
-let removed = old.difference(&new).map(|element| format!(" -{element}"));
-let steps: String = new.difference(&old).map(|element| format!(" +{element}")).chain(removed).collect();
-return format!("{}:{}", after.key, if steps.is_empty() { " reordered".to_owned() } else { without_secrets(&steps) });
-}
+        /// Of a longer list, the note has only the difference.
+        const MAX_SHOWN: usize = 4;
+        let is_long = |setting: &&Setting| setting.head.is_list() && setting.elements.len() > MAX_SHOWN;
+        if let Some((before, after)) = before.filter(is_long).zip(after.filter(is_long)) {
+            let [old, new] = [before, after].map(|setting| BTreeSet::from_iter(&setting.elements));
+            let removed = old.difference(&new).map(|element| format!(" -{element}"));
+            let steps: String = new.difference(&old).map(|element| format!(" +{element}")).chain(removed).collect();
+            return format!(
+                "{}:{}",
+                after.key,
+                if steps.is_empty() { " reordered".to_owned() } else { without_secrets(&steps) }
+            );
+        }
         let describe = |setting: &Setting| match setting.value() {
             Some(value) => format!("{} = {}", setting.key, without_secrets(&value)),
             None => format!("{} is not set any more", setting.key),
@@ -93,10 +100,10 @@ return format!("{}:{}", after.key, if steps.is_empty() { " reordered".to_owned()
 
 /// The later change wins, except that a list stays set: its concurrent additions and removals must apply.
 fn merge_heads(one: &serde_json::Value, other: &serde_json::Value) -> Option<serde_json::Value> {
-let (first, second) = (SettingHead::deserialize(one).ok()?, SettingHead::deserialize(other).ok()?);
-let is_any_single = first.is_single() || second.is_single();
-let rank = |head: SettingHead| (!is_any_single && head.is_list(), head.changed_ms, head.node, head.value, head.who);
-Some(if rank(first) > rank(second) { one } else { other }.clone())
+    let (first, second) = (SettingHead::deserialize(one).ok()?, SettingHead::deserialize(other).ok()?);
+    let is_any_single = first.is_single() || second.is_single();
+    let rank = |head: SettingHead| (!is_any_single && head.is_list(), head.changed_ms, head.node, head.value, head.who);
+    Some(if rank(first) > rank(second) { one } else { other }.clone())
 }
 
 /// The elements of a list, each in TOML. A setting without a value has none. `None` if the value is not a list.

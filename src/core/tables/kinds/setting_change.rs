@@ -33,7 +33,10 @@ impl SettingChange {
     /// The change in the form that is stored.
     pub fn new(change: &ClusterSetting) -> SettingChange {
         let is_long = [&change.before, &change.value].into_iter().flatten().any(|value| value.len() > MAX_WHOLE);
-        is_long.then(|| SettingChange::difference(change)).flatten().unwrap_or_else(|| SettingChange::whole(change.clone()))
+        is_long
+            .then(|| SettingChange::difference(change))
+            .flatten()
+            .unwrap_or_else(|| SettingChange::whole(change.clone()))
     }
 
     fn difference(change: &ClusterSetting) -> Option<SettingChange> {
@@ -43,7 +46,8 @@ impl SettingChange {
         let kept: HashSet<&String> = longest_sorted(&earlier).into_iter().map(|index| &after[index]).collect();
         let [removed, added] = [&before, &after]
             .map(|all| all.iter().cloned().enumerate().filter(|(_, element)| !kept.contains(element)).collect());
-        let [before, value] = [&change.before, &change.value].map(|value| value.as_ref().map(|_| EMPTY_LIST.to_owned()));
+        let [before, value] =
+            [&change.before, &change.value].map(|value| value.as_ref().map(|_| EMPTY_LIST.to_owned()));
         Some(SettingChange { change: ClusterSetting { before, value, ..change.clone() }, removed, added })
     }
 
@@ -99,11 +103,11 @@ impl SettingChange {
     }
 
     /// The same change of an unset list, as if it had started from the list's default.
-pub fn starting_from(&self, default: String) -> Option<SettingChange> {
-let added = Vec::from_iter(self.as_difference()?.added.into_iter().map(|(_, element)| element));
-let change = ClusterSetting { before: Some(default), value: Some(list(&added)), ..self.change.clone() };
-(self.change.before.is_none() && self.change.value.is_some()).then(|| SettingChange::whole(change))
-}
+    pub fn starting_from(&self, default: String) -> Option<SettingChange> {
+        let added = Vec::from_iter(self.as_difference()?.added.into_iter().map(|(_, element)| element));
+        let change = ClusterSetting { before: Some(default), value: Some(list(&added)), ..self.change.clone() };
+        (self.change.before.is_none() && self.change.value.is_some()).then(|| SettingChange::whole(change))
+    }
 
     fn reverted(&self, after: &[String]) -> Vec<String> {
         let touched: HashSet<&String> = self.added.iter().chain(&self.removed).map(|(_, element)| element).collect();

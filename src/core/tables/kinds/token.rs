@@ -44,7 +44,9 @@ impl Kind for Token {
         self.name.clone()
     }
 
-    fn instance(&self) -> Option<String> { Some(Token::instance_of(&self.hash)) }
+    fn instance(&self) -> Option<String> {
+        Some(Token::instance_of(&self.hash))
+    }
 
     fn alias(&self) -> Option<String> {
         Some(self.hash.clone())

@@ -32,8 +32,12 @@ impl Kind for Key {
     const ROLE: Role = Role::Credential;
     const FIELDS: &[Field] = &[Field::latest("name"), Field::latest("secret").sealed()];
 
-    fn key(&self) -> String { self.name.to_string() }
+    fn key(&self) -> String {
+        self.name.to_string()
+    }
 
-/// Instances are not encrypted, so it must not derive from the secret.
-fn instance(&self) -> Option<String> { None }
+    /// Instances are not encrypted, so it must not derive from the secret.
+    fn instance(&self) -> Option<String> {
+        None
+    }
 }

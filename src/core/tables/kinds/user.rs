@@ -46,14 +46,17 @@ impl Kind for User {
     const TABLE: &str = "user";
     const NOUN: &str = "user";
     const ROLE: Role = Role::Credential;
-    const FIELDS: &[Field] = &[Field::latest("name"), Field::lowest("rights", intersection), Field::all("hash").unlisted()];
+    const FIELDS: &[Field] =
+        &[Field::latest("name"), Field::lowest("rights", intersection), Field::all("hash").unlisted()];
 
     fn key(&self) -> String {
         User::key_of(&self.name)
     }
 
     /// The first hash has a random salt.
-    fn instance(&self) -> Option<String> { Some(self.password_id()) }
+    fn instance(&self) -> Option<String> {
+        Some(self.password_id())
+    }
 
     fn check(&self) -> Result<(), String> {
         User::misnamed(&self.name).map_or(Ok(()), Err)
