@@ -50,6 +50,11 @@ fn a_change_of_a_group_is_one_entry_in_the_history_of_rpz_which_zone_undo_and_ro
     assert!(is_blocked(node, 2) && !is_blocked(node, 4));
     run(node, "undo");
     assert!(!is_blocked(node, 2) && run(node, "group list").contains("127.0.0.4"));
+
+    // A rollback leaves the zone with the rules of a group, and they do not prevent the undo of a new group.
+    run(node, "zone rollback rpz 1 --yes");
+    assert!(run(node, "group add kids 127.0.0.2").contains("it keeps 1 rule of an earlier group"));
+    run(node, "undo");
 }
 
 #[test]

@@ -129,12 +129,12 @@ impl Planner<'_> {
                 planner.zone(entry).await?;
             }
         }
-        planner.check_removed_groups()?;
+        planner.check_removed_groups(change).await?;
         Ok(planner.plan)
     }
 
-    /// Refuses to remove a group whose rules would stay.
-    fn check_removed_groups(&self) -> Result<(), ApiError> {
+    /// Refuses to remove a group whose rules would stay, unless they are older than the change.
+    async fn check_removed_groups(&self, change: &RecordedChange) -> Result<(), ApiError> {
         /// The SOA and the NS record.
         const EMPTY_ZONE: usize = 2;
         let zones = self.shared.admin.zones.load();
@@ -147,12 +147,18 @@ impl Planner<'_> {
             }
             _ => !listed_names(zone).is_empty(),
         };
-        match self.removed_groups.iter().find(|group| zones.get(&group.zone).is_some_and(keeps_rules)) {
-            Some(ClientGroup { name, .. }) => Err(refused(format_args!(
-                "the group {name} has rules by now; `grapevine group remove {name}` removes both"
-            ))),
-            None => Ok(()),
+        for ClientGroup { name, zone, .. } in &self.removed_groups {
+            let is_older =
+                |_, entry: HistoryEntry| Some(entry.cause.made().is_some_and(|made| made.hlc < change.made.hlc));
+            if zones.get(zone).is_some_and(keeps_rules)
+                && self.shared.admin.search_history(Some(zone), None, is_older).await? != Some(true)
+            {
+                return Err(refused(format_args!(
+                    "the group {name} has rules by now; `grapevine group remove {name}` removes both"
+                )));
+            }
         }
+        Ok(())
     }
 
     async fn zone(&mut self, entry: &HistoryEntry) -> Result<(), ApiError> {
