@@ -8,22 +8,20 @@
 
 mod addresses;
 mod descriptors;
-mod devices;
 mod dns;
 mod exchange;
 mod first_settings;
-mod keys;
 mod log;
 mod reload;
-mod service;
 mod service_manager;
 
 mod settings;
-mod sharing;
-mod signing;
 mod store;
 mod supervisor;
 mod zone_files;
+
+pub(crate) use dns::{CATCH_UP_TIME, has_zones};
+pub(crate) use supervisor::{Ended, Supervisor};
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
@@ -38,23 +36,28 @@ use tokio::sync::{mpsc, watch};
 
 use self::addresses::OwnAddresses;
 use self::descriptors::DescriptorShares;
-use self::devices::DeviceSharing;
-use self::keys::{NodeKeys, load_keys};
 use self::log::LogLevel;
 use self::reload::Reload;
-use self::service::ServicePart;
+use crate::features::devices::DeviceSharing;
+use crate::features::encryption::{NodeKeys, load_keys};
+use crate::features::service_address::ServicePart;
 
 use self::settings::{SettingsFollower, SettingsInUse, ValuesToUse};
-use self::sharing::CacheSharing;
-use self::supervisor::{Signals, Supervisor};
+use self::supervisor::Signals;
 use self::zone_files::{FilesStart, FilesTask, ToNode};
 use crate::address_holder::{AddressPermission, HolderState, StateFiles};
-use crate::admin::{self, Admin, ControlSocket, HttpOptions, Logins, OwnReport, Process, WebCertificates};
+use crate::admin::{self, Admin, ControlSocket, HttpOptions, Logins, WebCertificates};
 use crate::audit::{self, AuditJournal};
-use crate::blocklists::inherited_files;
+use crate::cluster::{OwnReport, Process, answer_members, publish_reports, watch_members};
 use crate::config::{Config, Overrides};
-use crate::device_watch::KnownDevices;
-use crate::exchange::ServedVersions;
+use crate::devices::Sighting;
+use crate::dnssec::SigningDesk;
+use crate::encryption::KeySealer;
+use crate::features::blocking::lists::inherited_files;
+use crate::features::devices::{KnownDevices, sharing};
+use crate::features::dnssec::{keep_signed, signed_zones};
+use crate::features::resolver::CacheSharing;
+use crate::features::service_address::control;
 use crate::gossip::{Driver, DriverOptions, Endpoint, Secrets, SystemClock};
 use crate::metrics::Metrics;
 use crate::node::{Node, NodeConfig, WAITING_BYTES};
@@ -64,11 +67,8 @@ use crate::replica::FileNote;
 use crate::resolver::{OwnerRequest, QuestionOwners, ResolverSlot};
 use crate::route_announcer::RouteState;
 use crate::secret_files::SecretFiles;
-use crate::serve::{self, CookieRoots, ServeConfig, Servers};
-use crate::signing::SigningDesk;
+use crate::serve::{self, CookieRoots, ServeConfig, ServedVersions, Servers};
 use crate::store::{Retention, Store, Writer};
-use crate::update::KeySealer;
-use crate::vocabulary::Sighting;
 
 /// The most questions about other zones that wait to be passed to their owners. This node asks the upstreams about
 /// further ones itself.
@@ -165,8 +165,8 @@ impl Daemon {
         // The zones are published before the sockets are open, so that a restarted node never refuses queries for its
         // own zones.
         let zones = Arc::new(Published::new(Arc::clone(&sealer)));
-        let signed = Arc::new(SigningDesk::new(signing::source(&sealer)));
-        let served = signing::served(&zones, signed.clone());
+        let signed = Arc::new(SigningDesk::new(signed_zones::source(&sealer)));
+        let served = signed_zones::served(&zones, signed.clone());
         zones.publish(node.served());
         let cluster = ValuesToUse::all(zones.load().state().decisions().settings().values());
         let (config, refused) = config.with_cluster(overrides, &cluster.values)?;
@@ -245,7 +245,7 @@ impl Daemon {
         let (mirror_states, mirrors) = watch::channel(Arc::default());
         let (list_states, lists) = watch::channel(Vec::new());
         let (handle, routes) = (HolderState::new(StateFiles::new(&config.data)), RouteState::default());
-        service::configure(&handle, &routes, &config);
+        control::configure(&handle, &routes, &config);
         let audit = Arc::new(AuditJournal::open(&config.data));
         tasks.spawn_named("the journal of accesses", audit::keep(audit.clone(), config.data.clone(), tasks.stop()));
         let keys =
@@ -323,12 +323,12 @@ impl Daemon {
             published: ports.published,
         };
         tasks.spawn(files.run(to_node, tasks.stop()));
-        tasks.spawn(admin::answer_members(admin.clone(), ports.asked, tasks.stop()).map(Ok));
-        tasks.spawn_named("the node report", admin::publish_reports(admin.clone(), tasks.stop()));
-        tasks.spawn_named("the observation of members", admin::watch_members(admin.clone(), tasks.stop()));
+        tasks.spawn(answer_members(admin.clone(), ports.asked, tasks.stop()).map(Ok));
+        tasks.spawn_named("the node report", publish_reports(admin.clone(), tasks.stop()));
+        tasks.spawn_named("the observation of members", watch_members(admin.clone(), tasks.stop()));
         let (devices, news) = self.devices;
         let (views, members) = (ports.views.clone(), ports.inquiries.clone());
-        let leases = devices::start(
+        let leases = sharing::start(
             &mut tasks,
             config.leases.clone(),
             DeviceSharing { views, members, news, devices: devices.clone() },
@@ -355,9 +355,9 @@ impl Daemon {
             let served = admin::serve_http(options, admin.clone(), tasks.stop());
             tasks.spawn_on(served.map(|()| Ok("the HTTP interface")), &self.streams);
         }
-        let renewal = admin::keep_signed(admin.clone(), tasks.stop());
+        let renewal = keep_signed(admin.clone(), tasks.stop());
         tasks.spawn_named("the renewal of signatures", renewal);
-        tasks.spawn_named("the signatures", signing::prepare(self.signed.clone(), tasks.stop()));
+        tasks.spawn_named("the signatures", signed_zones::prepare(self.signed.clone(), tasks.stop()));
         let reports = service_manager::keep_reporting(ports.views.clone(), tasks.stop());
         tasks.spawn_named("the reports to the service manager", reports);
         let control = admin::serve(self.control, self.shares.control, admin, tasks.stop());
@@ -384,7 +384,7 @@ impl Daemon {
             metrics,
         };
         tasks.spawn_named("the service addresses", part.run(permission, tasks.stop()));
-        tasks.do_first_at_stop(service::leave(handle.clone()));
+        tasks.do_first_at_stop(control::leave(handle.clone()));
         tasks.spawn_named("the store of queries", query_store::write_at_end(self.queries.clone(), tasks.stop()));
 
         if config.resolver.as_ref().is_some_and(|resolver| resolver.is_without_system) {

@@ -1,29 +1,22 @@
 //! Grapevine: N equal nodes that answer DNS as one server.
 //!
-//! ```text
-//! main ── cli ── daemon ── config
-//!                  │
-//!   shell          ├── gossip ──► node          sockets, disk, clocks
-//!                  ├── serve ───► answer
-//!                  ├── files ───► master
-//!                  ├── store ───► replica
-//!                  └── admin
-//!   core           node ──► membership, replica ──► zone ◄── answer, master
-//! ```
-//!
-//! The core is pure and deterministic: time, randomness and bytes are passed in. The shell and the core are crates of
-//! their own.
+//! This crate has the command line, the daemon and the features. It builds on the shell (sockets, disk, clocks) and the core, which is
+//! pure and deterministic. ARCHITECTURE.md has the map.
 
 pub use grapevine_core::{
-    answer, bgp, cluster_state, codec, devices, master, membership, named_conf, node, queries, rendezvous, replica,
-    service_address, signing, tables, update, vocabulary, working_copy, zone,
+    access, alias, answer, bgp, blocking, clock, cluster_state, codec, devices, dnssec, encryption, inquiry, master,
+    membership, named_conf, net, node, querylog, rendezvous, replica, report, resolution, secondary, service_address,
+    settings, tables, text, update, users, working_copy, zone,
 };
 pub use grapevine_shell::{
-    account, address_holder, admin, admission, audit, blocklists, certificate, device_watch, exchange, files, gossip,
-    late_address, metrics, named_file, netlink, pace, ports, query_store, recursion, resolver, route_announcer,
-    secret_files, serve, store, wall_clock,
+    account, address_holder, admission, audit, certificate, files, gossip, late_address, metrics, named_file, netlink,
+    pace, ports, query_store, recursion, resolver, route_announcer, secret_files, serve, store, wall_clock,
 };
 
+pub mod admin;
 pub mod cli;
+pub mod client;
+pub mod cluster;
 pub mod config;
 pub mod daemon;
+pub mod features;

@@ -8,10 +8,10 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use grapevine::clock::Now;
 use grapevine::node::{Command, DirectEdit, Edit, Effect, Event, Node, NodeConfig, Ticket, WAITING_BYTES};
 use grapevine::replica::{EditOrigin, EditSource, EditTerms, StoredState};
 use grapevine::store::{Retention, Store};
-use grapevine::vocabulary::Now;
 use grapevine::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent};
 
 /// The number of edits in a normal run: twice the most that the journal contains before a checkpoint.

@@ -3,12 +3,12 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The wall clock in milliseconds since 1970.
-pub(super) fn now_ms() -> u64 {
+pub(crate) fn now_ms() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_millis() as u64)
 }
 
 /// `3m 12s ago`. Clocks differ between machines, so a time in the future counts as now.
-pub(super) fn ago(since_ms: u64, now_ms: u64) -> String {
+pub(crate) fn ago(since_ms: u64, now_ms: u64) -> String {
     match now_ms.saturating_sub(since_ms) / 1000 {
         0 => "just now".to_owned(),
         seconds => format!("{} ago", span(seconds)),
@@ -16,7 +16,7 @@ pub(super) fn ago(since_ms: u64, now_ms: u64) -> String {
 }
 
 /// `3m 12s`: the two largest units.
-pub(super) fn span(seconds: u64) -> String {
+pub(crate) fn span(seconds: u64) -> String {
     let units = [("d", seconds / 86_400), ("h", seconds / 3600 % 24), ("m", seconds / 60 % 60), ("s", seconds % 60)];
     let first = units.iter().position(|(_, count)| *count > 0).unwrap_or(units.len() - 1);
     let shown: Vec<String> = units[first..]

@@ -5,7 +5,7 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use super::exit::{CommandFailure, Exit, OrExit};
 
 #[derive(clap::Args, Debug)]
-pub(super) struct ConfirmArgs {
+pub(crate) struct ConfirmArgs {
     /// Do not ask
     #[arg(long, short)]
     yes: bool,
@@ -13,17 +13,17 @@ pub(super) struct ConfirmArgs {
 
 impl ConfirmArgs {
     /// Whether the command line confirms it.
-    pub(super) fn is_given(&self) -> bool {
+    pub(crate) fn is_given(&self) -> bool {
         self.yes
     }
 
     /// Whether a person can be asked.
-    pub(super) fn asks(&self) -> bool {
+    pub(crate) fn asks(&self) -> bool {
         !self.yes && io::stdin().is_terminal()
     }
 
     /// Asks on the terminal. If the answer is no, the command ends with the message `no`.
-    pub(super) fn ask(&self, question: &str, no: &str) -> Result<(), CommandFailure> {
+    pub(crate) fn ask(&self, question: &str, no: &str) -> Result<(), CommandFailure> {
         write!(io::stderr(), "{question} [y/N] ").or_exit(Exit::Internal)?;
         let mut answer = String::new();
         io::stdin().lock().read_line(&mut answer).or_exit(Exit::Internal)?;

@@ -8,10 +8,11 @@ use serde::de::DeserializeOwned;
 
 use super::exit::{CommandFailure, Exit, OrExit};
 use super::settings;
-use crate::admin::{ApiCall, ControlClient, RemoteServer};
+use crate::admin::ApiCall;
+use crate::client::{ControlClient, RemoteServer};
 use crate::config::{Config, Overrides};
 use crate::named_file;
-use crate::vocabulary::text_of;
+use crate::text::text_of;
 
 /// The longest file with a token.
 const MAX_TOKEN_FILE: u64 = 64 << 10;
@@ -20,7 +21,7 @@ const SOCKET_NAME: &str = "grapevine.sock";
 
 /// The options that select the daemon.
 #[derive(Args, Debug, Default)]
-pub(super) struct ControlArgs {
+pub(crate) struct ControlArgs {
     /// The daemon's control socket, or its data directory [default: the one in the configuration, else
     /// data/grapevine.sock] [env: GRAPEVINE_CONTROL]
     #[arg(long, value_name = "PATH")]
@@ -38,15 +39,15 @@ pub(super) struct ControlArgs {
 
 /// Whether to print JSON.
 #[derive(Args, Debug)]
-pub(super) struct JsonArgs {
+pub(crate) struct JsonArgs {
     /// Print JSON instead of text
     #[arg(long)]
-    pub(super) json: bool,
+    pub(crate) json: bool,
 }
 
 impl ControlArgs {
     /// A client of the daemon. Variables of the environment count only if no flag selects a daemon.
-    pub(super) fn client(&self) -> Result<ControlClient, CommandFailure> {
+    pub(crate) fn client(&self) -> Result<ControlClient, CommandFailure> {
         let is_chosen = self.server.is_some() || self.control.is_some() || self.config.is_some();
         let variable = |name| std::env::var_os(name).filter(|value| !is_chosen && !value.is_empty());
         let server = match variable("GRAPEVINE_SERVER") {
@@ -78,7 +79,7 @@ impl ControlArgs {
     }
 
     /// Sends one request to the daemon and waits for the answer.
-    pub(super) fn ask<A: DeserializeOwned>(&self, call: impl Into<ApiCall<A>>) -> Result<A, CommandFailure> {
+    pub(crate) fn ask<A: DeserializeOwned>(&self, call: impl Into<ApiCall<A>>) -> Result<A, CommandFailure> {
         ask(self.client()?.send(call))
     }
 }
@@ -88,7 +89,7 @@ fn socket_at(path: &Path) -> PathBuf {
 }
 
 /// Runs one request and waits for its result.
-pub(super) fn ask<T, E>(request: impl Future<Output = Result<T, E>>) -> Result<T, CommandFailure>
+pub(crate) fn ask<T, E>(request: impl Future<Output = Result<T, E>>) -> Result<T, CommandFailure>
 where
     CommandFailure: From<E>,
 {

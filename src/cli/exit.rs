@@ -5,7 +5,7 @@ use std::fmt;
 use std::io::Write;
 use std::process::ExitCode;
 
-use crate::admin::ClientError;
+use crate::client::ClientError;
 
 /// The exit codes, which scripts can rely on. They are listed in `--help` and in docs/reference/commands.md.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -50,28 +50,28 @@ impl From<Exit> for ExitCode {
 
 /// A command that failed.
 #[derive(Debug)]
-pub(super) struct CommandFailure {
+pub(crate) struct CommandFailure {
     exit: Exit,
     error: anyhow::Error,
 }
 
 impl CommandFailure {
-    pub(super) fn new(exit: Exit, error: impl Into<anyhow::Error>) -> CommandFailure {
+    pub(crate) fn new(exit: Exit, error: impl Into<anyhow::Error>) -> CommandFailure {
         CommandFailure { exit, error: error.into() }
     }
 
     /// A failure with a complete message.
-    pub(super) fn say(exit: Exit, message: impl fmt::Display) -> CommandFailure {
+    pub(crate) fn say(exit: Exit, message: impl fmt::Display) -> CommandFailure {
         CommandFailure { exit, error: anyhow::Error::msg(message.to_string()) }
     }
 
     /// Its exit code.
-    pub(super) fn exit(&self) -> Exit {
+    pub(crate) fn exit(&self) -> Exit {
         self.exit
     }
 
     /// Prints the message and returns the exit code.
-    pub(super) fn report(&self) -> Exit {
+    pub(crate) fn report(&self) -> Exit {
         // Standard error may be closed.
         let _ = writeln!(std::io::stderr(), "grapevine: {self}");
         self.exit
@@ -108,7 +108,7 @@ impl From<ClientError> for CommandFailure {
 }
 
 /// Turns an error into a failure with a code.
-pub(super) trait OrExit<T> {
+pub(crate) trait OrExit<T> {
     /// The value, or a failure that ends with `exit`.
     fn or_exit(self, exit: Exit) -> Result<T, CommandFailure>;
 }

@@ -1,82 +1,26 @@
-//! The command line, with one file for each command.
+//! The command line: argument parsing, exit codes and output. Most commands are in the folders of their features.
 //!
-//! Commands other than `serve` talk to a running daemon through [`crate::admin::ControlClient`], or work on files
-//! alone. They print their result to standard output, and everything else to standard error.
+//! Commands print their result to standard output, and everything else to standard error.
 
-mod access;
 mod age;
-mod apply;
 mod args;
-mod ask;
-mod backup;
-mod block;
-mod blocklist;
-mod cache;
-mod change_set;
-mod changes;
 mod config;
 mod confirm;
-mod conflicts;
 mod control;
-mod credentials;
-mod device;
-mod dnssec;
-mod drain;
 mod exit;
-mod group;
-mod held;
 mod help;
-mod hours;
-mod import;
-mod init;
-mod key_files;
-mod keygen;
-mod local_network;
 mod manual;
-mod members;
-mod metrics;
 mod output;
-mod password;
-mod pause;
-mod person;
-mod policy_zone;
-mod queries;
-mod record;
-mod revocation;
 mod serve;
-mod service;
 mod settings;
-mod shared_settings;
-mod status;
-mod suggestions;
 mod table;
-mod time_span;
-mod token;
-mod top;
-mod traffic;
-mod tsig;
-mod undo;
-mod upstreams;
 mod version;
-mod zone_adopt;
-mod zone_blame;
-mod zone_catalog;
-mod zone_check;
-mod zone_create;
-mod zone_decide;
-mod zone_delete;
-mod zone_diff;
-mod zone_drop;
-mod zone_files;
-mod zone_import;
-mod zone_log;
-mod zone_mirror;
-mod zone_publish;
-mod zone_rollback;
-mod zone_show;
-mod zone_undo;
-mod zone_wait;
-mod zones;
 
+pub(crate) use age::{ago, now_ms, span};
 pub use args::run;
+pub(crate) use confirm::ConfirmArgs;
+pub(crate) use control::{ControlArgs, JsonArgs, ask};
 pub use exit::Exit;
+pub(crate) use exit::{CommandFailure, OrExit};
+pub(crate) use output::{Colour, WIDTH, paint, print, print_json, wrap};
+pub(crate) use table::{Alignment, TextTable};

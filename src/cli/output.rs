@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::exit::{CommandFailure, Exit};
 
 /// Writes the text unchanged.
-pub(super) fn print(text: &str) -> Result<(), CommandFailure> {
+pub(crate) fn print(text: &str) -> Result<(), CommandFailure> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
@@ -18,24 +18,24 @@ pub(super) fn print(text: &str) -> Result<(), CommandFailure> {
 }
 
 /// Writes a value as indented JSON.
-pub(super) fn print_json(value: &impl Serialize) -> Result<(), CommandFailure> {
+pub(crate) fn print_json(value: &impl Serialize) -> Result<(), CommandFailure> {
     let mut text = serde_json::to_string_pretty(value).map_err(|error| CommandFailure::new(Exit::Internal, error))?;
     text.push('\n');
     print(&text)
 }
 
 /// Lines are broken at this many characters, which fit any terminal.
-pub(super) const WIDTH: usize = 80;
+pub(crate) const WIDTH: usize = 80;
 
 /// A colour on a terminal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Colour {
+pub(crate) enum Colour {
     Green,
     Yellow,
 }
 
 /// The text in a colour, if standard output is a terminal and `NO_COLOR` is not set.
-pub(super) fn paint(colour: Colour, text: &str) -> String {
+pub(crate) fn paint(colour: Colour, text: &str) -> String {
     let is_plain = !io::stdout().is_terminal() || std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     match colour {
         _ if is_plain => text.to_owned(),
@@ -46,7 +46,7 @@ pub(super) fn paint(colour: Colour, text: &str) -> String {
 
 /// Breaks a text between words, but not within a command between backquotes, which people copy. Each line begins with
 /// `indent`.
-pub(super) fn wrap(text: &str, indent: &str) -> String {
+pub(crate) fn wrap(text: &str, indent: &str) -> String {
     let (mut lines, mut line, mut in_command) = (String::new(), indent.to_owned(), false);
     let mut word = String::new();
     for part in text.split_inclusive(char::is_whitespace) {
@@ -67,5 +67,3 @@ pub(super) fn wrap(text: &str, indent: &str) -> String {
     lines.push('\n');
     lines
 }
-
-pub(super) use crate::vocabulary::plural;

@@ -2,7 +2,7 @@
 
 /// The side of the column to which a cell is aligned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Alignment {
+pub(crate) enum Alignment {
     /// For words.
     Left,
     /// For numbers.
@@ -11,31 +11,31 @@ pub(super) enum Alignment {
 
 /// A table with a head.
 #[derive(Debug)]
-pub(super) struct TextTable {
+pub(crate) struct TextTable {
     sides: Vec<Alignment>,
     rows: Vec<Vec<String>>,
 }
 
 impl TextTable {
     /// A table with these columns and no rows.
-    pub(super) fn new(columns: &[(&str, Alignment)]) -> TextTable {
+    pub(crate) fn new(columns: &[(&str, Alignment)]) -> TextTable {
         let head = columns.iter().map(|(title, _)| (*title).to_owned()).collect();
         TextTable { sides: columns.iter().map(|(_, side)| *side).collect(), rows: vec![head] }
     }
 
     /// Adds a row with a cell for each column.
-    pub(super) fn row<const N: usize>(&mut self, cells: [String; N]) {
+    pub(crate) fn row<const N: usize>(&mut self, cells: [String; N]) {
         self.cells(cells.into());
     }
 
     /// The same for a number of columns that the caller does not know in advance.
-    pub(super) fn cells(&mut self, cells: Vec<String>) {
+    pub(crate) fn cells(&mut self, cells: Vec<String>) {
         debug_assert_eq!(cells.len(), self.sides.len());
         self.rows.push(cells);
     }
 
     /// The text. Each line ends with a newline.
-    pub(super) fn render(&self) -> String {
+    pub(crate) fn render(&self) -> String {
         let width = |column: usize| self.rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
         let widths: Vec<usize> = (0..self.sides.len()).map(width).collect();
         let mut text = String::new();

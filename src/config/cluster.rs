@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use ipnet::IpNet;
 
 use super::file::{ConfigText, unknown};
-use super::{Config, ConfigErrors, Overrides, SETTINGS, Setting, SettingPlace};
-use crate::vocabulary::CheckedValue;
+use super::settings::SETTINGS;
+use super::{Config, ConfigErrors, Overrides, Setting, SettingPlace};
+use crate::settings::CheckedValue;
 
 /// The values of the cluster in TOML, by the keys of the configuration file.
 pub type ClusterValues = BTreeMap<String, String>;
@@ -249,7 +250,7 @@ mod tests {
         ]);
         let (new, refused) = config.with_cluster(&flags, &cluster).expect("it starts");
         assert!(new.dns.rotate && new.dns.service.is_empty() && new.resolver.expect("it has one").anchors.is_none());
-        assert_eq!(new.update_wait.map(|wait| wait.level), Some(crate::vocabulary::WaitFor::Quorum));
+        assert_eq!(new.update_wait.map(|wait| wait.level), Some(crate::node::WaitFor::Quorum));
         let reason = |key: &str| refused.get(key).map(String::as_str).unwrap_or_default();
         assert!(reason("dns.service").contains("192.0.2.53:53 is this node itself"), "{refused:?}");
         assert!(reason("resolver.validate").contains("/missing cannot be read"), "{refused:?}");

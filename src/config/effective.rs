@@ -4,7 +4,7 @@ use std::fmt::{self, Write};
 
 use super::layers::Effective;
 use super::{Config, Setting, SettingPlace};
-use crate::vocabulary::without_secrets;
+use crate::encryption::without_secrets;
 
 impl Config {
     /// A TOML document with every setting, its purpose, and the source of its value. Read as a configuration file, it

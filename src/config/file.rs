@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{ConfigError, SETTINGS, SettingPlace};
+use super::settings::SETTINGS;
+use super::{ConfigError, SettingPlace};
 use crate::named_file::read_soon;
-use crate::vocabulary::legible;
+use crate::text::legible;
 
 /// The longest configuration file, and the longest file of a setting. Some have routes for a hundred thousand domains.
 pub(super) const MAX_BYTES: u64 = 64 << 20;

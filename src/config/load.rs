@@ -13,14 +13,17 @@ use super::value::{Age, Label, LogFilter, LogFormat, NamedUpstream, Number, Quer
 use super::{ConfigErrors, GOSSIP_PORT, Overrides, Seed, route, rules, service};
 use crate::answer::BlockedReply;
 use crate::bgp::BgpSettings;
-use crate::device_watch::usual_lease_files;
-use crate::exchange::{NotifyMode, SecondaryAddress};
+use crate::blocking::{POLICY_ZONE, TimeZone};
+use crate::devices::USUAL_LEASE_FILES;
 use crate::named_file::read_soon;
+use crate::node::{Wait, WaitFor};
 use crate::query_store::{KeptAddresses, QuerySettings};
+use crate::report::DEFAULT_SITE;
 use crate::resolver::{Anchors, ResolverSettings, RootZone, UPSTREAM_SOCKETS, UpstreamAddress, UpstreamOrder};
+use crate::secondary::{NotifyMode, SecondaryAddress};
 use crate::serve::{EncryptedConfig, QueryLogSettings, RateLimit, TcpLimits};
 use crate::service_address::{ServicePlan, SiteLimit};
-use crate::vocabulary::{DEFAULT_SITE, POLICY_ZONE, TimeZone, Wait, WaitFor, text_of};
+use crate::text::text_of;
 use crate::zone::Name;
 
 /// The file beside the data directory with settings for the first start of a cluster.
@@ -304,7 +307,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let policies = layers.list(RESOLVER_POLICIES, vec![POLICY_ZONE.parse().expect("a name")]);
     let blocked = layers.one(RESOLVER_BLOCKED, BlockedReply::NoName);
     let time_zone = layers.one(RESOLVER_TIME_ZONE, TimeZone::default());
-    let leases = layers.list(DEVICES_LEASES, usual_lease_files());
+    let leases = layers.list(DEVICES_LEASES, USUAL_LEASE_FILES.map(PathBuf::from).to_vec());
     let forwarders = layers.list(DEVICES_FORWARDERS, Vec::new());
     let queries = read_queries(layers, &data);
     let (level, timeout) = (layers.one(UPDATE_WAIT, WaitFor::All), layers.one(UPDATE_TIMEOUT, Duration::from_secs(2)));

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use ipnet::IpNet;
 
 use super::value::{SettingValue, upstream_advice};
+use crate::net::{network, reverse_zones};
 use crate::resolver::{Route, UpstreamAddress};
-use crate::vocabulary::{network, reverse_zones};
 use crate::zone::Name;
 
 /// The resolvers for a part of the names.

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use super::settings::SETTINGS;
 use super::*;
 
 fn load(file: &str, overrides: &Overrides) -> Result<Config, ConfigErrors> {

@@ -9,11 +9,13 @@ use tracing_subscriber::EnvFilter;
 
 use super::{Seed, system_resolvers};
 use crate::answer::BlockedReply;
-use crate::exchange::{NotifyMode, SecondaryAddress};
+use crate::blocking::TimeZone;
+use crate::net::{Nat64Prefix, network};
+use crate::node::WaitFor;
 use crate::query_store::KeptAddresses;
 use crate::resolver::{UpstreamAddress, UpstreamOrder};
+use crate::secondary::{NotifyMode, SecondaryAddress};
 use crate::serve::CollectorAddress;
-use crate::vocabulary::{Nat64Prefix, TimeZone, WaitFor, network};
 use crate::zone::Name;
 
 /// The TOML type of a value.

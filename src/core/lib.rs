@@ -4,22 +4,34 @@
 #[cfg(test)]
 extern crate self as grapevine;
 
+pub mod access;
+pub mod alias;
 pub mod answer;
 pub mod bgp;
+pub mod blocking;
+pub mod clock;
 pub mod cluster_state;
 pub mod codec;
 pub mod devices;
+pub mod dnssec;
+pub mod encryption;
+pub mod inquiry;
 pub mod master;
 pub mod membership;
 pub mod named_conf;
+pub mod net;
 pub mod node;
-pub mod queries;
+pub mod querylog;
 pub mod rendezvous;
 pub mod replica;
+pub mod report;
+pub mod resolution;
+pub mod secondary;
 pub mod service_address;
-pub mod signing;
+pub mod settings;
 pub mod tables;
+pub mod text;
 pub mod update;
-pub mod vocabulary;
+pub mod users;
 pub mod working_copy;
 pub mod zone;

@@ -10,16 +10,16 @@ use tokio::time::timeout;
 use super::descriptors::DescriptorShares;
 use crate::answer::{Policies, Resolves, Server};
 use crate::config::Config;
-use crate::device_watch::KnownDevices;
-use crate::exchange::{SecondarySettings, ServedVersions};
+use crate::features::devices::KnownDevices;
 use crate::node::View;
 use crate::ports::{Published, Views};
 use crate::resolver::{ResolverSettings, ResolverSlot};
-use crate::serve::{CookieRoots, LaterListeners, Listener, ServeConfig, TcpLimits};
+use crate::secondary::SecondarySettings;
+use crate::serve::{CookieRoots, LaterListeners, Listener, ServeConfig, ServedVersions, TcpLimits};
 
 /// How long a node waits for its first synchronisation before it serves the shared addresses. So a restarted node does
 /// not serve old data there, and a new one does not refuse queries. Without other members it serves after this time.
-pub(super) const CATCH_UP_TIME: Duration = Duration::from_secs(3);
+pub(crate) const CATCH_UP_TIME: Duration = Duration::from_secs(3);
 
 /// The configuration of a node's servers. `streams` are the threads for clients on streams.
 pub(super) fn serve_config(
@@ -116,7 +116,7 @@ pub(super) async fn serve_anycast(
 }
 
 /// Waits until the node serves the zones of its cluster, in whatever version.
-pub(super) async fn has_zones(views: &Views, zones: &Published) {
+pub(crate) async fn has_zones(views: &Views, zones: &Published) {
     views.wait_for(|view| view.initialised && serves_all(view, zones)).await;
 }
 

@@ -8,11 +8,15 @@ use tokio::sync::{mpsc, watch};
 use super::dns;
 use super::supervisor::Supervisor;
 use crate::admin::{self, Admin};
-use crate::blocklists::{ListRefresher, RefreshPorts};
+use crate::blocking::ListState;
 use crate::config::Config;
-use crate::exchange::{AliasFollower, Catalogs, Mirrors, Notifier, SecondarySettings, Updates, keep_sealed};
-use crate::serve::Servers;
-use crate::vocabulary::{ListState, MirrorState};
+use crate::features::access::store_logouts;
+use crate::features::alias::AliasFollower;
+use crate::features::blocking::{ListRefresher, RefreshPorts};
+use crate::features::encryption::{keep_sealed, keep_urls_sealed};
+use crate::features::secondary::{Catalogs, Mirrors, Notifier};
+use crate::secondary::{MirrorState, SecondarySettings};
+use crate::serve::{Servers, Updates};
 use crate::zone::ZoneSet;
 
 /// The most notifications of primaries that wait.
@@ -70,8 +74,8 @@ pub(super) fn start(
     tasks.spawn_named("catalogs", catalogs.run(tasks.stop()));
     tasks.spawn_named("the sealing of keys", keep_sealed(zones.clone(), commands.clone(), tasks.stop()));
 
-    tasks.spawn_named("the sealing of URLs", admin::keep_urls_sealed(admin.clone(), tasks.stop()));
-    tasks.spawn_named("the storing of logouts", admin::store_logouts(admin.clone(), tasks.stop()));
+    tasks.spawn_named("the sealing of URLs", keep_urls_sealed(admin.clone(), tasks.stop()));
+    tasks.spawn_named("the storing of logouts", store_logouts(admin.clone(), tasks.stop()));
 
     let secrets = admin.secret_files.clone();
     let lists =

@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use crate::admin::{ChangeSetting, ClientError, ControlClient, SetPerson, requests};
+use crate::admin::requests;
+use crate::client::{ClientError, ControlClient};
 use crate::config::{Config, FIRST_PERSON, FIRST_SETTINGS};
-use crate::vocabulary::without_secrets;
+use crate::encryption::without_secrets;
+use crate::features::settings::ChangeSetting;
+use crate::features::users::SetPerson;
 
 /// How soon the node is asked again while it starts.
 const AGAIN: Duration = Duration::from_millis(200);

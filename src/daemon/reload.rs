@@ -9,20 +9,21 @@ use std::time::SystemTime;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 
-use super::addresses::OwnAddresses;
-use super::keys::NodeKeys;
+use super::addresses::{self, OwnAddresses};
 use super::log::LogLevel;
 use super::settings::{SettingsInUse, ValuesToUse};
-use super::{addresses, descriptors, dns, service};
+use super::{descriptors, dns};
 use crate::address_holder::HolderState;
 use crate::config::{Config, Overrides, RefusedValues};
-use crate::device_watch::KnownDevices;
-use crate::exchange::{SecondarySettings, ServedVersions, Updates};
+use crate::features::devices::KnownDevices;
+use crate::features::encryption::NodeKeys;
+use crate::features::service_address::control;
 use crate::query_store::QueryStore;
 use crate::resolver::ResolverSlot;
 use crate::route_announcer::{RouteState, read_password};
+use crate::secondary::SecondarySettings;
 use crate::secret_files::SecretFiles;
-use crate::serve::{CookieRoots, LiveSettings, ServeConfig};
+use crate::serve::{CookieRoots, LiveSettings, ServeConfig, ServedVersions, Updates};
 
 /// Everything that a reload can change.
 pub(super) struct Reload {
@@ -184,7 +185,7 @@ impl Reload {
         self.secret_files.add(config.secret_files());
         self.secondaries.send_replace(dns::secondaries(&config));
         self.service.send_replace(config.dns.service.clone());
-        service::configure(&self.service_parts.0, &self.service_parts.1, &config);
+        control::configure(&self.service_parts.0, &self.service_parts.1, &config);
         self.leases.send_if_modified(|files| {
             let has_changed = *files != config.leases;
             files.clone_from(&config.leases);

@@ -10,13 +10,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::supervisor::Ended;
 use crate::admin::SharedSettings;
-use crate::cluster_state::{Decisions, SettingLog};
+use crate::cluster_state::Decisions;
 use crate::config::{ClusterValues, Config, Overrides, RefusedValues, SETTINGS, SettingPlace};
 use crate::ports::Published;
-use crate::replica::catalog_name;
 use crate::resolver::any_answers;
-use crate::vocabulary::{CheckedValue, NodeSetting, ValueSource};
-use crate::zone::ZoneSet;
+use crate::settings::{CheckedValue, NodeSetting, SettingLog, ValueSource};
+use crate::zone::{ZoneSet, catalog_name};
 
 /// The setting that is tried before it replaces another value.
 const UPSTREAMS: &str = "resolver.upstreams";

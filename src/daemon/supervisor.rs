@@ -47,11 +47,11 @@ impl Signals {
 }
 
 /// The end of a task, with its name for messages.
-pub(super) type Ended = anyhow::Result<&'static str>;
+pub(crate) type Ended = anyhow::Result<&'static str>;
 
 /// All tasks of the daemon.
 #[derive(Default)]
-pub(super) struct Supervisor {
+pub(crate) struct Supervisor {
     /// The DNS servers, which stop first.
     servers: JoinSet<Ended>,
     stop_serving: CancellationToken,
@@ -69,7 +69,7 @@ impl Supervisor {
     }
 
     /// Cancelled when all other tasks must stop.
-    pub(super) fn stop(&self) -> CancellationToken {
+    pub(crate) fn stop(&self) -> CancellationToken {
         self.stop.clone()
     }
 
@@ -84,12 +84,12 @@ impl Supervisor {
     }
 
     /// Starts another task.
-    pub(super) fn spawn(&mut self, task: impl Future<Output = Ended> + Send + 'static) {
+    pub(crate) fn spawn(&mut self, task: impl Future<Output = Ended> + Send + 'static) {
         self.tasks.spawn(task);
     }
 
     /// Starts another task, which cannot fail and has this name in messages.
-    pub(super) fn spawn_named(&mut self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn_named(&mut self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
         self.spawn(task.map(move |()| Ok(name)));
     }
 

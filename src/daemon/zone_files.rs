@@ -24,8 +24,7 @@ use crate::ports::{CommandRequest, DecisionRequest, FilesHandle, FirstText, Sett
 use crate::replica::{FileNote, StoredState, Write, without_alias_addresses};
 use crate::secret_files::SecretFiles;
 use crate::store::Store;
-use crate::vocabulary::{FileRemarks, HeldFile};
-use crate::working_copy::DirectoryKind;
+use crate::working_copy::{DirectoryKind, FileRemarks, HeldFile};
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// The data that the task for zone files needs when the node starts.

@@ -5,19 +5,16 @@
 extern crate self as grapevine;
 
 pub use grapevine_core::{
-    answer, bgp, cluster_state, codec, devices, master, membership, named_conf, node, queries, rendezvous, replica,
-    service_address, signing, tables, update, vocabulary, working_copy, zone,
+    access, alias, answer, bgp, blocking, clock, cluster_state, codec, devices, dnssec, encryption, inquiry, master,
+    membership, named_conf, net, node, querylog, rendezvous, replica, report, resolution, secondary, service_address,
+    settings, tables, text, update, users, working_copy, zone,
 };
 
 pub mod account;
 pub mod address_holder;
-pub mod admin;
 pub mod admission;
 pub mod audit;
-pub mod blocklists;
 pub mod certificate;
-pub mod device_watch;
-pub mod exchange;
 mod expiry_clock;
 pub mod files;
 pub mod gossip;

@@ -5,21 +5,25 @@ use std::process::{Command, Output, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use grapevine::admin::{Admin, ClusterKeys, ControlSocket, Logins, Process, SharedSettings, WebCertificates, serve};
+use grapevine::admin::{Admin, ClusterKeys, ControlSocket, Logins, SharedSettings, WebCertificates, serve};
+use grapevine::cluster::Process;
+use grapevine::encryption::{KeyChange, KeyText};
+use grapevine::inquiry::{DecisionOutcome, Inquiry, Reply, ServedVersion};
+use grapevine::membership::MemberState;
 use grapevine::metrics::Metrics;
 use grapevine::node::{self, Applied, CommandError, MemberView, View, ZoneView};
 use grapevine::ports::{
     CommandRequest, CredentialCheck, DecisionRequest, FilesHandle, HistoryRequest, InspectionRequest, OutgoingInquiry,
     Published, SettleRequest, Views,
 };
-use grapevine::queries::NodeFigures;
 use grapevine::query_store::QueryStore;
+use grapevine::querylog::{FoundQueries, KeptSpan, NodeFigures};
+use grapevine::report::{MemberHealth, OwnAnswer};
 use grapevine::resolver::ResolverSlot;
 use grapevine::serve::{ServeConfig, Servers};
-use grapevine::vocabulary::{
-    CheckedValue, Decision, DecisionOutcome, FailedLogins, FoundQueries, HeldDiagnostic, HeldFile, Inquiry, KeptSpan,
-    KeyChange, KeyText, MemberHealth, MemberState, NodeSetting, OwnAnswer, Reply, ServedVersion,
-};
+use grapevine::settings::{CheckedValue, NodeSetting};
+use grapevine::users::FailedLogins;
+use grapevine::working_copy::{Decision, HeldDiagnostic, HeldFile};
 use grapevine::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -270,7 +274,7 @@ pub(crate) fn admin(zones: Vec<ZoneView>) -> (Admin, Ends) {
         lists: tokio::sync::watch::channel(Vec::new()).1,
         service: Default::default(),
         routes: Default::default(),
-        sealer: Arc::new(grapevine::update::KeySealer::new(Vec::new())),
+        sealer: Arc::new(grapevine::encryption::KeySealer::new(Vec::new())),
         backups,
         views: Views::new(view.clone(), view_requests),
         zones,
@@ -285,20 +289,20 @@ pub(crate) fn admin(zones: Vec<ZoneView>) -> (Admin, Ends) {
             texts: mpsc::channel(64).0,
         },
         members,
-        own_report: Arc::new(grapevine::admin::OwnReport::new("default".to_owned(), mpsc::channel(1).0)),
+        own_report: Arc::new(grapevine::cluster::OwnReport::new("default".to_owned(), mpsc::channel(1).0)),
         observations: Arc::default(),
         urgent_inquiries: mpsc::channel(1).0,
         resolver: Arc::new(ResolverSlot::new(mpsc::channel(1).0, Arc::default())),
-        logins: Arc::new(Logins::new(Arc::new(grapevine::update::KeySealer::new(Vec::new())))),
+        logins: Arc::new(Logins::new(Arc::new(grapevine::encryption::KeySealer::new(Vec::new())))),
         certificates: Arc::new(WebCertificates::new(
-            Arc::new(grapevine::update::KeySealer::new(Vec::new())),
+            Arc::new(grapevine::encryption::KeySealer::new(Vec::new())),
             String::new(),
             Vec::new(),
         )),
         queries: QueryStore::start(None, metrics.clone()).expect("a thread"),
         metrics,
         audit: Arc::default(),
-        devices: Arc::new(grapevine::device_watch::KnownDevices::new().0),
+        devices: Arc::new(grapevine::features::devices::KnownDevices::new().0),
         keys: Arc::new(WithoutKeys),
         settings: Arc::new(WithoutSettings),
         process: process(),

@@ -6,7 +6,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine::admin::{ClientError, Condition, ControlClient, ControlSocket, Deleted, WOULD_DELETE, requests, serve};
+use grapevine::admin::{ControlSocket, requests, serve};
+use grapevine::client::{ClientError, ControlClient, WOULD_DELETE};
+use grapevine::cluster::Deleted;
+use grapevine::features::zones::Condition;
 use grapevine::node::{Applied, Command, CommandError, Inspection, InspectionResult, View, ZoneView};
 use tempfile::TempDir;
 use tokio::sync::mpsc;
@@ -15,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::bench::{Ends, admin, answer_all, held, name, node_view, settle_all, zone};
 use grapevine::replica::{Cause, HistoryEntry, HistoryPage};
-use grapevine::vocabulary::{Decision, HeldFile, HeldOn};
+use grapevine::working_copy::{Decision, HeldFile, HeldOn};
 
 const DEADLINE: Duration = Duration::from_secs(20);
 

@@ -8,7 +8,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 
 use bench::{Bench, PROGRAM, held, zone};
-use grapevine::vocabulary::HeldFile;
+use grapevine::working_copy::HeldFile;
 use serde_json::Value;
 
 const GOOD_ZONE: &str = "\

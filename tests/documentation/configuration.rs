@@ -5,7 +5,8 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use grapevine::config::{Config, Overrides, SETTINGS, Setting};
+use grapevine::config::SETTINGS;
+use grapevine::config::{Config, Overrides, Setting};
 
 const INTRODUCTION: &str = r#"# Configuration reference
 

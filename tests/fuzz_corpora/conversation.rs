@@ -8,13 +8,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use grapevine::clock::Now;
 use grapevine::codec;
 use grapevine::master::{ZoneFile, parse_rdata};
 use grapevine::node::{
-    Command, DirectEdit, Edit, Effect, Event, InboundId, Node, NodeConfig, RequestId, Ticket, WAITING_BYTES,
+    Command, DirectEdit, Edit, Effect, Event, InboundId, Node, NodeConfig, RequestId, Ticket, WAITING_BYTES, Wait,
+    WaitFor,
 };
 use grapevine::replica::{Digest, EditOrigin, EditSource, EditTerms, StoredState};
-use grapevine::vocabulary::{Now, Wait, WaitFor};
 use grapevine::zone::{Change, Name, Record, RecordType, ZoneContent};
 
 /// The addresses and names of the nodes, which are those of the oracle.

@@ -15,7 +15,7 @@ use rand::RngExt;
 use crate::workload::a_record;
 use crate::world::{Happening, World};
 use grapevine::replica::{FileNote, FoundVersion};
-use grapevine::vocabulary::Decision;
+use grapevine::working_copy::Decision;
 
 /// The first ticket of working copies, above those of people.
 const FIRST_TICKET: u64 = 1 << 32;

@@ -11,7 +11,8 @@ use rand::rngs::StdRng;
 
 use super::kept::Kept;
 use super::room;
-use grapevine::replica::{Batch, HistoryPage, HistoryQuery, Replica, StoredState, Summary, Write, catalog_name};
+use grapevine::replica::{Batch, HistoryPage, HistoryQuery, Replica, StoredState, Summary, Write};
+use grapevine::zone::catalog_name;
 
 /// The fault of a disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use grapevine::node::{Command, DirectEdit, Edit, Ticket, View};
+use grapevine::membership::MemberState;
+use grapevine::node::{Command, DirectEdit, Edit, Ticket, View, Wait};
 use grapevine::replica::{EditOrigin, EditSource, EditTerms};
-use grapevine::vocabulary::{MemberState, Wait};
 use grapevine::zone::{Change, Name};
 
 use crate::network::Network;

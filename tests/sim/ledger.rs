@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use grapevine::replica::{
-    Batch, Dot, IncarnationId, Summary, VersionVector, Write, ZoneReplica, ZoneState, catalog_genesis, catalog_name,
+    Batch, Dot, IncarnationId, Summary, VersionVector, Write, ZoneReplica, ZoneState, catalog_genesis,
 };
-use grapevine::zone::{Name, RecordKey, RecordType};
+use grapevine::zone::{Name, RecordKey, RecordType, catalog_name};
 
 /// The state of a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

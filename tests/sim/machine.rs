@@ -14,8 +14,8 @@ use rand::rngs::StdRng;
 use crate::desk::Desk;
 use crate::disk::{Disk, Fault};
 use crate::network::addr_of;
+use grapevine::clock::Now;
 use grapevine::replica::{IncarnationId, Replica, VersionHash};
-use grapevine::vocabulary::Now;
 
 /// The time at which every simulation begins, in milliseconds since 1970.
 const EPOCH_MS: i64 = 1_790_000_000_000;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use grapevine::node::{Command, Edit, Ticket};
+use grapevine::membership::MemberState;
+use grapevine::node::{Command, Edit, Ticket, Wait, WaitFor};
 use grapevine::replica::{EditOrigin, EditSource};
-use grapevine::vocabulary::{MemberState, Wait, WaitFor};
 use grapevine::zone::Change;
 
 use crate::fleet::{Fleet, SECOND, ZONE};

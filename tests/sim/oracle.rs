@@ -13,8 +13,9 @@ use crate::secondary::Secondary;
 use crate::versions::Versions;
 use grapevine::replica::{
     Dot, HistoryPage, HistoryQuery, IncarnationId, Replica, Summary, VersionHash, VersionVector, Write, ZoneReplica,
-    catalog_genesis, catalog_name,
+    catalog_genesis,
 };
+use grapevine::zone::catalog_name;
 
 /// One in this many snapshots is compared with the ledger record by record.
 const CHECK_ONE_IN: u64 = 8;

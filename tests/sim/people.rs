@@ -11,8 +11,9 @@ use rand::seq::IteratorRandom;
 use crate::desk::Page;
 use crate::script::Run;
 use crate::workload::a_record;
-use grapevine::replica::{Batch, EditOrigin, VersionHash, Write, catalog_name};
-use grapevine::vocabulary::Decision;
+use grapevine::replica::{Batch, EditOrigin, VersionHash, Write};
+use grapevine::working_copy::Decision;
+use grapevine::zone::catalog_name;
 
 /// The most people at once.
 const MAX_AUTHORS: usize = 4;

@@ -16,8 +16,9 @@ use crate::report::Report;
 use crate::script::Run;
 use crate::versions::Versions;
 use crate::workload::a_record;
-use grapevine::replica::{Dot, Replica, Summary, VersionVector, ZoneReplica, ZoneState, catalog_name};
-use grapevine::vocabulary::MemberState;
+use grapevine::membership::MemberState;
+use grapevine::replica::{Dot, Replica, Summary, VersionVector, ZoneReplica, ZoneState};
+use grapevine::zone::catalog_name;
 
 /// The longest time for which a healthy member can be suspected.
 const SUSPICION: Duration = Duration::from_secs(15);

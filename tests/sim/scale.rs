@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use grapevine::gossip::DatagramHead;
 use grapevine::membership::{MemberEntry, Membership, RosterDigest};
 use grapevine::node::Event;
-use grapevine::vocabulary::{NodeDetails, NodeReport};
+use grapevine::report::{NodeDetails, NodeReport};
 use rand::RngExt;
 
 use crate::disk::Disk;

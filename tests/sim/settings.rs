@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use grapevine::cluster_state::{ClusterSnapshot, EntryChange};
 use grapevine::node::{Command, Decide};
 
-use grapevine::vocabulary::ClusterSetting;
+use grapevine::settings::ClusterSetting;
 use rand::RngExt;
 
 use crate::script::Run;

@@ -1,7 +1,7 @@
 //! Checks the rules of this repository that neither rustc nor clippy knows: which module may name which, what the core must
 //! not use, that no files need each other in a large circle, that stored types have golden values, and the language.
 //!
-//! The table of modules is the one in ARCHITECTURE.md. Test code may name any module.
+//! The table of modules is the one in docs/internals/modules.md. Test code may name any module.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -19,6 +19,9 @@ const CORE: &str = "src/core/";
 /// The crates of the program, the root one last.
 const CRATES: [&str; 3] = [CORE, "src/shell/", "src/"];
 
+/// The page with the table of modules.
+const MODULES_PAGE: &str = "docs/internals/modules.md";
+
 /// Names that the core must not use, and the reasons.
 const IMPURE: &[(&[&str], &str)] = &[
     (&["tokio"], "it has no runtime: return an effect and let the shell act on it"),
@@ -29,10 +32,24 @@ const IMPURE: &[(&[&str], &str)] = &[
     (&["rand::rng", "rand::random", "OsRng", "SysRng"], "it has no global randomness: take a seeded generator"),
 ];
 
+/// The modules that all may name, except those that they need themselves.
+const SHARED: [&str; 3] = ["clock", "net", "text"];
+
 /// Modules whose types are stored, or sent to other nodes, in the encoding of `codec`.
 const ENCODED: &[&str] = &[
     "zone",
-    "vocabulary",
+    "access",
+    "blocking",
+    "devices",
+    "dnssec",
+    "encryption",
+    "inquiry",
+    "net",
+    "report",
+    "resolution",
+    "secondary",
+    "settings",
+    "users",
     "membership",
     "replica",
     "node",
@@ -40,7 +57,7 @@ const ENCODED: &[&str] = &[
     "working_copy",
     "files",
     "service_address",
-    "queries",
+    "querylog",
 ];
 
 /// Types of these modules that exist only as JSON. `tests/releases` lists their fields.
@@ -58,6 +75,11 @@ const ONLY_JSON: &[&str] = &[
     "MemberEvent",
     "MemberEventKind",
     "ZoneView",
+    "ListedName",
+    "ServiceAddress",
+    "AddressHolder",
+    "AbsentNode",
+    "NodeSession",
 ];
 
 /// The attributes of code for tests.
@@ -182,7 +204,9 @@ fn check(sources: &[Source]) -> Vec<Complaint> {
         for item in items.iter().filter(|item| !item.is_test) {
             if let Some(name) = &item.defines {
                 let is_golden = golden.contains(name.as_str()) || ONLY_JSON.contains(&name.as_str());
-                if item.is_encoded && ENCODED.contains(&module) && !is_golden {
+                // The rows of tables are stored as JSON, and have golden values of their own.
+                let is_row = source.text.contains("impl Kind for ");
+                if item.is_encoded && ENCODED.contains(&module) && !is_golden && !is_row {
                     let advice = "has no golden value; add one as in src/core/codec/golden.rs, or list it in ONLY_JSON";
                     complain(item.line, format!("`{name}` {advice}"));
                 }
@@ -245,9 +269,9 @@ fn text(source: &Source, complain: &mut impl FnMut(usize, String)) {
     }
 }
 
-/// The modules, and those that each may name: the table in ARCHITECTURE.md.
+/// The modules, and those that each may name.
 fn table_of_modules(sources: &[Source]) -> BTreeMap<&str, Vec<&str>> {
-    let page = sources.iter().find(|source| source.path == "ARCHITECTURE.md").map_or("", |page| &page.text);
+    let page = sources.iter().find(|source| source.path == MODULES_PAGE).map_or("", |page| &page.text);
     let rows = page.lines().skip_while(|line| *line != "| module | may name |").skip(2);
     let cells = rows.map_while(|row| row.trim_matches(['|', ' ']).split_once(" | "));
     cells.flat_map(|(modules, named)| modules.split(", ").map(|module| (module, named.split(", ").collect()))).collect()
@@ -257,13 +281,12 @@ fn table_of_modules(sources: &[Source]) -> BTreeMap<&str, Vec<&str>> {
 fn arrow(table: &BTreeMap<&str, Vec<&str>>, module: &str, path: &str) -> Option<String> {
     let target = path.strip_prefix(if module == "main" { "grapevine::" } else { "crate::" })?.split("::").next()?;
     let Some(named) = table.get(module) else {
-        return Some(format!("`{module}` has no row in ARCHITECTURE.md; say there what it may name"));
+        return Some(format!("`{module}` has no row in {MODULES_PAGE}; say there what it may name"));
     };
-    // Every module can use the plain data in `vocabulary`, except the modules that the data itself needs.
-    let is_shared = target == "vocabulary" && module != "zone" && module != "codec";
+    let is_shared = SHARED.contains(&target) && module != "zone" && module != "codec";
     let is_module = table.contains_key(target);
     let is_legal = target == module || is_shared || named.contains(&target) || named[..] == ["all below cli"];
-    (is_module && (!is_legal || target == "cli" && module != "main" && module != "cli")).then(|| {
+    (is_module && (!is_legal || target == "cli" && !["main", "cli", "features"].contains(&module))).then(|| {
         format!(
             "`{module}` must not name `{target}`, but only {}. Pass a value in, or move the code to where the arrow exists",
             named.join(", ")
@@ -408,7 +431,7 @@ fn test_modules(path: &str, items: &[Item]) -> Vec<String> {
 const TABLE: &str = "| module | may name |\n|---|---|\n| main | cli |\n| daemon | all below cli |\n| answer, master | zone |\n| zone, cli | nothing |\n";
 
 fn complaints_about(files: &[(&str, &str)]) -> Vec<String> {
-    let files = files.iter().chain(&[("ARCHITECTURE.md", TABLE)]);
+    let files = files.iter().chain(&[(MODULES_PAGE, TABLE)]);
     let sources: Vec<Source> =
         files.map(|(path, text)| Source { path: (*path).to_owned(), text: (*text).to_owned() }).collect();
     check(&sources).iter().map(Complaint::to_string).collect()

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use grapevine::metrics::Metrics;
 use grapevine::query_store::{NotedAnswer, QuerySettings, QueryStore};
-use grapevine::vocabulary::{AnswerSource, QuerySearch, WantedClients, WantedNames};
+use grapevine::querylog::{AnswerSource, QuerySearch, WantedClients, WantedNames};
 use grapevine::zone::{Name, RecordType};
 
 use super::answering::{SMALL, compare, table};

@@ -17,8 +17,9 @@ use grapevine::zone::{Name, RecordType, ZoneContent};
 use tokio::io::{AsyncWriteExt, DuplexStream, duplex};
 
 use super::kept::Kept;
+use grapevine::clock::Now;
+use grapevine::membership::MemberState;
 use grapevine::replica::ZoneState;
-use grapevine::vocabulary::{MemberState, Now};
 
 const CLUSTER: &str = "fuzzed";
 /// The node and its peer.

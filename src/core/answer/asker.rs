@@ -6,7 +6,8 @@ use std::sync::Arc;
 use super::edns::Edns;
 use super::interface::{Context, FindsDevices, NotYetKnown, Server};
 use super::query::Query;
-use crate::vocabulary::{ClientDevice, HardwareAddress};
+use crate::devices::ClientDevice;
+use crate::net::HardwareAddress;
 
 /// A client with its device.
 #[derive(Clone, Debug)]

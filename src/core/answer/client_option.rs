@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use data_encoding::BASE64;
 
-use crate::vocabulary::HardwareAddress;
+use crate::net::HardwareAddress;
 
 /// The code of the client's address.
 pub(super) const OPTION_CLIENT_SUBNET: u16 = 8;

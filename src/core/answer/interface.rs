@@ -8,7 +8,8 @@ use std::time::Duration;
 use ipnet::IpNet;
 
 use super::{BlockedReply, Cookies, Policies};
-use crate::vocabulary::{ClientDevice, HardwareAddress, Nat64Prefix};
+use crate::devices::ClientDevice;
+use crate::net::{HardwareAddress, Nat64Prefix};
 use crate::zone::{Name, Zone};
 
 /// The properties of the server, the same for every query.

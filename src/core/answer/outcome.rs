@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::Transfer;
 use super::resolve::beside_cname;
-use crate::vocabulary::ClientDevice;
+use crate::devices::ClientDevice;
 use crate::zone::{Name, RecordType};
 
 /// The action for a query.

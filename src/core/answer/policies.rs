@@ -5,8 +5,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use smallvec::SmallVec;
 
 use super::rcode::Rcode;
-use crate::cluster_state::{ClusterState, PolicyZone, RulesOfGroup};
-use crate::vocabulary::{ClientDevice, Hours, LocalMinute, TimeZone};
+use crate::blocking::{Hours, LocalMinute, PolicyZone, RulesOfGroup, TimeZone};
+use crate::cluster_state::ClusterState;
+use crate::devices::ClientDevice;
 use crate::zone::{Name, RecordType};
 
 /// The policy zones of the configuration. They count for all clients, before the lists of the cluster.

@@ -13,8 +13,7 @@ use smallvec::SmallVec;
 use super::BlockedReply;
 use super::canary::is_canary;
 use super::policies::{ClientZones, Consulted, Policies};
-use crate::cluster_state::PolicyZone;
-use crate::vocabulary::PatternAction;
+use crate::blocking::{PatternAction, PolicyZone};
 use crate::zone::{Labels, MAX_NAME, Name, NameEntry, NameHash, RecordType, Zone, ZoneSet, label_at};
 
 /// The label below which a blocklist repeats its important rules. They count more than exceptions in other lists.

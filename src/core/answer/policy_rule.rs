@@ -5,8 +5,9 @@ use std::net::IpAddr;
 use super::name_buf::NameBuf;
 use super::policies::{Consulted, Policies};
 use super::policy::{PolicyAction, action, find, named_rule};
+use crate::blocking::Hours;
 use crate::cluster_state::ClusterSnapshot;
-use crate::vocabulary::{ClientDevice, Hours};
+use crate::devices::ClientDevice;
 use crate::zone::Name;
 
 /// A rule of a policy zone.

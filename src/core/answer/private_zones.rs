@@ -1,7 +1,7 @@
 //! The zones that say what is blocked for whom. They have the addresses of clients and of private lists, so only clients
 //! that may transfer them can query them.
 
-use crate::vocabulary::without_secrets;
+use crate::encryption::without_secrets;
 use crate::zone::{RecordType, Zone, rdata};
 
 /// The cluster's policy zone, and the domains with the zones of lists and groups, in wire form.

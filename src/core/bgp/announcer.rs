@@ -9,8 +9,7 @@ use super::presence::{Obstacle, Presence, RouteFacts, Standing};
 use super::route_check::Reached;
 use super::successor::{Candidate, Successor};
 use super::update::Demotion;
-use crate::service_address::{NodeCondition, Role};
-use crate::vocabulary::Impairment;
+use crate::service_address::{Impairment, NodeCondition, Role};
 
 /// The problem of a node that is fit again, and waits before it announces a route.
 pub const HOLD_DOWN: &str = "it is in hold-down after a failure";

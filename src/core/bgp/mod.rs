@@ -2,6 +2,10 @@
 //!
 //! A node only announces, and discards the routes that it receives. [`Announcer`] decides for each route whether it is
 //! announced. [`Session`] is one side of a BGP session, and [`PathWatch`] one side of a BFD session (RFC 5880).
+//!
+//! Where to change what:
+//! - When a route is announced: `announcer`, `presence` and `route_check`.
+//! - Its attributes: `update`.
 
 mod announcer;
 mod community;

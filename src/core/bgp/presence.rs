@@ -6,8 +6,7 @@
 
 use super::route_check::{Reached, RouteCheck};
 use super::update::Demotion;
-use crate::service_address::Fitness;
-use crate::vocabulary::Impairment;
+use crate::service_address::{Fitness, Impairment};
 
 /// For how long a promise binds.
 pub const PROMISE_MS: u64 = 10_000;

@@ -3,12 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::settings::SettingLog;
+use crate::access::{Access, EndedSessions, Revocations, Rule, TsigKey};
+use crate::blocking::ListFile;
+use crate::encryption::KeySealer;
 use crate::replica::{Observation, observations};
-use crate::tables::{CatalogZone, Key, ListFile, Logout, RowId, Rule, Secondary, Tables, Token, User};
-use crate::update::{Access, KeySealer};
-use crate::vocabulary::{EndedSessions, Revocations, catalog_name};
-use crate::zone::{Name, ZoneSet};
+use crate::secondary::{CatalogZone, MirroredZone};
+use crate::settings::SettingLog;
+use crate::tables::{RowId, Tables};
+use crate::users::{Logout, Token, User};
+use crate::zone::{Name, ZoneSet, catalog_name};
 
 /// See the module.
 #[derive(Clone, Debug)]
@@ -63,8 +66,8 @@ impl Decisions {
         for id in changed {
             if id.schema().is::<Rule>() {
                 Arc::make_mut(&mut self.access).set_rule(&id.key, self.tables.get::<Rule>(&id.key).is_some());
-            } else if let (true, Ok(name)) = (id.schema().is::<Key>(), id.key.parse()) {
-                Arc::make_mut(&mut self.access).set_key(name, self.tables.get::<Key>(&id.key).as_deref());
+            } else if let (true, Ok(name)) = (id.schema().is::<TsigKey>(), id.key.parse()) {
+                Arc::make_mut(&mut self.access).set_key(name, self.tables.get::<TsigKey>(&id.key).as_deref());
             }
         }
     }
@@ -85,7 +88,7 @@ impl Decisions {
     }
 
     /// The TSIG key with this name.
-    pub fn key(&self, name: &Name) -> Option<&Key> {
+    pub fn key(&self, name: &Name) -> Option<&TsigKey> {
         self.tables.get(&name.to_string()).map(|row| row.value)
     }
 
@@ -139,12 +142,12 @@ impl Decisions {
     }
 
     /// The secondary zones that users have added. The members of consumed catalog zones are not among them.
-    pub fn mirrors(&self) -> impl Iterator<Item = &Secondary> {
+    pub fn mirrors(&self) -> impl Iterator<Item = &MirroredZone> {
         self.tables.all().map(|row| row.value)
     }
 
     /// One of them.
-    pub fn mirror(&self, origin: &Name) -> Option<&Secondary> {
+    pub fn mirror(&self, origin: &Name) -> Option<&MirroredZone> {
         self.tables.get(&origin.to_string()).map(|row| row.value)
     }
 

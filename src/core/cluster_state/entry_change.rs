@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 
 use super::ClusterSnapshot;
-use super::change::{ChangeRefused, unfitting};
-use super::revocations::bounded;
+use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
+use crate::blocking::unfitting;
 use crate::replica::{EntryEdit, Observation, observations_of};
+use crate::secondary::MirroredZone;
+use crate::settings::ClusterSetting;
 use crate::tables::{
-    Author, DeletedZone, Key, Kind, Logout, MissedChange, RowChange, RowDelta, RowId, Rule, Secondary, TableDraft,
-    TableError, Tables, Token, Trouble, User,
+    Author, ChangeRefused, DeletedZone, Kind, MissedChange, RowChange, RowDelta, RowId, TableDraft, TableError, Tables,
+    Trouble,
 };
-use crate::update::{AccessRule, PersonRights};
-use crate::vocabulary::{ClusterSetting, EndedSessions, Removal, Revocations};
+use crate::users::{Logout, PersonRights, Token, User};
 use crate::zone::{Change, Name, ZoneSet};
 
 /// A change.
@@ -20,7 +21,7 @@ pub enum EntryChange {
     /// Adds, replaces or removes rows of any kinds. The other variants depend on more than the presence of one row.
     Rows(Vec<RowChange>),
     /// Adds TSIG keys, unless they exist with other secrets.
-    AddKeys(Vec<Key>),
+    AddKeys(Vec<TsigKey>),
     /// Changes the scope or the password of a user. A field that is `None` stays as it is when the change is made.
     ChangePerson {
         /// The user's name.
@@ -47,7 +48,7 @@ pub enum EntryChange {
         seals: bool,
     },
     /// Adds a secondary zone, or changes its primaries.
-    Follow(Secondary),
+    Follow(MirroredZone),
     /// Stops refreshing a secondary zone.
     StopFollowing(Name),
     /// Undoes an earlier change.
@@ -110,7 +111,7 @@ impl EntryChange {
         Some(match removal {
             Removal::Token(name) => RowChange::remove::<Token>(&name).into(),
             Removal::User(name) => RowChange::remove::<User>(&User::key_of(&name)).into(),
-            Removal::Key(name) => RowChange::remove::<Key>(&name.to_string()).into(),
+            Removal::Key(name) => RowChange::remove::<TsigKey>(&name.to_string()).into(),
             Removal::Rule(rule) => RowChange::remove::<Rule>(&rule).into(),
             Removal::Sessions(ended) => EntryChange::EndSessions { ended, now_s },
             Removal::UserEntry { name, rights, hash } => {
@@ -128,7 +129,7 @@ impl EntryChange {
                 let token = row.removed::<Token>().map(|name| Removal::Token(name.to_owned()));
                 token
                     .or_else(|| Some(Removal::User(row.removed::<User>()?.to_owned())))
-                    .or_else(|| Some(Removal::Key(row.removed::<Key>()?.parse().ok()?)))
+                    .or_else(|| Some(Removal::Key(row.removed::<TsigKey>()?.parse().ok()?)))
                     .or_else(|| Some(Removal::Rule(row.removed::<Rule>()?.to_owned())))
             }
             EntryChange::EndSessions { ended, .. } => Some(Removal::Sessions(ended.clone())),
@@ -158,7 +159,7 @@ impl EntryChange {
 /// The tables after some changes.
 pub struct EntryDraft<'z> {
     zones: &'z ZoneSet,
-    pub(super) rows: TableDraft,
+    pub(crate) rows: TableDraft,
     /// The size of the edit if no change has an effect.
     idle_size: usize,
     observed: Vec<Change>,
@@ -193,8 +194,8 @@ impl EntryDraft<'_> {
             }
             EntryChange::Follow(zone) => {
                 let origin = &zone.origin;
-                if self.rows.tables().get::<Secondary>(&zone.key()).is_none()
-                    && !self.rows.tables().has_trouble::<Secondary>(&zone.key(), Trouble::Invalid)
+                if self.rows.tables().get::<MirroredZone>(&zone.key()).is_none()
+                    && !self.rows.tables().has_trouble::<MirroredZone>(&zone.key(), Trouble::Invalid)
                     && self.zones.get(origin).is_some()
                 {
                     return unfitting(format!("zone {origin} exists already; delete it first, or choose another"));
@@ -202,7 +203,7 @@ impl EntryDraft<'_> {
                 self.change(&RowChange::put(zone))?;
             }
             EntryChange::StopFollowing(origin) => {
-                self.change(&RowChange::discard::<Secondary>(&origin.to_string()))?;
+                self.change(&RowChange::discard::<MirroredZone>(&origin.to_string()))?;
                 for kind in [Observation::Silent, Observation::Expired] {
                     let remove = observations_of(self.zones, kind, origin);
                     self.observed.extend(EntryEdit { kind, remove, add: Vec::new() }.changes());
@@ -260,14 +261,14 @@ impl EntryDraft<'_> {
         self.change(&RowChange::put(&deleted))
     }
 
-    fn add_keys(&mut self, keys: &[Key]) -> Result<(), ChangeRefused> {
+    fn add_keys(&mut self, keys: &[TsigKey]) -> Result<(), ChangeRefused> {
         for key in keys {
-            if self.rows.tables().get::<Key>(&key.key()).is_some_and(|old| old.value != key) {
+            if self.rows.tables().get::<TsigKey>(&key.key()).is_some_and(|old| old.value != key) {
                 return unfitting(format!("key {} exists with another secret; remove it first", key.name));
             }
             self.rows.change(&RowChange::put(key))?;
         }
-        self.notes.push(format!("key {} added", Vec::from_iter(keys.iter().map(Key::key)).join(", ")));
+        self.notes.push(format!("key {} added", Vec::from_iter(keys.iter().map(TsigKey::key)).join(", ")));
         Ok(())
     }
 

@@ -4,8 +4,8 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use super::ClusterState;
-use crate::update::KeySealer;
-use crate::vocabulary::Revocations;
+use crate::access::Revocations;
+use crate::encryption::KeySealer;
 use crate::zone::{Zone, ZoneSet};
 
 /// One version of all zones, with the decisions that stand in them. So an answer never mixes two versions.

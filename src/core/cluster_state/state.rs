@@ -3,16 +3,16 @@
 use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
 
-use super::blocking::{Blocking, BlockingReader};
-use super::client_rules::{ClientRules, PolicyZone};
 use super::decisions::Decisions;
-use super::generated_zone::is_generated;
-use super::zone_rules::ZoneRules;
-use crate::replica::{catalog_name, following_zones};
+use crate::access::Revocations;
+use crate::blocking::{
+    Blocking, BlockingReader, ClientRules, GroupMember, POLICY_ZONE, PolicyZone, ZoneRules, is_generated, policy_zone,
+};
+use crate::encryption::KeySealer;
+use crate::net::HardwareAddress;
+use crate::replica::following_zones;
 use crate::tables::{IgnoredRecord, ListedRow, Schema, Tables};
-use crate::update::KeySealer;
-use crate::vocabulary::{GroupMember, HardwareAddress, POLICY_ZONE, Revocations, policy_zone};
-use crate::zone::{Name, NameMap, Zone, ZoneSet};
+use crate::zone::{Name, NameMap, Zone, ZoneSet, catalog_name};
 
 /// Everything that people have decided for all nodes.
 #[derive(Clone, Debug)]
@@ -25,7 +25,7 @@ pub struct ClusterState {
     /// The same as `decisions`, from that version. `decisions` is replaced only if its content changes.
     latest: Arc<Decisions>,
     expired: Vec<Name>,
-    pub(super) reader: BlockingReader,
+    pub(crate) reader: BlockingReader,
     blocking: Arc<Blocking>,
     /// The rules in the policy zone and in those of all lists and groups.
     zones: NameMap<Arc<ZoneRules>>,

@@ -5,7 +5,15 @@
 
 mod table;
 
-pub use table::{DeviceTable, KnownAddress};
+pub use addresses::{DeviceTable, KnownAddress};
+pub use index::DeviceIndex;
+pub use lease_files::USUAL_LEASE_FILES;
+pub use sighting::{ClientDevice, Sighting};
+pub use table::Device;
 
+mod addresses;
+mod index;
+mod lease_files;
+mod sighting;
 #[cfg(test)]
 mod tests;

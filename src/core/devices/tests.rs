@@ -4,8 +4,9 @@ use std::net::IpAddr;
 
 use proptest::prelude::*;
 
+use super::sighting::Sighting;
 use super::*;
-use crate::vocabulary::{HardwareAddress, Sighting};
+use crate::net::HardwareAddress;
 
 fn hardware(last: u8) -> HardwareAddress {
     HardwareAddress([0, 0, 0x5e, 0, 0x53, last])

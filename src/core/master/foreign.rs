@@ -3,7 +3,7 @@
 //! A text in UTF-16 is refused too, because Grapevine would have to write it back in a form that other programs cannot read.
 //! Its zone is recognised all the same, so that the refusal has a name.
 
-use crate::vocabulary::{has_only_returns, is_utf16, packed_with};
+use crate::text::{has_only_returns, is_utf16, packed_with};
 
 /// The beginning of a zone in the formats `raw` and `map` of BIND: the number of the format, then that of its version.
 const BINARY: [&[u8]; 2] = [b"\0\0\0\x02\0\0\0", b"\0\0\0\x03\0\0\0"];

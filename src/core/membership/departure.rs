@@ -3,10 +3,12 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use super::member_event::MemberEventKind;
+use super::member_state::MemberState;
 use super::notice::Notice;
 use super::roster::FORGOTTEN;
 use super::{Identity, Member, Membership, Output};
-use crate::vocabulary::{MemberEventKind, MemberState, Now};
+use crate::clock::Now;
 
 /// The number of members that receive a good-bye directly, and that each of them forwards it to.
 const GOODBYE_FANOUT: usize = 32;

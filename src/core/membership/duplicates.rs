@@ -22,7 +22,7 @@ use rand::{RngExt, SeedableRng};
 use super::codec::PacketCodec;
 use super::notice::Notice;
 use super::{Identity, Membership, Output};
-use crate::vocabulary::Now;
+use crate::clock::Now;
 
 /// The number of question periods for which a duplicate must be silent before this node joins again.
 const SILENT_PERIODS: u32 = 8;

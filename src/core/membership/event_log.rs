@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::vocabulary::MemberEvent;
+use super::member_event::MemberEvent;
 
 /// The number of events that are kept: more than the joins of the largest cluster, in about a megabyte.
 const MAX_EVENTS: usize = 4096;

@@ -10,10 +10,11 @@ use std::time::Duration;
 use foca::State;
 use serde::{Deserialize, Serialize};
 
+use super::member_state::MemberState;
 use super::roster::{FORGOTTEN, SHOW_GONE};
 use super::source::Source;
 use super::{Identity, Malformed, Member, Membership, Output, RosterDigest, VersionedReport};
-use crate::vocabulary::{MemberState, Now};
+use crate::clock::Now;
 
 /// The most records that are accepted from a roster. No cluster on one gossip network is as large.
 const MAX_RECORDS: usize = 10_000;

@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use rand::RngExt;
 
+use super::member_event::MemberEventKind;
 use super::notice::{Echo, EchoKind, Notice};
 use super::paths::{Fault, PathTest, StreamDemand};
 use super::runtime::{TimerKind, after};
 use super::{MAX_PAYLOAD, Malformed, Membership, Output};
-use crate::vocabulary::{MemberEventKind, Now};
+use crate::clock::Now;
 
 /// One in this many probes also sends a large datagram. At rest nothing else would notice that those are dropped.
 const TEST_ONE_IN: u32 = 5;

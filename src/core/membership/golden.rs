@@ -2,10 +2,11 @@
 
 use foca::{Header, Member, Message, State};
 
+use super::member_state::MemberState;
 use super::notice::{Echo, EchoKind, Notice, Testimony, packet_payload};
 use super::*;
+use crate::clock::Now;
 use crate::codec::golden::{Golden, variants};
-use crate::vocabulary::{MemberState, Now};
 
 type SwimMessage = Message<Identity>;
 

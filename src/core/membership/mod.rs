@@ -6,6 +6,10 @@
 //!
 //! The module is pure: it has no sockets, no clock and no randomness of its own. The caller passes in the time and the
 //! datagrams, and carries out the returned outputs.
+//!
+//! Where to change what:
+//! - Which updates about members are believed, and suspicion timeouts: `updates` and `verdict`.
+//! - When datagrams go over TCP: `fallback`. The connections are in the shell's `gossip::tunnel`.
 
 mod codec;
 mod departure;
@@ -17,6 +21,8 @@ mod fallback;
 mod golden;
 mod health;
 mod identity;
+mod member_event;
+mod member_state;
 mod notice;
 mod paths;
 mod probes;
@@ -39,6 +45,8 @@ pub use codec::{CodecError, Malformed, PacketCodec};
 pub use exchange::{MemberEntry, MemberRecord};
 pub use health::Health;
 pub use identity::{Identity, IdentityError, MAX_NAME, next_generation, process_id};
+pub use member_event::{MemberEvent, MemberEventKind};
+pub use member_state::MemberState;
 pub use paths::StreamDemand;
 pub use roster::{Member, Roster, RosterDigest};
 pub use runtime::{Output, ProtocolTimer};

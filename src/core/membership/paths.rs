@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::vocabulary::Now;
+use crate::clock::Now;
 
 /// Why the sender of a datagram over a stream wants the replies over a stream too.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

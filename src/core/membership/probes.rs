@@ -7,7 +7,7 @@ use std::time::Duration;
 use foca::{ProbeNumber, TimerToken};
 
 use super::Identity;
-use crate::vocabulary::Now;
+use crate::clock::Now;
 
 /// The state of the probe cycle.
 #[derive(Debug, Default)]

@@ -14,7 +14,7 @@ use super::probes::Probe;
 use super::runtime::{TimerKind, after};
 use super::source::Grounds;
 use super::{Identity, Membership, Output, ProtocolTimer};
-use crate::vocabulary::Now;
+use crate::clock::Now;
 
 /// A node that has had no answer from any member for this long suspects all of them. One by one, it would need nine seconds
 /// for each.

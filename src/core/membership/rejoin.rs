@@ -11,9 +11,10 @@ use foca::{Header, Message};
 use rand::RngExt;
 use rand::seq::IteratorRandom;
 
+use super::member_state::MemberState;
 use super::runtime::{TimerKind, after};
 use super::{Identity, Member, Membership, Output, Roster};
-use crate::vocabulary::{MemberState, Now};
+use crate::clock::Now;
 
 /// The number of missing addresses that are tried at a time while members are alive. It is enough to notice a healed
 /// partition soon.

@@ -7,11 +7,13 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::member_event::MemberEventKind;
 use super::notice::Notice;
 use super::runtime::{TimerKind, after};
 use super::versioned_report::encode_within_limit;
 use super::{Malformed, Membership, Output, VersionedReport};
-use crate::vocabulary::{MemberEventKind, NodeReport, Now};
+use crate::clock::Now;
+use crate::report::NodeReport;
 
 /// After this time, gossip has told the other members about a new node, and they accept its report.
 const AFTER_JOINING: Duration = Duration::from_secs(3);

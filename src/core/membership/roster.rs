@@ -12,10 +12,12 @@ use rand::Rng;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
 
+use super::member_state::MemberState;
 use super::versioned_report::hash;
 use super::{Identity, VersionedReport};
+use crate::clock::Now;
 use crate::codec::encode;
-use crate::vocabulary::{MemberState, NodeReport, Now};
+use crate::report::NodeReport;
 
 /// How long a member that left or failed is listed. A failed one is also tried again for that long.
 pub(super) const SHOW_GONE: Duration = Duration::from_secs(30 * 24 * 60 * 60);

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use foca::{Notification, Runtime};
 
+use super::member_event::MemberEvent;
 use super::notice::swim_payload;
 use super::{Health, Identity};
-use crate::vocabulary::{MemberEvent, Now};
+use crate::clock::Now;
 
 /// An action for the node, or information about a member.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::vocabulary::Now;
+use crate::clock::Now;
 
 /// How often checks advance while there are any.
 pub(super) const TICK: Duration = Duration::from_millis(100);

@@ -11,6 +11,8 @@ use rand::{RngExt, SeedableRng};
 use super::codec::{Packet, PacketCodec};
 use super::duplicates::Duplicates;
 use super::event_log::EventLog;
+use super::member_event::{MemberEvent, MemberEventKind};
+use super::member_state::MemberState;
 use super::notice::{Notice, Payload, packet_payload};
 use super::paths::Paths;
 use super::probes::Probes;
@@ -18,8 +20,8 @@ use super::runtime::{Collector, FocaRequests, TimerKind};
 use super::source::Source;
 use super::suspicions::Suspicions;
 use super::{Health, Identity, Malformed, Member, Output, ProtocolTimer, Roster, Settings, VersionedReport};
+use crate::clock::Now;
 use crate::codec::encode;
-use crate::vocabulary::{MemberEvent, MemberEventKind, MemberState, Now};
 
 /// Up to this many members, a node sends its own news to all. In a larger cluster the receivers forward it.
 const SEND_TO_ALL: usize = 64;

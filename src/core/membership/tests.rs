@@ -11,9 +11,10 @@ use foca::{Header, Message};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
+use super::member_state::MemberState;
 use super::notice::packet_payload;
 use super::*;
-use crate::vocabulary::{MemberState, Now};
+use crate::clock::Now;
 
 const SECOND: Duration = Duration::from_secs(1);
 

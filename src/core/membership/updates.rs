@@ -7,9 +7,11 @@ use std::sync::Arc;
 
 use foca::{Header, Message, State};
 
+use super::member_event::MemberEventKind;
+use super::member_state::MemberState;
 use super::source::{Grounds, Source};
 use super::{Identity, Member, Membership, Output};
-use crate::vocabulary::{MemberEventKind, MemberState, Now};
+use crate::clock::Now;
 
 impl Membership {
     /// Applies an update if it is news.

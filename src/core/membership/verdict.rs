@@ -12,12 +12,14 @@ use std::time::Duration;
 use foca::{Message, State};
 use rand::RngExt;
 
+use super::member_event::MemberEventKind;
+use super::member_state::MemberState;
 use super::notice::{Notice, Testimony};
 use super::runtime::{TimerKind, after};
 use super::source::{Grounds, Source};
 use super::suspicions::{Check, PING_PERIOD, Suspicion, TICK};
 use super::{Identity, Member, Membership, Output};
-use crate::vocabulary::{MemberEventKind, MemberState, Now};
+use crate::clock::Now;
 
 /// A check has failed after this many pings without an answer. One of them also goes over a stream.
 const PINGS: u32 = 4;

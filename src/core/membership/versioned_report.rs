@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{decode_datagram_prefix, encode};
-use crate::vocabulary::NodeReport;
+use crate::report::NodeReport;
 
 /// The most bytes of a report, so that it fits a datagram with its envelope.
 const MAX_REPORT: usize = 1200;

@@ -4,7 +4,7 @@ use data_encoding::BASE64;
 
 use super::left_out::LeftOuts;
 use super::syntax::{Statement, SyntaxError, parse};
-use crate::update::TsigKey;
+use crate::access::TsigKey;
 
 /// The keys in a file, and those that cannot be taken over, each with the reason.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

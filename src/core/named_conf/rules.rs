@@ -3,7 +3,7 @@
 use super::clients::{Acls, clients};
 use super::left_out::LeftOuts;
 use super::syntax::{Statement, last};
-use crate::update::AccessRule;
+use crate::access::AccessRule;
 use crate::zone::Name;
 
 /// The rights that a list of clients gives, and the action of the rule.

@@ -8,7 +8,7 @@ use super::left_out::{LeftOut, LeftOuts};
 use super::rules::rules;
 use super::syntax::{Statement, last};
 use super::zones::{BindZone, Remote, Remotes, ZoneSource, source};
-use crate::update::AccessRule;
+use crate::access::AccessRule;
 use crate::zone::Name;
 
 /// What a BIND server is configured to do.

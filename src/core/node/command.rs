@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use crate::cluster_state::{ChangeRefused, ClusterChange};
+use super::wait::{Spread, Wait};
+use crate::cluster_state::ClusterChange;
 use crate::replica::{
-    EditSource, EditTerms, EntryEdit, FileNote, IncarnationId, Rival, VersionHash, WholeSource, ZoneNote, catalog_name,
+    EditSource, EditTerms, EntryEdit, FileNote, IncarnationId, Rival, VersionHash, WholeSource, ZoneNote,
 };
-use crate::vocabulary::{Spread, Wait};
-use crate::zone::{Change, Name, Prerequisite, RecordType, Zone};
+use crate::tables::ChangeRefused;
+use crate::zone::{Change, Name, Prerequisite, RecordType, Zone, catalog_name};
 
 /// A request to change something.
 #[derive(Clone, Debug)]

@@ -5,10 +5,10 @@
 
 use super::state::NodeState;
 use super::{Command, Decide, Edit, Severity};
+use crate::blocking::policy_zone;
 use crate::cluster_state::EntryChange;
 use crate::replica::{ActorId, Dot, EditMode, EditOrigin, EditRequest, EditSource, VersionVector, ZoneReplica};
 use crate::tables::{DeletedZone, Kind, MissedChange, RowChange};
-use crate::vocabulary::policy_zone;
 use crate::zone::{Change, Name};
 
 /// The deletions of one name that are remembered.

@@ -24,12 +24,13 @@ use self::together::PartResult;
 use self::waiter::Waiter;
 use super::outbox::Timer;
 use super::state::NodeState;
+use super::wait::Wait;
 use super::{Applied, Command, CommandError, Detail, Effect, PersistId, Severity, Ticket};
-use crate::cluster_state::{BlockingReader, ClusterChange};
+use crate::blocking::BlockingReader;
+use crate::cluster_state::ClusterChange;
 use crate::node::{Decide, Part, Together};
-use crate::replica::{Batch, Changed, EditError, FileNote, StageError, Staged, Stated, Write, catalog_name};
-use crate::vocabulary::Wait;
-use crate::zone::Name;
+use crate::replica::{Batch, Changed, EditError, FileNote, StageError, Staged, Stated, Write};
+use crate::zone::{Name, catalog_name};
 
 /// The most commands that wait for others to finish.
 const MAX_WAITING: usize = 10_000;

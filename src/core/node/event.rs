@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use super::version_search::{SearchResult, VersionSearch};
 use super::{Applied, Command, CommandError, NoVersion};
+use crate::inquiry::{Inquiry, Reply};
 use crate::replica::{FoundVersion, Write};
-use crate::vocabulary::{Inquiry, NodeReport, Reply};
+use crate::report::NodeReport;
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// Identifies a command until [`Effect::Done`], an inquiry until [`Effect::Inquired`], or a search for a version until

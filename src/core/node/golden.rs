@@ -4,12 +4,12 @@ use std::net::SocketAddr;
 
 use super::wire::*;
 use crate::codec::golden::{Golden, variants};
-use crate::membership::{Identity, MemberEntry, MemberRecord, StreamDemand};
+use crate::inquiry::{Inquiry, Reply};
+use crate::membership::{Identity, MemberEntry, MemberRecord, MemberState, StreamDemand};
 use crate::replica::{
     ActorId, Batch, DepsBase, Digest, Dot, EditOrigin, EditSource, Hlc, IncarnationId, SoaChange, Summary, VersionName,
     VersionVector,
 };
-use crate::vocabulary::{Inquiry, MemberState, Reply};
 
 const INCARNATION: IncarnationId = IncarnationId([0x1c; 16]);
 const ROOT: Digest = Digest([0xd1; 16]);

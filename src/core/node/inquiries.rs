@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::state::NodeState;
 use super::wire::{self, MAX_RUMOUR, MemberQuestion, Request, Response};
 use super::{Effect, InboundId, RequestId, Ticket};
-use crate::vocabulary::{Inquiry, OTHER_VERSION, Reply};
+use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
 
 /// How long to wait for the answer to a datagram. The resolver has asked its upstreams long before.
 const DATAGRAM_TIME: Duration = Duration::from_secs(2);

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::node::Node;
 use super::{CommandError, View};
+use crate::membership::MemberEvent;
 use crate::replica::{IncarnationId, LiveStatement, Shadowed, Standing, ZoneReplica};
-use crate::vocabulary::MemberEvent;
 use crate::zone::{Name, Rdata, Record, Zone};
 
 /// The most records in one answer about a whole zone. For a larger zone, ask about single names.

@@ -9,6 +9,15 @@
 //! - `versions` finds older versions of zones.
 //!
 //! They share the members, the zones and the list of effects (`state`).
+//!
+//! Where to change what:
+//! - The stages of an edit: `edits`; of an atomic change set, `edits::together`.
+//! - Who sends edits to whom, and when: `sync::push` and `sync::pull`. The messages are in `wire`.
+//! - Which members count as serving a version: `sync::peers` and `sync::census`. The digest is built in `snapshot`.
+//! - When a node starts a cluster from its files: `bootstrap`.
+//! - When a rolling upgrade switches to the tables: `upgrade`.
+//! - Edits that are concurrent with the deletion of their zone: `deletions`.
+//! - Membership during a long step: `shared_membership`.
 
 mod alarms;
 mod authorship;
@@ -40,6 +49,7 @@ mod upgrade;
 mod version_search;
 mod versions;
 mod view;
+mod wait;
 mod wire;
 
 use std::time::Duration;
@@ -56,6 +66,7 @@ pub use policy_reach::PolicyReach;
 pub use shared_membership::SharedMembership;
 pub use version_search::{SearchResult, VersionSearch};
 pub use view::{MemberView, View, ZoneView};
+pub use wait::{Spread, Wait, WaitFor};
 pub use wire::PROTOCOL;
 
 /// The time after which a request to a peer counts as failed.

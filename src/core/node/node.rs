@@ -20,9 +20,9 @@ use super::wire::{self, Datagram, Extension, Request, Response};
 use super::{
     Applied, Command, Effect, Event, InboundId, NodeConfig, PersistId, RequestId, Severity, SharedMembership, Ticket,
 };
-use crate::membership::{Identity, Membership, Output, next_generation, process_id};
+use crate::clock::Now;
+use crate::membership::{Identity, MemberEventKind, Membership, Output, next_generation, process_id};
 use crate::replica::{Changed, Facts, Replica, StoredState, VersionName, Write};
-use crate::vocabulary::{MemberEventKind, Now};
 use crate::zone::{Zone, ZoneSet};
 
 /// The usual [`NodeConfig::waiting_bytes`]: some seconds of fast large edits.

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use crate::encryption::KeySealer;
 use crate::membership::Settings;
-use crate::update::KeySealer;
 
 /// The settings of one node.
 #[derive(Clone, Debug)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::alarms::Alarms;
 use super::{Effect, SearchId, Severity};
-use crate::vocabulary::Now;
+use crate::clock::Now;
 
 /// The purpose of a timer.
 #[derive(Clone, Debug)]

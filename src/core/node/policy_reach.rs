@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::{Command, Decide, Declare, DirectEdit, Part};
-use crate::cluster_state::{BlockingChange, ClusterChange, EntryChange, file_of, zone_of_removed};
-use crate::tables::{Group, PolicyRecord, Subscription, Tables};
-use crate::vocabulary::{POLICY_ZONE, group_origin, list_origin};
+use crate::blocking::{
+    BlockingChange, Group, POLICY_ZONE, Subscription, file_of, group_origin, list_origin, zone_of_removed,
+};
+use crate::cluster_state::{ClusterChange, EntryChange};
+use crate::tables::{PolicyRecord, Tables};
 use crate::zone::{Change, Name, RecordType, Zone, rdata};
 
 /// See the module.

@@ -2,10 +2,10 @@
 
 use super::node::Node;
 use super::{MemberView, View, ZoneView};
-use crate::membership::{Identity, Member};
+use crate::clock::Now;
+use crate::membership::{Identity, Member, MemberState};
 use crate::replica::{ZoneReplica, ZoneState};
-use crate::tables::CatalogZone;
-use crate::vocabulary::{MemberState, Now};
+use crate::secondary::CatalogZone;
 use crate::zone::{Name, Zone};
 
 impl Node {

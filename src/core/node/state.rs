@@ -15,10 +15,10 @@ use super::shared_membership::{MembersSnapshot, SharedMembership};
 use super::snapshot::Snapshot;
 use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
+use crate::clock::Now;
 use crate::membership::{MemberEntry, MemberRecord, Membership, Output};
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write};
 use crate::tables::Tables;
-use crate::vocabulary::Now;
 use crate::zone::{Name, ZoneSet};
 
 /// Up to this many live members a cluster is small: every member compares its zones with each new one at once. In a

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use super::state::NodeState;
 use super::{Command, Decide, Part, Together};
-use crate::cluster_state::{BlockingChange, EntryChange, EntryDraft};
-use crate::membership::Member;
+use crate::blocking::{BlockingChange, policy_zone};
+use crate::cluster_state::{EntryChange, EntryDraft};
+use crate::membership::{Member, MemberState};
 use crate::rendezvous::choose_member;
 use crate::replica::{ClientRequest, EditOrigin, EditSource};
 use crate::tables::{Author, Tables, Trouble};
-use crate::vocabulary::{MemberState, policy_zone};
 use crate::zone::ZoneSet;
 
 /// How long tombstones are kept. After that, a removal no longer wins over a concurrent undo or addition of the same row.

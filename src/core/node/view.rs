@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::vocabulary::{DEFAULT_SITE, MemberState, NodeReport};
+use crate::membership::MemberState;
+use crate::report::{DEFAULT_SITE, NodeReport};
 use crate::zone::Name;
 
 /// The status of a node, its members and its zones at one moment.

@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, DecodeError};
 
+use crate::inquiry::{Inquiry, Reply};
 use crate::membership::{self, MemberEntry, MemberRecord, RosterDigest, StreamDemand};
 use crate::replica::{
     ActorId, Batch, DepsBase, Digest, Dot, IncarnationId, Summary, VersionHash, VersionName, VersionVector,
 };
-use crate::vocabulary::{Inquiry, Reply};
 use crate::zone::Name;
 
 /// The most bytes of batches in one datagram: with its head it is as long as the longest one about membership.

@@ -9,9 +9,8 @@ use std::sync::LazyLock;
 
 use super::state::ZoneState;
 use super::{ActorId, IncarnationId};
-pub use crate::vocabulary::catalog_name;
 use crate::zone::{
-    Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent, ZoneSet,
+    Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent, ZoneSet, catalog_name,
     is_wire_at_or_below, rdata,
 };
 

@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
-use super::catalog::{TTL, catalog_name};
+use super::catalog::TTL;
 use super::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, Write};
 use crate::tables::{is_logged, is_policy_cell, row_counts};
-use crate::zone::{DeltaRecorder, Record, RecordKey, Zone, ZoneDelta};
+use crate::zone::{DeltaRecorder, Record, RecordKey, Zone, ZoneDelta, catalog_name};
 
 impl Replica {
     /// Records the decisions in these edits of the catalog. `before` is the catalog without them. If there is no edit, a member has

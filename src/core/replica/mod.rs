@@ -1,6 +1,13 @@
 //! Replication: batches, and their merge into the state of a zone.
 //!
 //! The module is pure: it uses no sockets, files, clocks or randomness. `docs/internals/replication.md` has the invariants.
+//!
+//! Where to change what:
+//! - Conflicts between concurrent edits: `statements`; for zones that are signed elsewhere, `whole`.
+//! - The additions and removals of a deployment: `declare` and `marks`.
+//! - Configuration changes in the history: `decided`.
+//! - The edits that skip the addresses of aliases: `spared_addresses`.
+//! - The migration from earlier store formats: `format_3`.
 
 mod aliases;
 mod batch;
@@ -62,8 +69,7 @@ pub use batch::{Batch, ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT, M
 #[cfg(test)]
 pub(crate) use catalog::stub_owner;
 pub use catalog::{
-    Catalog, ListedZone, Observation, Stub, catalog_genesis, catalog_name, following_zones, is_deleted, observations,
-    observations_of,
+    Catalog, ListedZone, Observation, Stub, catalog_genesis, following_zones, is_deleted, observations, observations_of,
 };
 pub use catalog_draft::{CatalogDraft, EntryEdit};
 pub use declare::{Declaration, Declared};

@@ -5,9 +5,9 @@
 //! RRsets are spread over names below it, so that no RRset of the catalog becomes large. Nodes of a release without notes
 //! keep these records and ignore them.
 
-use super::catalog::{TTL, below, catalog_name, txt, zone_label};
+use super::catalog::{TTL, below, txt, zone_label};
 use super::state::ZoneState;
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, ZoneSet, rdata};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, ZoneSet, catalog_name, rdata};
 
 /// A note. Only the tool's interface knows what its text means.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

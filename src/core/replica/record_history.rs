@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Authorship, Cause, HistoryEntry, HistoryHead, IncarnationId, Replica, Write, ZoneReplica, catalog_name};
-use crate::zone::{Name, RecordKey, Zone, ZoneSet};
+use super::{Authorship, Cause, HistoryEntry, HistoryHead, IncarnationId, Replica, Write, ZoneReplica};
+use crate::zone::{Name, RecordKey, Zone, ZoneSet, catalog_name};
 
 impl Replica {
     /// Records the changes that a crash kept from the history, such as stored edits or new zones. To be called once at

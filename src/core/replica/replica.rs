@@ -16,9 +16,9 @@ use super::wanted::Wanted;
 use super::zone_replica::{Ingested, ZoneReplica};
 use super::{
     Batch, Catalog, Digest, Dot, EditError, HistoryHead, Hlc, IncarnationId, StateChunks, StoredState, VersionHash,
-    VersionVector, Write, catalog_genesis, catalog_name,
+    VersionVector, Write, catalog_genesis,
 };
-use crate::zone::{Name, RecordType, Zone, ZoneSet, receivable};
+use crate::zone::{Name, RecordType, Zone, ZoneSet, catalog_name, receivable};
 
 /// All zones of one node.
 #[derive(Clone, Debug)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::Fitness;
-use crate::vocabulary::{Drain, Impairment};
+use super::report::{Drain, Impairment};
 
 /// A self-check has failed after this many unanswered queries in a row.
 const FAILURES: u32 = 3;

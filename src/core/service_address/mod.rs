@@ -7,6 +7,11 @@
 //!
 //! A node never gives up an address because it hears nobody, nor because a machine outside the cluster has it too. Only a forced
 //! drain gives up an address that no other node takes. A drained node takes none.
+//!
+//! Where to change what:
+//! - Whether an address is a virtual IP or anycast on a node, and when a node is unfit: `plan`, `lans` and `condition`.
+//! - Who holds a virtual IP: `holder`. The shell's `address_holder::setter` sets it.
+//! - What counts as another machine with the address: `others`.
 
 mod choice;
 mod condition;
@@ -19,7 +24,9 @@ mod introduction;
 mod lans;
 mod others;
 mod plan;
+mod report;
 mod resolution;
+mod summary;
 #[cfg(test)]
 mod tests;
 
@@ -31,4 +38,6 @@ pub use introduction::Introduction;
 pub use lans::{Lans, MemberLans, Place};
 pub use others::{Hardware, Sighting};
 pub use plan::{Role, ServicePlan, SiteLimit};
+pub use report::{Drain, Impairment, OtherMachine, RouterSession, RouterState, ServiceReport, ServiceState};
 pub use resolution::{UpstreamTest, unresolved};
+pub use summary::{Absence, AbsentNode, AddressHolder, NodeSession, ServiceAddress, absences};

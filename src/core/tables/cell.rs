@@ -11,12 +11,11 @@ use data_encoding::{BASE64_NOPAD, HEXLOWER};
 use serde::{Deserialize, Serialize};
 
 use super::kind::{Kind, Role, Schema, Secrecy};
-use super::kinds::SettingChange;
 use super::migration;
 use crate::codec;
-use crate::update::KeySealer;
-use crate::vocabulary::{catalog_name, without_secrets};
-use crate::zone::{Name, Rdata, Record, RecordKey, RecordType, wire_parent};
+use crate::encryption::{KeySealer, without_secrets};
+use crate::settings::SettingChange;
+use crate::zone::{Name, Rdata, Record, RecordKey, RecordType, catalog_name, wire_parent};
 
 /// In the range for private use (RFC 6895 §3.1).
 const CELL: RecordType = RecordType(65_400);

@@ -12,7 +12,7 @@ use super::migration;
 use super::slot::{Decoded, Trouble};
 use super::slot_edit::SlotEdit;
 use super::store::{RowId, Tables};
-use crate::vocabulary::CredentialId;
+use crate::access::CredentialId;
 use crate::zone::{Change, Record, RecordKey};
 
 /// The most bytes of a stored cell, which is rdata.

@@ -221,7 +221,7 @@ impl Schema {
 
     /// The schema of a table, unless only a later release knows it.
     pub(super) fn named(table: &str) -> Option<&'static Schema> {
-        super::kinds::SCHEMAS.iter().find(|schema| schema.table == table)
+        super::registry::SCHEMAS.iter().find(|schema| schema.table == table)
     }
 
     pub(super) fn field(&self, name: &str) -> Option<&Field> {
@@ -230,7 +230,7 @@ impl Schema {
 
     /// The schemas of the tables that users manage row by row.
     pub fn listed() -> impl Iterator<Item = &'static Schema> {
-        super::kinds::SCHEMAS.iter().filter(|schema| schema.role.is_configuration())
+        super::registry::SCHEMAS.iter().filter(|schema| schema.role.is_configuration())
     }
 
     /// Whether the table is a part of the blocking configuration.

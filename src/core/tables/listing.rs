@@ -9,7 +9,7 @@ use super::cell::{Author, Cell, places};
 use super::kind::{Field, Fields, Schema, Secrecy};
 use super::migration::policy::PolicyRows;
 use super::store::Tables;
-use crate::vocabulary::shown_url;
+use crate::encryption::shown_url;
 use crate::zone::RecordKey;
 
 /// A row of the cluster's configuration.

@@ -1,10 +1,11 @@
 //! The cluster's configuration as typed, replicated tables.
 //!
 //! A [`Kind`] is one type that declares a table. Storage, merging, sealing, history and undo follow from that declaration.
-//! To add a kind, write its file in `kinds/`, and register it in `kinds/mod.rs`. `docs/internals/tables.md` has the design.
+//! To add a kind, write its file in its feature's module, and list it in `registry`. `docs/internals/tables.md` has the design.
 //!
 //! ```text
 //! kind       the declaration of a table
+//! registry   the list of all kinds
 //! cell       one value of one field, and the key under which it replicates
 //! merge      the rows that concurrent cells stand for
 //! slot       everything that is stored under one key
@@ -15,7 +16,7 @@
 //! order      positions of list elements
 //! undo       the inverse of a change in the history
 //! listing    the rows of any table, without secrets
-//! migration   the forms of release 135870b, including its records in the zone `rpz`
+//! migration  the forms of release 135870b, including its records in the zone `rpz`
 //! ```
 
 mod cell;
@@ -35,13 +36,18 @@ mod undo;
 pub use cell::{Author, is_logged, is_policy_cell, row_counts};
 pub use draft::{RowChange, TableDraft, TableError};
 pub use kind::{Field, Kind, Permission, Role, Schema};
-pub use kinds::*;
+pub use kinds::{DeletedZone, Format, Irreversible, MissedChange};
+
 pub use listing::ListedRow;
 pub use merge::Overruled;
 pub use migration::policy::{IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter};
+pub(crate) use order::longest_sorted;
+pub use refusal::ChangeRefused;
 pub use slot::{Row, Trouble};
 pub use store::{RowId, Tables};
 pub use undo::{Reversal, RowDelta, RowReversals};
 
+mod refusal;
+mod registry;
 #[cfg(test)]
 mod tests;

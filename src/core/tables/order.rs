@@ -32,7 +32,7 @@ fn with_kept(present: &[Option<i64>], kept: &[usize]) -> Option<Vec<i64>> {
 }
 
 /// The indices of a longest strictly increasing subsequence (patience sorting).
-pub(super) fn longest_sorted(values: &[Option<i64>]) -> Vec<usize> {
+pub(crate) fn longest_sorted(values: &[Option<i64>]) -> Vec<usize> {
     let (mut tails, mut previous) = (Vec::<usize>::new(), vec![None; values.len()]);
     for (index, value) in values.iter().enumerate().filter(|(_, value)| value.is_some()) {
         let length = tails.partition_point(|tail| values[*tail] < *value);

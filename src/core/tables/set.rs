@@ -7,9 +7,8 @@ use serde_json::Value;
 use super::cell::is_cell;
 use super::draft::{RowChange, TableDraft, TableError};
 use super::kind::{Kind, Schema};
-use super::kinds::{Setting, SettingChange, elements};
 use super::store::{RowId, Tables};
-use crate::vocabulary::ClusterSetting;
+use crate::settings::{ClusterSetting, Setting, SettingChange, elements};
 
 /// The log keeps this many changes, and the last one of each setting.
 const MAX_CHANGES: usize = 200;

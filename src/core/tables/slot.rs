@@ -9,9 +9,9 @@ use super::cell::{Author, Cell, Unreadable, is_cell, is_sealed};
 use super::kind::{AnyRow, Kind, Role, Schema, Secrecy};
 use super::merge::{Image, Overruled, Registers};
 use super::migration;
+use crate::access::CredentialId;
 use crate::codec;
-use crate::update::KeySealer;
-use crate::vocabulary::CredentialId;
+use crate::encryption::KeySealer;
 use crate::zone::{RecordKey, Zone};
 
 /// A row with its origin.

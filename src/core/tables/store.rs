@@ -10,8 +10,8 @@ use super::cell::{places, table_at};
 use super::kind::{Kind, Schema};
 use super::migration;
 use super::slot::{Context, Decoded, Row, Slot, StoredRow, Trouble};
-use crate::update::KeySealer;
-use crate::vocabulary::CredentialId;
+use crate::access::CredentialId;
+use crate::encryption::KeySealer;
 use crate::zone::{NameEntry, Rdata, RecordKey, Zone};
 
 /// A table and a key in it.

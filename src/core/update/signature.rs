@@ -12,7 +12,7 @@ use domain::rdata::tsig::Time48;
 use domain::tsig::{ClientTransaction, Key, ServerSequence};
 use octseq::{OctetsBuilder, Truncate};
 
-use super::access::Access;
+use crate::access::Access;
 use crate::zone::Name;
 
 /// The length of a message's header.
@@ -103,7 +103,7 @@ impl ResponseSigner {
 }
 
 /// A request, signed now.
-pub(super) fn sign_request(key: &Arc<Key>, message: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn sign_request(key: &Arc<Key>, message: &[u8]) -> Option<Vec<u8>> {
     let mut message = message.to_vec();
     let mut builder = FinishedMessage::builder(&mut message)?;
     ClientTransaction::request(Arc::clone(key), &mut builder, Time48::now()).ok()?;
@@ -172,7 +172,7 @@ mod tests {
     use domain::base::Rtype;
 
     use super::*;
-    use crate::update::TsigKey;
+    use crate::access::TsigKey;
 
     const NOW: u64 = 1_800_000_000;
 

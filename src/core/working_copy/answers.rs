@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::file::FileState;
+use super::held::Decision;
 use super::machine::RETRY;
 use super::{DirectoryKind, FileEffect, Hold, HoldReason, SavedText, WorkingCopy};
 use crate::node::{Applied, Command, CommandError};
 use crate::replica::{EditOrigin, EditSource};
-use crate::vocabulary::Decision;
 use crate::zone::Name;
 
 /// How often a version is looked up again if no reachable member knew it. A member that returns may know it.

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::file::{Accepted, File, FileState};
+use super::held::Decision;
 use super::merge::{Difference, difference};
 use super::note::Note;
 use super::{Arrival, Hold, HoldReason, SavedText, TextHash, is_replicated, marker_of, soa_signature, unlikely};
 use crate::master::{Diagnostic, Marker};
 use crate::node::{Applied, Command, CommandError, Declare, Edit, NoVersion};
 use crate::replica::{EditOrigin, EditSource, FileNote, FoundVersion, WholeSource, is_added_since, is_deleted};
-use crate::vocabulary::Decision;
 use crate::zone::{Change, Name, RecordKey, Zone, ZoneSet, serial_gt};
 
 /// How soon the command is repeated if the node accepts no edits at the moment.

@@ -18,6 +18,7 @@ mod answers;
 mod cause;
 mod declared;
 mod file;
+mod held;
 mod kept;
 mod machine;
 mod merge;
@@ -30,6 +31,7 @@ mod tests;
 mod text;
 
 pub use cause::{Hold, HoldReason};
+pub use held::{Decision, FileRemarks, HeldDiagnostic, HeldFile, HeldOn};
 pub use machine::{DirectoryKind, FileEffect, FileEvent, WorkingCopy};
 use merge::soa_signature;
 pub use merge::{is_replicated, marker_of};

@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::file::FileState;
 use super::machine::DELETED;
 use super::{DirectoryKind, FileEffect, FileEvent, Hold, SavedText, WorkingCopy, is_replicated};
-use crate::replica::{catalog_name, is_deleted};
-use crate::zone::{Name, Zone, ZoneSet};
+use crate::replica::is_deleted;
+use crate::zone::{Name, Zone, ZoneSet, catalog_name};
 
 impl WorkingCopy {
     /// Takes the new zones that are served. Returns the actions for each file.

@@ -1,10 +1,10 @@
 //! The working copy without files or a node: one event at a time, and the resulting actions.
 
+use super::held::Decision;
 use super::*;
 use crate::node::{Applied, Command, CommandError, NoVersion};
-use crate::replica::{FoundVersion, catalog_name, stub_owner};
-use crate::vocabulary::Decision;
-use crate::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet};
+use crate::replica::{FoundVersion, stub_owner};
+use crate::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet, catalog_name};
 use std::sync::Arc;
 use std::time::Duration;
 

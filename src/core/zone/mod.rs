@@ -8,11 +8,16 @@
 //! about them, which for nearly every name is nothing or one stamp. The blocks are in one persistent hash table, which
 //! is the replicated state and the served zone at the same time. Copies share everything, and a change copies one shard
 //! with some dozen names, so snapshots, transfers and trial edits cost little and never wait for each other.
+//!
+//! Where to change what:
+//! - A record type: `rtype` and `rdata`, and `master::rdata` if its text form is special.
+//! - The layout in memory: `name_entry` and `table`, and `replica::packed`.
 
 mod alias;
 mod builder;
 mod canonical_order;
 mod case;
+mod catalog_name;
 pub mod coexistence;
 mod content;
 mod delta;
@@ -43,6 +48,7 @@ mod zone_set;
 pub use alias::Alias;
 pub use builder::{Added, ZoneBuilder};
 pub use case::copy_lower_case;
+pub use catalog_name::catalog_name;
 pub use content::{Change, RrsetContent, Soa, ZoneContent};
 pub use delta::{DeltaRecorder, Misfit, ZoneDelta};
 pub use difference::{is_cut_short, records_lost};

@@ -11,8 +11,7 @@ use tokio::time::timeout;
 
 use super::state_files::StateFiles;
 use crate::netlink::links;
-use crate::service_address::{NodeCondition, ServicePlan};
-use crate::vocabulary::{Drain, OtherMachine, ServiceReport};
+use crate::service_address::{Drain, NodeCondition, OtherMachine, ServicePlan, ServiceReport};
 
 /// The report follows the node's condition within this time.
 const REPORT_TIME: Duration = Duration::from_millis(600);

@@ -19,9 +19,9 @@ use crate::gossip::{Opened, Sealer, Secrets};
 use crate::netlink::{Link, gateways, links};
 use crate::ports::publish;
 use crate::service_address::{
-    Fitness, Heartbeat, Holder, HolderEffect, HolderEvent, Introduction, NodeCondition, Sighting,
+    Fitness, Heartbeat, Holder, HolderEffect, HolderEvent, Introduction, NodeCondition, OtherMachine, ServiceState,
+    Sighting,
 };
-use crate::vocabulary::{OtherMachine, ServiceState};
 
 /// How often the holders look at the time.
 const TICK: Duration = Duration::from_millis(20);

@@ -7,8 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use tokio::sync::watch;
 
 use crate::netlink::text_of;
-use crate::service_address::{Hardware, Introduction};
-use crate::vocabulary::OtherMachine;
+use crate::service_address::{Hardware, Introduction, OtherMachine};
 
 /// The most nodes of other clusters whose names are remembered. A machine could make up names.
 const MAX_NAMES: usize = 64;

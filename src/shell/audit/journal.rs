@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use super::refusals::Refusals;
-use crate::vocabulary::{Credential, CredentialKind, CredentialUse, RefusalReason, RefusedAttempts};
+use crate::access::{Credential, CredentialKind, CredentialUse, RefusalReason, RefusedAttempts};
 use crate::wall_clock::wall_ms;
 
 /// The file in the data directory.

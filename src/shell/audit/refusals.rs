@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
 
-use crate::vocabulary::{RefusalReason, RefusedAttempts};
+use crate::access::{RefusalReason, RefusedAttempts};
 
 /// The most entries with an address. There is at most one more for each reason.
 const MAX_ENTRIES: usize = 200;

@@ -4,7 +4,7 @@ use std::fs::{self, File, Metadata};
 use std::io::Read;
 use std::path::Path;
 
-use crate::vocabulary::legible;
+use crate::text::legible;
 
 /// The part of a file that shows whether it is a master file, and for which zone.
 const HEAD: u64 = 16 << 10;

@@ -8,9 +8,8 @@ use std::time::Instant;
 use tokio::sync::watch;
 
 use crate::master::Diagnostic;
-use crate::vocabulary::{HeldDiagnostic, HeldFile};
 use crate::wall_clock::wall_ms;
-use crate::working_copy::{Hold, HoldReason};
+use crate::working_copy::{HeldDiagnostic, HeldFile, Hold, HoldReason};
 use crate::zone::Name;
 
 /// The files that are held.

@@ -5,6 +5,10 @@
 //!
 //! One file never delays another. The task in `run` only decides who works on what. Everything that can take long is
 //! done by workers, each with the state of one zone, see `work`.
+//!
+//! Where to change what:
+//! - Which files are zone files: `origin` and `scan`.
+//! - How they are written: `write_back`.
 
 mod cache;
 mod caught;

@@ -8,8 +8,7 @@ use tokio::sync::watch;
 use super::directory::ZoneFiles;
 use super::work::FileWork;
 use crate::master::ZoneFile;
-use crate::vocabulary::FileRemarks;
-use crate::working_copy::Arrival;
+use crate::working_copy::{Arrival, FileRemarks};
 use crate::zone::Name;
 
 /// The most warnings that are kept about one file.

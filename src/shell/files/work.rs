@@ -20,8 +20,7 @@ use super::{origin, rewrite};
 use crate::master::Marker;
 use crate::metrics::Metrics;
 use crate::node::Command;
-use crate::vocabulary::Decision;
-use crate::working_copy::{Arrival, DirectoryKind, FileEvent, WorkingCopy};
+use crate::working_copy::{Arrival, Decision, DirectoryKind, FileEvent, WorkingCopy};
 use crate::zone::Name;
 
 /// What the files of a directory have in common.

@@ -21,6 +21,7 @@ use super::membership_thread::{MAX_DATAGRAMS, MembershipThread, UrgentWork};
 use super::outbound::ConnectionPool;
 use super::seeds;
 use super::tunnel::{self, Tunnel};
+use crate::clock::Now;
 use crate::metrics::Metrics;
 use crate::node::{
     Applied, CommandError, Effect, Event, InboundId, Inspection, InspectionResult, NoVersion, Node, PersistId,
@@ -32,7 +33,7 @@ use crate::ports::{
     ViewReply, Views,
 };
 use crate::replica::{FoundVersion, VersionName, WriteSet};
-use crate::vocabulary::{NodeReport, Now};
+use crate::report::NodeReport;
 use crate::zone::{Zone, ZoneSet};
 
 /// The most commands that wait in the channel, and the most that the core works on. More have to wait outside.

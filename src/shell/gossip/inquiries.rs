@@ -7,9 +7,9 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use crate::inquiry::{Inquiry, Reply};
 use crate::node::{Event, InboundId, REQUEST_TIMEOUT, Ticket};
 use crate::ports::{IncomingInquiry, OutgoingInquiry};
-use crate::vocabulary::{Inquiry, Reply};
 
 /// The most inquiries that wait in each channel. More have to wait outside.
 const MAX_WAITING: usize = 64;

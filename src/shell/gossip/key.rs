@@ -12,8 +12,8 @@ use data_encoding::{BASE64, HEXLOWER};
 use rand::TryRng;
 use rand::rngs::SysRng;
 
+use crate::encryption::KeyStep;
 use crate::named_file::read_soon;
-use crate::vocabulary::KeyStep;
 
 /// The most keys in a keyring. A rotation needs two, and each key is checked for every stream and datagram.
 const MAX_KEYS: usize = 16;

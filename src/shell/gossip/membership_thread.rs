@@ -16,9 +16,11 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::datagram::Datagrams;
 use super::tunnel::Tunnel;
+use crate::access::Revocations;
+use crate::clock::Now;
+use crate::inquiry::Reply;
 use crate::node::{Effect, Event, SharedMembership};
 use crate::ports::{OutgoingInquiry, Published};
-use crate::vocabulary::{Now, Reply, Revocations};
 
 /// A probe waits for two periods at most, which is less than its timeout.
 const PERIOD: Duration = Duration::from_millis(100);

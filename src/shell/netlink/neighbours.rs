@@ -16,7 +16,7 @@ use netlink_sys::{Socket, SocketAddr};
 use tokio::net::UnixDatagram;
 
 use super::socket::Netlink;
-use crate::vocabulary::HardwareAddress;
+use crate::net::HardwareAddress;
 
 /// The kernel's group for changes of the table (`RTNLGRP_NEIGH`).
 const NEIGHBOUR_EVENTS: u32 = 3;

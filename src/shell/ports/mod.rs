@@ -1,15 +1,18 @@
 //! How the tasks of the daemon reach each other: the newest zones, the node's status, and requests with their answers.
 
 mod credential_check;
+mod device_lookup;
+mod files;
 mod published;
 mod requests;
 mod views;
 
 pub use credential_check::CredentialCheck;
+pub use device_lookup::{DeviceLookup, DevicesAtRest};
+pub use files::{DecisionRequest, FilesHandle, FirstText, SettleRequest, Stopped};
 pub use published::{Published, PublishedZones};
 pub use requests::{
-    BackupRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, HistoryRequest, IncomingInquiry,
-    InspectionRequest, OutgoingInquiry, SettleRequest, VersionRequest,
+    BackupRequest, CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, VersionRequest,
 };
 pub use views::{RecentView, ViewReply, Views};
 

@@ -6,9 +6,9 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use arc_swap::{ArcSwap, Guard};
 
+use crate::access::Revocations;
 use crate::cluster_state::ClusterSnapshot;
-use crate::update::KeySealer;
-use crate::vocabulary::Revocations;
+use crate::encryption::KeySealer;
 use crate::zone::ZoneSet;
 
 /// A snapshot with its number.

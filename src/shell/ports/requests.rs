@@ -7,9 +7,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::inquiry::{Inquiry, Reply};
 use crate::node::{Applied, Command, CommandError, Inspection, InspectionResult, NoVersion};
 use crate::replica::{FoundVersion, HistoryPage, HistoryQuery, VersionName};
-use crate::vocabulary::{Decision, FileRemarks, HeldFile, Inquiry, Reply};
+use crate::working_copy::{Decision, FileRemarks, HeldFile};
 use crate::zone::Name;
 
 /// A command for the node.
@@ -33,43 +34,3 @@ pub type IncomingInquiry = (Inquiry, oneshot::Sender<Reply>);
 
 /// A request to the node for an older version of a zone.
 pub type VersionRequest = (Name, VersionName, oneshot::Sender<Result<Arc<FoundVersion>, NoVersion>>);
-
-/// The channels to the task that manages the zone files.
-#[derive(Clone, Debug)]
-pub struct FilesHandle {
-    /// The files that are held now.
-    pub held: watch::Receiver<Arc<Vec<HeldFile>>>,
-    /// The warnings about files that are served.
-    pub remarks: watch::Receiver<Arc<Vec<FileRemarks>>>,
-    /// Receives decisions.
-    pub requests: mpsc::Sender<DecisionRequest>,
-    /// Receives requests to settle a file.
-    pub settle: mpsc::Sender<SettleRequest>,
-    /// Receives the texts from which new zones are made.
-    pub texts: mpsc::Sender<FirstText>,
-}
-
-/// The text from which a zone is about to be made. The zone's new file keeps its comments and directives. `None` if the zone
-/// was not made. The channel tells when the zone may be made.
-pub type FirstText = (Name, Option<Arc<[u8]>>, oneshot::Sender<()>);
-
-/// A person's decision about a held file.
-#[derive(Debug)]
-pub struct DecisionRequest {
-    /// The zone.
-    pub origin: Name,
-    /// The decision about its file.
-    pub decision: Decision,
-    /// Receives a sentence: the action taken, or the reason why there was none.
-    pub reply: oneshot::Sender<Result<String, String>>,
-}
-
-/// A request to read a zone's file now. It is answered when every save that was complete at the time of the request is
-/// served by this node or held.
-#[derive(Debug)]
-pub struct SettleRequest {
-    /// The zone, which need not exist yet.
-    pub zone: Name,
-    /// Receives the file if it is held. A client that stops waiting drops the other end.
-    pub reply: oneshot::Sender<Option<HeldFile>>,
-}

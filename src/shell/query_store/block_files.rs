@@ -6,7 +6,7 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use crate::queries::{MAX_HEAD, SealedHead};
+use crate::querylog::{MAX_HEAD, SealedHead};
 
 /// The ending of a block's file. Its name is its number.
 const ENDING: &str = "queries";

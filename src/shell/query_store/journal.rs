@@ -16,12 +16,13 @@ use super::kept_block::KeptBlock;
 use super::settings::{KeptAddresses, QuerySettings};
 use super::tap::NotedAnswer;
 use crate::codec;
-use crate::device_watch::KnownDevices;
+use crate::devices::ClientDevice;
 use crate::expiry_clock::ExpiryClock;
 use crate::metrics::UpstreamTime;
-use crate::queries::{BlockContent, Figures, NewQuery, OpenBlock, rows_before, seal, search};
-use crate::vocabulary::{
-    AskingClient, ClientDevice, FoundQueries, GapCause, KeptQuery, KeptSpan, QueryGap, QuerySearch,
+use crate::ports::DeviceLookup;
+use crate::querylog::{
+    AskingClient, BlockContent, Figures, FoundQueries, GapCause, KeptQuery, KeptSpan, NewQuery, OpenBlock, QueryGap,
+    QuerySearch, rows_before, seal, search,
 };
 
 /// The most bytes of sealed blocks that wait for the disk.
@@ -153,7 +154,7 @@ impl Journal {
     }
 
     /// Adds answers, and leaves the list empty. `devices` says which device has an address.
-    pub(super) fn add(&mut self, answers: &mut Vec<NotedAnswer>, devices: Option<&KnownDevices>) {
+    pub(super) fn add(&mut self, answers: &mut Vec<NotedAnswer>, devices: Option<&dyn DeviceLookup>) {
         // They are not moved, because that takes a good part of the time.
         for answer in &mut *answers {
             let client = self.client(answer, devices);
@@ -175,7 +176,7 @@ impl Journal {
         answers.clear();
     }
 
-    fn client(&mut self, answer: &NotedAnswer, devices: Option<&KnownDevices>) -> AskingClient {
+    fn client(&mut self, answer: &NotedAnswer, devices: Option<&dyn DeviceLookup>) -> AskingClient {
         let kept = self.settings.addresses;
         if let Some(hardware) = answer.hardware {
             return kept.of(answer.client, Some(&ClientDevice { hardware, addresses: vec![answer.client] }));

@@ -7,8 +7,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::block_files::{BlockFiles, StoredBlock, read_part, remove};
-use crate::queries::{NewQuery, OpenBlock, SealedBlock, SealedHead, seal, search};
-use crate::vocabulary::{AskingClient, KeptQuery, QuerySearch};
+use crate::querylog::{
+    AskingClient, KeptQuery, NewQuery, OpenBlock, QuerySearch, SealedBlock, SealedHead, seal, search,
+};
 
 /// The block.
 #[derive(Debug)]

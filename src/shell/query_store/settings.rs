@@ -4,7 +4,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::vocabulary::{AskingClient, ClientDevice};
+use crate::devices::ClientDevice;
+use crate::querylog::AskingClient;
 
 /// The usual network of a client. An IPv6 household has a /56 or more.
 const NETWORK_V4: u32 = !0 << 8;
@@ -72,7 +73,7 @@ impl KeptAddresses {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::vocabulary::HardwareAddress;
+    use crate::net::HardwareAddress;
 
     #[test]
     fn no_more_of_a_client_is_kept_than_people_permit() {

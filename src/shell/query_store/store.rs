@@ -1,11 +1,10 @@
 //! The thread that takes the answers, and the requests of people.
 
-use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, Weak};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
 use tokio_util::sync::CancellationToken;
 
@@ -14,10 +13,9 @@ use super::journal::{Journal, SETTLED_MS, Unwritten, count, find};
 use super::kept_block::KeptBlock;
 use super::settings::QuerySettings;
 use super::tap::{QueryTap, Taker, lock};
-use crate::device_watch::KnownDevices;
 use crate::metrics::Metrics;
-use crate::queries::NodeFigures;
-use crate::vocabulary::{FoundQueries, GapCause, KeptSpan, QuerySearch};
+use crate::ports::DeviceLookup;
+use crate::querylog::{FoundQueries, GapCause, KeptSpan, NodeFigures, QuerySearch};
 use crate::wall_clock::wall_ms;
 
 /// How long answers wait, so that many are taken at once.
@@ -41,13 +39,13 @@ pub struct QueryStore {
     problem: Mutex<Option<String>>,
     /// Held while something is written, so that no two threads write the same file.
     writing: Mutex<()>,
-    devices: Option<Arc<KnownDevices>>,
+    devices: Option<Arc<dyn DeviceLookup>>,
     metrics: Arc<Metrics>,
 }
 
 impl QueryStore {
     /// Starts the thread. It ends with the store.
-    pub fn start(devices: Option<Arc<KnownDevices>>, metrics: Arc<Metrics>) -> io::Result<Arc<QueryStore>> {
+    pub fn start(devices: Option<Arc<dyn DeviceLookup>>, metrics: Arc<Metrics>) -> io::Result<Arc<QueryStore>> {
         let (taker, taps, journal, problem, writing) = Default::default();
         let store = Arc::new(QueryStore { taker, taps, journal, problem, writing, devices, metrics });
         let (taker, kept) = (Arc::clone(&store.taker), Arc::downgrade(&store));

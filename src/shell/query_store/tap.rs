@@ -7,7 +7,8 @@ use std::thread::Thread;
 
 use smallvec::SmallVec;
 
-use crate::vocabulary::{AnswerSource, HardwareAddress};
+use crate::net::HardwareAddress;
+use crate::querylog::AnswerSource;
 use crate::zone::RecordType;
 
 /// The most answers that wait in a tap. Further ones are left out.

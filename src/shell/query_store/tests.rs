@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::journal::{Journal, find};
 use super::*;
 use crate::metrics::{Metrics, UpstreamTime};
-use crate::vocabulary::{AnswerSource, FoundQueries, GapCause, QuerySearch, WantedClients};
+use crate::querylog::{AnswerSource, FoundQueries, GapCause, QuerySearch, WantedClients};
 use crate::wall_clock::wall_ms;
 use crate::zone::{Name, RecordType};
 

@@ -8,7 +8,7 @@ use quick_cache::{Equivalent, Weighter};
 
 use super::response::Answer;
 use crate::answer::Deferred;
-use crate::vocabulary::OutsideQuestion;
+use crate::resolution::OutsideQuestion;
 
 /// About the size of an answer with its question.
 const USUAL_BYTES: u64 = 512;

@@ -8,7 +8,7 @@ use domain::rdata::{Aaaa, AllRecordData, Cname};
 
 use super::message_records::records;
 use crate::answer::address_of;
-use crate::vocabulary::Nat64Prefix;
+use crate::net::Nat64Prefix;
 use crate::zone::Name as ZoneName;
 
 /// How long clients remember which IPv4 address an IPv6 address stands for. That never changes.

@@ -25,6 +25,7 @@
 //!
 //! [`crate::answer`] decides which questions come here. This module knows neither clients nor zones.
 
+mod address_lookup;
 mod addresses;
 mod anchors;
 mod bogus;
@@ -68,6 +69,7 @@ mod validator;
 mod wire_answer;
 mod without_ipv6;
 
+pub use address_lookup::{FoundAddresses, by_system, resolved};
 pub use anchors::Anchors;
 pub use owner::{OwnerRequest, QuestionOwners, SharingMembers};
 pub use reason::{blocked_by, explained};
@@ -78,5 +80,5 @@ pub use settings::{
     UpstreamProtocol,
 };
 pub use slot::ResolverSlot;
-pub(crate) use transport::client_config;
+pub use transport::client_config;
 pub use trial::any_answers;

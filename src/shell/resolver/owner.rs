@@ -7,7 +7,7 @@ use arc_swap::ArcSwapOption;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::rendezvous::choose_member;
-use crate::vocabulary::{OutsideQuestion, SharedAnswer};
+use crate::resolution::{OutsideQuestion, SharedAnswer};
 
 /// After this time, questions are passed on again, until somebody has looked which members there are.
 const KNOWN_FOR: Duration = Duration::from_secs(1);

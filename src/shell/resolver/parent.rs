@@ -18,7 +18,8 @@ use super::settings::{UpstreamAddress, UpstreamProtocol};
 use super::sockets::UpstreamSockets;
 use super::streams::StreamTransport;
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
-use crate::vocabulary::{OutsideQuestion, ParentAnswer};
+use crate::dnssec::ParentAnswer;
+use crate::resolution::OutsideQuestion;
 use crate::zone::{Name, RecordType};
 
 type AnyData<'a> = AllRecordData<&'a [u8], ParsedName<&'a [u8]>>;

@@ -11,11 +11,7 @@ use domain::base::iana::Rcode;
 use tokio::runtime::Handle;
 
 use super::cache::AnswerCache;
-use super::discovery;
-use super::dns64;
-use super::local;
 use super::merge::EqualQuestions;
-use super::message_records;
 use super::owner::QuestionOwners;
 use super::response::Answer;
 use super::route::Upstreams;
@@ -24,9 +20,10 @@ use super::settings::ResolverSettings;
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
 use super::without_ipv6::is_concerned;
+use super::{discovery, dns64, local, message_records};
 use crate::answer::Deferred;
 use crate::metrics::Metrics;
-use crate::vocabulary::{CachedAnswer, OutsideQuestion, ResolverReport, UpstreamReport};
+use crate::resolution::{CachedAnswer, OutsideQuestion, ResolverReport, UpstreamReport};
 use crate::zone::{Name as ZoneName, RecordType, is_wire_at_or_below};
 
 /// How long a query to upstreams may take in all. Clients repeat theirs after some seconds.

@@ -22,7 +22,9 @@ use super::wire_answer::{
 };
 use super::without_ipv6::without_ipv6;
 use crate::answer::{Blocked, BlockedReply, Deferred, OwnPart, padding};
-use crate::vocabulary::{AnswerSource, CachedAnswer, Nat64Prefix, SharedAnswer};
+use crate::net::Nat64Prefix;
+use crate::querylog::AnswerSource;
+use crate::resolution::{CachedAnswer, SharedAnswer};
 use crate::zone::{Name as ZoneName, RecordType, Zone};
 
 /// The longest time for which an answer is used (RFC 8767 §4 recommends to cap TTLs).

@@ -11,7 +11,7 @@ use rustls::pki_types::ServerName;
 
 use super::anchors::Anchors;
 use super::private_address::is_private;
-use crate::vocabulary::Nat64Prefix;
+use crate::net::Nat64Prefix;
 use crate::zone::Name;
 
 /// The port of DNS (RFC 1035 §4.2).

@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep};
 use super::{OwnerRequest, Resolver, ResolverSettings, RootZone, Route, UpstreamOrder};
 use crate::answer::Deferred;
 use crate::metrics::Metrics;
-use crate::vocabulary::OutsideQuestion;
+use crate::resolution::OutsideQuestion;
 use crate::zone::RecordType;
 
 /// How long to wait for any fact.

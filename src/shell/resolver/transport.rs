@@ -118,7 +118,7 @@ impl GetResponse for KeyQuery {
 }
 
 /// A TLS client that trusts the certificate authorities of the system. `SSL_CERT_FILE` can name others.
-pub(crate) fn client_config(alpn: &[u8]) -> Arc<ClientConfig> {
+pub fn client_config(alpn: &[u8]) -> Arc<ClientConfig> {
     let mut config = ClientConfig::clone(&CLIENT_CONFIG);
     config.alpn_protocols = vec![alpn.to_vec()];
     Arc::new(config)

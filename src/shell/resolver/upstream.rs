@@ -19,9 +19,10 @@ use super::transport::{SharedByUpstreams, UpstreamTransport};
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
 use super::validator::{Validator, Validity};
+use crate::encryption::without_secrets;
 use crate::metrics::{Metrics, UpstreamTime};
 use crate::recursion::EngineError;
-use crate::vocabulary::{UpstreamProblem, UpstreamReport, without_secrets};
+use crate::resolution::{UpstreamProblem, UpstreamReport};
 use crate::wall_clock::wall_ms;
 
 /// How long the answer to a trial question may take.

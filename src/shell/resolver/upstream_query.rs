@@ -10,7 +10,7 @@ use domain::net::client::request::{ComposeRequest, Error, RequestMessage};
 
 use super::fault::Fault;
 use super::wire_answer::{HEADER, TYPE_AND_CLASS};
-use crate::vocabulary::OutsideQuestion;
+use crate::resolution::OutsideQuestion;
 
 /// How long to wait for a response over TCP, TLS or HTTPS.
 pub(super) const STREAM_TIMEOUT: Duration = Duration::from_secs(4);

@@ -15,7 +15,7 @@ use super::path_link::PathReceivers;
 use super::peer::{Offers, Peer};
 use crate::bgp::{BgpSettings, SessionEnd};
 use crate::ports::publish;
-use crate::vocabulary::RouterState;
+use crate::service_address::RouterState;
 
 /// How often the thread polls its sockets, and how often it looks for settings while it has no neighbour.
 const TICK: Duration = Duration::from_millis(10);

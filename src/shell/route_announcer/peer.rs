@@ -17,7 +17,7 @@ use crate::bgp::{
     SessionEnd, SessionEvent, SessionSettings, Standing,
 };
 use crate::netlink::Link;
-use crate::vocabulary::{RouterSession, RouterState};
+use crate::service_address::{RouterSession, RouterState};
 use crate::wall_clock::wall_ms;
 
 /// How long a new session waits for BFD. A router that still runs BFD with the last process would end the session otherwise.

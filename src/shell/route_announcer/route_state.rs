@@ -7,7 +7,7 @@ use std::time::Instant;
 use tokio::sync::watch;
 
 use crate::bgp::{Announcer, BgpSettings};
-use crate::vocabulary::{Impairment, RouterState};
+use crate::service_address::{Impairment, RouterState};
 
 /// A handle to that state.
 #[derive(Clone, Debug)]

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 
+use super::served_versions::ServedVersions;
 use super::{CookieRoots, QueryLogSettings, RateLimit};
-use crate::device_watch::KnownDevices;
-use crate::exchange::ServedVersions;
+use crate::ports::DeviceLookup;
 use crate::query_store::QueryStore;
 use crate::resolver::Resolver;
 
@@ -29,7 +29,7 @@ pub struct ServeConfig {
     /// The resolver for names outside the node's zones, if any.
     pub resolver: Option<Arc<Resolver>>,
     /// Finds out which device a client is. Without it, clients are told by their addresses.
-    pub devices: Option<Arc<KnownDevices>>,
+    pub devices: Option<Arc<dyn DeviceLookup>>,
     /// Whether addresses without a reverse zone have reverse names, see [`super::LiveSettings::follow_reverse_names`].
     pub reverse_names: bool,
     /// The encrypted transports, if any.

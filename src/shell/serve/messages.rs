@@ -10,9 +10,10 @@ use tokio::time::Instant;
 
 use super::connection::asks_for_transfer;
 use super::responder::{Client, Responder, Rights};
+use super::updates::Updates;
+use crate::access::{ClientAction, Requester};
 use crate::answer::{Outcome, Transport};
-use crate::exchange::Updates;
-use crate::update::{self, ClientAction, Requester, ResponseSigner, SignatureCheck, message_id};
+use crate::update::{self, ResponseSigner, SignatureCheck, message_id};
 use crate::zone::Name;
 
 /// The largest UDP response that clients without EDNS accept (RFC 1035 §4.2.1).

@@ -12,6 +12,11 @@
 //! answers what its sockets have received, and then closes them. If a process is killed, the kernel removes its sockets
 //! at once: the queries in their queues are lost, and later ones go to the other processes. Nothing here can prevent
 //! that. Between several machines, routing does the same, controlled by the program that announces the address.
+//!
+//! Where to change what:
+//! - Who may query: `responder`.
+//! - Following CNAMEs to names outside the zones: `outside`.
+//! - Dynamic updates and incoming NOTIFY: `messages` and `updates`.
 
 mod bind;
 mod client_answers;
@@ -35,6 +40,7 @@ mod resolving;
 mod responder;
 mod reverse_names;
 mod serve_error;
+mod served_versions;
 mod servers;
 mod stream;
 mod sys;
@@ -43,6 +49,7 @@ mod threads;
 mod tickets;
 mod tls;
 mod udp;
+mod updates;
 
 pub use bind::ListenError;
 pub use client_answers::ClientAnswers;
@@ -52,8 +59,10 @@ pub use dnstap::CollectorAddress;
 pub use query_log::QueryLogSettings;
 pub use rate_limit::RateLimit;
 pub use serve_error::ServeError;
+pub use served_versions::ServedVersions;
 pub use servers::{LaterListeners, LiveSettings, Servers};
 pub use threads::stream_threads;
+pub use updates::Updates;
 
 /// Lets the system have freed memory back at once, and not after some time.
 pub fn give_back_memory_at_once() {

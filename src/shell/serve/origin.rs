@@ -8,8 +8,9 @@ use tokio::time::Instant;
 use super::frames::HEADER;
 use super::responder::AnswerData;
 use crate::answer::Deferred;
+use crate::net::HardwareAddress;
 use crate::query_store::{NotedAnswer, NotedBatch};
-use crate::vocabulary::{AnswerSource, HardwareAddress};
+use crate::querylog::AnswerSource;
 use crate::zone::{RecordType, wire_name_len};
 
 /// Who has asked when, and where the answer came from.

@@ -10,8 +10,8 @@ use smallvec::{SmallVec, smallvec};
 
 use crate::answer::{AliasPolicy, Blocked, Deferred, MAX_HOPS, OwnPart, Server, follow, policy_of_alias};
 use crate::cluster_state::ClusterSnapshot;
+use crate::querylog::AnswerSource;
 use crate::resolver::{Answer, AnswerPart};
-use crate::vocabulary::AnswerSource;
 use crate::zone::Name;
 
 /// The zones and policies at one moment.

@@ -20,18 +20,20 @@ use super::outside::{OutsidePath, OwnSources, blocked_by};
 use super::query_log::{QueryLog, question};
 use super::rate_limit::RateLimiter;
 use super::refused_networks::{RefusedNetworks, is_refusal};
+use super::served_versions::ServedVersions;
+use super::updates::Updates;
+use crate::access::{ClientAction, Requester};
 use crate::answer::{
     Context, Cookies, Deferred, FindsDevices, Limited, Outcome, Policies, PolicyRule, Server, Transfer, TransferRights,
     Transport, answer, client_behind,
 };
-use crate::device_watch::{DevicesAtRest, KnownDevices};
-use crate::exchange::{ServedVersions, Updates};
+use crate::devices::ClientDevice;
 use crate::metrics::{AnswerTable, Metrics};
-use crate::ports::{Published, PublishedZones};
+use crate::net::HardwareAddress;
+use crate::ports::{DeviceLookup, DevicesAtRest, Published, PublishedZones};
 use crate::query_store::{QueryStore, QueryTap};
+use crate::querylog::AnswerSource;
 use crate::resolver::{Answer, Resolver};
-use crate::update::{ClientAction, Requester};
-use crate::vocabulary::{AnswerSource, ClientDevice, HardwareAddress};
 use crate::zone::{Name, Zone};
 
 /// How long the names on a chain of aliases may take together. Clients repeat their queries before that.
@@ -65,7 +67,7 @@ pub(super) struct AnswerPolicy {
     /// Resolves names outside the node's zones, for the clients in `allow_resolve`.
     pub(super) resolver: Option<Arc<Resolver>>,
     allow_resolve: Networks,
-    pub(super) devices: Option<Arc<KnownDevices>>,
+    pub(super) devices: Option<Arc<dyn DeviceLookup>>,
     cookies: Option<Arc<CookieRoots>>,
     /// For UDP.
     pub(super) rate_limiter: Option<Arc<RateLimiter>>,

@@ -34,8 +34,8 @@ use super::sys::{BATCH, PacketBatch, ReceiveMode, ReceivedPacket};
 use crate::answer::{Deferred, Limited, Outcome, Transport};
 use crate::metrics::AnswerTable;
 use crate::query_store::QueryTap;
+use crate::querylog::AnswerSource;
 use crate::resolver::Answer;
-use crate::vocabulary::AnswerSource;
 use crate::watched::watch_to_read;
 use crate::zone::wire_name_len;
 

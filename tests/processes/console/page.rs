@@ -37,7 +37,7 @@ fn tools() -> &'static Path {
 }
 
 fn scripts() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("src/shell/admin/console")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("src/features")
 }
 
 #[test]
@@ -48,10 +48,10 @@ fn the_scripts_pass_the_type_checker_and_the_linter() {
         let found = found.expect("npm installed it");
         assert!(found.status.success(), "{tool}\n{}", said(&found));
     };
-    run("tsc", &["-p", "jsconfig.json"]);
+    run("tsc", &["-p", "console/jsconfig.json"]);
     let rules = r#"{"eqeqeq": 2, "no-var": 2, "prefer-const": 2, "no-eval": 2, "no-implied-eval": 2, "no-script-url": 2, "no-shadow": 2,
         "no-dupe-keys": 2, "no-self-compare": 2, "no-unreachable": 2, "no-constant-condition": 2, "no-fallthrough": 2}"#;
-    run("eslint", &["--no-config-lookup", "--rule", rules, "*.js"]);
+    run("eslint", &["--no-config-lookup", "--rule", rules, "**/*.js"]);
 }
 
 #[test]

@@ -13,8 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use grapevine::bgp::{COVER_MS, DARK_MS, START_MS, Standing};
-use grapevine::service_address::Fitness;
-use grapevine::vocabulary::Impairment;
+use grapevine::service_address::{Fitness, Impairment};
 
 use super::site::Site;
 use super::world::{VIRTUAL_IP, World};

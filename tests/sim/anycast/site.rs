@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use grapevine::bgp::{Announcer, RouteOffer, Standing};
-use grapevine::service_address::{Freshness, Lans, NodeCondition};
-use grapevine::vocabulary::Drain;
+use grapevine::service_address::{Drain, Freshness, Lans, NodeCondition};
 use ipnet::IpNet;
 
 /// The state of a site that outlasts its node's process.

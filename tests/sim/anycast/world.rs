@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use grapevine::bgp::{AnnouncerEffect, Candidate, HOLD_DOWN, Reached, Situation};
-use grapevine::service_address::{MemberLans, Role, ServicePlan, SiteLimit, SyncFacts, UpstreamTest, unresolved};
-use grapevine::vocabulary::{Drain, Impairment};
+use grapevine::service_address::{
+    Drain, Impairment, MemberLans, Role, ServicePlan, SiteLimit, SyncFacts, UpstreamTest, unresolved,
+};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 

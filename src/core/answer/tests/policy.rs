@@ -9,7 +9,8 @@ use super::fixture::*;
 use crate::answer::{
     BlockedReply, Context, FindsDevices, NotYetKnown, Outcome, Policies, PolicyEffect, Server, Transport, answer,
 };
-use crate::vocabulary::{ClientDevice, HardwareAddress};
+use crate::devices::ClientDevice;
+use crate::net::HardwareAddress;
 
 const RD: u16 = 0x0100;
 

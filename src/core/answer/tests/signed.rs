@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::fixture::*;
 use super::transfers::{axfr, transfer, transfer_since};
 use crate::cluster_state::ClusterSnapshot;
-use crate::signing::{Algorithm, Denial, KeyUse, PlannedKey, SigningDesk, SigningPlan, ZoneKey};
+use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningDesk, SigningPlan, ZoneKey};
 use crate::zone::{Zone, ZoneContent};
 
 const DAY_S: u32 = 86_400;

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use super::*;
 use crate::codec::encode;
+use crate::membership::member_event::MemberEventKind;
 use crate::membership::notice::Notice;
-use crate::vocabulary::{MemberEventKind, NodeDetails, NodeReport};
+use crate::report::{NodeDetails, NodeReport};
 
 fn report(site: &str) -> NodeReport {
     NodeReport { site: site.to_owned(), release: "0.1.0".to_owned(), ..NodeReport::default() }

@@ -1,7 +1,7 @@
 //! Which verdicts a node exports, and what it makes of those of others.
 
 use super::*;
-use crate::vocabulary::{MemberEvent, MemberEventKind};
+use crate::membership::member_event::{MemberEvent, MemberEventKind};
 
 impl Net {
     pub(super) fn at(&self, index: usize) -> &Membership {

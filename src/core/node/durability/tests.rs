@@ -1,9 +1,9 @@
 //! The machine without a node: writes go out, results come in, nothing is visible too early, and not too much waits.
 
 use super::*;
+use crate::clock::Now;
 use crate::node::Ticket;
 use crate::replica::{Cause, Facts, FileNote, HistoryEntry, HistoryHead};
-use crate::vocabulary::Now;
 
 const FULL: &str = "the disk is full";
 /// The limit of the machine under test.

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::node::PersistId;
-use crate::replica::{HistoryEntry, Write, catalog_name};
-use crate::zone::{Name, ZoneDelta};
+use crate::replica::{HistoryEntry, Write};
+use crate::zone::{Name, ZoneDelta, catalog_name};
 
 /// Up to this size a set of writes joins the one before it, and drops what it replaces there.
 const SMALL_SET: usize = 64 << 10;

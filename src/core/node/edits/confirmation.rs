@@ -10,11 +10,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Edits, Timer};
+use crate::membership::MemberState;
 use crate::node::state::NodeState;
+use crate::node::wait::{Spread, Wait, WaitFor};
 use crate::node::wire::{self, Confirmation};
 use crate::node::{Applied, Detail, Effect, Ticket};
-use crate::replica::{Dot, IncarnationId, Stated, VersionVector, ZoneReplica, catalog_name};
-use crate::vocabulary::{MemberState, Spread, Wait, WaitFor};
+use crate::replica::{Dot, IncarnationId, Stated, VersionVector, ZoneReplica};
+use crate::zone::catalog_name;
 
 /// The pause before members that have not replied are asked again: some round trips, and a write on a busy disk.
 const ASK_AGAIN: Duration = Duration::from_millis(200);

@@ -3,11 +3,11 @@
 
 use super::Edits;
 use super::queue::{QueuedEdit, QueuedMode};
-use crate::cluster_state::{BlockingChange, BlockingDraft};
+use crate::blocking::{BlockingChange, BlockingDraft, POLICY_ZONE};
 use crate::node::state::NodeState;
+use crate::node::wait::Wait;
 use crate::node::{CommandError, Edit, Ticket};
 use crate::replica::EditSource;
-use crate::vocabulary::{POLICY_ZONE, Wait};
 
 impl Edits {
     /// A draft that begins with the present blocking configuration.

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use super::waiter::Waiter;
 use super::{Edits, applied, refusal};
 use crate::node::state::NodeState;
+use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
-use crate::replica::{ActorId, Declaration, Declared, Stated, catalog_name};
-use crate::vocabulary::Wait;
-use crate::zone::{Name, is_cut_short, records_lost};
+use crate::replica::{ActorId, Declaration, Declared, Stated};
+use crate::zone::{Name, catalog_name, is_cut_short, records_lost};
 
 impl Edits {
     /// Answers a declaration that is refused or a dry run. Gives back any other, to be carried out.

@@ -9,8 +9,8 @@ use super::{Edits, applied};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, Decide, Declare, DirectEdit, Edit, Part, Ticket, Together};
-use crate::replica::{EditMode, EditSource, EditTerms, catalog_name};
-use crate::zone::{Name, Prerequisite, Zone};
+use crate::replica::{EditMode, EditSource, EditTerms};
+use crate::zone::{Name, Prerequisite, Zone, catalog_name};
 
 /// The most edits of one zone, and the most zones, that are stored with one write.
 const MAX_GROUP: usize = 512;

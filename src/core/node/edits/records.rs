@@ -10,12 +10,10 @@ use rand::RngExt;
 
 use crate::codec;
 use crate::node::state::NodeState;
+use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Detail, DirectEdit, Edit, Ticket};
-use crate::replica::{
-    Batch, ClientRequest, EditOrigin, EditRequest, EditSource, IncarnationId, Stated, VersionVector, catalog_name,
-};
-use crate::vocabulary::Wait;
-use crate::zone::{Change, Name, Record, RecordKey, RecordType};
+use crate::replica::{Batch, ClientRequest, EditOrigin, EditRequest, EditSource, IncarnationId, Stated, VersionVector};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};
 
 impl Edits {
     /// Answers a request that needs no edit: it was carried out before, or is a dry run. Gives back any other, to be

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::queue::{Creation, QueuedEdit};
 use super::{Edits, Waiter, refusal};
+use crate::blocking::policy_zone;
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Annotate, Command, CommandError, Decide, Detail, Edit, Ticket};
 use crate::replica::{CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted};
-use crate::vocabulary::policy_zone;
 use crate::zone::Name;
 
 impl Edits {

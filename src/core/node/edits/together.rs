@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use super::waiter::Waiter;
 use super::{Edits, Expected, applied, refusal};
-use crate::cluster_state::{BlockingChange, BlockingDraft, CheckedChange, ClusterChange};
+use crate::blocking::{BlockingChange, BlockingDraft, CheckedChange, policy_zone};
+use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Together};
-use crate::replica::{Batch, CatalogDraft, EditMode, EditRequest, EditSource, Staged, ZoneReplica, catalog_name};
-use crate::vocabulary::policy_zone;
-use crate::zone::{Change, Name, Zone, served_serial};
+use crate::replica::{Batch, CatalogDraft, EditMode, EditRequest, EditSource, Staged, ZoneReplica};
+use crate::zone::{Change, Name, Zone, catalog_name, served_serial};
 
 /// The result of one of the changes, while it is being stored.
 #[derive(Debug)]

@@ -4,7 +4,7 @@
 use super::kept::Kept;
 use super::world::{World, a, content, direct};
 use super::*;
-use crate::vocabulary::{Wait, WaitFor};
+use crate::node::wait::{Wait, WaitFor};
 
 /// For each node: the number of members with the same zone, and whether it considers the other one synchronised.
 fn seen(world: &World) -> Vec<(usize, bool)> {

@@ -7,15 +7,18 @@ use rand::{RngExt, SeedableRng};
 
 use super::world::{World, name, sealer};
 use super::*;
-use crate::cluster_state::{
-    BlockingChange, ClusterChange, ClusterSnapshot, EntryChange, ForWhom, GroupClients, ListPurpose, Subject,
-    listed_names, new_policy_zone,
-};
-use crate::tables::{CatalogZone, RowChange, Rule, strings};
+use crate::access::Rule;
+use crate::blocking::{BlockingChange, ForWhom, GroupClients, ListPurpose, Subject, listed_names, new_policy_zone};
+use crate::cluster_state::{ClusterChange, ClusterSnapshot, EntryChange};
+use crate::secondary::CatalogZone;
+use crate::settings::strings;
+use crate::tables::RowChange;
 
-use crate::tables::{Token, User};
-use crate::update::{TokenScope, TsigKey};
-use crate::vocabulary::{ClusterSetting, GroupMember, HardwareAddress, Hours, POLICY_ZONE};
+use crate::access::TsigKey;
+use crate::blocking::{GroupMember, Hours, POLICY_ZONE};
+use crate::net::HardwareAddress;
+use crate::settings::ClusterSetting;
+use crate::users::{Token, TokenScope, User};
 
 const GROUPS: [&str; 2] = ["kids", "Guests"];
 

@@ -1,7 +1,8 @@
 //! Inquiries between nodes.
 
 use super::*;
-use crate::vocabulary::{Inquiry, OutsideQuestion, Reply, SharedAnswer};
+use crate::inquiry::{Inquiry, Reply};
+use crate::resolution::{OutsideQuestion, SharedAnswer};
 
 const TICKET: Ticket = Ticket(7);
 

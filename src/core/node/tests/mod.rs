@@ -19,11 +19,11 @@ use std::time::Duration;
 use self::world::{content, name};
 use super::wire::{self, Pulled, Request, Response};
 use super::*;
+use crate::clock::Now;
 use crate::replica::{
     ActorId, Batch, Dot, EditOrigin, EditSource, Hlc, IncarnationId, SoaChange, StoredState, VersionVector, Write,
     ZoneState,
 };
-use crate::vocabulary::Now;
 use crate::zone::{Change, Rdata, Record, RecordKey, RecordType};
 
 fn at(ms: u64) -> Now {

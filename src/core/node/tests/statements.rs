@@ -9,8 +9,8 @@ use rand::{RngExt, SeedableRng};
 use super::world::{World, a, cname, direct, name};
 use super::*;
 use crate::node::DirectEdit;
+use crate::node::wait::{Wait, WaitFor};
 use crate::replica::EditTerms;
-use crate::vocabulary::{Wait, WaitFor};
 
 const OWNER: &str = "www.corp.example.";
 

@@ -8,14 +8,14 @@ use std::time::Duration;
 use rand::RngExt;
 
 use super::kept::Kept;
+use crate::clock::Now;
+use crate::encryption::KeySealer;
 use crate::node::wire::{self, Request};
 use crate::node::{
     Applied, Command, CommandError, DirectEdit, Edit, Effect, Event, InboundId, NoVersion, Node, NodeConfig, PersistId,
     RequestId, Severity, Ticket,
 };
 use crate::replica::{ClientRequest, Digest, EditOrigin, EditSource, EditTerms, FoundVersion, Write};
-use crate::update::KeySealer;
-use crate::vocabulary::Now;
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent, ZoneSet};
 
 pub(in crate::node) const ZONE: &str = "corp.example.";

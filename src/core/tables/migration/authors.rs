@@ -10,8 +10,7 @@ use data_encoding::HEXLOWER;
 use super::forms::{Form, OWNERS, stored_text, txt};
 use crate::tables::Author;
 use crate::tables::slot::Context;
-use crate::vocabulary::catalog_name;
-use crate::zone::{Name, Rdata, RecordKey, RecordType, Zone, wire_parent};
+use crate::zone::{Name, Rdata, RecordKey, RecordType, Zone, catalog_name, wire_parent};
 
 pub(super) fn place(record: &RecordKey) -> Option<Name> {
     Form::at(record.owner.as_wire()).filter(|form| form.has_authors)?;

@@ -4,11 +4,15 @@ use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 
+use crate::access::{Rule, TsigKey};
+use crate::dnssec::SigningKeys;
+use crate::encryption::KeySealer;
+use crate::secondary::{CatalogZone, MirroredZone};
+use crate::settings::{ClusterSetting, Setting};
 use crate::tables::kind::{Fields, from_fields, to_fields};
-use crate::tables::{CatalogZone, Key, Kind, Rule, Schema, Secondary, Setting, SigningKeys, Token, Trouble, User};
-use crate::update::KeySealer;
-use crate::vocabulary::{ClusterSetting, catalog_name};
-use crate::zone::{Name, Rdata, RecordKey, RecordType, rdata};
+use crate::tables::{Kind, Schema, Trouble};
+use crate::users::{Token, User};
+use crate::zone::{Name, Rdata, RecordKey, RecordType, catalog_name, rdata};
 
 /// A row that is read from a text: its key, its instance and its fields.
 pub(super) type OldRow = (String, String, Fields);
@@ -54,11 +58,11 @@ static FORMS: [Form; 8] = [
     },
     Form {
         label: "tsig",
-        table: Key::TABLE,
+        table: TsigKey::TABLE,
         is_sealed: true,
         has_authors: true,
-        read: |text| Some(row(&text.parse::<Key>().ok()?)),
-        write: |fields| from_fields::<Key>(fields).map(|key| key.to_string()),
+        read: |text| Some(row(&text.parse::<TsigKey>().ok()?)),
+        write: |fields| from_fields::<TsigKey>(fields).map(|key| key.to_string()),
     },
     Form {
         label: "access",
@@ -70,11 +74,11 @@ static FORMS: [Form; 8] = [
     },
     Form {
         label: "mirror",
-        table: Secondary::TABLE,
+        table: MirroredZone::TABLE,
         is_sealed: false,
         has_authors: false,
-        read: |text| Some(row(&text.parse::<Secondary>().ok()?)),
-        write: |fields| from_fields::<Secondary>(fields).map(|zone| zone.to_string()),
+        read: |text| Some(row(&text.parse::<MirroredZone>().ok()?)),
+        write: |fields| from_fields::<MirroredZone>(fields).map(|zone| zone.to_string()),
     },
     Form {
         label: "catalog",
@@ -176,7 +180,7 @@ pub(in crate::tables) fn schema_at(owner: &[u8]) -> Option<&'static Schema> {
 
 /// Whether all rows of a table have the empty instance in their old form, although they have others as cells.
 pub(in crate::tables) fn lacks_instances(schema: &Schema) -> bool {
-    schema.is::<User>() || schema.is::<Key>()
+    schema.is::<User>() || schema.is::<TsigKey>()
 }
 
 /// The text of a record. `None` if no cluster key decrypts it.

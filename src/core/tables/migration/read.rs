@@ -5,13 +5,14 @@ use serde_json::Value;
 use super::authors::author_of;
 use super::forms::{Form, plain};
 use super::setting_log;
+use crate::access::TsigKey;
+use crate::encryption::KeySealer;
+use crate::settings::{ClusterSetting, Setting, SettingChange};
 use crate::tables::cell::{Author, Cell, PRESENCE, Register, digest};
 use crate::tables::kind::{Fields, Merge, to_fields};
 use crate::tables::order::GAP;
 use crate::tables::slot::Context;
-use crate::tables::{Key, Kind, Schema, Setting, SettingChange};
-use crate::update::KeySealer;
-use crate::vocabulary::ClusterSetting;
+use crate::tables::{Kind, Schema};
 use crate::zone::RecordKey;
 
 /// The tables and keys that a record belongs to. One that cannot be decrypted has the empty key.
@@ -50,7 +51,7 @@ pub(in crate::tables) fn cells(schema: &Schema, records: &[&RecordKey], context:
         let (_, instance, fields) = (Form::of(schema.table)?.read)(&text)?;
         let mut author = author_of(record, context);
         // Of keys with the same name, old nodes use the last one in the order of the records.
-        if schema.is::<Key>() && records.len() > 1 {
+        if schema.is::<TsigKey>() && records.len() > 1 {
             latest_ms = author.at_ms.max(latest_ms + 1);
             author.at_ms = latest_ms;
         }

@@ -6,10 +6,10 @@
 use serde_json::Value;
 
 use super::read::{old_cell, row_cells};
+use crate::settings::{ClusterSetting, Setting, elements};
+use crate::tables::Schema;
 use crate::tables::cell::{Author, Cell, Register};
 use crate::tables::kind::to_fields;
-use crate::tables::{Schema, Setting, elements};
-use crate::vocabulary::ClusterSetting;
 
 /// The cells for the changes of one setting.
 pub(super) fn cells(schema: &Schema, mut log: Vec<ClusterSetting>) -> Vec<Cell> {

@@ -2,10 +2,13 @@
 
 use super::forms::{Form, stored_text};
 use super::{authors, plain};
+use crate::access::{Rule, TsigKey};
 use crate::codec::golden::Golden;
+use crate::settings::{Setting, list};
 use crate::tables::kind::to_fields;
 use crate::tables::tests::{Replica, key, networks, token, user};
 use crate::tables::*;
+use crate::users::{Token, User};
 
 const LIST: &str = "dns.allow-transfer";
 
@@ -67,10 +70,10 @@ fn an_account_that_an_old_node_adds_again_gets_neither_the_password_nor_the_scop
 fn a_change_from_before_the_switch_is_undone_after_it() {
     let [_, mut node] = upgraded(&[RowChange::put(&key("k.", 1))]);
     let (removal, addition) =
-        (node.change(&RowChange::remove::<Key>("k.")), node.change(&RowChange::put(&token("ci", "x"))));
+        (node.change(&RowChange::remove::<TsigKey>("k.")), node.change(&RowChange::put(&token("ci", "x"))));
     let mut node = node.switched();
     [removal, addition].iter().for_each(|delta| drop(node.undo(delta).expect("an undo")));
-    assert!(node.tables.get::<Key>("k.").is_some() && node.tables.get::<Token>("ci").is_none());
+    assert!(node.tables.get::<TsigKey>("k.").is_some() && node.tables.get::<Token>("ci").is_none());
 }
 
 #[test]
@@ -110,7 +113,7 @@ fn of_old_keys_with_one_name_the_last_stored_one_applies() {
         one.change(&RowChange::put(&key("k.", 1)));
         other.change(&RowChange::put(&key("k.", secret)));
         one.merge(&other);
-        assert_eq!(one.tables.get::<Key>("k.").map(|key| key.to_string()), texts::<Key>(&one).pop());
+        assert_eq!(one.tables.get::<TsigKey>("k.").map(|key| key.to_string()), texts::<TsigKey>(&one).pop());
     }
 }
 
@@ -124,7 +127,7 @@ fn changes_are_undone_across_both_forms() {
     let additions = [RowChange::put(&token("ci", "x")), RowChange::put(&key("k.", 1))].map(|row| node.change(&row));
     node.edit(TableDraft::switch_back).expect("an edit");
     additions.iter().for_each(|delta| drop(node.undo(delta).expect("an undo")));
-    assert_eq!((texts::<Token>(&node).len(), texts::<Key>(&node).len()), (0, 0));
+    assert_eq!((texts::<Token>(&node).len(), texts::<TsigKey>(&node).len()), (0, 0));
 }
 
 #[test]
@@ -185,7 +188,7 @@ fn the_golden_texts_of_tokens_and_users() {
 #[test]
 fn the_golden_places_of_old_forms_and_their_authors() {
     let mut golden = Golden::lasting("old-forms");
-    for form in super::super::kinds::SCHEMAS.iter().filter_map(|schema| Form::of(schema.table)) {
+    for form in crate::tables::registry::SCHEMAS.iter().filter_map(|schema| Form::of(schema.table)) {
         let record = form.record("a text");
         assert_eq!(stored_text(&record).as_deref(), Some("a text"));
         golden.text(form.table, &format!("{} 0 {} {:?}", record.owner, record.rtype, record.rdata));

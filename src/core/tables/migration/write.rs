@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::forms::{Form, plain};
 use super::read::setting_change;
 use super::setting_log::order;
+use crate::dnssec::SigningKeys;
+use crate::settings::{ClusterSetting, Setting};
 use crate::tables::cell::is_cell;
 use crate::tables::kind::Fields;
 use crate::tables::merge::Image;
 use crate::tables::slot::Decoded;
-use crate::tables::{Format, Kind, RowChange, RowId, Schema, Setting, SigningKeys, TableDraft, TableError, Tables};
-use crate::vocabulary::ClusterSetting;
+use crate::tables::{Format, Kind, RowChange, RowId, Schema, TableDraft, TableError, Tables};
 use crate::zone::RecordKey;
 
 /// The most bytes of the value of a setting.

@@ -2,7 +2,14 @@
 
 use super::super::cell::{Cell, Register};
 use super::*;
+use crate::access::{Rule, TsigKey};
+use crate::blocking::{Group, ListFile, ListRefresh, Pause, Subscription};
 use crate::codec::golden::Golden;
+use crate::devices::Device;
+use crate::dnssec::SigningKeys;
+use crate::secondary::{CatalogZone, MirroredZone};
+use crate::settings::{Setting, SettingChange};
+use crate::users::{Logout, Token, User};
 
 const LIST: &str = "resolver.upstreams";
 
@@ -51,27 +58,33 @@ fn a_change_of_the_scope_keeps_concurrent_passwords() {
 fn a_replaced_key_does_not_return_by_a_concurrent_undo_and_the_same_key_added_twice_is_one() {
     let [mut one, mut other] = partition(&[RowChange::insert(&key("k.", 1))]);
     for change in
-        [RowChange::remove::<Key>("k."), RowChange::insert(&key("k.", 2)), RowChange::insert(&key("same.", 3))]
+        [RowChange::remove::<TsigKey>("k."), RowChange::insert(&key("k.", 2)), RowChange::insert(&key("same.", 3))]
     {
         one.change(&change);
     }
     other.change(&RowChange::insert(&key("same.", 3)));
-    let removal = other.change(&RowChange::remove::<Key>("k."));
+    let removal = other.change(&RowChange::remove::<TsigKey>("k."));
     other.undo(&removal).expect("an undo");
     one.merge(&other);
-    assert_eq!(Vec::from_iter(one.tables.all::<Key>().map(|row| row.value.clone())), [key("k.", 2), key("same.", 3)]);
+    assert_eq!(
+        Vec::from_iter(one.tables.all::<TsigKey>().map(|row| row.value.clone())),
+        [key("k.", 2), key("same.", 3)]
+    );
 }
 
 #[test]
 fn a_merge_without_primaries_is_reported_and_does_not_apply() {
-    let zone = |primaries: &str| RowChange::put(&format!("a. {primaries}").parse::<Secondary>().expect("a zone"));
+    let zone = |primaries: &str| RowChange::put(&format!("a. {primaries}").parse::<MirroredZone>().expect("a zone"));
     let [mut one, mut other] = partition(&[zone("192.0.2.1,192.0.2.2")]);
     one.change(&zone("192.0.2.1"));
     other.change(&zone("192.0.2.2"));
     one.merge(&other);
-    assert!(one.tables.get::<Secondary>("a.").is_none() && one.tables.has_trouble::<Secondary>("a.", Trouble::Invalid));
+    assert!(
+        one.tables.get::<MirroredZone>("a.").is_none()
+            && one.tables.has_trouble::<MirroredZone>("a.", Trouble::Invalid)
+    );
     one.change(&zone("192.0.2.2"));
-    assert_eq!(one.tables.get::<Secondary>("a.").map(|zone| zone.to_string()).as_deref(), Some("a. 192.0.2.2:53"));
+    assert_eq!(one.tables.get::<MirroredZone>("a.").map(|zone| zone.to_string()).as_deref(), Some("a. 192.0.2.2:53"));
 }
 
 #[test]
@@ -188,7 +201,7 @@ fn secrets_are_sealed_follow_a_rotation_and_are_not_restored_after_it() {
     let [mut one, _] = partition(&[RowChange::insert(&key("k.", 7)), RowChange::insert(&key("gone.", 8))]);
     let url = Some("[\"https://dns.example/q?token=hush\", \"192.0.2.1\"]".to_owned());
     one.set(LIST, url.clone());
-    let removal = one.change(&RowChange::remove::<Key>("gone."));
+    let removal = one.change(&RowChange::remove::<TsigKey>("gone."));
     assert!(!one.reveals("hush") && !one.reveals(&key("k.", 7).secret_text()) && one.reveals("192.0.2.1"));
     let mut unrotated = one.clone();
     one.tables.sealer.rotate(vec![[2; 32], [1; 32]]);
@@ -196,11 +209,14 @@ fn secrets_are_sealed_follow_a_rotation_and_are_not_restored_after_it() {
     one.maintain(|draft| draft.reseal(Trouble::OldKey));
     one.tables.sealer.rotate(vec![[2; 32]]);
     [&mut one, &mut unrotated].into_iter().for_each(Replica::publish);
-    assert_eq!((one.value(LIST), one.tables.get::<Key>("k.").as_deref()), (url, Some(&key("k.", 7))));
+    assert_eq!((one.value(LIST), one.tables.get::<TsigKey>("k.").as_deref()), (url, Some(&key("k.", 7))));
     assert_eq!(one.undo(&removal), Err(TableError::Rotated("key")));
-    assert!(unrotated.tables.has_trouble::<Key>("k.", Trouble::Locked) && unrotated.tables.get::<Key>("k.").is_none());
+    assert!(
+        unrotated.tables.has_trouble::<TsigKey>("k.", Trouble::Locked)
+            && unrotated.tables.get::<TsigKey>("k.").is_none()
+    );
     unrotated.change(&RowChange::put(&key("k.", 9)));
-    assert!(!unrotated.tables.has_trouble::<Key>("k.", Trouble::Locked));
+    assert!(!unrotated.tables.has_trouble::<TsigKey>("k.", Trouble::Locked));
 }
 
 /// Adds a cell as a later release would write it.
@@ -287,8 +303,8 @@ fn the_golden_cells_of_each_kind() {
         rtype: crate::zone::RecordType::A,
         rdata: Rdata::new([192, 0, 2, 1].as_slice()),
     });
-    let sessions = crate::vocabulary::EndedSessions { user: "eve".to_owned(), first_ms: 1, last_ms: 2, expires_s: 3 };
-    let clients = |texts: &[&str]| texts.iter().filter_map(|text| crate::vocabulary::GroupMember::read(text)).collect();
+    let sessions = crate::access::EndedSessions { user: "eve".to_owned(), first_ms: 1, last_ms: 2, expires_s: 3 };
+    let clients = |texts: &[&str]| texts.iter().filter_map(|text| crate::blocking::GroupMember::read(text)).collect();
     let [mut one, _] = partition(&[
         RowChange::put(&CatalogZone { origin: "cat.example.".parse().expect("a name") }),
         RowChange::put(&DeletedZone {
@@ -317,13 +333,13 @@ fn the_golden_cells_of_each_kind() {
             is_allowlist: true,
             is_for_all: false,
             groups: vec!["kids".to_owned()],
-            hours: crate::vocabulary::Hours::of_label("2000-0700-sat-sun"),
+            hours: crate::blocking::Hours::of_label("2000-0700-sat-sun"),
         }),
         RowChange::put(&Irreversible { what: "keys rotated".to_owned(), at_ms: 7 }),
         RowChange::put(&ListFile { source: "file://ns1/etc/hosts".to_owned() }),
         RowChange::put(&Logout { sessions }),
         RowChange::put(&Rule { text: "k. update all".to_owned() }),
-        RowChange::put(&"a. 192.0.2.1 key=k".parse::<Secondary>().expect("a zone")),
+        RowChange::put(&"a. 192.0.2.1 key=k".parse::<MirroredZone>().expect("a zone")),
         RowChange::put(&SigningKeys { plan: "a plan".to_owned() }),
         RowChange::put(&token("ci", "x")),
         RowChange::put(&key("k.", 1)),

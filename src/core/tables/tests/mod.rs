@@ -7,9 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::*;
-use crate::update::{KeySealer, TokenScope};
-use crate::vocabulary::{ClusterSetting, catalog_name};
-use crate::zone::{Change, Rdata, Record, RecordKey, Soa, Zone, ZoneContent, ZoneDelta};
+use crate::access::TsigKey;
+use crate::encryption::KeySealer;
+use crate::settings::{ClusterSetting, Setting, list};
+use crate::users::{Token, TokenScope, User};
+use crate::zone::{Change, Rdata, Record, RecordKey, Soa, Zone, ZoneContent, ZoneDelta, catalog_name};
 
 /// A node's name, and the number of its edit.
 type Dot = (&'static str, u64);
@@ -150,8 +152,8 @@ pub(super) fn token(name: &str, secret: &str) -> Token {
     Token::new(name.to_owned(), TokenScope::Read, secret)
 }
 
-pub(super) fn key(name: &str, byte: u8) -> Key {
-    Key::generate(name.parse().expect("a name"), None, [byte; 64])
+pub(super) fn key(name: &str, byte: u8) -> TsigKey {
+    TsigKey::generate(name.parse().expect("a name"), None, [byte; 64])
 }
 
 /// A list of networks in TOML.

@@ -7,6 +7,9 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use super::*;
+use crate::access::{Rule, TsigKey};
+use crate::settings::{Setting, list};
+use crate::users::{Token, User};
 
 const NAMES: [&str; 3] = ["ns1", "ns2", "ns3"];
 const SCOPES: [&str; 3] = ["read", "edit", "admin"];
@@ -71,7 +74,7 @@ struct World {
 fn facts(tables: &Tables) -> BTreeSet<Fact> {
     let mut facts = BTreeSet::new();
     facts.extend(tables.all::<Token>().map(|token| ("token".to_owned(), token.hash.clone())));
-    facts.extend(tables.all::<Key>().map(|key| ("key".to_owned(), key.secret_text())));
+    facts.extend(tables.all::<TsigKey>().map(|key| ("key".to_owned(), key.secret_text())));
     facts.extend(tables.all::<Rule>().map(|rule| ("rule".to_owned(), rule.text.clone())));
     for user in tables.all::<User>() {
         // A hash begins with the number of its account.
@@ -97,7 +100,7 @@ impl World {
             Action::AddToken => RowChange::insert(&token("ci", &serial.to_string())),
             Action::RemoveToken => RowChange::remove::<Token>("ci"),
             Action::AddKey => RowChange::insert(&key("k.", serial)),
-            Action::RemoveKey => RowChange::remove::<Key>("k."),
+            Action::RemoveKey => RowChange::remove::<TsigKey>("k."),
             Action::AddRule => RowChange::insert(&rule),
             Action::RemoveRule => RowChange::remove::<Rule>(&rule.text),
             Action::AddUser(scope) => RowChange::insert(&user("eve", SCOPES[scope], &format!("{serial}-0"))),

@@ -11,14 +11,14 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::kept::Kept;
+use crate::clock::Now;
 use crate::files::{DirectoryOptions, FilesError, ZoneFiles};
 use crate::master::{Marker, ZoneFile};
 use crate::metrics::Metrics;
 use crate::node::{Applied, Command, CommandError, Edit, Effect, Event, NoVersion, Node, NodeConfig, Ticket};
 use crate::ports::{CommandRequest, DecisionRequest, FilesHandle, SettleRequest, VersionRequest};
 use crate::replica::{EditOrigin, EditSource, FileNote, FoundVersion, VersionName};
-use crate::vocabulary::{Decision, FileRemarks, HeldFile, Now};
-use crate::working_copy::{DirectoryKind, is_replicated, marker_of};
+use crate::working_copy::{Decision, DirectoryKind, FileRemarks, HeldFile, is_replicated, marker_of};
 use crate::zone::{Change, Name, Zone, ZoneContent, ZoneSet};
 
 /// How long to wait for any fact.

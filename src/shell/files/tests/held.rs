@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 use super::bench::{Bench, EXAMPLE, name, parse};
 use crate::files::cache::Cache;
 use crate::node::CommandError;
-use crate::vocabulary::Decision;
+use crate::working_copy::Decision;
 use crate::zone::Change;
 
 fn large() -> String {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::bench::{Bench, EXAMPLE, name, open, parse};
 use crate::files::survey::{FoundIn, Survey, ZonesWanted};
-use crate::vocabulary::Decision;
+use crate::working_copy::Decision;
 use crate::zone::ZoneSet;
 
 /// Whether the zone is served with the records of the example, and this address of `www`.

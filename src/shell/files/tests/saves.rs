@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::super::directory::UNDERWAY;
 use super::bench::{Bench, EXAMPLE, name, parse};
 use crate::master::Marker;
-use crate::vocabulary::Decision;
+use crate::working_copy::Decision;
 use crate::zone::Change;
 
 /// The serial in the marker of a text.

@@ -6,7 +6,7 @@ use super::bench::{Bench, EXAMPLE, name, open, parse};
 use crate::files::cache::Cache;
 use crate::files::rewrite::Rewrite;
 use crate::master::ZoneFile;
-use crate::vocabulary::Decision;
+use crate::working_copy::Decision;
 use crate::zone::{Change, ZoneSet};
 
 #[tokio::test]

@@ -13,13 +13,13 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::{DEADLINE, any_port, eventually, secrets};
+use crate::clock::Now;
 use crate::gossip::seal::{MAX_PAYLOAD, Sealer};
 use crate::gossip::{Core, Driver, DriverError, DriverOptions, Endpoint, Ports, SystemClock};
 use crate::membership::{Identity, Membership, Output, ProtocolTimer, Settings};
 use crate::node::{Applied, Command, CommandError, Effect, Event, MemberView, PersistId, RequestId, View};
 use crate::ports::Published;
 use crate::replica::{EditOrigin, EditSource, Facts, Write, WriteSet};
-use crate::vocabulary::Now;
 use crate::zone::{Name, ZoneSet};
 
 fn view(name: &str, members: Vec<MemberView>) -> View {
@@ -388,7 +388,7 @@ impl Member {
     }
 
     /// Waits until it sees a member in this state.
-    async fn sees(&self, name: &str, state: crate::vocabulary::MemberState) {
+    async fn sees(&self, name: &str, state: crate::membership::MemberState) {
         let sees = |view: &View| view.members.iter().any(|member| member.name == name && member.state == state);
         let seen = timeout(DEADLINE, self.ports.views.wait_for(sees)).await;
         seen.unwrap_or_else(|_| panic!("{name} is not seen {state:?}"));
@@ -397,7 +397,7 @@ impl Member {
 
 #[tokio::test]
 async fn real_nodes_find_each_other_by_a_seeds_name_and_learn_who_left() {
-    use crate::vocabulary::MemberState::{Alive, Left};
+    use crate::membership::MemberState::{Alive, Left};
     let first = Member::start("a", None).await;
     let others = [Member::start("b", Some(first.addr)).await, Member::start("c", Some(first.addr)).await];
     for (node, name) in [(&first, "b"), (&first, "c"), (&others[0], "c"), (&others[1], "b")] {

@@ -1,8 +1,7 @@
 //! SWIM goes on while the driver is in a long step.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::mpsc as std_mpsc;
+use std::sync::{Arc, mpsc as std_mpsc};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
@@ -10,11 +9,14 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::{DEADLINE, any_port, secrets};
+use crate::access::{CredentialId, Revocations};
+use crate::clock::Now;
+use crate::encryption::KeySealer;
 use crate::gossip::{Core, Driver, DriverOptions, Endpoint, Ports, SystemClock};
+use crate::inquiry::{Inquiry, Reply};
+use crate::membership::MemberState;
 use crate::node::{Effect, Event, Node, NodeConfig, SharedMembership, View, WAITING_BYTES};
 use crate::replica::StoredState;
-use crate::update::KeySealer;
-use crate::vocabulary::{CredentialId, Inquiry, MemberState, Now, Reply, Revocations};
 
 /// A node whose step with the zone files lasts until the test ends it.
 struct Slow {

@@ -15,11 +15,11 @@ use tokio::time::{sleep, timeout};
 use super::{BUDGET, Resolver};
 use crate::netlink::is_local;
 use crate::rendezvous::weight;
+use crate::resolution::{OutsideQuestion, SharedAnswer, UpstreamFacts};
 use crate::resolver::local;
 use crate::resolver::owner::OwnerRequest;
 use crate::resolver::response::Answer;
 use crate::resolver::route::Upstreams;
-use crate::vocabulary::{OutsideQuestion, SharedAnswer, UpstreamFacts};
 use crate::zone::{is_wire_at_or_below, wire_name_len};
 
 /// How long the owner of a question may take. After that this node asks the upstreams itself.

@@ -8,7 +8,7 @@ use tokio::net::TcpSocket;
 
 use super::scripted_server::{Asked, ScriptedServer};
 use super::*;
-use crate::vocabulary::UpstreamReport;
+use crate::resolution::UpstreamReport;
 
 fn normal(asked: &Asked<'_>) -> Option<Vec<u8>> {
     Some(response(asked.message.as_slice(), 300, true))

@@ -6,8 +6,8 @@ use std::net::SocketAddr;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
-use grapevine::admin::hash_password;
-use grapevine::tables::Token;
+use grapevine::features::users::hash_password;
+use grapevine::users::Token;
 use serde_json::{Value, json};
 
 use super::SCOPES;

@@ -57,7 +57,7 @@ pub(super) fn try_all(node: &Node, values: &Values, rng: &mut StdRng) -> Vec<Str
         })
         .collect();
     // The API of PowerDNS has a description of its own.
-    let source = include_str!("../../../../src/shell/admin/routes.rs");
+    let source = include_str!("../../../../src/admin/routes.rs");
     let method_of = |line: &'static str| {
         let (method, rest) = line.trim().split_once("(\"/api")?;
         Some((method, rest.split_once('"')?.0))

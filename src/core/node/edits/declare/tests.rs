@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use crate::node::tests::world::{World, ZONE, a, content, direct, name};
+use crate::node::wait::{Wait, WaitFor};
 use crate::node::{Applied, Command, CommandError, Declare, DirectEdit, Edit, Event, Ticket};
 use crate::replica::{EditOrigin, EditSource, EditTerms};
-use crate::vocabulary::{Wait, WaitFor};
 use crate::zone::{Change, Record, ZoneContent};
 
 /// The zone with address records at these names.

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use crate::node::tests::world::{World, ZONE, a, cname, direct, name};
+use crate::node::wait::{Wait, WaitFor};
 use crate::node::{Command, CommandError, DirectEdit, Event, Ticket};
 use crate::replica::EditTerms;
-use crate::vocabulary::{Wait, WaitFor};
 use crate::zone::{Change, Rdata, Record, RecordKey, RecordType};
 
 fn all(direct: DirectEdit, timeout_ms: u64) -> DirectEdit {

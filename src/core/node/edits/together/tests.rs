@@ -1,13 +1,12 @@
 //! Several changes as one: all or none, through refusals, a full disk and a crash, and on every node.
 
-use crate::cluster_state::{
-    BlockingChange, ClusterSnapshot, EntryChange, ForWhom, ListPurpose, Subject, new_policy_zone,
-};
+use crate::access::TsigKey;
+use crate::blocking::{BlockingChange, ForWhom, ListPurpose, POLICY_ZONE, Subject, new_policy_zone};
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::node::tests::world::{World, ZONE, a, content, name, sealer};
 use crate::node::{Applied, Command, CommandError, Declare, Event, Part, Ticket, Together};
 use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms};
-use crate::tables::{Key, RowChange};
-use crate::vocabulary::POLICY_ZONE;
+use crate::tables::RowChange;
 use crate::zone::{Change, Name, ZoneContent};
 
 const OTHER: &str = "other.example.";
@@ -131,7 +130,7 @@ fn if_one_change_is_refused_none_is_made() {
         (records(ZONE, "sets", 1), "stands in two of these changes"),
         (Part::Create(Box::new(content(OTHER).into())), "stands in two of these changes"),
         (Part::Delete(name("missing.example.")), "this node has no zone missing.example."),
-        (Part::Decide(EntryChange::from(RowChange::remove::<Key>("k.")).into()), "there is no key k."),
+        (Part::Decide(EntryChange::from(RowChange::remove::<TsigKey>("k.")).into()), "there is no key k."),
         (Part::Decide(BlockingChange::RemoveList("none".to_owned()).into()), "none"),
     ];
     for (part, why) in refused {

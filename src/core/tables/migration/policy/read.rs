@@ -6,9 +6,13 @@ use std::time::UNIX_EPOCH;
 
 use super::PolicyRecord;
 use super::late::apply_late_cells;
+use crate::blocking::{
+    EXEMPT, Group, GroupMember, Hours, ListRefresh, Pause, Subscription, is_short_name, policy_zone, special_label,
+};
+use crate::devices::Device;
+use crate::encryption::shown_url;
 use crate::tables::kind::{Fields, to_fields};
-use crate::tables::{Device, Group, Kind, ListRefresh, Pause, RowId, Schema, Subscription, Tables};
-use crate::vocabulary::{EXEMPT, GroupMember, Hours, is_short_name, policy_zone, shown_url, special_label};
+use crate::tables::{Kind, RowId, Schema, Tables};
 use crate::zone::{Change, Name, NameEntry, RecordType, Zone, rdata};
 
 /// The labels of blocking rules with a regular expression, a client network or a schedule. They are read elsewhere.

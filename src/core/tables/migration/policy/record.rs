@@ -14,8 +14,9 @@
 
 use std::fmt;
 
-use crate::tables::{Device, Group, ListRefresh, Pause, RowId, Subscription};
-use crate::vocabulary::{group_origin, is_short_name, list_origin};
+use crate::blocking::{Group, ListRefresh, Pause, Subscription, group_origin, is_short_name, list_origin};
+use crate::devices::Device;
+use crate::tables::RowId;
 use crate::zone::Name;
 
 /// A kind of record, with the list or the group that it is about.
@@ -133,8 +134,8 @@ impl fmt::Display for PolicyRecord<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::blocking::special_label;
     use crate::codec::golden::Golden;
-    use crate::vocabulary::special_label;
 
     fn owner(record: PolicyRecord<'_>) -> String {
         record.owner(&"rpz.example.".parse().expect("a name")).expect("a name").to_string()
@@ -165,7 +166,7 @@ mod tests {
 
     #[test]
     fn the_owner_of_a_record_leads_back_to_its_kind() {
-        let origin = crate::vocabulary::policy_zone();
+        let origin = crate::blocking::policy_zone();
         for record in [PolicyRecord::Source("ads"), PolicyRecord::Group("kids"), PolicyRecord::Pause(None)] {
             let owner = record.owner(&origin).expect("a name");
             let (name, label) = special_label(owner.as_wire(), &origin).expect("it is special");

@@ -5,11 +5,10 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use super::late::marker;
 use super::{PolicyRecord, PolicyRecords};
-use crate::tables::{
-    Device, Group, Kind, ListRefresh, Pause, RowChange, RowId, Subscription, TableDraft, TableError, Trouble,
-};
-use crate::update::KeySealer;
-use crate::vocabulary::{EXEMPT, GroupMember, policy_zone};
+use crate::blocking::{EXEMPT, Group, GroupMember, ListRefresh, Pause, Subscription, policy_zone};
+use crate::devices::Device;
+use crate::encryption::KeySealer;
+use crate::tables::{Kind, RowChange, RowId, TableDraft, TableError, Trouble};
 use crate::zone::rdata::txt;
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType};
 

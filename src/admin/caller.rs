@@ -1,0 +1,299 @@
+//! The client of a request: the user at the other end of the control socket according to the kernel, or the name of a
+//! token. Clients without a token do not get the records of zones that say what is blocked, nor the secrets in settings. Neither
+//! do those whose token is only for some records.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use axum::extract::{ConnectInfo, FromRequestParts};
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, StatusCode};
+use tokio::net::unix::UCred;
+
+use super::error::ApiError;
+use super::needs::Needs;
+use crate::access::NotCovered;
+use crate::account;
+use crate::blocking::{group_of, list_of, policy_zone};
+use crate::cluster_state::ClusterSnapshot;
+use crate::features::history::LogEntry;
+use crate::ports::CredentialCheck;
+use crate::tables::Permission;
+use crate::users::{PersonRights, RecordsScope, TokenScope, User};
+use crate::zone::{Change, Name, RecordType, Zone};
+
+/// Clients with a token have this before its name in the history.
+const TOKEN: &str = "token ";
+/// The header with which a client joins several requests into one change. Its value is a random 64-bit number in decimal.
+pub(crate) const CHANGE_HEADER: &str = "x-grapevine-change";
+
+/// The user behind the requests of one connection.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Caller {
+    name: Arc<str>,
+    is_stranger: bool,
+    is_admin: bool,
+    /// The address, if the client is not on the control socket.
+    address: Option<IpAddr>,
+    /// Set if the client may only change some records.
+    records: Option<Arc<RecordRights>>,
+    /// What its token or its password permits, if it has one.
+    scope: Option<Arc<TokenScope>>,
+    /// Whether it sees who asked what, though the scope does not say so.
+    sees_queries: bool,
+    /// Whether others could read along: the connection is neither encrypted nor within the machine.
+    is_exposed: bool,
+    /// Whether it may read what everybody may.
+    reads: bool,
+    /// Whether its session should begin anew.
+    has_old_session: bool,
+    /// The login time of its session, in milliseconds since 1970.
+    login_ms: Option<u64>,
+    credential: CredentialCheck,
+    /// Equal for all requests whose edits are one change.
+    change_key: Option<u64>,
+}
+
+/// The right to change some records.
+#[derive(Clone, Debug)]
+pub(crate) struct RecordRights {
+    /// The name of the client's token.
+    pub(super) token: String,
+    scope: RecordsScope,
+}
+
+impl RecordRights {
+    /// The changes if they are permitted.
+    pub(crate) fn check(&self, served: &Zone, changes: Vec<Change>) -> Result<Vec<Change>, NotCovered> {
+        self.scope.check(&self.token, served, changes)
+    }
+
+    /// Whether changes of an RRset are permitted.
+    pub(crate) fn covers(&self, zone: &Name, owner: &Name, rtype: RecordType) -> bool {
+        self.scope.covers(&self.token, zone, owner, rtype)
+    }
+
+    /// The scope of the token.
+    pub(crate) fn scope_text(&self) -> String {
+        TokenScope::Records(self.scope.clone()).to_string()
+    }
+}
+
+impl Caller {
+    /// A client with this name.
+    pub(super) fn named(name: &str) -> Caller {
+        Caller { name: name.into(), is_admin: true, ..Caller::default() }
+    }
+
+    /// A client without a token.
+    pub(crate) fn stranger() -> Caller {
+        Caller { is_stranger: true, ..Caller::default() }
+    }
+
+    /// A client at this address, before its request has told more.
+    pub(super) fn at(address: IpAddr) -> Caller {
+        Caller { address: Some(address), ..Caller::stranger() }
+    }
+
+    /// The same client if others could read along.
+    pub(super) fn exposed(self, is_exposed: bool) -> Caller {
+        Caller { is_exposed, ..self }
+    }
+
+    /// The same client, which may read what everybody may.
+    pub(super) fn reading(self, reads: bool) -> Caller {
+        Caller { reads, ..self }
+    }
+
+    /// The same client after it has logged out.
+    pub(crate) fn anonymous(&self) -> Caller {
+        let Caller { address, is_exposed, reads, .. } = *self;
+        Caller { address, is_exposed, reads, ..Caller::stranger() }
+    }
+
+    /// The same client as a person who has logged in.
+    pub(crate) fn with_person(&self, person: &User) -> Caller {
+        let PersonRights { scope, sees_queries } = &person.rights;
+        let caller = self.with_token(&person.name, scope);
+        Caller { name: person.name[..].into(), sees_queries: *sees_queries, has_old_session: false, ..caller }
+    }
+
+    /// The same client with its session.
+    pub(super) fn with_session(self, login_ms: u64, has_old_session: bool) -> Caller {
+        Caller { has_old_session, login_ms: Some(login_ms), ..self }
+    }
+
+    /// The same client with the check of its token or session.
+    pub(super) fn with_credential(self, credential: CredentialCheck) -> Caller {
+        Caller { credential, ..self }
+    }
+
+    /// The same client, whose edits from now on are one change.
+    pub(crate) fn in_one_change(&self) -> Caller {
+        Caller { change_key: self.change_key.or_else(|| Some(rand::random())), ..self.clone() }
+    }
+
+    /// What its edits have in common if they are one change.
+    pub(crate) fn change_key(&self) -> Option<u64> {
+        self.change_key
+    }
+
+    /// The check of its token or session, for rights that outlast the request.
+    pub(crate) fn credential(&self) -> CredentialCheck {
+        self.credential.clone()
+    }
+
+    /// The login time of its session, which identifies the session among those of the user.
+    pub(crate) fn login_ms(&self) -> Option<u64> {
+        self.login_ms
+    }
+
+    /// Whether its session should begin anew.
+    pub(crate) fn has_old_session(&self) -> bool {
+        self.has_old_session
+    }
+
+    /// Whether a password is safe on its connection.
+    pub(crate) fn is_protected(&self) -> bool {
+        !self.is_exposed
+    }
+
+    /// Whether it may read what everybody may.
+    pub(crate) fn reads(&self) -> bool {
+        self.reads
+    }
+
+    /// Whether it has said who it is.
+    pub(crate) fn has_scope(&self) -> bool {
+        self.scope.is_some()
+    }
+
+    /// The same client with its token.
+    pub(super) fn with_token(&self, name: &str, scope: &TokenScope) -> Caller {
+        let records = match scope {
+            TokenScope::Records(scope) => Some(Arc::new(RecordRights { token: name.to_owned(), scope: scope.clone() })),
+            _ => None,
+        };
+        let (is_stranger, is_admin) = (records.is_some(), *scope == TokenScope::Admin);
+        let (name, scope) = (format!("{TOKEN}{name}").into(), Some(Arc::new(scope.clone())));
+        Caller { name, is_stranger, is_admin, records, scope, ..self.clone() }
+    }
+
+    /// The address of the client, if it is not on the control socket.
+    pub(crate) fn address(&self) -> Option<IpAddr> {
+        self.address
+    }
+
+    /// The records that the client may change; `None` if it may change all of a zone that it may edit.
+    pub(crate) fn record_rights(&self) -> Option<&Arc<RecordRights>> {
+        self.records.as_ref()
+    }
+
+    /// Whether the client may make a request about this zone, or about all. Whoever is on the control socket may make all.
+    pub(crate) fn may(&self, needs: Needs, zone: Option<&Name>) -> bool {
+        let is_seen = needs == Needs::QueryReader && self.sees_queries;
+        self.scope.as_ref().map_or(!self.is_stranger, |scope| is_seen || needs.are_within(scope, zone))
+    }
+
+    /// Like [`Caller::may`]. A scope for the records of all zones does not extend to the zones that it may not read.
+    pub(crate) fn may_in(&self, zones: &ClusterSnapshot, needs: Needs, zone: Option<&Name>) -> bool {
+        let is_for_all = self.records.as_ref().is_some_and(|rights| rights.scope.zones().is_empty());
+        let is_hidden =
+            is_for_all && needs == Needs::RecordEditor && zone.is_some_and(|zone| !self.may_read(zones, zone));
+        self.may(needs, zone) && !is_hidden
+    }
+
+    /// The name of its token.
+    pub(crate) fn token(&self) -> Option<&str> {
+        self.scope.as_ref().and_then(|_| self.name.strip_prefix(TOKEN))
+    }
+
+    /// What its token permits.
+    pub(crate) fn scope_text(&self) -> String {
+        self.scope.as_ref().map(ToString::to_string).unwrap_or_default()
+    }
+
+    /// The user of a process, as the kernel knows it.
+    pub(super) fn of(peer: Option<&UCred>) -> Caller {
+        Caller::named(&peer.map(|peer| account::name_of(peer.uid())).unwrap_or_default())
+    }
+
+    /// The user's name for the history. Empty if the system does not know it.
+    pub(crate) fn who(&self) -> &str {
+        &self.name
+    }
+
+    /// Whether the client may only read what everybody may.
+    pub(crate) fn is_stranger(&self) -> bool {
+        self.is_stranger
+    }
+
+    /// Whether the client may read passwords and tokens in the settings, and quotations from blocklists.
+    pub(crate) fn sees_secrets(&self) -> bool {
+        self.is_admin
+    }
+
+    /// Whether the client has the permission that a table requires.
+    pub(crate) fn has(&self, permission: Permission) -> bool {
+        match permission {
+            Permission::Public => true,
+            Permission::Read => self.may(Needs::PolicyReader, None),
+
+            Permission::EditPolicy => self.may(Needs::Editor, Some(&policy_zone())),
+            Permission::Admin => self.sees_secrets(),
+        }
+    }
+
+    /// Whether the client may read the records of a zone, also earlier ones.
+    pub(crate) fn may_read(&self, zones: &ClusterSnapshot, zone: &Name) -> bool {
+        // The history of a deleted zone does not say whether it was that of a group.
+        let was_of_group = || group_of(zone).is_some() && zones.get(zone).is_none();
+        let is_about_blocking = list_of(zone).is_some() || zones.state().is_private(zone);
+        // The history of the catalog describes the settings and the rules.
+        let is_hidden = || zones.get(zone).is_some_and(|zone| zone.is_hidden() || zones.state().is_restricted(zone));
+        !self.is_stranger || !(is_about_blocking || is_hidden() || was_of_group())
+    }
+
+    /// A change of a zone as the client may see it.
+    pub(crate) fn shown(&self, zones: &ClusterSnapshot, zone: &Name, mut change: LogEntry) -> LogEntry {
+        if !self.may_read(zones, zone) {
+            change.more_changes += change.changes.len() as u64;
+            change.changes.clear();
+            change.by.iter_mut().for_each(|by| by.note.clear());
+        }
+        change
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for Caller {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Caller, ApiError> {
+        let caller = parts.extensions.get::<ConnectInfo<Caller>>().map_or_else(Caller::default, |info| info.0.clone());
+        let read = |key: &HeaderValue| {
+            let message = || format!("the header {CHANGE_HEADER} must be a 64-bit number in decimal");
+            key.to_str()
+                .ok()
+                .and_then(|key| key.parse().ok())
+                .ok_or_else(|| ApiError::new(StatusCode::BAD_REQUEST, message()))
+        };
+        Ok(Caller { change_key: parts.headers.get(CHANGE_HEADER).map(read).transpose()?, ..caller })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn strangers_read_no_zone_that_says_or_said_what_is_blocked() {
+        let zones = ClusterSnapshot::default();
+        let tool = Caller::stranger().with_token("tool", &"records".parse().expect("a scope"));
+        let may_read = |caller: &Caller, zone: &str| caller.may_read(&zones, &zone.parse().expect("a name"));
+        for zone in ["rpz.", "ads.list.", "kids.group."] {
+            assert!(!may_read(&Caller::stranger(), zone) && may_read(&Caller::named("token ci"), zone), "{zone}");
+            assert!(!may_read(&tool, zone), "{zone}");
+        }
+        assert!(may_read(&Caller::stranger(), "policy.example."));
+    }
+}

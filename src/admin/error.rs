@@ -1,0 +1,91 @@
+//! The reason why a request over the control socket was refused, as a status and a JSON body.
+
+use axum::Json;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use serde::{Deserialize, Serialize};
+
+use crate::node::CommandError;
+use crate::tables::ChangeRefused;
+
+/// The body of every refusal.
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct ErrorBody {
+    /// The problem and its solution.
+    pub(crate) error: String,
+}
+
+/// A refusal.
+#[derive(Debug)]
+pub(crate) struct ApiError {
+    status: StatusCode,
+    message: String,
+}
+
+impl ApiError {
+    pub(crate) fn new(status: StatusCode, message: impl Into<String>) -> ApiError {
+        ApiError { status, message: message.into() }
+    }
+
+    /// The problem and its solution.
+    pub(crate) fn message(&self) -> &str {
+        &self.message
+    }
+
+    /// The status of the answer.
+    pub(crate) fn status(&self) -> StatusCode {
+        self.status
+    }
+
+    /// The same refusal with more advice.
+    pub(crate) fn and(self, advice: &str) -> ApiError {
+        ApiError { message: format!("{}; {advice}", self.message), ..self }
+    }
+
+    /// The same refusal after a part of the request was carried out.
+    pub(crate) fn after(self, done: &str) -> ApiError {
+        ApiError { message: format!("{done}, but then: {}", self.message), ..self }
+    }
+
+    /// The daemon is stopping.
+    pub(crate) fn stopping() -> ApiError {
+        ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping")
+    }
+}
+
+impl From<CommandError> for ApiError {
+    fn from(error: CommandError) -> ApiError {
+        ApiError::new(status_of(&error), error.to_string())
+    }
+}
+
+fn status_of(error: &CommandError) -> StatusCode {
+    match error {
+        CommandError::NoSuchZone(_) | CommandError::NoSuchMember(_) => StatusCode::NOT_FOUND,
+        CommandError::ZoneExists(_)
+        | CommandError::HasCluster
+        | CommandError::Replaced(_)
+        | CommandError::RequestReused { .. }
+        | CommandError::Shrinks { .. }
+        | CommandError::Outdated { .. }
+        | CommandError::Changed { .. }
+        | CommandError::Whole(_)
+        | CommandError::Unmet(_)
+        | CommandError::OldSerial { .. } => StatusCode::CONFLICT,
+        CommandError::Decision(ChangeRefused::Wrong(_)) => StatusCode::BAD_REQUEST,
+        CommandError::Decision(ChangeRefused::Unfitting(_)) | CommandError::Twice(_) => StatusCode::CONFLICT,
+        CommandError::Decision(ChangeRefused::Unknown(_)) => StatusCode::NOT_FOUND,
+        CommandError::Part { reason, .. } => status_of(reason),
+        CommandError::NotInitialised | CommandError::Busy | CommandError::HasChanged(_) | CommandError::Disowned => {
+            StatusCode::SERVICE_UNAVAILABLE
+        }
+        CommandError::NotStored(_) => StatusCode::INSUFFICIENT_STORAGE,
+        CommandError::Invalid(_) | CommandError::SerialJump { .. } => StatusCode::UNPROCESSABLE_ENTITY,
+    }
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        (self.status, Json(ErrorBody { error: self.message })).into_response()
+    }
+}

@@ -1,0 +1,93 @@
+//! Sessions without a store: the browser keeps a text that only the cluster's nodes can make and read. It ends after some weeks, with
+//! the user, with the password, and when the catalog records a logout.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::access::EndedSessions;
+use crate::cluster_state::Decisions;
+use crate::encryption::KeySealer;
+use crate::users::User;
+
+/// The cookie.
+const COOKIE: &str = "grapevine-session";
+/// Tells sessions from other texts that are sealed with the same key.
+const PURPOSE: &str = "session";
+/// How long a session lasts that nobody uses.
+const LIFETIME: Duration = Duration::from_secs(30 * 86400);
+/// After this time, a session that is used begins anew.
+const RENEWED_AFTER: Duration = Duration::from_secs(86400);
+/// How much clocks of nodes may differ.
+const CLOCKS_DIFFER_S: u64 = 300;
+
+/// Makes and reads sessions.
+#[derive(Debug)]
+pub(crate) struct Sessions {
+    sealer: Arc<KeySealer>,
+    /// For a node without a key of the cluster, which is alone or on one machine with the others.
+    own: KeySealer,
+}
+
+/// A session that is valid.
+pub(crate) struct ValidSession<'d> {
+    pub(crate) person: &'d User,
+    /// The login time in milliseconds since 1970. A renewed cookie keeps it, so a logout ends the older cookies too.
+    pub(crate) login_ms: u64,
+    /// Whether the browser should get a new one.
+    pub(crate) is_old: bool,
+}
+
+impl Sessions {
+    pub(crate) fn new(sealer: Arc<KeySealer>) -> Sessions {
+        Sessions { sealer, own: KeySealer::new(vec![rand::random()]) }
+    }
+
+    /// Everybody could open what a cluster without a key seals.
+    fn sealer(&self, is_secret: bool) -> &KeySealer {
+        if is_secret { &self.sealer } else { &self.own }
+    }
+
+    /// The `Set-Cookie` header for a person who has logged in.
+    pub(crate) fn begin(&self, person: &User, login_ms: u64, now_s: u64, is_secret: bool) -> Option<String> {
+        let text = format!("{PURPOSE} {} {now_s} {} {login_ms}", person.name, person.password_id());
+        Some(cookie(&self.sealer(is_secret).seal_text(&text)?, LIFETIME.as_secs()))
+    }
+
+    /// The record of a logout. A member without contact to others can renew the cookie for a while, so it lasts longer.
+    pub(crate) fn ended(user: &str, login_ms: u64, now_s: u64) -> EndedSessions {
+        let expires_s = now_s + 2 * LIFETIME.as_secs();
+        EndedSessions { user: user.to_owned(), first_ms: login_ms, last_ms: login_ms, expires_s }
+    }
+
+    /// The header that ends a session in the browser.
+    pub(crate) fn end() -> String {
+        cookie("", 0)
+    }
+
+    /// The session in a `Cookie` header.
+    pub(crate) fn read<'d>(
+        &self,
+        header: &str,
+        decisions: &'d Decisions,
+        now_s: u64,
+        is_secret: bool,
+    ) -> Option<ValidSession<'d>> {
+        let mut cookies = header.split(';').filter_map(|cookie| cookie.trim().split_once('='));
+        let (_, sealed) = cookies.find(|(name, _)| *name == COOKIE)?;
+        let text = self.sealer(is_secret).open_text(sealed)?;
+        let mut words = text.split(' ');
+        let [purpose, name, since_s, password, login_ms] = std::array::from_fn(|_| words.next().unwrap_or_default());
+        let since_s: u64 = since_s.parse().ok()?;
+        // Cookies of earlier releases have no login time.
+        let login_ms = login_ms.parse().unwrap_or(since_s.saturating_mul(1000));
+        let is_current = since_s <= now_s + CLOCKS_DIFFER_S && now_s.saturating_sub(since_s) < LIFETIME.as_secs();
+        let person = decisions.users_named(name).find(|person| person.password_id() == password)?;
+        let is_old = now_s.saturating_sub(since_s) > RENEWED_AFTER.as_secs();
+        let is_valid = purpose == PURPOSE && is_current && !decisions.has_ended(&person.name, login_ms);
+        is_valid.then_some(ValidSession { person, login_ms, is_old })
+    }
+}
+
+fn cookie(value: &str, lifetime_s: u64) -> String {
+    format!("{COOKIE}={value}; Path=/; Max-Age={lifetime_s}; Secure; HttpOnly; SameSite=Strict")
+}

@@ -1,0 +1,409 @@
+//! Who may make which request over HTTP: the right that each needs, the token that a client sends, and the refusals.
+
+use std::convert::Infallible;
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+
+use axum::extract::{ConnectInfo, Request, State};
+use axum::http::{Method, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+
+use super::revocable::run_while_valid;
+use crate::access::{CredentialKind, RefusalReason};
+use crate::admin::caller::Caller;
+use crate::admin::error::ApiError;
+use crate::admin::needs::Needs;
+use crate::admin::routes::routes;
+use crate::admin::state::{HandlerState, parse_origin, parse_question};
+use crate::audit::RefusedClient;
+use crate::blocking::POLICY_ZONE;
+use crate::cluster_state::ClusterSnapshot;
+use crate::ports::CredentialCheck;
+use crate::text::shell_words;
+use crate::users::{Token, TokenScope, User};
+use crate::wall_clock::wall_ms;
+use crate::zone::Name;
+
+/// The right that a request needs.
+struct Right {
+    method: Method,
+    path: &'static str,
+    needs: Needs,
+}
+
+fn rights() -> Vec<Right> {
+    routes().into_iter().map(|route| Right { method: route.method, path: route.path, needs: route.needs }).collect()
+}
+
+/// Who may do what.
+pub(super) struct Gate {
+    shared: Arc<HandlerState>,
+    rights: Vec<Right>,
+    /// Names under which browsers may open the page.
+    hosts: Vec<String>,
+    /// Whether clients without a token may read.
+    anonymous: bool,
+}
+
+/// Who a client says it is.
+#[derive(Clone)]
+enum Identity {
+    Nobody,
+    UnknownToken,
+    Token(Token),
+    /// A user who has logged in, perhaps long ago.
+    Person {
+        person: User,
+        login_ms: u64,
+        is_old: bool,
+        /// The `Cookie` header.
+        cookies: String,
+    },
+}
+
+/// Why a request is not admitted.
+struct Refused {
+    reason: RefusalReason,
+    status: StatusCode,
+    message: String,
+    /// The scope of a token that would permit it.
+    least: Option<String>,
+}
+
+/// Admits a request, or says what it lacks.
+pub(super) async fn admit(
+    State(gate): State<Arc<Gate>>,
+    mut request: Request,
+    next: Next,
+) -> Result<Response, Infallible> {
+    let peer = request.extensions().get::<ConnectInfo<Caller>>().map_or_else(Caller::stranger, |info| info.0.clone());
+    let identity = gate.identify(&request, &peer);
+    let used = match &identity {
+        Identity::Token(token) => Some((CredentialKind::Token, token.name.clone())),
+        Identity::Person { person, .. } => Some((CredentialKind::Person, person.name.clone())),
+        Identity::Nobody | Identity::UnknownToken => None,
+    };
+    let token = used.iter().find(|(kind, _)| *kind == CredentialKind::Token).map(|(_, name)| name.clone());
+    let credential = gate.credential_check(&identity);
+    let mut response = match gate.check(&request, &peer, identity) {
+        Ok(caller) => {
+            request.extensions_mut().insert(ConnectInfo(caller.with_credential(credential.clone())));
+            match used {
+                Some((kind, name)) => {
+                    peer.address().into_iter().for_each(|address| gate.shared.admin.audit.used(kind, &name, address));
+                    let revoked = "the token or the session was revoked during this request";
+                    let response = run_while_valid(request, next, credential).await;
+                    response.unwrap_or_else(|| ApiError::new(StatusCode::UNAUTHORIZED, revoked).into_response())
+                }
+                None => next.run(request).await,
+            }
+        }
+        Err(refused) => gate.refuse(&request, &peer, token, refused),
+    };
+    if response.status() == StatusCode::UNAUTHORIZED {
+        response.headers_mut().insert(header::WWW_AUTHENTICATE, header::HeaderValue::from_static("Bearer"));
+    }
+    Ok(response)
+}
+
+impl Gate {
+    pub(super) fn new(shared: Arc<HandlerState>, hosts: Vec<String>, anonymous: bool) -> Gate {
+        Gate { shared, rights: rights(), hosts, anonymous }
+    }
+
+    fn identify(&self, request: &Request, peer: &Caller) -> Identity {
+        let decisions = self.shared.admin.decisions();
+        if let Some(secret) = secret(request) {
+            return decisions.token(&Token::hash_of(secret)).cloned().map_or(Identity::UnknownToken, Identity::Token);
+        }
+        let cookies = request.headers().get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
+        let (admin, now_s) = (&self.shared.admin, wall_ms() / 1000);
+        let read =
+            |header| Some((admin.logins.sessions.read(header, &decisions, now_s, admin.keys.is_secret())?, header));
+        // A browser sends the cookie only where nobody reads along.
+        match cookies.filter(|_| peer.is_protected()).find_map(read) {
+            Some((session, header)) => Identity::Person {
+                person: session.person.clone(),
+                login_ms: session.login_ms,
+                is_old: session.is_old,
+                cookies: header.to_owned(),
+            },
+            None => Identity::Nobody,
+        }
+    }
+
+    /// Checks that the credential would still be admitted, with the same rights.
+    fn credential_check(&self, identity: &Identity) -> CredentialCheck {
+        let (admin, zones) = (&self.shared.admin, Arc::clone(&self.shared.admin.zones));
+        match identity.clone() {
+            Identity::Nobody | Identity::UnknownToken => CredentialCheck::default(),
+            Identity::Token(token) => {
+                CredentialCheck::new(move || zones.load().state().decisions().token(&token.hash) == Some(&token))
+            }
+            Identity::Person { person, cookies, .. } => {
+                let (logins, is_secret) = (Arc::clone(&admin.logins), admin.keys.is_secret());
+                CredentialCheck::new(move || {
+                    let zones = zones.load();
+                    let session =
+                        logins.sessions.read(&cookies, zones.state().decisions(), wall_ms() / 1000, is_secret);
+                    session.is_some_and(|session| *session.person == person)
+                })
+            }
+        }
+    }
+
+    fn check(&self, request: &Request, peer: &Caller, identity: Identity) -> Result<Caller, Refused> {
+        let has_token = matches!(identity, Identity::Token(_) | Identity::UnknownToken);
+        self.check_origin(request, has_token)?;
+        let caller = match identity {
+            Identity::Token(token) => peer.with_token(&token.name, &token.scope).reading(true),
+            Identity::Person { person, login_ms, is_old, .. } => {
+                peer.with_person(&person).with_session(login_ms, is_old).reading(true)
+            }
+            Identity::UnknownToken => {
+                let message = "this token does not exist".to_owned();
+                let (reason, status) = (RefusalReason::UnknownToken, StatusCode::UNAUTHORIZED);
+                return Err(Refused { reason, status, message, least: None });
+            }
+            Identity::Nobody => peer.clone().reading(self.anonymous),
+        };
+        let (needs, zone) = needed(&self.rights, request.method(), request.uri().path());
+        let may_see = || self.may_read(&caller, &self.shared.admin.zones.load(), request.uri().path());
+        let may_see = match needs {
+            Needs::Reader => may_see(),
+            Needs::PolicyReader => !caller.is_stranger(),
+            _ => true,
+        };
+        let is_within = || match caller.has_scope() {
+            true => caller.may_in(&self.shared.admin.zones.load(), needs, zone.as_ref()),
+            false => self.anonymous && needs.are_within(&TokenScope::Read, zone.as_ref()),
+        };
+        let is_allowed = needs == Needs::Nobody || may_see && is_within();
+        if is_allowed {
+            return Ok(caller);
+        }
+        let least = needs.least_scope(zone.as_ref()).to_string();
+        let advice = format!("`grapevine token add NAME --scope {}` on any node makes one", shell_words(&least));
+        let (reason, status, message) = match caller.has_scope() {
+            true if !has_token => {
+                let message = format!("{} may not do that: it takes the right `{least}`", caller.who());
+                (RefusalReason::TokenScope, StatusCode::FORBIDDEN, message)
+            }
+            false => {
+                (RefusalReason::NoToken, StatusCode::UNAUTHORIZED, format!("this request needs a token: {advice}"))
+            }
+            true => {
+                (RefusalReason::TokenScope, StatusCode::FORBIDDEN, format!("this token does not permit it: {advice}"))
+            }
+        };
+        Err(Refused { reason, status, message, least: Some(least) })
+    }
+
+    /// Notes a refusal, and makes the response.
+    fn refuse(&self, request: &Request, peer: &Caller, token: Option<String>, refused: Refused) -> Response {
+        let Refused { reason, status, message, least } = refused;
+        self.shared.admin.metrics.http_refused.inc();
+        self.shared.admin.audit.refused(RefusedClient {
+            reason,
+            client: peer.address().unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED)),
+            credential: token,
+            // Without the part after the question mark, which could have a secret.
+            wanted: format!("{} {}", request.method(), request.uri().path()),
+            advice: least.map(|least| format!("grapevine token add NAME --scope {}", shell_words(&least))),
+        });
+        ApiError::new(status, message).into_response()
+    }
+
+    /// Whether a client may read what a path names: a zone, or a name that can be in one.
+    fn may_read(&self, caller: &Caller, zones: &ClusterSnapshot, path: &str) -> bool {
+        names_in(&self.rights, path).iter().all(|name| {
+            let zone = zones.find(name.as_wire()).map(|zone| zone.origin());
+            [Some(name), zone].into_iter().flatten().all(|zone| caller.may_read(zones, zone))
+        })
+    }
+
+    /// Refuses requests that a page of another site makes. A browser sends the site's name in `Host` if somebody has
+    /// pointed that name at this address (DNS rebinding), and the name of the page in `Origin`. Such a page knows no token,
+    /// so a client with one can use any name for the node.
+    fn check_origin(&self, request: &Request, has_token: bool) -> Result<(), Refused> {
+        let refuse = |status, message| Err(Refused { reason: RefusalReason::OtherSite, status, message, least: None });
+        let text = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
+        let host = text(header::HOST).or_else(|| request.uri().authority().map(|authority| authority.as_str()));
+        // Only browsers are in danger, and they name the host.
+        if !has_token && host.is_some_and(|host| !self.is_own(host_name(host))) {
+            let host = host.unwrap_or_default();
+            let message = format!(
+                "this node is not named {host:?}: send a token, add the name to http.hosts, or use the address"
+            );
+            return refuse(StatusCode::MISDIRECTED_REQUEST, message);
+        }
+        let is_foreign = |origin: &str| origin.split_once("://").is_none_or(|(_, origin)| Some(origin) != host);
+        if text(header::ORIGIN).is_some_and(is_foreign) {
+            return refuse(StatusCode::FORBIDDEN, "the request comes from a page of another site".to_owned());
+        }
+        Ok(())
+    }
+
+    fn is_own(&self, host: &str) -> bool {
+        host.parse::<IpAddr>().is_ok()
+            || host.eq_ignore_ascii_case("localhost")
+            || self.hosts.iter().any(|own| own.eq_ignore_ascii_case(host))
+    }
+}
+
+/// The secret that a request brings, as this API and PowerDNS want it.
+fn secret(request: &Request) -> Option<&str> {
+    let text = |name: &str| request.headers().get(name).and_then(|value| value.to_str().ok());
+    let bearer = text("authorization").and_then(|value| value.strip_prefix("Bearer "));
+    bearer.or_else(|| text("x-api-key")).map(str::trim)
+}
+
+/// A host without its port.
+fn host_name(host: &str) -> &str {
+    match host.strip_prefix('[') {
+        Some(rest) => rest.split(']').next().unwrap_or_default(),
+        None => host.split(':').next().unwrap_or_default(),
+    }
+}
+
+/// The right that a request needs, and the zone that it is about. An unknown request needs the most.
+fn needed(rights: &[Right], method: &Method, path: &str) -> (Needs, Option<Name>) {
+    let wanted = if *method == Method::HEAD { &Method::GET } else { method };
+    let of_route = |right: &Right| Some((right.needs, name_in(path, right.path)?)).filter(|_| right.method == *wanted);
+    let (needs, name) = match rights.iter().find_map(of_route) {
+        Some(found) => found,
+        // The answer only says that there is no such request.
+        None if *wanted == Method::GET => return (Needs::Reader, None),
+        None => return (Needs::Admin, None),
+    };
+    if needs == Needs::PolicyEditor {
+        return (needs, POLICY_ZONE.parse().ok());
+    }
+    if !matches!(needs, Needs::RecordEditor | Needs::Editor) || name.is_empty() {
+        return (needs, None);
+    }
+    // PowerDNS has `=` in its ids for the `%` of an escaped name.
+    let id =
+        if path.starts_with("/api/") { unescaped(name).map(|id| id.replace('=', "%")) } else { Some(name.to_owned()) };
+    match id.and_then(|id| parse_origin(&unescaped(&id)?).ok()) {
+        Some(zone) => (needs, Some(zone)),
+        None => (Needs::Admin, None),
+    }
+}
+
+/// The zone or the name that a path of a reading request is about, in each way that its handler could read it.
+fn names_in(rights: &[Right], path: &str) -> Vec<Name> {
+    let reading = rights.iter().filter(|right| right.method == Method::GET);
+    let text = reading.filter_map(|right| name_in(path, right.path)).find(|text| !text.is_empty());
+    let Some(text) = text.and_then(unescaped) else { return Vec::new() };
+    // PowerDNS has `=` in its ids for the `%` of an escaped name.
+    let of_id = unescaped(&text.replace('=', "%")).filter(|_| path.starts_with("/api/"));
+    let texts = [Some(text), of_id].into_iter().flatten();
+    texts.flat_map(|text| [parse_origin(&text).ok(), parse_question(&text).ok()]).flatten().collect()
+}
+
+/// The first name in a path that has this form, or an empty one. `None` if it has another form.
+fn name_in<'p>(path: &'p str, form: &str) -> Option<&'p str> {
+    let (mut parts, mut name) = (path.trim_matches('/').split('/'), None);
+    for expected in form.trim_matches('/').split('/') {
+        let part = parts.next()?;
+        if expected.starts_with('{') && !part.is_empty() {
+            name = name.or(Some(part));
+        } else if part != expected {
+            return None;
+        }
+    }
+    parts.next().is_none().then_some(name.unwrap_or_default())
+}
+
+/// The text of an escaped part of a path.
+pub(crate) fn unescaped(part: &str) -> Option<String> {
+    let mut bytes = Vec::new();
+    let mut rest = part.as_bytes();
+    while let Some((&byte, after)) = rest.split_first() {
+        rest = after;
+        bytes.push(match byte {
+            b'%' => {
+                let digits = std::str::from_utf8(rest.get(..2)?).ok()?;
+                rest = &rest[2..];
+                u8::from_str_radix(digits, 16).ok()?
+            }
+            byte => byte,
+        });
+    }
+    String::from_utf8(bytes).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_request_needs_the_least_right_that_is_safe() {
+        let of = |needs: Needs, zone: &str| (needs, Some(zone.parse().expect("a name")));
+        let rights = rights();
+        for (method, path, expected) in [
+            (Method::GET, "/", (Needs::Nobody, None)),
+            (Method::GET, "/readyz", (Needs::Nobody, None)),
+            (Method::GET, "/metrics", (Needs::Reader, None)),
+            (Method::GET, "/v1/status", (Needs::Reader, None)),
+            (Method::GET, "/v1/tsig", (Needs::Admin, None)),
+            (Method::GET, "/v1/backup", (Needs::Admin, None)),
+            (Method::GET, "//v1/backup", (Needs::Admin, None)),
+            (Method::POST, "/v1/zones/a.example./records", of(Needs::RecordEditor, "a.example.")),
+            (
+                Method::POST,
+                "/v1/zones/0%2f25.2.0.192.in-addr.arpa/delete",
+                of(Needs::Editor, "0/25.2.0.192.in-addr.arpa."),
+            ),
+            (Method::POST, "/v1/zones/a%zz/delete", (Needs::Admin, None)),
+            (Method::POST, "/v1/zones/a.example./approve", of(Needs::Editor, "a.example.")),
+            (Method::POST, "/v1/zones/a.example./drop", of(Needs::Editor, "a.example.")),
+            (Method::PUT, "/api/v1/servers/localhost/zones/a.example.", of(Needs::Editor, "a.example.")),
+            (Method::DELETE, "/api/v1/servers/localhost/zones/a.example.", of(Needs::Editor, "a.example.")),
+            (Method::POST, "/v1/zones/a.example./mirror", (Needs::Admin, None)),
+            (Method::POST, "/v1/members/ns1/forget", (Needs::Admin, None)),
+            (Method::GET, "/v1/blocking", (Needs::PolicyReader, None)),
+            (Method::POST, "/v1/zones/kids.group/block", of(Needs::Editor, "kids.group.")),
+            (Method::POST, "/v1/groups/remove", of(Needs::PolicyEditor, "rpz.")),
+            (Method::DELETE, "/", (Needs::Admin, None)),
+            (Method::GET, "/api/v1/servers/localhost/zones", (Needs::Reader, None)),
+            (Method::POST, "/api/v1/servers/localhost/zones", (Needs::Editor, None)),
+            (Method::PATCH, "/api/v1/servers/localhost/zones/a.example.", of(Needs::RecordEditor, "a.example.")),
+            (
+                Method::PATCH,
+                "/api/v1/servers/localhost/zones/a%3D2Fb.example.",
+                of(Needs::RecordEditor, "a/b.example."),
+            ),
+        ] {
+            assert_eq!(needed(&rights, &method, path), expected, "{method} {path}");
+        }
+    }
+
+    #[test]
+    fn the_zone_of_a_reading_request_is_found_however_it_is_written() {
+        for path in [
+            "/v1/zones/rpz/show",
+            "/v1/zones/RPZ./log",
+            "/v1/zones/%72pz/diff",
+            "/v1/zones/\\114pz/blame",
+            "/v1/ask/rpz",
+            "/v1/explain/https:%2F%2Frpz%2Fx",
+            "/v1/resolver/cache/rpz",
+            "/api/v1/servers/localhost/zones/rpz.",
+            "/api/v1/servers/localhost/zones/=72pz/export",
+        ] {
+            let names: Vec<String> = names_in(&rights(), path).iter().map(Name::to_string).collect();
+            assert!(names.iter().any(|name| name == "rpz."), "{path}: {names:?}");
+        }
+        assert!(names_in(&rights(), "/v1/zones").is_empty() && names_in(&rights(), "/metrics").is_empty());
+    }
+
+    #[test]
+    fn a_host_is_compared_without_its_port() {
+        for (host, name) in [("[::1]:80", "::1"), ("ns1.example:8053", "ns1.example"), ("192.0.2.1", "192.0.2.1")] {
+            assert_eq!(host_name(host), name);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Compares the wall clocks of the members.
+//!
+//! The order of edits does not depend on them. TSIG keys, signatures, certificates and the times in the history do.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout};
+
+use super::members::{ANSWER_TIME, inquire, others};
+use crate::admin::HandlerState;
+use crate::inquiry::{Inquiry, Reply};
+use crate::node::View;
+use crate::text::span;
+use crate::wall_clock::wall_ms;
+
+/// A clock that differs by more than this is reported. Synchronised clocks differ by milliseconds.
+const MAX_DIFFERENCE_MS: u64 = 5_000;
+
+/// What to do about a clock that is wrong.
+const REMEDY: &str = "synchronise it, such as with chrony; TSIG keys and signatures depend on it";
+
+impl HandlerState {
+    /// How far the clocks of the live members are ahead of this node's, in milliseconds, with this node at 0. Members of
+    /// older versions do not tell theirs.
+    pub(crate) async fn clocks(&self, view: &View) -> BTreeMap<String, i64> {
+        let mut asked = JoinSet::new();
+        for member in others(view) {
+            let (members, name, to) = (self.admin.members.clone(), member.name.clone(), member.gossip);
+            asked.spawn(async move {
+                let began = Instant::now();
+                let answer = timeout(ANSWER_TIME, inquire(&members, to, Inquiry::Clock)).await;
+                let (took_ms, now) = (began.elapsed().as_millis() as i64, wall_ms() as i64);
+                match answer {
+                    Ok(Ok(Reply::Clock(there))) => {
+                        let there = i64::try_from(there).unwrap_or(i64::MAX);
+                        Some((name, there.saturating_add(took_ms / 2).saturating_sub(now)))
+                    }
+                    _ => None,
+                }
+            });
+        }
+        let others = asked.join_all().await.into_iter().flatten();
+        others.chain([(view.name.clone(), 0)]).collect()
+    }
+}
+
+/// The clocks that differ from most. Of two clocks nobody knows which one is wrong.
+pub(crate) fn differing(clocks: &BTreeMap<String, i64>) -> Vec<String> {
+    let differs = |one: i64, other: i64| one.saturating_sub(other).unsigned_abs() > MAX_DIFFERENCE_MS;
+    let time = |ms: i64| span(Duration::from_secs((ms.unsigned_abs() + 500) / 1000));
+    if let [(one, first), (other, second)] = clocks.iter().collect::<Vec<_>>()[..] {
+        let difference = first.saturating_sub(*second);
+        let text = format!("the clocks of {one} and {other} differ by {}: {REMEDY}", time(difference));
+        return differs(*first, *second)
+            .then(|| text.replace("synchronise it", "synchronise them"))
+            .into_iter()
+            .collect();
+    }
+    let mut sorted: Vec<i64> = clocks.values().copied().collect();
+    sorted.sort_unstable();
+    let Some(&usual) = sorted.get(sorted.len() / 2) else { return Vec::new() };
+    let wrong = clocks.iter().filter(|(_, clock)| differs(**clock, usual));
+    let describe = |(node, clock): (&String, &i64)| {
+        let way = if *clock > usual { "fast" } else { "slow" };
+        format!("{node}: its clock is {} {way}: {REMEDY}", time(clock.saturating_sub(usual)))
+    };
+    wrong.map(describe).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn said(clocks: &[i64]) -> String {
+        let clocks = clocks.iter().enumerate().map(|(index, clock)| (format!("ns{}", index + 1), *clock)).collect();
+        differing(&clocks).join("\n")
+    }
+
+    #[test]
+    fn the_clock_that_differs_from_most_is_named_on_every_node() {
+        for well in [&[0][..], &[0, 4_900], &[0, -300, 200], &[3_000, 0, 5_000]] {
+            assert_eq!(said(well), "");
+        }
+        assert!(said(&[0, -200, 3_600_000]).starts_with("ns3: its clock is 1h fast: synchronise it"));
+        // The same, as the third node sees it.
+        assert!(said(&[-3_600_000, -3_600_200, 0]).starts_with("ns3: its clock is 1h fast"));
+        assert!(said(&[-86_400_000, 0, 0]).starts_with("ns1: its clock is 1day slow"));
+        assert!(said(&[0, 90_000]).starts_with("the clocks of ns1 and ns2 differ by 1m 30s: synchronise them"));
+        assert!(said(&[i64::MIN, 0, i64::MAX]).contains("ns3"));
+    }
+}

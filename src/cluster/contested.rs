@@ -1,0 +1,126 @@
+//! RRsets that several clients stated differently at the same time, in words.
+
+use serde::{Deserialize, Serialize};
+
+use super::authorship::by;
+use super::edit_index::EditIndex;
+use crate::features::history::{ContestedReport, StatedValue};
+use crate::inquiry::By;
+use crate::master::{rdata_to_text, record_to_text};
+use crate::replica::{LiveStatement, Rival, Standing, StatedRrset};
+use crate::text::shell_word;
+use crate::zone::{Name, Record, RecordType};
+
+/// What another client stated differently while an edit was made.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ContestedEdit {
+    /// The name and the type, such as `www.corp.example. A`.
+    pub rrset: String,
+    /// The records of this edit.
+    pub own: Vec<String>,
+    /// The records that the other client stated. Without any, it removed them all.
+    pub other: Vec<String>,
+    /// The other edit.
+    pub by: By,
+}
+
+impl From<&Rival> for ContestedEdit {
+    fn from(rival: &Rival) -> ContestedEdit {
+        let Rival { own, other, made } = rival;
+        ContestedEdit { rrset: rrset(own), own: lines(own), other: lines(other), by: by(made) }
+    }
+}
+
+/// The name and the type of a statement.
+fn rrset(statement: &StatedRrset) -> String {
+    format!("{} {}", statement.owner, statement.rtype)
+}
+
+fn records(statement: &StatedRrset) -> impl Iterator<Item = Record> {
+    let StatedRrset { owner, rtype, ttl, rdatas } = statement;
+    rdatas.iter().map(|rdata| Record { owner: owner.clone(), rtype: *rtype, ttl: *ttl, rdata: rdata.clone() })
+}
+
+fn lines(statement: &StatedRrset) -> Vec<String> {
+    records(statement).map(|record| record_to_text(&record)).collect()
+}
+
+/// The statement as if it were a record, to look up its edit.
+pub(crate) fn standing(live: &LiveStatement) -> Standing {
+    let StatedRrset { owner, rtype, ttl, rdatas } = &live.statement;
+    let rdata = rdatas.first().cloned().unwrap_or_else(|| crate::zone::Rdata::new([].as_slice()));
+    let record = Record { owner: owner.clone(), rtype: *rtype, ttl: *ttl, rdata };
+    Standing { record, served: true, stamps: live.stamps.clone(), made: live.made.clone() }
+}
+
+/// An RRset about which clients disagree. `served` has its present records.
+pub(crate) fn contested_report(
+    origin: &Name,
+    statements: &[LiveStatement],
+    served: &[Record],
+    edits: &EditIndex,
+) -> Option<ContestedReport> {
+    let first = &statements.first()?.statement;
+    let value = |live: &LiveStatement| {
+        let edit = edits.edit_of(&standing(live));
+        let keep =
+            settle(origin, &live.statement.owner, live.statement.rtype, &records(&live.statement).collect::<Vec<_>>());
+        let written_ms = live.stamps.last().map_or(0, |stamp| stamp.hlc.wall_ms());
+        StatedValue { records: lines(&live.statement), written_ms, edit, keep }
+    };
+    Some(ContestedReport {
+        rrset: rrset(first),
+        served: served.iter().map(record_to_text).collect(),
+        values: statements.iter().map(value).collect(),
+        keep: settle(origin, &first.owner, first.rtype, served),
+    })
+}
+
+/// The command that makes these the records of a name and type.
+fn settle(origin: &Name, owner: &Name, rtype: RecordType, records: &[Record]) -> String {
+    let data: Vec<String> = records.iter().map(|record| rdata_to_text(rtype, record.rdata.as_wire())).collect();
+    let (zone, owner) = (shell_word(&origin.to_string()), owner.to_string());
+    let Some(ttl) = records.first().map(|record| record.ttl) else {
+        return format!("grapevine record delete {zone} {}", shell_word(&format!("{owner} {rtype}")));
+    };
+    let head = format!("grapevine record replace {zone}");
+    if data.len() > 1 && data.iter().all(|datum| !datum.contains(|c: char| c == '"' || c.is_whitespace())) {
+        let data: Vec<String> = data.iter().map(|datum| shell_word(datum)).collect();
+        return format!("{head} {} {ttl} {rtype} {}", shell_word(&owner), data.join(" "));
+    }
+    let lines: Vec<String> = data.iter().map(|datum| format!("{owner} {ttl} {rtype} {datum}")).collect();
+    format!("{head} {}", shell_word(&lines.join("\n")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::zone::Rdata;
+
+    #[test]
+    fn each_value_comes_with_the_command_that_makes_it_the_only_one() {
+        let name = |text: &str| text.parse::<Name>().expect("a name");
+        let command = |owner: &str, rtype, rdatas: &[&[u8]]| {
+            let record = |rdata: &&[u8]| Record { owner: name(owner), rtype, ttl: 60, rdata: Rdata::new(*rdata) };
+            settle(&name("corp.example."), &name(owner), rtype, &rdatas.iter().map(record).collect::<Vec<_>>())
+        };
+        let (a, txt) = (RecordType::A, RecordType::TXT);
+        for (made, expected) in [
+            (command("www.corp.example.", a, &[]), "delete corp.example. 'www.corp.example. A'"),
+            (
+                command("www.corp.example.", a, &[&[192, 0, 2, 1]]),
+                "replace corp.example. 'www.corp.example. 60 A 192.0.2.1'",
+            ),
+            (
+                command("*.corp.example.", a, &[&[192, 0, 2, 1], &[192, 0, 2, 2]]),
+                "replace corp.example. '*.corp.example.' 60 A 192.0.2.1 192.0.2.2",
+            ),
+            (
+                command("corp.example.", txt, &[b"\x03a b", b"\x01'"]),
+                "replace corp.example. 'corp.example. 60 TXT \"a b\"\ncorp.example. 60 TXT \"'\\''\"'",
+            ),
+        ] {
+            assert_eq!(made, format!("grapevine record {expected}"));
+        }
+    }
+}

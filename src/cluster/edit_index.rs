@@ -1,0 +1,160 @@
+//! The edits that the records of a zone come from. This node's history tells most of them. A node that joined later has
+//! received older edits as one state, so it asks the other members.
+
+use std::collections::BTreeMap;
+
+use super::authorship::by;
+use super::members::Answers;
+use crate::admin::{Admin, ApiError, HandlerState};
+use crate::features::history::BlamedRecord;
+use crate::inquiry::{By, EditId, Inquiry, KnownEdit, Reply};
+use crate::master::record_to_text;
+use crate::replica::{ActorId, Authorship, Cause, Dot, HistoryEntry, Standing, VersionVector};
+use crate::zone::{Name, served_serial};
+
+/// How many entries are read at once to find the edits of records.
+pub(crate) const STRIDE: usize = 200;
+
+/// The most edits that are asked for at once.
+const MAX_ASKED: usize = 1000;
+
+/// The edits that added certain records, as far as they are known.
+#[derive(Debug, Default)]
+pub(crate) struct EditIndex {
+    by_dot: BTreeMap<Dot, EditEntry>,
+    /// The entry in which the zone, or the served incarnation, was created.
+    first: Option<EditEntry>,
+    /// Edits that only other members know.
+    elsewhere: BTreeMap<Dot, KnownEdit>,
+}
+
+#[derive(Clone, Debug)]
+struct EditEntry {
+    what: String,
+    serial: Option<u32>,
+    made: Option<Authorship>,
+}
+
+/// Edits with their times, in milliseconds since 1970.
+type EditTimes = BTreeMap<Dot, u64>;
+
+impl EditIndex {
+    /// Finds these edits.
+    pub(crate) async fn find(shared: &HandlerState, zone: &Name, mut wanted: EditTimes) -> Result<EditIndex, ApiError> {
+        let mut edits = EditIndex::search(&shared.admin, zone, &mut wanted).await?;
+        let missing: Vec<EditId> = wanted.into_keys().map(id_of).take(MAX_ASKED).collect();
+        if !missing.is_empty() {
+            let inquiry = Inquiry::Edits { zone: zone.clone(), wanted: missing };
+            let Answers { replies, .. } = shared.inquire_all(&*shared.view().await, &inquiry).await;
+            let found = replies.into_iter().flat_map(|(_, reply)| match reply {
+                Reply::Edits(found) => found,
+                _ => Vec::new(),
+            });
+            edits.elsewhere = found.map(|edit| (dot_of(&edit.id), edit)).collect();
+        }
+        Ok(edits)
+    }
+
+    /// Searches the history from the newest entry, until all edits are found or the history ends. Only the others stay
+    /// in `wanted`.
+    async fn search(admin: &Admin, zone: &Name, wanted: &mut EditTimes) -> Result<EditIndex, ApiError> {
+        let mut edits = EditIndex::default();
+        let mut older_than = None;
+        while !wanted.is_empty() {
+            let page = admin.read_history(Some(zone), older_than, STRIDE).await?;
+            let Some((last, _)) = page.entries.last() else { break };
+            older_than = Some(*last);
+            for (_, entry) in &page.entries {
+                edits.take_in(entry, wanted);
+            }
+            // Entries before the served incarnation contain nothing of it.
+            if edits.first.is_some() || !page.more {
+                break;
+            }
+        }
+        Ok(edits)
+    }
+
+    fn take_in(&mut self, entry: &HistoryEntry, wanted: &mut EditTimes) {
+        let made = entry.cause.made().cloned();
+        let found = EditEntry { what: entry.cause.to_string(), serial: entry.after.map(served_serial), made };
+        match (&entry.cause, &found.made) {
+            (Cause::Edit(_), Some(made)) if wanted.contains_key(&made.dot) => {
+                wanted.remove(&made.dot);
+                self.by_dot.insert(made.dot, found);
+            }
+            (Cause::Created(_) | Cause::Switched(_), _) if self.first.is_none() => {
+                // Otherwise this node received a later version, and another one knows the first serial.
+                if let Some(dot) = first_content(entry).filter(|dot| wanted.remove(dot).is_some()) {
+                    self.by_dot.insert(dot, found.clone());
+                }
+                self.first = Some(found);
+            }
+            _ => {}
+        }
+    }
+
+    /// A record with the known details of its edit.
+    pub(crate) fn blame(&self, standing: &Standing) -> BlamedRecord {
+        let (dot, written_ms) = newest(standing).expect("a live record has a write");
+        let edited = self.by_dot.get(&dot);
+        let found = edited.or(self.first.as_ref().filter(|_| written_ms == 0));
+        let elsewhere = self.elsewhere.get(&dot);
+        let made = standing.made.as_ref().or_else(|| found.and_then(|found| found.made.as_ref()));
+        BlamedRecord {
+            record: record_to_text(&standing.record),
+            served: standing.served,
+            written_ms,
+            actor: dot.actor.to_string(),
+            count: dot.seq,
+            edit: made.map(by).or_else(|| elsewhere.map(|edit| edit.by.clone())),
+            what: found.map(|found| found.what.clone()),
+            serial: edited.and_then(|found| found.serial).or_else(|| elsewhere.map(|edit| edit.serial)),
+        }
+    }
+}
+
+impl EditIndex {
+    /// The edit that a record, or what stands for one, comes from.
+    pub(super) fn edit_of(&self, standing: &Standing) -> Option<By> {
+        self.blame(standing).edit
+    }
+}
+
+impl Admin {
+    /// The edits of another member's question that are in this node's history.
+    pub(crate) async fn known_edits(&self, zone: &Name, wanted: &[EditId]) -> Vec<KnownEdit> {
+        let mut wanted: EditTimes = wanted.iter().take(MAX_ASKED).map(|id| (dot_of(id), 0)).collect();
+        // The other member treats an error like an unknown edit.
+        let found = EditIndex::search(self, zone, &mut wanted).await.unwrap_or_default();
+        let known = |(dot, entry): (Dot, EditEntry)| {
+            Some(KnownEdit { id: id_of(dot), by: by(entry.made.as_ref()?), serial: entry.serial? })
+        };
+        found.by_dot.into_iter().filter_map(known).collect()
+    }
+}
+
+/// The edits that records come from.
+pub(crate) fn edits_of<'a>(standings: impl IntoIterator<Item = &'a Standing>) -> EditTimes {
+    standings.into_iter().filter_map(newest).collect()
+}
+
+/// The dot of a zone's first content, if that is the version after this entry.
+fn first_content(entry: &HistoryEntry) -> Option<Dot> {
+    let dot = Dot { actor: entry.incarnation?.genesis_actor(), seq: 1 };
+    let mut version = VersionVector::new();
+    version.advance(dot);
+    (entry.version == version.hash()).then_some(dot)
+}
+
+fn newest(standing: &Standing) -> Option<(Dot, u64)> {
+    standing.stamps.last().map(|stamp| (stamp.dot, stamp.hlc.wall_ms()))
+}
+
+pub(crate) fn id_of(dot: Dot) -> EditId {
+    EditId { actor: dot.actor.0, count: dot.seq }
+}
+
+fn dot_of(id: &EditId) -> Dot {
+    Dot { actor: ActorId(id.actor), seq: id.count }
+}

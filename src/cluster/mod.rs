@@ -1,0 +1,36 @@
+//! Operations on the cluster that several features use: requests to members, node reports, and the history of zones.
+
+mod authorship;
+mod clocks;
+mod contested;
+mod edit_index;
+mod files;
+mod inquiries;
+mod members;
+mod permitted;
+mod reports;
+mod status;
+pub(crate) mod versions;
+
+pub(crate) use authorship::{
+    SIGNED, TAKEN_OVER, UNSIGNED, by, change_id, escaped_request_id, is_atomic, is_dnssec_command, request_of, set_id,
+    set_of, source_of,
+};
+pub(crate) use clocks::differing;
+pub use contested::ContestedEdit;
+pub(crate) use contested::{contested_report, standing};
+pub(crate) use edit_index::{EditIndex, STRIDE, edits_of, id_of};
+pub(crate) use files::served;
+pub use inquiries::answer_members;
+pub use members::inquire;
+pub(crate) use members::{ANSWER_TIME, Answers, MemberReply, others};
+pub(crate) use reports::facts::{ClusterFacts, Refresh};
+pub(crate) use reports::lag::Lag;
+pub use reports::observation::Observations;
+pub use reports::own_report::OwnReport;
+pub use reports::publish::publish_reports;
+pub use reports::watch::watch_members;
+pub use status::{
+    DecisionReport, Deleted, HealthReport, LagReport, Overview, Process, SoaReport, Status, WaitReport, ZoneReport,
+};
+pub(crate) use versions::{blocking, delta_lines, difference, versions};

@@ -1,0 +1,48 @@
+//! Finds the edits that a member lacks, and since when.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::time::Instant;
+
+use super::lag::Lag;
+use crate::admin::Admin;
+use crate::cluster::files::served;
+use crate::inquiry::{Inquiry, Reply};
+use crate::node::{MemberView, View};
+use crate::wall_clock::wall_ms;
+use crate::zone::{Name, serial_gt, served_serial};
+
+/// The most zones in which a member is compared. If more differ, the cause is the same.
+const MAX_COMPARED: usize = 8;
+/// The most entries of the history that are read to find how long a member has been behind.
+const MAX_ENTRIES: usize = 200;
+
+impl Admin {
+    /// Compares the zones that not all members serve with a member's. Either side can be behind.
+    pub(super) async fn lags_of(&self, view: &View, member: &MemberView) -> Vec<Lag> {
+        let differing = view.zones.iter().filter(|zone| zone.same_on < zone.live && !zone.provisional);
+        let compared = differing.take(MAX_COMPARED).map(|zone| self.lag(view, member, &zone.origin));
+        join_all(compared).await.into_iter().flatten().collect()
+    }
+
+    async fn lag(&self, view: &View, member: &MemberView, zone: &Name) -> Option<Lag> {
+        let Ok(Reply::Served(there)) = self.ask_member(member, Inquiry::Served(zone.clone())).await else {
+            return None;
+        };
+        let here = served(&self.zones, zone).filter(|here| Some(*here) != there)?;
+        let is_newer_there = there.is_some_and(|there| serial_gt(there.serial, here.serial));
+        let (node, edits) = match there {
+            Some(there) if is_newer_there => (&view.name, there.serial.wrapping_sub(here.serial)),
+            Some(there) => (&member.name, here.serial.wrapping_sub(there.serial)),
+            None => (&member.name, 0),
+        };
+        let mut age = None;
+        if !is_newer_there && let Ok(page) = self.read_history(Some(zone), None, MAX_ENTRIES).await {
+            let is_missing = |serial: u64| there.is_none_or(|there| serial_gt(served_serial(serial), there.serial));
+            let missing = page.entries.iter().take_while(|(_, entry)| entry.after.is_some_and(is_missing));
+            age = missing.last().map(|(_, entry)| Duration::from_millis(wall_ms().saturating_sub(entry.at_ms)));
+        }
+        Some(Lag { node: node.clone(), zone: zone.clone(), edits, age, measured: Instant::now(), cause: None })
+    }
+}

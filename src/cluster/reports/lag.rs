@@ -1,0 +1,70 @@
+//! A member that is behind, and its description.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::cluster::status::{HealthReport, LagReport};
+use crate::text::span;
+use crate::zone::Name;
+
+/// A member that lacks an edit for less time is not behind: the edit is on its way.
+const ON_ITS_WAY: Duration = Duration::from_secs(2);
+
+/// A member that does not serve the newest version of a zone.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Lag {
+    pub(crate) node: String,
+    pub(crate) zone: Name,
+    /// The number of edits that it lacks. 0 if that is unknown.
+    pub(crate) edits: u32,
+    /// The age of the first of them at the time `measured`.
+    pub(crate) age: Option<Duration>,
+    pub(crate) measured: Instant,
+    pub(crate) cause: Option<&'static str>,
+}
+
+impl Lag {
+    /// The lags with their causes and present ages, the longest first. Edits on their way do not count.
+    pub(super) fn worth_reporting(mut lags: Vec<Lag>, health: &BTreeMap<String, HealthReport>) -> Vec<Lag> {
+        lags.retain_mut(|lag| {
+            let problem = health.get(&lag.node).and_then(|report| report.health.problems.first());
+            lag.cause = problem.map(|problem| cause(problem));
+            let is_behind = lag.cause.is_some() || lag.age.is_none_or(|age| age >= ON_ITS_WAY);
+            lag.age = lag.age.map(|age| age + lag.measured.elapsed());
+            is_behind
+        });
+        lags.sort_by(|a, b| (b.age, &a.node, &a.zone).cmp(&(a.age, &b.node, &b.zone)));
+        lags.dedup_by(|a, b| (&a.node, &a.zone) == (&b.node, &b.zone));
+        lags
+    }
+
+    pub(crate) fn report(&self) -> LagReport {
+        let seconds = self.age.unwrap_or_default().as_secs();
+        LagReport { node: self.node.clone(), zone: self.zone.clone(), edits: self.edits, seconds }
+    }
+
+    pub(crate) fn describe(&self) -> String {
+        let Lag { node, zone, edits, age, cause, .. } = self;
+        let what = match edits {
+            0 => format!("does not serve the same version of {zone}"),
+            1 => format!("lacks 1 edit of {zone}"),
+            edits => format!("lacks {edits} edits of {zone}"),
+        };
+        let age = age.map(|age| format!(", for {}", span(age))).unwrap_or_default();
+        let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
+        format!("{node} {what}{age}{cause}")
+    }
+}
+
+/// A problem of a member in a few words.
+fn cause(problem: &str) -> &'static str {
+    if problem.contains("No space left") {
+        "its disk is full"
+    } else if problem.contains("Read-only") {
+        "its disk is read-only"
+    } else {
+        "it reports a problem"
+    }
+}

@@ -1,0 +1,13 @@
+//! Node reports: this node publishes its own, and `status` and the metrics read those of all members locally.
+//!
+//! Clock offsets, query counts and lag change too fast for a report. A background task measures them, a few members at a
+//! time. It also requests the facts of members that have no reports.
+
+mod compare;
+pub(crate) mod facts;
+pub(crate) mod lag;
+pub(crate) mod observation;
+mod observe;
+pub(crate) mod own_report;
+pub(crate) mod publish;
+pub(crate) mod watch;

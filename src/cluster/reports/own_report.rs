@@ -1,0 +1,32 @@
+//! The report that this node has published last.
+
+use std::sync::Arc;
+
+use tokio::sync::{Mutex, mpsc};
+use tokio::time::Instant;
+
+use crate::report::NodeReport;
+use crate::wall_clock::wall_ms;
+
+/// The last report, and the way to membership for the next one.
+#[derive(Debug)]
+pub struct OwnReport {
+    pub(super) site: String,
+    pub(super) membership: mpsc::Sender<NodeReport>,
+    pub(super) last: Mutex<LastReport>,
+}
+
+#[derive(Debug)]
+pub(super) struct LastReport {
+    pub(super) report: Arc<NodeReport>,
+    /// Both clocks at the last jump.
+    pub(super) clocks: (Instant, u64),
+}
+
+impl OwnReport {
+    /// `membership` receives each new report.
+    pub fn new(site: String, membership: mpsc::Sender<NodeReport>) -> OwnReport {
+        let last = LastReport { report: Arc::default(), clocks: (Instant::now(), wall_ms()) };
+        OwnReport { site, membership, last: Mutex::new(last) }
+    }
+}

@@ -1,0 +1,156 @@
+//! Finds older versions of a zone by going back through the history from the served one, and lists the differences
+//! between versions.
+
+use std::collections::BTreeMap;
+
+use axum::http::StatusCode;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::admin::{Admin, ApiError};
+use crate::master::record_to_text;
+use crate::node::CommandError;
+use crate::ports::HistoryRequest;
+use crate::replica::{HistoryPage, HistoryQuery, HistoryWalk, Unreachable};
+use crate::zone::{Name, Record, RecordType, Soa, Zone, ZoneDelta, catalog_name, served_serial};
+
+/// How many entries are read at once on the way back.
+const STRIDE: usize = 100;
+
+/// The versions with these serials, in the same order. `None` stands for the served one. Those of the catalog lack its
+/// internal records.
+pub(crate) async fn versions(admin: &Admin, origin: &Name, wanted: &[Option<u32>]) -> Result<Vec<Zone>, ApiError> {
+    let served = admin.zones.load().get(origin).cloned();
+    let current = served.as_ref().map(|zone| zone.soa().serial);
+    let wanted: Vec<u32> = match wanted.iter().map(|serial| serial.or(current)).collect::<Option<_>>() {
+        Some(wanted) => wanted,
+        None => return Err(CommandError::NoSuchZone(origin.clone()).into()),
+    };
+    let (history, origin) = (admin.history.clone(), origin.clone());
+    blocking(move || {
+        let back = Back { walk: HistoryWalk::new(served.as_deref()), found: BTreeMap::new(), seen: Vec::new() };
+        let mut found = back.find(&origin, &wanted, |older_than| page(&history, &origin, older_than))?;
+        for zone in found.iter_mut().filter(|_| origin == catalog_name()) {
+            zone.set_hidden(true);
+            *zone = zone.disclosed();
+        }
+        Ok(found)
+    })
+    .await?
+}
+
+/// Asks the store for entries, and waits for them.
+fn page(history: &mpsc::Sender<HistoryRequest>, zone: &Name, older_than: Option<u64>) -> Result<HistoryPage, ApiError> {
+    let (reply, answer) = oneshot::channel();
+    let query = HistoryQuery { zone: Some(zone.clone()), older_than, limit: STRIDE };
+    history.blocking_send((query, reply)).map_err(|_| ApiError::stopping())?;
+    let page = answer.blocking_recv().map_err(|_| ApiError::stopping())?;
+    page.map_err(|message| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message))
+}
+
+/// The state of the search.
+struct Back {
+    walk: HistoryWalk,
+    found: BTreeMap<u32, Zone>,
+    seen: Vec<u32>,
+}
+
+impl Back {
+    /// Goes back until all versions are found.
+    fn find(
+        mut self,
+        origin: &Name,
+        wanted: &[u32],
+        mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, ApiError>,
+    ) -> Result<Vec<Zone>, ApiError> {
+        let mut end = None;
+        let mut older_than = None;
+        self.look(wanted);
+        while end.is_none() && !self.has(wanted) {
+            let page = history(older_than)?;
+            for (_, entry) in &page.entries {
+                end = self.walk.back(entry).err();
+                if end.is_some() {
+                    break;
+                }
+                self.look(wanted);
+                if self.has(wanted) {
+                    break;
+                }
+            }
+            older_than = page.entries.last().map(|entry| entry.0);
+            if !page.more || older_than.is_none() {
+                break;
+            }
+        }
+        match wanted.iter().find(|serial| !self.found.contains_key(serial)) {
+            None => Ok(wanted.iter().map(|serial| self.found[serial].clone()).collect()),
+            Some(missing) => Err(never_served(origin, *missing, &self.seen, end)),
+        }
+    }
+
+    fn has(&self, wanted: &[u32]) -> bool {
+        wanted.iter().all(|serial| self.found.contains_key(serial))
+    }
+
+    fn look(&mut self, wanted: &[u32]) {
+        let (Some(serial), Some(zone)) = (self.walk.serial().map(served_serial), self.walk.zone()) else {
+            return;
+        };
+        self.seen.push(serial);
+        if wanted.contains(&serial) && !self.found.contains_key(&serial) {
+            self.found.insert(serial, zone.clone());
+        }
+    }
+}
+
+fn never_served(origin: &Name, missing: u32, seen: &[u32], end: Option<Unreachable>) -> ApiError {
+    let near = |serial: &&u32| serial.abs_diff(missing);
+    let below = seen.iter().filter(|serial| **serial < missing).min_by_key(near);
+    let above = seen.iter().filter(|serial| **serial > missing).min_by_key(near);
+    let nearest: Vec<String> = below.into_iter().chain(above).map(u32::to_string).collect();
+    let mut message = format!("this node has no version of {origin} under serial {missing}");
+    if let Some(end) = end {
+        message.push_str(&format!(": {end}"));
+    }
+    match nearest.is_empty() {
+        true => message.push_str("; `grapevine zone log` lists what it has"),
+        false => message.push_str(&format!("; the nearest that it can show: {}", nearest.join(" and "))),
+    }
+    ApiError::new(StatusCode::NOT_FOUND, message)
+}
+
+/// Runs work that may take long for a large zone on a thread where nothing else waits.
+pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, ApiError> {
+    tokio::task::spawn_blocking(work).await.map_err(|error| {
+        ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("an error in the program, please report it: {error}"))
+    })
+}
+
+/// The differences between two versions as lines.
+pub(crate) fn difference(old: &Zone, new: &Zone) -> Vec<String> {
+    delta_lines(old.origin(), &old.delta(new), usize::MAX).0
+}
+
+/// The first lines of an entry of the history, and their total number.
+pub(crate) fn delta_lines(origin: &Name, delta: &ZoneDelta, most: usize) -> (Vec<String>, u64) {
+    let mut lines: Vec<(Record, char)> = Vec::new();
+    if delta.changes_soa() {
+        lines.extend([(soa_record(origin, &delta.before), '-'), (soa_record(origin, &delta.after), '+')]);
+    }
+    let mut records: Vec<(&Record, char)> = delta.removed.iter().map(|record| (record, '-')).collect();
+    records.extend(delta.added.iter().map(|record| (record, '+')));
+    // `-` before `+` within an RRset.
+    records.sort_by_key(|(record, sign)| (record.owner.clone(), record.rtype, *sign == '+', record.rdata.clone()));
+    let count = (lines.len() + records.len()) as u64;
+    lines.extend(records.into_iter().map(|(record, sign)| (record.clone(), sign)).take(most));
+    lines.truncate(most);
+    (lines.iter().map(|(record, sign)| line(*sign, record)).collect(), count)
+}
+
+fn line(sign: char, record: &Record) -> String {
+    format!("{sign}{}", record_to_text(record))
+}
+
+fn soa_record(origin: &Name, soa: &Soa) -> Record {
+    Record { owner: origin.clone(), rtype: RecordType::SOA, ttl: soa.ttl, rdata: soa.to_rdata() }
+}

@@ -1,0 +1,188 @@
+//! The keys and rules of the cluster, and the decision what a client may do.
+
+use std::sync::Arc;
+
+use domain::base::ToName;
+use domain::tsig::{Algorithm, Key, KeyStore};
+use rpds::RedBlackTreeMapSync as Map;
+
+use super::limits::{NotCovered, RecordLimits, within};
+use super::rule::{AccessRule, ClientAction, Requester};
+use super::tsig_key::TsigKey;
+use crate::update::sign_request;
+use crate::zone::{Change, Name, Zone};
+
+/// The keys and the rules at one moment. The maps are persistent, so a changed copy is cheap.
+#[derive(Clone, Debug, Default)]
+pub struct Access {
+    keys: Map<Name, Arc<Key>>,
+    /// By the key that the client needs, and by text.
+    rules: Map<(Option<Name>, String), AccessRule>,
+}
+
+impl KeyStore for Access {
+    type Key = Arc<Key>;
+
+    fn get_key<N: ToName>(&self, name: &N, algorithm: Algorithm) -> Option<Arc<Key>> {
+        let name = Name::from_wire(name.try_to_canonical_name::<Vec<u8>>().ok()?.as_slice()).ok()?;
+        self.keys.get(&name).filter(|key| key.algorithm() == algorithm).cloned()
+    }
+}
+
+impl Access {
+    /// Adds, replaces or removes a key.
+    pub fn set_key(&mut self, name: Name, key: Option<&TsigKey>) {
+        match key.and_then(TsigKey::to_key) {
+            Some(key) => self.keys.insert_mut(name, Arc::new(key)),
+            None => drop(self.keys.remove_mut(&name)),
+        }
+    }
+
+    /// Adds or removes a rule. One that cannot be read permits nothing.
+    pub fn set_rule(&mut self, text: &str, exists: bool) {
+        let Ok(rule) = text.parse::<AccessRule>() else { return };
+        let place = (rule.key().cloned(), text.to_owned());
+        if exists {
+            self.rules.insert_mut(place, rule);
+        } else {
+            self.rules.remove_mut(&place);
+        }
+    }
+
+    /// The rules for one key, or those for networks.
+    fn rules_of(&self, key: Option<&Name>) -> impl Iterator<Item = &AccessRule> + use<'_> {
+        let key = key.cloned();
+        let from = self.rules.range((key.clone(), String::new())..);
+        from.take_while(move |((own, _), _)| *own == key).map(|(_, rule)| rule)
+    }
+
+    /// The rules that can apply to a client.
+    fn candidates(&self, requester: &Requester) -> impl Iterator<Item = &AccessRule> + use<'_> {
+        requester.key.as_ref().map(|key| self.rules_of(Some(key))).into_iter().flatten().chain(self.rules_of(None))
+    }
+
+    /// A message of this node, signed with a key. `None` if there is no such key.
+    pub fn sign(&self, key: &Name, message: &[u8]) -> Option<Vec<u8>> {
+        sign_request(self.keys.get(key)?, message)
+    }
+
+    /// Whether a catalog is for the holder of one key: the key has its name, and a rule for it.
+    pub fn is_for_one_key(&self, catalog: &Name) -> bool {
+        self.rules_of(Some(catalog)).any(|rule| rule.zone() == Some(catalog))
+    }
+
+    /// Whether a client may do something in a zone, for at least some names.
+    pub fn allows(&self, requester: &Requester, action: ClientAction, zone: &Name) -> bool {
+        self.rule_for(requester, action, zone).is_some()
+    }
+
+    /// The first rule that allows it.
+    pub fn rule_for(&self, requester: &Requester, action: ClientAction, zone: &Name) -> Option<&AccessRule> {
+        self.candidates(requester).find(|rule| rule.covers(requester, action, zone))
+    }
+
+    /// Checks the changes of an update, see [`within`]. Returns what to carry out, or the rule that is missing.
+    pub fn check_update(
+        &self,
+        requester: &Requester,
+        served: &Zone,
+        changes: Vec<Change>,
+    ) -> Result<PermittedUpdate, String> {
+        let (zone, own) = (served.origin(), requester.key.as_ref());
+        let rules: Vec<&AccessRule> =
+            self.candidates(requester).filter(|rule| rule.covers(requester, ClientAction::Update, zone)).collect();
+        let missing = |detail: String| format!("{requester} update {zone}{detail}");
+        if rules.is_empty() {
+            return Err(missing(String::new()));
+        }
+        let limits: Vec<&RecordLimits> = rules.iter().map(|rule| rule.records()).collect();
+        let changes = within(&limits, own, served, changes)
+            .map_err(|NotCovered { owner, rtype }| missing(format!(" {owner} {rtype}")))?;
+        let is_used = |rule: &&&AccessRule| changes.is_empty() || rule.records().covers_any(own, zone, &changes);
+        let rules = rules.iter().filter(is_used).map(ToString::to_string).collect();
+        Ok(PermittedUpdate { changes, rules })
+    }
+}
+
+/// An update that the rules allow.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PermittedUpdate {
+    /// The changes to carry out.
+    pub changes: Vec<Change>,
+    /// The rules that allow them.
+    pub rules: Vec<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::zone::{Rdata, RecordKey, RecordType, Soa, ZoneContent};
+
+    fn name(text: &str) -> Name {
+        text.parse().expect("a name")
+    }
+
+    fn remove(owner: &str, rtype: RecordType) -> Change {
+        Change::Remove(RecordKey { owner: name(owner), rtype, rdata: Rdata::new([0].as_slice()) })
+    }
+
+    #[test]
+    fn only_what_a_rule_covers_is_allowed() {
+        let soa =
+            Soa::from_rdata(60, &[0, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1]).expect("an SOA");
+        let zone = Zone::from_content(&ZoneContent::new(name("corp.example."), soa));
+        let check = |rule: &str, key: Option<&str>, owner: &str, rtype| {
+            let mut access = Access::default();
+            access.set_rule(rule, true);
+            let requester = Requester { key: key.map(name), address: [192, 0, 2, 7].into() };
+            access.check_update(&requester, &zone, vec![remove(owner, rtype)]).map(|permitted| {
+                assert_eq!(permitted.rules, [rule.parse::<AccessRule>().expect("a rule").to_string()]);
+            })
+        };
+        let (txt, a) = (RecordType::TXT, RecordType::A);
+        let acme = "acme update corp.example _acme-challenge.* TXT";
+        assert_eq!(check(acme, Some("acme."), "_acme-challenge.www.corp.example.", txt), Ok(()));
+        let missing = "acme. update corp.example. www.corp.example. TXT".to_owned();
+        assert_eq!(check(acme, Some("acme."), "www.corp.example.", txt), Err(missing));
+        assert!(check(acme, Some("acme."), "_acme-challenge.www.corp.example.", a).is_err());
+        assert_eq!(check(acme, Some("other."), "x.corp.example.", a), Err("other. update corp.example.".to_owned()));
+        assert!(check(acme, None, "_acme-challenge.www.corp.example.", txt).is_err());
+        for rule in [
+            "192.0.2.0/24 update all",
+            "acme update corp.example. *.corp.example",
+            "acme update all www.corp.example A,TXT",
+        ] {
+            assert_eq!(check(rule, Some("acme."), "www.corp.example.", a), Ok(()), "{rule}");
+        }
+        assert!(check("acme transfer corp.example", Some("acme."), "www.corp.example.", a).is_err());
+        assert_eq!(
+            check("www.corp.example update all self", Some("www.corp.example."), "www.corp.example.", a),
+            Ok(())
+        );
+    }
+
+    #[test]
+    fn rules_are_written_as_they_are_read() {
+        for rule in [
+            "acme. update corp.example. _acme-challenge.* TXT",
+            "192.0.2.0/24 transfer all",
+            "acme. update all all A,AAAA",
+            "k. update all *.dyn.example.",
+            "k. update all self",
+        ] {
+            assert_eq!(rule.parse::<AccessRule>().map(|rule| rule.to_string()), Ok(rule.to_owned()));
+        }
+        for wrong in [
+            "",
+            "acme",
+            "acme write all",
+            "acme update",
+            "acme update all a.b.*",
+            "k transfer all self",
+            "k update all all X",
+            "k update all all A B",
+        ] {
+            assert!(wrong.parse::<AccessRule>().is_err(), "{wrong}");
+        }
+    }
+}

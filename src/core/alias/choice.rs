@@ -1,0 +1,138 @@
+//! Which addresses a name has by its alias. Large providers answer with some of many addresses, in turns, and nobody wants a new
+//! version of the zone for each answer.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use crate::replica::AliasTarget;
+
+/// An address stays for so long after the target has last answered it.
+const KEPT: Duration = Duration::from_secs(300);
+/// How long the last addresses stay after the target has gone, in seconds.
+const MISSED_S: u64 = 24 * 3600;
+/// The most addresses of one type.
+pub(super) const MOST: usize = 200;
+
+/// What a look at the target has found.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum TargetLook {
+    /// Its IPv4 and IPv6 addresses, if somebody could tell, and for how long that holds.
+    Addresses([Option<BTreeSet<IpAddr>>; 2], Duration),
+    /// It does not exist, or has no address at all.
+    Missing,
+    /// Nobody can tell.
+    Silent,
+    /// The alias leads back to itself.
+    Circular,
+}
+
+/// When the target last answered each address.
+#[derive(Clone, Debug, Default)]
+pub struct AnsweredAddresses(BTreeMap<IpAddr, Duration>);
+
+impl TargetLook {
+    /// What is known about the target after this look. `now_s` is in seconds since 1970.
+    pub fn target(&self, before: Option<AliasTarget>, now_s: u64) -> AliasTarget {
+        match (self, before) {
+            (TargetLook::Addresses(..), _) => AliasTarget::Answers,
+            (TargetLook::Circular, _) => AliasTarget::Circular,
+            (TargetLook::Missing, Some(missing @ AliasTarget::Missing(_))) => missing,
+            (TargetLook::Missing, _) => AliasTarget::Missing(now_s),
+            (TargetLook::Silent, Some(silent @ AliasTarget::Silent(_))) => silent,
+            (TargetLook::Silent, _) => AliasTarget::Silent(now_s),
+        }
+    }
+}
+
+impl AnsweredAddresses {
+    /// The addresses that the name should have now. `served` are those that it has by its alias.
+    pub fn wanted(
+        &mut self,
+        served: &BTreeSet<IpAddr>,
+        look: &TargetLook,
+        target: AliasTarget,
+        (now, now_s): (Duration, u64),
+    ) -> BTreeSet<IpAddr> {
+        let found = match (look, target) {
+            (TargetLook::Addresses(found, _), _) => found,
+            (TargetLook::Circular, _) => return BTreeSet::new(),
+            (TargetLook::Missing, AliasTarget::Missing(since_s)) if now_s >= since_s + MISSED_S => {
+                return BTreeSet::new();
+            }
+            _ => return served.clone(),
+        };
+        self.0.extend(found.iter().flatten().flatten().map(|address| (*address, now)));
+        let mut wanted = BTreeSet::new();
+        for (found, is_v4) in found.iter().zip([true, false]) {
+            let served = || served.iter().filter(|address| address.is_ipv4() == is_v4).copied();
+            let Some(found) = found else {
+                wanted.extend(served());
+                continue;
+            };
+            // If none of them is answered, the target has moved.
+            let is_in_turns = served().any(|address| found.contains(&address));
+            let is_recent = |address: &IpAddr| now - *self.0.entry(*address).or_insert(now) < KEPT;
+            let kept: Vec<IpAddr> = served().filter(|_| is_in_turns).filter(is_recent).collect();
+            let of_type: BTreeSet<IpAddr> = found.iter().copied().take(MOST).collect();
+            let room = MOST - of_type.len();
+            wanted.extend(kept.into_iter().filter(|address| !of_type.contains(address)).take(room));
+            wanted.extend(of_type);
+        }
+        self.0.retain(|address, _| wanted.contains(address));
+        wanted
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn set(last: &[u8]) -> BTreeSet<IpAddr> {
+        last.iter().map(|last| IpAddr::from([192, 0, 2, *last])).collect()
+    }
+
+    fn look(last: &[u8]) -> TargetLook {
+        TargetLook::Addresses([Some(set(last)), Some(BTreeSet::new())], Duration::from_secs(60))
+    }
+
+    #[test]
+    fn addresses_that_are_answered_in_turns_stay_and_those_of_a_target_that_moved_go_at_once() {
+        let (mut answered, mut served) = (AnsweredAddresses::default(), BTreeSet::new());
+        for (at_s, found, expected) in [
+            (0, &[1, 2][..], &[1, 2][..]),
+            (60, &[2, 3], &[1, 2, 3]),
+            (200, &[1, 3], &[1, 2, 3]),
+            (359, &[1, 3], &[1, 2, 3]),
+            (360, &[1, 3], &[1, 3]),
+            (400, &[7], &[7]),
+        ] {
+            let now = (Duration::from_secs(at_s), at_s);
+            served = answered.wanted(&served, &look(found), AliasTarget::Answers, now);
+            assert_eq!(served, set(expected), "{at_s}");
+        }
+        let many: Vec<u8> = (0..=255).collect();
+        assert_eq!(answered.wanted(&served, &look(&many), AliasTarget::Answers, (KEPT, 0)).len(), MOST);
+    }
+
+    #[test]
+    fn the_last_addresses_stay_while_nobody_can_tell_and_a_day_after_the_target_has_gone() {
+        let (mut answered, served) = (AnsweredAddresses::default(), set(&[1]));
+        let mut wanted = |look: &TargetLook, before, now_s| {
+            let target = look.target(before, now_s);
+            let now = (Duration::from_secs(now_s), now_s);
+            (answered.wanted(&served, look, target, now) == served, target)
+        };
+        let silent = Some(AliasTarget::Silent(7));
+        assert_eq!(wanted(&TargetLook::Silent, None, 7), (true, AliasTarget::Silent(7)));
+        assert_eq!(wanted(&TargetLook::Silent, silent, 999_999), (true, AliasTarget::Silent(7)));
+        let missing = Some(AliasTarget::Missing(10));
+        assert_eq!(wanted(&TargetLook::Missing, silent, 10), (true, AliasTarget::Missing(10)));
+        assert_eq!(wanted(&TargetLook::Missing, missing, 9 + MISSED_S), (true, AliasTarget::Missing(10)));
+        assert_eq!(wanted(&TargetLook::Missing, missing, 10 + MISSED_S), (false, AliasTarget::Missing(10)));
+        assert_eq!(wanted(&TargetLook::Circular, missing, 11), (false, AliasTarget::Circular));
+        // Only the IPv6 addresses are known for sure.
+        let half = TargetLook::Addresses([None, Some(BTreeSet::new())], Duration::ZERO);
+        assert_eq!(wanted(&half, missing, 12), (true, AliasTarget::Answers));
+    }
+}

@@ -1,0 +1,87 @@
+//! Names devices, so that groups can have them whatever their addresses are.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use super::change::{short_name, unfitting, wrong};
+use super::client_index::ClientIndex;
+use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
+use super::group_member::{EXEMPT, GroupMember};
+
+/// The most MAC addresses of a device. Some phones generate a new one each day.
+const MAX_MARKS: usize = 64;
+
+impl BlockingDraft {
+    pub(super) fn name_device(&mut self, mark: &GroupMember, addresses: &[IpAddr], name: &str) -> DraftResult {
+        let name = &short_name(name)?[..];
+        if !mark.is_single() {
+            return wrong(format!("{mark} is no single device"));
+        }
+        if !matches!(GroupMember::read(name), Some(GroupMember::Device(_))) || name == EXEMPT {
+            return wrong(format!("a device cannot have the name {name}, which means something else in a group"));
+        }
+        let index = self.clients();
+        let (before, shown) = (index.device_name(mark).cloned(), index.shown(mark));
+        let (mut marks, mut said) = match (&before, index.device(name)) {
+            (Some(before), _) if before == name => {
+                return Ok(ChangeTexts { said: format!("{name} has that name already\n"), ..ChangeTexts::default() });
+            }
+            (Some(before), Some(_)) => {
+                return unfitting(format!(
+                    "{mark} is the device {before}, and {name} is another one; first run `grapevine device forget {before}`"
+                ));
+            }
+            (Some(before), None) => {
+                (index.device(before).unwrap_or_default().to_vec(), format!("{before} is {name} now on all nodes\n"))
+            }
+            (None, Some(known)) => {
+                ([known, std::slice::from_ref(mark)].concat(), format!("{name} is also {shown} now on all nodes\n"))
+            }
+            (None, None) => (vec![mark.clone()], format!("{shown} is {name} on all nodes\n")),
+        };
+        // The first ones are the oldest.
+        marks.drain(..marks.len().saturating_sub(MAX_MARKS));
+
+        // A group that lists the device by an address or by its former name lists it by its new name.
+        let addresses = addresses.iter().map(|address| GroupMember::Network((*address).into()));
+        let old: Vec<GroupMember> =
+            marks.iter().cloned().chain(addresses).chain(before.clone().map(GroupMember::Device)).collect();
+        let groups = index.replace_members(&old, &[GroupMember::Device(name.to_owned())]);
+        before.iter().for_each(|before| index.remove_device(before));
+        index.set_device(name, marks);
+
+        if !groups.is_empty() {
+            said.push_str(&format!("it stays in the group {}, whatever address it gets\n", groups.join(", ")));
+        }
+        Ok(ChangeTexts { note: format!("device {name}"), said })
+    }
+
+    pub(super) fn forget_device(&mut self, name: &str) -> DraftResult {
+        let name = &short_name(name)?[..];
+        let index = self.clients();
+        let Some(marks) = index.device(name).map(<[GroupMember]>::to_vec) else {
+            return unfitting(format!("no device has the name {name}; `grapevine device` lists all"));
+        };
+        let groups = index.replace_members(&[GroupMember::Device(name.to_owned())], &marks);
+        index.remove_device(name);
+
+        let mut said = format!("{name} has no name any more\n");
+        if !groups.is_empty() {
+            let marks: Vec<String> = marks.iter().map(GroupMember::short_text).collect();
+            said.push_str(&format!("it stays in the group {} as {}\n", groups.join(", "), marks.join(", ")));
+        }
+        Ok(ChangeTexts { note: format!("device {name} forgotten"), said })
+    }
+}
+
+impl ClientIndex {
+    /// Replaces members in all groups that list one of them. Returns these groups.
+    fn replace_members(&mut self, old: &[GroupMember], new: &[GroupMember]) -> Vec<String> {
+        let groups: BTreeSet<String> = old.iter().flat_map(|member| self.groups_with(member)).cloned().collect();
+        for group in &groups {
+            old.iter().for_each(|member| self.remove(group, member));
+            new.iter().for_each(|member| self.add(group, member));
+        }
+        groups.into_iter().collect()
+    }
+}

@@ -1,0 +1,182 @@
+//! Creates, changes and removes client groups, and pauses.
+
+use std::collections::BTreeSet;
+
+use super::change::{GroupClients, short_name, unfitting, wrong};
+use super::client_index::ClientIndex;
+use super::config::time_text;
+use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
+use super::group_member::GroupMember;
+use super::listed_names::listed_names;
+use super::policy_zones::group_origin;
+use super::tables::pause::Pause;
+use crate::tables::ChangeRefused;
+use crate::text::plural;
+
+/// The longest pause, in seconds.
+const MAX_PAUSE_S: u64 = 366 * 24 * 3600;
+
+impl BlockingDraft {
+    pub(super) fn set_group(&mut self, name: &str, clients: &GroupClients, exempt: Option<bool>) -> DraftResult {
+        let name = &short_name(name)?[..];
+        if matches!(clients, GroupClients::But { add, .. } if add.is_empty()) {
+            self.known_group(name)?;
+        }
+        if !self.has_group(name) {
+            // An earlier group with this name can have left a pause.
+            self.pauses.insert(name.to_owned(), None);
+        }
+        self.new_zones.extend(group_origin(name));
+        let index = self.clients();
+        let (existed, was_exempt) = (index.has_group(name), index.is_exempt(name));
+        let (added, mut gone) = match clients {
+            GroupClients::All(clients) => (index.resolve(clients)?, index.clear(name)),
+            GroupClients::But { add, remove } => {
+                let removed = remove.iter().map(|client| index.find(name, client)).collect::<Result<_, _>>()?;
+                (index.resolve(add)?, removed)
+            }
+        };
+        added.iter().for_each(|client| index.add(name, client));
+        if let GroupClients::But { .. } = clients {
+            gone.iter().for_each(|client| index.remove(name, client));
+        }
+        gone.retain(|client| !index.has_client(name, client));
+        let count = index.client_count(name);
+        if count == 0 {
+            return wrong(format!("a group has a client at least; `grapevine group remove {name}` removes it"));
+        }
+        let mut kept = added.iter().filter(|client| index.has_client(name, client));
+        if let Some((other, client)) = kept.find_map(|client| index.other_group(name, client)) {
+            let client = index.shown(&client);
+            return unfitting(format!(
+                "the group {other} has {client} already; first run `grapevine group remove {other} {client}`"
+            ));
+        }
+        let is_exempt = exempt.unwrap_or(was_exempt);
+        index.set_exempt(name, is_exempt);
+        let is_new = !existed && matches!(clients, GroupClients::But { .. });
+        let has = if is_new { "is new and has" } else { "has" };
+        let lost = losses(&gone, was_exempt && !is_exempt);
+        let mut said = format!("group {name} {has} {} on all nodes\n{lost}", plural(count, "client"));
+        if existed && is_exempt && !was_exempt {
+            said += "it is exempt now, so the rules for all clients do not apply to it\n";
+        }
+        let zone = group_origin(name).filter(|_| !existed);
+        let rules = zone.and_then(|zone| self.zones.get(&zone)).map_or(0, |zone| listed_names(zone).len());
+        if rules > 0 {
+            said += &format!(
+                "it keeps {} of an earlier group; `grapevine block --group {name}` and `allow --group {name}` list them\n",
+                plural(rules, "rule")
+            );
+        }
+        Ok(ChangeTexts { note: format!("group {name}"), said })
+    }
+
+    pub(super) fn remove_group(&mut self, name: &str) -> DraftResult {
+        let name = &short_name(name)?[..];
+        if !self.has_group(name) {
+            return unfitting(format!("there is no group {name}; `grapevine group list` shows all"));
+        }
+        let lists: Vec<_> =
+            self.all_lists().filter(|list| list.groups.iter().any(|group| group == name)).cloned().collect();
+        for mut list in lists {
+            if let ([_], list) = (&list.groups[..], &list.name) {
+                return unfitting(format!(
+                    "the list {list} is only for the group {name}; first run `grapevine blocklist remove {list}`"
+                ));
+            }
+            list.groups.retain(|group| group != name);
+            self.update_list(list)?;
+        }
+        self.clients().remove_group(name);
+        self.pauses.insert(name.to_owned(), None);
+        Ok(ChangeTexts { note: format!("group {name} removed"), said: format!("group {name} removed\n") })
+    }
+
+    pub(super) fn pause(&mut self, group: Option<&str>, seconds: u64) -> DraftResult {
+        let group = group.map(|group| self.known_group(group)).transpose()?;
+        match seconds {
+            0 => return wrong("a pause lasts a second or longer; `grapevine pause --end` ends one"),
+            MAX_PAUSE_S.. => return wrong("a pause lasts a year at most"),
+            _ => {}
+        }
+        let until_s = self.now_ms / 1000 + seconds;
+        self.set_pause(group.as_deref(), until_s);
+        let said = format!("nothing is blocked{} until {}\n", whom(group.as_deref()), time_text(until_s));
+        Ok(ChangeTexts { note: format!("pause{}", whom(group.as_deref())), said })
+    }
+
+    pub(super) fn resume(&mut self, group: Option<&str>) -> DraftResult {
+        let group = group.map(|group| self.known_group(group)).transpose()?;
+        let end_s =
+            self.before.rows.pauses.get(group.as_deref().unwrap_or(Pause::ALL_CLIENTS)).map(|pause| pause.until_s);
+        if end_s.is_some() {
+            self.set_pause(group.as_deref(), 0);
+        }
+        let now_s = self.now_ms / 1000;
+        let said = if end_s > Some(now_s) {
+            format!("names are blocked again{}\n", whom(group.as_deref()))
+        } else {
+            self.before.told_pauses(now_s)
+        };
+        Ok(ChangeTexts { note: format!("pause{} ended", whom(group.as_deref())), said })
+    }
+
+    fn set_pause(&mut self, group: Option<&str>, until_s: u64) {
+        let group = group.unwrap_or(Pause::ALL_CLIENTS).to_owned();
+        self.pauses.insert(group.clone(), Some(Pause { group, until_s }));
+    }
+
+    /// The name of a group in lower case. The group must exist.
+    pub(super) fn known_group(&self, name: &str) -> Result<String, ChangeRefused> {
+        let name = short_name(name)?;
+        if !self.has_group(&name) {
+            return unfitting(format!(
+                "there is no group {name}; make it with `grapevine group set {name} ADDRESS...`"
+            ));
+        }
+        Ok(name)
+    }
+}
+
+impl ClientIndex {
+    /// The clients as groups list them: an address of a named device stands for that device.
+    fn resolve(&self, clients: &[GroupMember]) -> Result<Vec<GroupMember>, ChangeRefused> {
+        let resolve = |client: &GroupMember| match client {
+            GroupMember::Device(name) if self.device(name).is_none() => {
+                unfitting(format!("there is no device {name}; `grapevine device` lists all"))
+            }
+            _ => Ok(self.as_device(client).unwrap_or_else(|| client.clone())),
+        };
+        clients.iter().map(resolve).collect()
+    }
+
+    /// The member of a group that a user means by this client.
+    fn find(&self, group: &str, client: &GroupMember) -> Result<GroupMember, ChangeRefused> {
+        let mut forms = [Some(client.clone()), self.as_device(client)].into_iter().flatten();
+        if let Some(member) = forms.find(|member| self.has_client(group, member)) {
+            return Ok(member);
+        }
+        let around = self.clients(group).find(|member| match (member, client) {
+            (GroupMember::Network(network), GroupMember::Network(client)) => network.contains(client),
+            _ => false,
+        });
+        let client = self.shown(client);
+        unfitting(match around {
+            Some(network) => format!("{client} is in the group {group} only as a part of {network}"),
+            None => format!("{client} is not in the group {group}"),
+        })
+    }
+}
+
+fn whom(group: Option<&str>) -> String {
+    group.map_or(String::new(), |group| format!(" for the group {group}"))
+}
+
+/// Reports the clients and the exemption that a group has lost, which the user may not have intended.
+fn losses(gone: &[GroupMember], is_exemption_lost: bool) -> String {
+    let mut seen = BTreeSet::new();
+    let gone: Vec<String> = gone.iter().filter(|client| seen.insert(*client)).map(GroupMember::to_string).collect();
+    let left = if gone.is_empty() { String::new() } else { format!("it no longer has {}\n", gone.join(", ")) };
+    left + if is_exemption_lost { "it is no longer exempt; --exempt keeps that\n" } else { "" }
+}

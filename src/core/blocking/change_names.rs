@@ -1,0 +1,164 @@
+//! Blocks and allows names.
+
+use super::change::{ForWhom, unfitting, wrong};
+use super::config::ListPurpose;
+use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
+use super::expressions::{expression_owner, expression_strings, rules_for};
+use super::hours::Hours;
+use super::name_pattern::{NamePattern, PatternAction};
+use super::policy_zones::{group_origin, policy_zone};
+use super::subject::Subject;
+use super::zone_rules::hours_owner;
+use crate::tables::ChangeRefused;
+use crate::text::plural;
+use crate::zone::rdata::txt;
+use crate::zone::{Name, Rdata, RecordType};
+
+/// The target of an alias that stands for no name, and the one for the real answer.
+const NO_NAME: &[u8] = b"\0";
+const REAL_ANSWER: &[u8] = b"\x0crpz-passthru\0";
+/// The most different schedules in one zone. Each costs every query a lookup.
+const MAX_SCHEDULES: usize = 1000;
+
+impl BlockingDraft {
+    pub(super) fn names(
+        &mut self,
+        place: &ForWhom,
+        names: &[Subject],
+        action: Option<ListPurpose>,
+        hours: Option<Hours>,
+    ) -> DraftResult {
+        let (origin, whom) = match place {
+            ForWhom::Everybody => (policy_zone(), String::new()),
+            ForWhom::Zone(zone) => (zone.clone(), String::new()),
+            ForWhom::Group(group) => {
+                let group = self.known_group(group)?;
+                (group_origin(&group).unwrap_or_else(policy_zone), format!(" for the group {group}"))
+            }
+        };
+        if names.is_empty() {
+            return wrong("no name is given");
+        }
+        if let Some(known) = names.iter().find(|name| matches!(name, Subject::Matching(_)))
+            && !self.is_managed(&origin)
+        {
+            return wrong(format!("{known}: only names can be blocked in {origin}, and no expressions"));
+        }
+        let has_domain = names.iter().any(|name| matches!(name, Subject::Domain(_)));
+        match hours {
+            Some(_) if let Some(known) = names.iter().find(|name| matches!(name, Subject::Matching(_))) => {
+                return wrong(format!("{known} counts always; only names and lists can have hours"));
+            }
+            Some(_) if !self.is_managed(&origin) => {
+                return wrong(format!(
+                    "rules in {origin} count always; only those for all clients or for a group can have hours"
+                ));
+            }
+            Some(hours) => self.note_hours(&origin, hours)?,
+            None => {}
+        }
+        for name in names {
+            if action.is_some() {
+                self.refuse_own(name)?;
+            }
+            let had_rule = self.rule(&origin, name, action, hours)?;
+            if action.is_none() && !had_rule {
+                return unfitting(format!("{name} is not among the names that you blocked or allowed{whom}"));
+            }
+        }
+        let below = if has_domain { ", and everything below" } else { "" };
+        let when = hours.map_or(String::new(), |hours| format!(" {hours}"));
+        let done = match action {
+            Some(ListPurpose::Block) => format!("blocked{whom}{when} on all nodes{below}"),
+            Some(ListPurpose::Allow) => format!("allowed{whom}{when} on all nodes{below}"),
+            None => format!("removed{whom}; the lists decide about them again"),
+        };
+        let said = format!("{} {done}\n", plural(names.len(), "name"));
+        Ok(ChangeTexts { note: String::new(), said })
+    }
+
+    /// Lists hours in a policy zone, so that nodes look for names that have them.
+    fn note_hours(&mut self, origin: &Name, hours: Hours) -> Result<(), ChangeRefused> {
+        let Some(owner) = hours_owner(origin) else {
+            return wrong(format!("the name {origin} is too long for a policy zone with hours"));
+        };
+        let schedules = self.records_of(origin).texts(&owner);
+        if schedules.insert(txt(&[hours.to_label()])) && schedules.len() > MAX_SCHEDULES {
+            return unfitting(format!(
+                "{origin} has {MAX_SCHEDULES} different schedules already; use one of them, or delete unused ones from the TXT \
+                 records of {owner}"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Policies do not concern the node's own zones.
+    fn refuse_own(&self, subject: &Subject) -> Result<(), ChangeRefused> {
+        let Subject::Domain(name) = subject else { return Ok(()) };
+        // A copy of the root zone has only delegations.
+        match self.zones.find(name.as_wire()).filter(|zone| zone.origin().label_count() > 0) {
+            None => Ok(()),
+            Some(zone) => wrong(format!(
+                "{name} is in your own zone {}, where nothing is blocked; delete its records instead",
+                zone.origin()
+            )),
+        }
+    }
+
+    /// Sets the rule for one subject in a policy zone. Without an action it removes the rule, and returns whether there was
+    /// one.
+    fn rule(
+        &mut self,
+        origin: &Name,
+        subject: &Subject,
+        action: Option<ListPurpose>,
+        hours: Option<Hours>,
+    ) -> Result<bool, ChangeRefused> {
+        let name = match subject {
+            Subject::Domain(name) => name,
+            Subject::Matching(expression) => return self.expression(origin, expression, action),
+        };
+        let (records, timed) = (self.records_of(origin), hours_owner(origin));
+        let Some(timed) = timed else { return wrong(format!("the name {origin} is too long for a policy zone")) };
+        let part = hours.map_or_else(|| origin.to_string(), |hours| format!("{}.{timed}", hours.to_label()));
+        // A removal without hours applies to all hours.
+        let mut had_rule = hours.is_none() && action.is_none() && records.clear_timed(name, &timed);
+        for owner in [format!("{name}{part}"), format!("*.{name}{part}")] {
+            let Ok(owner) = owner.parse::<Name>() else {
+                return wrong(format!("{subject} is too long for a policy zone"));
+            };
+            if hours.is_some() {
+                records.note_timed(&owner, &timed);
+            }
+            match action {
+                Some(ListPurpose::Block) => records.set(&owner, RecordType::CNAME, Rdata::new(NO_NAME)),
+                Some(ListPurpose::Allow) => records.set(&owner, RecordType::CNAME, Rdata::new(REAL_ANSWER)),
+                None => had_rule |= records.clear(&owner),
+            }
+        }
+        Ok(had_rule)
+    }
+
+    fn expression(
+        &mut self,
+        origin: &Name,
+        expression: &str,
+        action: Option<ListPurpose>,
+    ) -> Result<bool, ChangeRefused> {
+        let Some(owner) = expression_owner(expression, origin) else {
+            return wrong(format!("the name {origin} is too long for a policy zone with expressions"));
+        };
+        let action = action.map(|action| match action {
+            ListPurpose::Block => PatternAction::Block,
+            ListPurpose::Allow => PatternAction::Allow,
+        });
+        let new = action.map(|action| NamePattern { action, expression: expression.to_owned() });
+        let texts = self.records_of(origin).texts(&owner);
+        let count = texts.len();
+        // Other expressions can have the same owner.
+        texts.retain(|rdata| !rules_for(rdata, expression));
+        let had_rule = texts.len() < count;
+        texts.extend(new.map(|rule| txt(&expression_strings(&rule))));
+        Ok(had_rule)
+    }
+}

@@ -1,0 +1,187 @@
+//! The policy zones that count for each client, in their order.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use hashbrown::{HashMap, HashSet};
+use ipnet::IpNet;
+
+use super::compiled::CompiledRules;
+use super::config::{Blocking, Blocklist, NamedDevice};
+use super::group_member::GroupMember;
+use super::hours::Hours;
+use super::name_pattern::NamePattern;
+use super::zone_rules::{TIMED, ZoneRules};
+use crate::devices::ClientDevice;
+use crate::net::HardwareAddress;
+use crate::zone::{Name, NameMap};
+
+/// The rules for all clients.
+#[derive(Clone, Debug, Default)]
+pub struct ClientRules {
+    /// Those for clients without a group.
+    everybody: RulesOfGroup,
+    groups: Vec<RulesOfGroup>,
+    /// The group of each device.
+    devices: HashMap<HardwareAddress, usize>,
+    /// The group of each network.
+    networks: HashMap<IpNet, usize>,
+    /// The lengths of the networks' prefixes, the longest first.
+    prefixes: [Vec<u8>; 2],
+    /// The group of devices that nobody has named or put into a group, if there is one.
+    newcomers: Option<usize>,
+    /// The devices that people have named.
+    named: HashSet<GroupMember>,
+    /// Whether some rules count only in some hours.
+    pub has_hours: bool,
+}
+
+/// A policy zone with its regular expressions, or the part of one that counts in some hours.
+#[derive(Clone, Debug)]
+pub struct PolicyZone {
+    /// The zone.
+    pub name: Name,
+    /// When it counts, if not always.
+    pub hours: Option<Hours>,
+    /// The labels in wire form below which the names of this part are, without the root. Empty for the whole zone.
+    pub part: Box<[u8]>,
+    expressions: Option<Arc<CompiledRules>>,
+}
+
+impl PolicyZone {
+    /// A zone with the rules that it has now.
+    pub(super) fn new(name: &Name, zones: &NameMap<Arc<ZoneRules>>) -> PolicyZone {
+        let expressions = zones.get(name).and_then(|rules| rules.expressions.clone());
+        PolicyZone { name: name.clone(), hours: None, part: Box::default(), expressions }
+    }
+
+    /// The parts of a zone that count in some hours, and then the whole one: what people decide for an evening is an exception
+    /// to what they decide for ever.
+    pub(crate) fn with_parts(name: &Name, zones: &NameMap<Arc<ZoneRules>>) -> Vec<PolicyZone> {
+        let hours = zones.get(name).into_iter().flat_map(|rules| &rules.hours);
+        let part = |hours: &Hours| {
+            let labels = [&hours.to_label()[..], TIMED].map(|label| [&[label.len() as u8], label.as_bytes()].concat());
+            PolicyZone { name: name.clone(), hours: Some(*hours), part: labels.concat().into(), expressions: None }
+        };
+        hours.map(part).chain([PolicyZone::new(name, zones)]).collect()
+    }
+
+    /// The first of its rules with expressions that matches a name in wire form.
+    pub fn find(&self, name: &[u8]) -> Option<&NamePattern> {
+        self.expressions.as_ref()?.find(name)
+    }
+}
+
+/// The rules for the clients of one group, or for those without one.
+#[derive(Clone, Debug, Default)]
+pub struct RulesOfGroup {
+    /// The zone with the names that people block and allow for the group, and its parts. It counts before all others.
+    pub own: Vec<PolicyZone>,
+    /// Whether the policy zones for all clients do not count.
+    pub is_exempt: bool,
+    /// The lists. An exception in any of them counts for all.
+    pub lists: Arc<[PolicyZone]>,
+    /// Until this time nothing counts, in seconds since 1970.
+    pub paused_until_s: u64,
+}
+
+impl ClientRules {
+    /// The rules that follow from these decisions, with what the zones say themselves.
+    pub(crate) fn new(blocking: &Blocking, zones: &NameMap<Arc<ZoneRules>>) -> ClientRules {
+        let ready = |name: &Name| PolicyZone::new(name, zones);
+        let ready_list = |list: &Blocklist| PolicyZone { hours: list.hours, ..ready(&list.zone) };
+        let mut lists: Vec<_> = blocking.lists.iter().map(|list| (ready_list(list), &list.groups)).collect();
+        lists.sort_by_key(|(list, _)| !zones.get(&list.name).is_some_and(|rules| rules.has_answers));
+        let is_common = |(list, groups): &(PolicyZone, &Vec<String>)| groups.is_empty().then(|| list.clone());
+        let common: Vec<PolicyZone> = lists.iter().filter_map(is_common).collect();
+        let mut by_group = HashMap::<&str, Vec<&PolicyZone>>::new();
+        for (list, groups) in &lists {
+            groups.iter().for_each(|group| by_group.entry(group).or_default().push(list));
+        }
+        let shared: Arc<[PolicyZone]> = common.clone().into();
+        let mut rules = ClientRules::default();
+        for (index, group) in blocking.groups.iter().enumerate() {
+            let lists = match (by_group.remove(&group.name[..]), group.is_exempt) {
+                (None, false) => Arc::clone(&shared),
+                (own, true) => own.into_iter().flatten().cloned().collect(),
+                (Some(own), false) => own.into_iter().chain(&common).cloned().collect(),
+            };
+            rules.groups.push(RulesOfGroup {
+                own: PolicyZone::with_parts(&group.zone, zones),
+                is_exempt: group.is_exempt,
+                lists,
+                paused_until_s: group.paused_until_s.max(blocking.paused_until_s),
+            });
+            // A client that is in two groups belongs to the first one.
+            for mark in group.clients.iter().flat_map(|client| blocking.marks_of(client)) {
+                match mark {
+                    GroupMember::Hardware(hardware) => drop(rules.devices.entry(hardware).or_insert(index)),
+                    GroupMember::Network(network) => drop(rules.networks.entry(network).or_insert(index)),
+                    GroupMember::New => drop(rules.newcomers.get_or_insert(index)),
+                    GroupMember::Device(_) => {}
+                }
+            }
+        }
+        rules.named = blocking.devices.iter().flat_map(NamedDevice::marks).collect();
+        for network in rules.networks.keys() {
+            rules.prefixes[family(network.addr())].push(network.prefix_len());
+        }
+        for prefixes in &mut rules.prefixes {
+            prefixes.sort_unstable_by(|a, b| b.cmp(a));
+            prefixes.dedup();
+        }
+        let paused_until_s = blocking.paused_until_s;
+        let is_timed = |rules: &RulesOfGroup| rules.own.iter().any(|zone| zone.hours.is_some());
+        rules.has_hours = lists.iter().any(|(list, _)| list.hours.is_some()) || rules.groups.iter().any(is_timed);
+        rules.everybody = RulesOfGroup { own: Vec::new(), is_exempt: false, lists: shared, paused_until_s };
+        rules
+    }
+
+    /// Whether there are groups, so that it matters who a client is.
+    pub fn has_groups(&self) -> bool {
+        !self.groups.is_empty()
+    }
+
+    /// The rules for a client. What is known about its device counts before its address, so that another address frees nobody:
+    /// first the device itself, then a single address that it has or had, and then the smallest network.
+    pub fn of(&self, client: IpAddr, device: Option<&ClientDevice>) -> &RulesOfGroup {
+        if self.groups.is_empty() {
+            return &self.everybody;
+        }
+        self.group_of(client, device).map_or(&self.everybody, |group| &self.groups[group])
+    }
+
+    fn group_of(&self, client: IpAddr, device: Option<&ClientDevice>) -> Option<usize> {
+        if let Some(group) = device.and_then(|device| self.devices.get(&device.hardware)) {
+            return Some(*group);
+        }
+        let others = || device.into_iter().flat_map(|device| &device.addresses).filter(|other| **other != client);
+        let own = self.network_of(client);
+        let is_single = |(prefix, _): &(u8, usize)| *prefix >= 32 && *prefix == IpNet::from(client).prefix_len();
+        if let Some((_, group)) = own.filter(is_single) {
+            return Some(group);
+        }
+        let single = |other: &IpAddr| self.networks.get(&IpNet::from(*other)).copied();
+        let group = others().find_map(single).or(own.map(|(_, group)| group));
+        let group = group.or_else(|| others().find_map(|other| self.network_of(*other)).map(|(_, group)| group));
+        group.or_else(|| self.newcomers.filter(|_| !client.is_loopback() && !self.is_named(client, device)))
+    }
+
+    /// The group of the smallest network with an address, and the length of its prefix.
+    fn network_of(&self, client: IpAddr) -> Option<(u8, usize)> {
+        self.prefixes[family(client)].iter().find_map(|&prefix| {
+            let network = IpNet::new(client, prefix).ok()?.trunc();
+            Some((prefix, *self.networks.get(&network)?))
+        })
+    }
+
+    fn is_named(&self, client: IpAddr, device: Option<&ClientDevice>) -> bool {
+        let hardware = device.map(|device| GroupMember::Hardware(device.hardware));
+        let has = |mark: GroupMember| self.named.contains(&mark);
+        hardware.is_some_and(has) || has(GroupMember::Network(client.into()))
+    }
+}
+
+fn family(address: IpAddr) -> usize {
+    usize::from(address.is_ipv6())
+}

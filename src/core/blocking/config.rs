@@ -1,0 +1,279 @@
+//! Everything that is decided about blocking, except the names themselves: those stay in their zones, where answers look them up.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use super::group_member::GroupMember;
+use super::hours::Hours;
+use super::policy_zones::{group_origin, list_origin};
+use super::tables::pause::Pause;
+use crate::encryption::{is_sealed_url, shown_url};
+use crate::net::HardwareAddress;
+use crate::tables::{IgnoredRecord, PolicyRecord, PolicyRecords, PolicyRows, Tables};
+use crate::zone::{Name, Zone};
+
+/// The lists, the groups of clients, the devices that have names, and the pauses.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Blocking {
+    /// The lists, in the order of their names.
+    pub lists: Vec<Blocklist>,
+    /// The groups, in the order of their names.
+    pub groups: Vec<ClientGroup>,
+    /// The devices that people have named, in the order of their names.
+    pub devices: Vec<NamedDevice>,
+    /// Until this time nothing is blocked, in seconds since 1970.
+    pub paused_until_s: u64,
+    /// The parts that have no effect.
+    pub ignored: Vec<IgnoredRecord>,
+    /// The zones of all lists and groups, also of those whose records have no effect.
+    zones: BTreeSet<Name>,
+    /// The stored rows, before their references to each other are resolved.
+    pub(crate) rows: PolicyRows,
+}
+
+/// Whether the names of a list are blocked or allowed.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub enum ListPurpose {
+    /// Its names are blocked, except for its exceptions.
+    #[default]
+    Block,
+    /// All its names are allowed, whatever other lists say.
+    Allow,
+}
+
+/// A list that the cluster keeps up to date.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Blocklist {
+    /// The name that a person gave it.
+    pub name: String,
+    /// The policy zone that is made of it.
+    pub zone: Name,
+    /// Its URL, or `file://NODE/PATH` for a file on one node. It is encrypted only if no cluster key decrypts it.
+    pub source: String,
+    /// When a person last wanted it to be read, as RFC 3339 has it. Empty if nobody did.
+    pub wanted: String,
+    /// Whether its names are blocked or allowed.
+    pub purpose: ListPurpose,
+    /// The groups that it is for. Without any, it is for all clients.
+    pub groups: Vec<String>,
+    /// When it counts, if not always.
+    pub hours: Option<Hours>,
+}
+
+/// A device that has a name.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NamedDevice {
+    /// Its name.
+    pub name: String,
+    /// Its hardware addresses. One that changes them has several.
+    pub hardware: Vec<HardwareAddress>,
+    /// The addresses by which it is known, if its hardware address does not tell it from others.
+    pub addresses: Vec<IpAddr>,
+}
+
+impl NamedDevice {
+    /// Its hardware addresses and its addresses, as groups have them.
+    pub fn marks(&self) -> impl Iterator<Item = GroupMember> {
+        let addresses = self.addresses.iter().map(|address| GroupMember::Network((*address).into()));
+        self.hardware.iter().copied().map(GroupMember::Hardware).chain(addresses)
+    }
+}
+
+impl Blocklist {
+    /// Its source for people, without a password or a token.
+    pub fn shown_source(&self) -> String {
+        shown_url(&self.source)
+    }
+
+    /// Whether the URL could not be decrypted.
+    pub fn is_sealed(&self) -> bool {
+        is_sealed_url(&self.source)
+    }
+}
+
+/// A group of clients.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ClientGroup {
+    /// Its name.
+    pub name: String,
+    /// Its clients.
+    pub clients: Vec<GroupMember>,
+    /// The policy zone with the names that are blocked and allowed for this group.
+    pub zone: Name,
+    /// Whether lists and names for all clients do not count for it.
+    pub is_exempt: bool,
+    /// Until this time nothing is blocked for the group, in seconds since 1970.
+    pub paused_until_s: u64,
+    /// The same clients, for lookups.
+    sorted: BTreeSet<GroupMember>,
+}
+
+impl ClientGroup {
+    /// Whether the group lists exactly this client.
+    pub fn has(&self, client: &GroupMember) -> bool {
+        self.sorted.contains(client)
+    }
+}
+
+impl Blocking {
+    /// The group with this name.
+    pub fn group(&self, name: &str) -> Option<&ClientGroup> {
+        self.groups.binary_search_by(|group| group.name[..].cmp(name)).ok().map(|index| &self.groups[index])
+    }
+
+    /// The list with this name.
+    pub fn list(&self, name: &str) -> Option<&Blocklist> {
+        self.lists.binary_search_by(|list| list.name[..].cmp(name)).ok().map(|index| &self.lists[index])
+    }
+
+    /// The device with this name.
+    pub fn device(&self, name: &str) -> Option<&NamedDevice> {
+        self.devices.binary_search_by(|device| device.name[..].cmp(name)).ok().map(|index| &self.devices[index])
+    }
+
+    /// The addresses that a member of a group stands for. A device with a name can have several.
+    pub(crate) fn marks_of(&self, member: &GroupMember) -> Vec<GroupMember> {
+        match member {
+            GroupMember::Device(name) => self.device(name).into_iter().flat_map(NamedDevice::marks).collect(),
+            other => vec![other.clone()],
+        }
+    }
+
+    /// Whether a zone belongs to a list or a group. `group` is a domain of the Internet too, so others of
+    /// its zones are ordinary ones.
+    pub(crate) fn has_zone(&self, origin: &Name) -> bool {
+        self.zones.contains(origin)
+    }
+
+    /// The active pauses: the group, or `None` for all clients, and the end in Unix seconds.
+    pub fn active_pauses(&self, now_s: u64) -> impl Iterator<Item = (Option<&str>, u64)> {
+        let groups = self.groups.iter().map(|group| (Some(&group.name[..]), group.paused_until_s));
+        [(None, self.paused_until_s)].into_iter().chain(groups).filter(move |(_, end_s)| *end_s > now_s)
+    }
+
+    /// The pauses that last, each in words and with its group. Without a group it is for all clients.
+    pub fn pauses(&self, now_s: u64) -> impl Iterator<Item = (String, Option<&str>)> {
+        self.active_pauses(now_s).map(|(group, end_s)| {
+            let whom = group.map_or(String::new(), |group| format!(" for the group {group}"));
+            (format!("nothing is blocked{whom} until {}", time_text(end_s)), group)
+        })
+    }
+
+    /// The pauses that last, a line each with its way out.
+    pub fn told_pauses(&self, now_s: u64) -> String {
+        let tell = |(pause, group): (String, Option<&str>)| {
+            let option = group.map_or(String::new(), |group| format!(" --group {group}"));
+            format!("{pause}; `grapevine pause --end{option}` ends that\n")
+        };
+        let lasting: String = self.pauses(now_s).map(tell).collect();
+        if lasting.is_empty() { "there is no pause\n".to_owned() } else { lasting }
+    }
+
+    /// Resolves the references between the rows. Concurrent changes can have broken them.
+    pub(super) fn new(rows: PolicyRows) -> Blocking {
+        let mut blocking = Blocking { ignored: rows.ignored.clone(), zones: rows.zones.clone(), ..Blocking::default() };
+        blocking.add_devices(&rows);
+        blocking.add_groups(&rows);
+        blocking.add_lists(&rows);
+        Blocking { paused_until_s: paused_until_s(&rows, Pause::ALL_CLIENTS), rows, ..blocking }
+    }
+
+    fn add_devices(&mut self, rows: &PolicyRows) {
+        let mut taken: BTreeMap<&GroupMember, &str> = BTreeMap::new();
+        for (name, row) in &rows.devices {
+            let mut device = NamedDevice { name: name.clone(), hardware: Vec::new(), addresses: Vec::new() };
+            for address in &row.addresses {
+                match (*taken.entry(address).or_insert(name), address) {
+                    (other, _) if other != name => {
+                        let why = format!("{} is also the device {other}, which counts", address.short_text());
+                        self.ignored.push(rows.ignore(PolicyRecord::Device(name), why));
+                    }
+                    (_, GroupMember::Hardware(hardware)) => device.hardware.push(*hardware),
+                    _ => device.addresses.extend(address.address()),
+                }
+            }
+            self.devices.push(device);
+        }
+    }
+
+    fn add_groups(&mut self, rows: &PolicyRows) {
+        let mut taken: BTreeMap<GroupMember, &str> = BTreeMap::new();
+        for (name, row) in &rows.groups {
+            let Some(zone) = group_origin(name) else { continue };
+            let (mut clients, mut problems) = (Vec::new(), Vec::new());
+            for client in &row.clients {
+                if matches!(client, GroupMember::Device(device) if self.device(device).is_none()) {
+                    problems.push(format!("there is no device {client}; `grapevine device` lists them"));
+                    continue;
+                }
+                let owners =
+                    Vec::from_iter(self.marks_of(client).into_iter().map(|mark| *taken.entry(mark).or_insert(name)));
+                let other = owners.into_iter().find(|other| other != name);
+                problems
+                    .extend(other.map(|other| format!("{client} is also in the group {other}, which counts for it")));
+                clients.push(client.clone());
+            }
+            self.ignored.extend(problems.into_iter().map(|why| rows.ignore(PolicyRecord::Group(name), why)));
+            self.zones.insert(zone.clone());
+            let (sorted, paused_until_s) = (clients.iter().cloned().collect(), paused_until_s(rows, name));
+            self.groups.push(ClientGroup {
+                name: name.clone(),
+                clients,
+                zone,
+                is_exempt: row.is_exempt,
+                paused_until_s,
+                sorted,
+            });
+        }
+    }
+
+    fn add_lists(&mut self, rows: &PolicyRows) {
+        for (name, row) in &rows.lists {
+            let Some(zone) = list_origin(name) else { continue };
+            let missing = row.groups.iter().filter(|group| !rows.groups.contains_key(*group));
+            self.ignored.extend(
+                missing.map(|group| rows.ignore(PolicyRecord::Scope(name), format!("there is no group {group}"))),
+            );
+            self.zones.insert(zone.clone());
+            self.lists.push(Blocklist {
+                name: name.clone(),
+                zone,
+                source: row.source.clone(),
+                wanted: rows.refreshes.get(name).map(|refresh| refresh.requested.clone()).unwrap_or_default(),
+                purpose: if row.is_allowlist { ListPurpose::Allow } else { ListPurpose::Block },
+                groups: row.groups.clone(),
+                hours: row.hours,
+            });
+        }
+    }
+}
+
+fn paused_until_s(rows: &PolicyRows, group: &str) -> u64 {
+    rows.pauses.get(group).map_or(0, |pause| pause.until_s)
+}
+
+/// A time in the format of RFC 3339.
+pub(super) fn time_text(seconds: u64) -> String {
+    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(seconds)).to_string()
+}
+
+/// Follows successive versions of the tables and of the zone `rpz`. Changes of blocked names and of other tables cost nothing.
+#[derive(Clone, Debug, Default)]
+pub struct BlockingReader {
+    pub(super) records: PolicyRecords,
+    policy_version: u64,
+    pub(super) blocking: Arc<Blocking>,
+}
+
+impl BlockingReader {
+    /// The blocking configuration in these versions.
+    pub fn read(&mut self, zone: Option<&Arc<Zone>>, tables: &Tables) -> &Arc<Blocking> {
+        if self.records.advance(zone) || self.policy_version != tables.policy_version() {
+            self.policy_version = tables.policy_version();
+            self.blocking = Arc::new(Blocking::new(self.records.rows(tables)));
+        }
+        &self.blocking
+    }
+}

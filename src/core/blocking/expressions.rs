@@ -1,0 +1,202 @@
+//! Rules with wildcards and regular expressions: how lists write them, and how policy zones keep them.
+//!
+//! ```text
+//! 4f.rpz-pattern  TXT "block" "^ads[0-9]+[.]"   the label is the hash of the expression
+//! ```
+
+use super::name_pattern::{NamePattern, PatternAction};
+use crate::zone::{Name, Rdata, RecordType, Zone, rdata};
+
+/// The most rules of this kind in a list. The largest public lists have some hundred.
+pub const MAX_EXPRESSIONS: usize = 10_000;
+/// The label that their records are below.
+const LABEL: &str = "rpz-pattern";
+/// The longest expression, which fits into one record.
+pub const MAX_EXPRESSION: usize = 4096;
+/// The names of the actions in records.
+const ACTIONS: [(PatternAction, &str); 4] = [
+    (PatternAction::AllowAlways, "allow!"),
+    (PatternAction::BlockAlways, "block!"),
+    (PatternAction::Allow, "allow"),
+    (PatternAction::Block, "block"),
+];
+/// Names that nobody has. An expression that matches one of them would match nearly all names.
+const UNLIKELY: [&str; 8] = [
+    "qzxjvk7w3.com",
+    "qzxjvk7w3.net",
+    "qzxjvk7w3.org",
+    "qzxjvk7w3.de",
+    "qzxjvk7w3.co.uk",
+    "www.qzxjvk7w3.com",
+    "www.qzxjvk7w3.example",
+    "qzxjvk7w3",
+];
+
+/// Checks that an expression is right, and does not match nearly all names.
+pub fn check_expression(expression: &str) -> Result<(), String> {
+    if expression.len() > MAX_EXPRESSION {
+        return Err(format!("it has more than {MAX_EXPRESSION} letters"));
+    }
+    let set = NamePattern::compile([expression])?;
+    match UNLIKELY.iter().find(|name| set.is_match(name.as_bytes())) {
+        Some(name) => Err(format!("it matches nearly all names, such as {name}")),
+        None => Ok(()),
+    }
+}
+
+/// The expression for a pattern as ad blockers write it: `||` begins a label, `|` begins or ends the name, `^` ends it, and
+/// `*` is any text. `None` if it has letters that no name has, or is all of a top-level domain.
+pub fn expression_of(pattern: &str) -> Option<String> {
+    let (start, rest) = match (pattern.strip_prefix("||"), pattern.strip_prefix('|')) {
+        (Some(rest), _) => (r"(^|\.)", rest),
+        (None, Some(rest)) => ("^", rest),
+        (None, None) => ("", pattern),
+    };
+    let text = rest.trim_end_matches(['^', '|']);
+    let end = if text.len() < rest.len() { "$" } else { "" };
+    let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.*".contains(&byte);
+    let is_whole_domain = !text.rsplit_once('.').is_some_and(|(above, _)| above.contains(char::is_alphanumeric));
+    if !text.bytes().all(is_usual) || end == "$" && is_whole_domain {
+        return None;
+    }
+    Some(format!("{start}{}{end}", text.to_ascii_lowercase().replace('.', r"\.").replace('*', ".*")))
+}
+
+/// The owner of the record for an expression.
+pub fn expression_owner(expression: &str, policy_zone: &Name) -> Option<Name> {
+    let hash = blake3::hash(expression.as_bytes()).as_bytes()[0];
+    owner(hash, policy_zone)
+}
+
+/// `None` if the zone's name leaves no room for it.
+fn owner(hash: u8, policy_zone: &Name) -> Option<Name> {
+    format!("{hash:02x}.{LABEL}.{policy_zone}").parse().ok()
+}
+
+/// The strings of the record for a rule.
+pub fn expression_strings(pattern: &NamePattern) -> [&str; 2] {
+    let (_, action) = ACTIONS.iter().find(|(action, _)| *action == pattern.action).expect("all actions have names");
+    [action, &pattern.expression]
+}
+
+/// The rules with expressions that a policy zone has, in the order in which they count.
+pub fn read_expressions(zone: &Zone) -> Vec<NamePattern> {
+    read_all(zone).0
+}
+
+/// The same with the number of records in another form.
+pub(super) fn read_all(zone: &Zone) -> (Vec<NamePattern>, usize) {
+    let origin = zone.origin();
+    let label = format!("{LABEL}.{origin}").parse::<Name>();
+    // Without this name there is nothing below it.
+    if label.is_err() || label.is_ok_and(|label| zone.get(label.as_wire()).is_none()) {
+        return (Vec::new(), 0);
+    }
+    let (mut rules, mut unknown) = (Vec::new(), 0);
+    for hash in 0..=u8::MAX {
+        let Some(owner) = owner(hash, origin) else { break };
+        let found = zone.get(owner.as_wire()).and_then(|node| node.get(RecordType::TXT));
+        for record in found.into_iter().flat_map(|texts| texts.rdatas()) {
+            match read(record) {
+                Some(rule) => rules.push(rule),
+                None => unknown += 1,
+            }
+        }
+    }
+    rules.sort_unstable();
+    rules.dedup();
+    (rules, unknown)
+}
+
+/// Whether two versions of a policy zone have the same rules.
+pub(super) fn has_same_expressions(before: &Zone, after: &Zone) -> bool {
+    (0..=u8::MAX).all(|hash| {
+        let Some(owner) = owner(hash, after.origin()) else { return true };
+        match (before.get(owner.as_wire()), after.get(owner.as_wire())) {
+            (Some(before), Some(after)) => before.block().is_same(after.block()) || before.serves_same(after),
+            (before, after) => before.is_none() && after.is_none(),
+        }
+    })
+}
+
+/// Whether a record is a rule for the names that match this expression.
+pub(super) fn rules_for(record: &Rdata, expression: &str) -> bool {
+    read(record.as_wire()).is_some_and(|rule| rule.expression == expression)
+}
+
+fn read(record: &[u8]) -> Option<NamePattern> {
+    let (&length, rest) = record.split_first()?;
+    let (action, expression) = rest.split_at_checked(length.into())?;
+    let (action, _) = ACTIONS.iter().find(|(_, name)| name.as_bytes() == action)?;
+    Some(NamePattern { action: *action, expression: rdata::joined_strings(expression)? })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_patterns_of_ad_blockers_match_the_names_that_they_mean() {
+        for (pattern, matching, others) in [
+            (
+                "||ads-*.example^",
+                &["ads-1.example", "a.ads-2.b.example"][..],
+                &["bads-1.example", "ads-1.example.org"][..],
+            ),
+            ("||t.delfi.", &["t.delfi.lt", "a.t.delfi.ee"], &["at.delfi.lt", "delfi.lt"]),
+            ("-ds.metric.example^", &["a5-ds.metric.example"], &["a-ds.metric.example.org"]),
+            ("|ads*.example.com|", &["ads1.example.com"], &["a.ads1.example.com"]),
+            ("||s*.adduplex.example^", &["s1.adduplex.example"], &["adduplex.example"]),
+        ] {
+            let expression = expression_of(pattern).unwrap_or_else(|| panic!("{pattern}"));
+            assert_eq!(check_expression(&expression), Ok(()), "{expression}");
+            let set = NamePattern::compile([&expression[..]]).expect("it is right");
+            for name in matching {
+                assert!(set.is_match(name.as_bytes()), "{expression}: {name}");
+            }
+            for name in others {
+                assert!(!set.is_match(name.as_bytes()), "{expression}: {name}");
+            }
+        }
+        for pattern in ["||*.com^", "||*^", "||ads.example/x*", "*.zip^", "||c*m^"] {
+            assert_eq!(expression_of(pattern), None, "{pattern}");
+        }
+        for expression in ["", ".", "^.*$", "[a-z]+", r"\.com$", "(", "a{9999}{9999}"] {
+            assert!(check_expression(expression).is_err(), "{expression}");
+        }
+    }
+
+    #[test]
+    fn rules_with_expressions_come_back_from_their_records() {
+        let origin: Name = "ads.list.".parse().expect("a name");
+        let rule = |action, expression: &str| NamePattern { action, expression: expression.to_owned() };
+        let long = format!("^{}$", "a".repeat(600));
+        let mut rules = vec![rule(PatternAction::Block, r"^ads[0-9]+\."), rule(PatternAction::AllowAlways, &long)];
+        rules.sort_unstable();
+        let root = crate::zone::Rdata::new([0].as_slice());
+        let (mname, rname) = (root.clone(), root);
+        let soa = crate::zone::Soa { ttl: 0, mname, rname, serial: 0, refresh: 0, retry: 0, expire: 0, minimum: 0 };
+        let mut zone = Zone::new(origin.clone(), soa, 1);
+        let empty = zone.clone();
+        for rule in &rules {
+            let record = crate::zone::rdata::txt(&expression_strings(rule));
+            let texts = crate::zone::RrsetBuf::new(RecordType::TXT, 300, [&record]);
+            zone.set(&expression_owner(&rule.expression, &origin).expect("it is short"), vec![texts]);
+        }
+        assert_eq!(read_all(&zone), (rules, 0));
+        assert_eq!(read_all(&empty), (Vec::new(), 0));
+        assert!(has_same_expressions(&zone, &zone.clone()) && !has_same_expressions(&empty, &zone));
+    }
+
+    #[test]
+    fn the_golden_record_of_a_rule_with_an_expression() {
+        let mut golden = crate::codec::golden::Golden::lasting("policy_patterns");
+        let rule = NamePattern { action: PatternAction::Block, expression: "^ads[0-9]+[.]".to_owned() };
+        let zone = "rpz.example.".parse().expect("a name");
+        golden.text("the owner", &expression_owner(&rule.expression, &zone).expect("it is short").to_string());
+        for (action, name) in ACTIONS {
+            golden.text(&format!("{action:?}"), name);
+        }
+        golden.check();
+    }
+}

@@ -1,0 +1,77 @@
+//! Blocking: policy zones, blocklist subscriptions, client groups, schedules and pauses.
+//!
+//! Blocked and allowed names are records of the policy zone `rpz`, and of the zones of groups and lists. Everything else is in
+//! `tables`. [`crate::answer`] applies the policy to a query.
+//!
+//! ```text
+//! config        the lists, groups, devices and pauses, with their references resolved
+//! client_rules  the policy zones that apply to each client, in order
+//! zone_rules    the regular expressions and schedules in one policy zone
+//! change        the typed changes
+//! draft         validates changes and turns them into rows and records: change_names, change_lists, change_groups, change_devices
+//! undo          the effect of an undo on blocking
+//! ```
+
+mod change;
+mod change_devices;
+mod change_groups;
+mod change_lists;
+mod change_names;
+mod client_index;
+mod client_rules;
+mod compiled;
+mod config;
+mod draft;
+#[cfg(test)]
+mod draft_tests;
+mod expressions;
+mod generated_zone;
+mod group_member;
+mod hours;
+mod list_state;
+mod listed_names;
+#[cfg(test)]
+mod merge_tests;
+mod name_pattern;
+mod policy_zones;
+mod record_draft;
+mod subject;
+mod tables;
+#[cfg(test)]
+mod tests;
+mod time_zone;
+mod timed_rules;
+mod undo;
+mod zone_rules;
+
+pub(crate) use change::unfitting;
+pub use change::{BlockingChange, CheckedChange, ForWhom, GroupClients};
+pub use change_lists::{checked_source, file_of, zone_of_removed};
+pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
+pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, NamedDevice};
+pub use draft::BlockingDraft;
+pub use expressions::{
+    MAX_EXPRESSION, MAX_EXPRESSIONS, check_expression, expression_of, expression_owner, expression_strings,
+};
+pub use generated_zone::{is_generated, new_policy_zone};
+pub use group_member::{EXEMPT, GroupMember, check_short_name, is_short_name};
+pub use hours::{Hours, LocalMinute};
+pub use list_state::{ListState, without_quote};
+pub use listed_names::ListedName;
+pub use name_pattern::{NamePattern, PatternAction};
+pub use policy_zones::{
+    POLICY_ZONE, group_of, group_origin, is_list_record, list_of, list_origin, policy_zone, special_label,
+};
+pub use subject::Subject;
+pub use tables::group::Group;
+pub use tables::list_file::ListFile;
+pub use tables::list_refresh::ListRefresh;
+pub use tables::pause::Pause;
+pub use tables::subscription::Subscription;
+pub use time_zone::TimeZone;
+pub use timed_rules::Key;
+pub use undo::{BlockingUndo, row_of};
+pub(crate) use zone_rules::ZoneRules;
+pub use zone_rules::{answers_owner, disabled_owner};
+
+pub use listed_names::listed_names;

@@ -1,0 +1,133 @@
+//! The names that a person blocks or allows at once, as people write them.
+
+use std::fmt;
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
+use super::expressions::{check_expression, expression_of};
+use crate::text::{expression_within, name_within};
+use crate::zone::Name;
+
+/// Some names.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Subject {
+    /// This name and everything below it.
+    Domain(Name),
+    /// All names that match a regular expression.
+    Matching(String),
+}
+
+impl fmt::Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Subject::Domain(name) => write!(f, "{}", name.to_string().trim_end_matches('.')),
+            Subject::Matching(expression) => write!(f, "/{expression}/"),
+        }
+    }
+}
+
+impl Subject {
+    /// A text that is read as the same names.
+    pub fn to_text(&self) -> String {
+        match self {
+            // A top-level domain needs its dot.
+            Subject::Domain(name) if name.label_count() < 2 => name.to_string(),
+            _ => self.to_string(),
+        }
+    }
+
+    /// Reads a name, a name with wildcards, or a regular expression. An error says what to write instead.
+    pub fn read(text: &str) -> Result<Subject, String> {
+        // Only an expression has a backslash before its dots.
+        let expression = expression_within(text).or_else(|| text.contains('\\').then_some(text));
+        let expression = match (expression, text.strip_prefix("*.")) {
+            (Some(expression), _) => match expression.split_once(';') {
+                Some((rule, options)) => {
+                    return Err(format!("an expression has no options such as ;{options}; write {rule}"));
+                }
+                None => expression.to_owned(),
+            },
+            (None, Some(name)) if !name.contains('*') && name.contains('.') => {
+                return Err(format!("write {name}; everything below it is included"));
+            }
+            _ if text.contains('*') => expression_of(&format!("||{text}^"))
+                .ok_or("a name with wildcards is like ads-*.example.net, and no whole top-level domain")?,
+            _ => return read_name(text).map(Subject::Domain),
+        };
+        check_expression(&expression)?;
+        Ok(Subject::Matching(expression))
+    }
+}
+
+/// Reads a name. Much that people paste instead contains one.
+fn read_name(text: &str) -> Result<Name, String> {
+    if text.parse::<IpAddr>().is_ok() || text.parse::<IpNet>().is_ok() {
+        return Err("names are blocked, and not addresses".to_owned());
+    }
+    let name = name_within(text);
+    let name = if name.is_ascii() { name.to_owned() } else { idna::domain_to_ascii(name).unwrap_or_default() };
+    let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    if !name.bytes().all(is_usual) || name == "." {
+        return Err("a name has letters, digits, hyphens and dots, such as ads.example.net".to_owned());
+    }
+    if name.is_empty() || text.is_ascii() && name != text {
+        let advice =
+            if name.is_empty() { "a name is like ads.example.net".to_owned() } else { format!("write {name}") };
+        return Err(advice);
+    }
+    if !name.contains('.') {
+        return Err(format!("a name has a dot, such as {name}.com; write {name}. for the whole top-level domain"));
+    }
+    name.parse().map_err(|error| format!("{error}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_people_paste_is_a_name_or_leads_to_one() {
+        let read = |text: &str| read_name(text).map(|name| name.to_string());
+        assert_eq!(read("ads.example.net"), Ok("ads.example.net.".to_owned()));
+        assert_eq!(read("zip."), Ok("zip.".to_owned()));
+        assert_eq!(read("b\u{fc}cher.example"), Ok("xn--bcher-kva.example.".to_owned()));
+        for text in [
+            "https://a.example/x?y",
+            "||a.example^",
+            "@@||a.example^",
+            "a.example,b.example",
+            "a.example/",
+            "a.example:443",
+            "a.example #ads",
+            "0.0.0.0 a.example",
+            "user@a.example",
+            "a.example b.example",
+        ] {
+            assert_eq!(read(text), Err("write a.example".to_owned()), "{text}");
+        }
+        for text in ["", "/", "a..b", ".", "192.0.2.1", "192.0.2.0/24", "2001:db8::1", "a\\b.example"] {
+            assert!(read(text).is_err_and(|advice| !advice.starts_with("write")), "{text}");
+        }
+        assert!(read("facebook").is_err_and(|advice| advice.contains("facebook.com")));
+    }
+
+    #[test]
+    fn names_with_wildcards_and_expressions_stand_for_all_that_match() {
+        let matching = |expression: &str| Ok(Subject::Matching(expression.to_owned()));
+        assert_eq!(Subject::read("ads-*.example.net"), matching(r"(^|\.)ads-.*\.example\.net$"));
+        assert_eq!(Subject::read("/^ads[0-9]+/"), matching("^ads[0-9]+"));
+        let advice = "write example.net; everything below it is included".to_owned();
+        assert_eq!(Subject::read("*.example.net"), Err(advice));
+        assert_eq!(Subject::read(r"(\.|^)ads\.example$"), matching(r"(\.|^)ads\.example$"));
+        assert_eq!(Subject::read(r"ads\.example"), matching(r"ads\.example"));
+        assert!(Subject::read(r"^ads\.;querytype=A").is_err_and(|advice| advice.ends_with(r"write ^ads\.")));
+        for text in ["zip.", "ads.example.net", "ads-*.example.net", "/^ads[0-9]+/"] {
+            let subject = Subject::read(text).expect("it is right");
+            assert_eq!(Subject::read(&subject.to_text()), Ok(subject), "{text}");
+        }
+        for text in ["*", "*.com*", "/(/", "/.*/"] {
+            assert!(Subject::read(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,7 @@
+//! The tables of blocking.
+
+pub(crate) mod group;
+pub(crate) mod list_file;
+pub(crate) mod list_refresh;
+pub(crate) mod pause;
+pub(crate) mod subscription;

@@ -1,0 +1,61 @@
+//! Subscriptions to blocklists. The rules of a list are records of its own policy zone.
+
+use serde::{Deserialize, Serialize};
+
+use crate::blocking::group_member::check_short_name;
+use crate::blocking::hours::Hours;
+use crate::tables::{Field, Kind, Permission, Role};
+
+/// A subscription to a blocklist or an allowlist.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Subscription {
+    /// Its name in lower case.
+    pub name: String,
+    /// Its URL, or `file://NODE/PATH`.
+    #[serde(default = "locked_source")]
+    pub source: String,
+    /// Whether its names are allowed.
+    pub is_allowlist: bool,
+    /// Whether it applies to all clients. An empty `groups` does not imply that, because concurrent removals can empty it.
+    pub is_for_all: bool,
+    /// The groups that it applies to otherwise.
+    pub groups: Vec<String>,
+    /// Its schedule.
+    pub hours: Option<Hours>,
+}
+
+impl Subscription {
+    /// Stands for a URL that no cluster key decrypts. The rules of the list still apply.
+    pub const LOCKED_SOURCE: &str = "... sealed:";
+}
+
+fn locked_source() -> String {
+    Subscription::LOCKED_SOURCE.to_owned()
+}
+
+impl Kind for Subscription {
+    const TABLE: &str = "blocklist";
+    const NOUN: &str = "blocklist";
+    const ROLE: Role = Role::Configuration;
+    const READ_BY: Permission = Permission::Read;
+    const CHANGED_BY: Permission = Permission::EditPolicy;
+    const FIELDS: &[Field] = &[
+        Field::latest("name"),
+        Field::latest("source").with_sealed_urls(),
+        Field::latest("is_allowlist"),
+        Field::latest("is_for_all"),
+        Field::list("groups"),
+        Field::latest("hours"),
+    ];
+
+    fn key(&self) -> String {
+        self.name.clone()
+    }
+
+    fn check(&self) -> Result<(), String> {
+        if !self.is_for_all && self.groups.is_empty() {
+            return Err(format!("the list {} has no group", self.name));
+        }
+        check_short_name(&self.name)
+    }
+}

@@ -1,0 +1,73 @@
+//! The effect of an undo on the blocking configuration, whose rows can have moved between the zone `rpz` and the tables.
+
+use std::collections::BTreeSet;
+
+use super::config::{Blocking, Blocklist};
+use crate::cluster_state::ClusterState;
+use crate::tables::{Author, PolicyRecord, RowChange, RowDelta, RowId, TableDraft, TableError};
+use crate::zone::{Change, Zone};
+
+/// An undo, as far as it concerns blocking.
+#[derive(Clone, Copy, Debug)]
+pub struct BlockingUndo<'a> {
+    /// The effect of the change on the tables.
+    pub rows: &'a RowDelta,
+    /// Its edit of the zone `rpz`.
+    pub edit: &'a [Change],
+    /// The changes that revert this edit in the present zone.
+    pub revert: &'a [Change],
+}
+
+impl ClusterState {
+    /// The rows of an undo that have moved since. It would find nothing to revert in their former place, and report success.
+    /// `zone` is the present zone `rpz`.
+    pub fn moved_rows(&self, zone: &Zone, undo: BlockingUndo<'_>) -> BTreeSet<RowId> {
+        let (written, reverted) =
+            (undo.rows.ids(self.tables()), BTreeSet::from_iter(undo.revert.iter().filter_map(row_of)));
+        let is_in_zone = |id: &&RowId| self.tables().is_converted(id) && !reverted.contains(id);
+        let is_gone = |change: &&Change| matches!(change, Change::Add(record) if !zone.has(&record.key()));
+        let is_in_table = |id: &RowId| self.tables().has_key(id) && !written.contains(id);
+        let in_table = undo.edit.iter().filter(is_gone).filter_map(row_of).filter(is_in_table);
+        in_table.chain(written.iter().filter(is_in_zone).cloned()).collect()
+    }
+
+    /// The blocking configuration after these changes of rows and of records of the zone `rpz`.
+    pub fn blocking_after(&self, rows: &[RowChange], records: &[Change]) -> Result<Blocking, TableError> {
+        let mut draft = TableDraft::new(self.tables().clone(), Author::default());
+        rows.iter().try_for_each(|row| draft.change(row).map(drop))?;
+        Ok(Blocking::new(self.reader.records.rows_after(records, draft.tables())))
+    }
+}
+
+impl Blocking {
+    /// Warnings about the lists whose downloaded rules are still those for an earlier configuration.
+    pub fn stale_since(&self, earlier: &Blocking) -> Vec<String> {
+        let is_stale = |list: &&Blocklist| {
+            earlier.list(&list.name).is_some_and(|known| (&known.source, known.purpose) != (&list.source, list.purpose))
+        };
+        let warning = |list: &Blocklist| {
+            format!(
+                "the list {} keeps its present rules until its next download; `grapevine blocklist list` shows that",
+                list.name
+            )
+        };
+        self.lists.iter().filter(is_stale).map(warning).collect()
+    }
+
+    /// The references between groups, devices and lists that are broken here, but not in an earlier configuration.
+    pub fn broken_since(&self, earlier: &Blocking) -> Vec<String> {
+        let known = BTreeSet::from_iter(earlier.ignored.iter().map(|ignored| &ignored.why));
+        let references = self.ignored[self.rows.ignored.len()..].iter().filter(|ignored| !known.contains(&ignored.why));
+        references.map(|ignored| format!("{}: {}", ignored.record, ignored.why)).collect()
+    }
+}
+
+/// The row that a change of one record of the zone `rpz` concerns.
+pub fn row_of(change: &Change) -> Option<RowId> {
+    let owner = match change {
+        Change::Add(record) => &record.owner,
+        Change::Remove(key) => &key.owner,
+        _ => return None,
+    };
+    PolicyRecord::at(owner.as_wire()).map(PolicyRecord::row)
+}

@@ -1,0 +1,97 @@
+//! What a policy zone says beyond the names in it: rules with expressions, and for other lists.
+
+use std::sync::Arc;
+
+use super::compiled::CompiledRules;
+use super::expressions::{has_same_expressions, read_all};
+use super::hours::Hours;
+use super::name_pattern::NamePattern;
+use crate::zone::{Name, RecordType, Zone, rdata};
+
+/// The label above the names that count in some hours only: `games.example.2000-0700.rpz-time` is for the nights. A TXT record
+/// there lists the hours.
+pub(super) const TIMED: &str = "rpz-time";
+
+/// The rules of one version of a policy zone.
+#[derive(Clone, Debug)]
+pub(crate) struct ZoneRules {
+    pub(crate) zone: Arc<Zone>,
+    /// `None` if it has none.
+    pub(super) expressions: Option<Arc<CompiledRules>>,
+    /// Records for expressions that have another form.
+    pub(crate) unknown: usize,
+    /// Whether the list gives other answers for names. Such lists come before those that only block. Otherwise a search engine
+    /// without adult pages would be lost as soon as another list blocks its name.
+    pub(super) has_answers: bool,
+    /// The lines that disable rules, also those of other lists.
+    pub(crate) disabling: Arc<[String]>,
+    /// The hours for which it has names of their own.
+    pub(super) hours: Vec<Hours>,
+}
+
+impl ZoneRules {
+    /// The rules of this version. `before` are those of an earlier one.
+    pub(crate) fn of(zone: &Arc<Zone>, before: Option<&ZoneRules>) -> ZoneRules {
+        let (expressions, unknown) = match before {
+            Some(before) if has_same_expressions(&before.zone, zone) => (before.expressions.clone(), before.unknown),
+            _ => {
+                let (rules, unknown) = read_all(zone);
+                let known = before.and_then(|before| before.expressions.as_deref());
+                let compiled = (!rules.is_empty()).then(|| known.unwrap_or(&CompiledRules::default()).after(&rules));
+                (compiled.map(Arc::new), unknown)
+            }
+        };
+        let has_answers = texts_at(zone, answers_owner(zone.origin())).next().is_some();
+        let disabling = texts_at(zone, disabled_owner(zone.origin())).filter_map(rdata::joined_strings).collect();
+        ZoneRules { zone: Arc::clone(zone), expressions, unknown, has_answers, disabling, hours: hours_of(zone) }
+    }
+
+    /// Whether clients get the same by the rules of another version.
+    pub(crate) fn counts_same(&self, other: &ZoneRules) -> bool {
+        let same_expressions = match (&self.expressions, &other.expressions) {
+            (Some(one), Some(other)) => Arc::ptr_eq(one, other),
+            (one, other) => one.is_none() && other.is_none(),
+        };
+        same_expressions && (self.has_answers, &self.hours) == (other.has_answers, &other.hours)
+    }
+
+    /// The rules that are wrong, with the reasons.
+    pub(crate) fn wrong(&self) -> impl Iterator<Item = (&NamePattern, &String)> {
+        self.expressions.iter().flat_map(|expressions| &expressions.wrong)
+    }
+}
+
+/// The owner of the record that a list with other answers for names has. `None` if the list's name leaves no room for it.
+pub fn answers_owner(list: &Name) -> Option<Name> {
+    special_owner("rpz-answers", list)
+}
+
+/// The owner of a list's lines that disable rules.
+pub fn disabled_owner(list: &Name) -> Option<Name> {
+    special_owner("rpz-disabled", list)
+}
+
+/// The owner of the record with the hours for which a policy zone has names.
+pub(super) fn hours_owner(origin: &Name) -> Option<Name> {
+    special_owner(TIMED, origin)
+}
+
+/// The hours for which a policy zone has names.
+pub(super) fn hours_of(zone: &Zone) -> Vec<Hours> {
+    let texts = texts_at(zone, hours_owner(zone.origin()));
+    let words = texts.flat_map(rdata::strings).filter_map(|word| std::str::from_utf8(word).ok());
+    let mut hours: Vec<Hours> = words.filter_map(Hours::of_label).collect();
+    hours.sort_unstable();
+    hours.dedup();
+    hours
+}
+
+/// The TXT records of a name.
+fn texts_at(zone: &Zone, owner: Option<Name>) -> impl Iterator<Item = &[u8]> {
+    let entry = owner.and_then(|owner| zone.get(owner.as_wire()));
+    entry.and_then(|entry| entry.get(RecordType::TXT)).into_iter().flat_map(|texts| texts.rdatas())
+}
+
+fn special_owner(label: &str, list: &Name) -> Option<Name> {
+    format!("{label}.{list}").parse().ok()
+}

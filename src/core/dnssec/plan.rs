@@ -1,0 +1,240 @@
+//! The keys that sign a zone, and when their signatures are valid. Each version of a zone contains its plan, so all nodes sign
+//! it alike.
+
+use std::fmt;
+use std::str::FromStr;
+
+use data_encoding::HEXLOWER;
+use sha2::{Digest, Sha256};
+
+use super::chain::Denial;
+use super::key::ZoneKey;
+use super::period::{PARTS, Period};
+use crate::zone::{Name, serial_gt};
+
+/// The most keys that left whose fingerprints a plan has.
+const MAX_GONE: usize = 16;
+/// The word for a list without entries.
+const NONE: &str = "-";
+
+/// What a key is for.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum KeyUse {
+    /// It stays.
+    Current,
+    /// Caches learn it before the parent zone names it.
+    Next,
+    /// It leaves once no cache needs it any more.
+    Past,
+}
+
+/// The words for the uses of a key, in stored plans and reports.
+const USES: [(&str, KeyUse); 3] = [("current", KeyUse::Current), ("next", KeyUse::Next), ("past", KeyUse::Past)];
+
+impl KeyUse {
+    /// Its word.
+    pub fn word(self) -> &'static str {
+        USES.iter().find(|(_, of)| *of == self).map_or("", |(word, _)| word)
+    }
+}
+
+/// A key of a zone, and what it is for.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PlannedKey {
+    /// What it is for.
+    pub is_for: KeyUse,
+    /// The key.
+    pub key: ZoneKey,
+}
+
+/// Identifies a plan.
+pub type PlanId = [u8; 8];
+
+/// The signing of a zone from a serial on.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SigningPlan {
+    /// The zone.
+    pub origin: Name,
+    /// The first serial.
+    pub from_serial: u32,
+    /// When the signatures of each part of the names are valid.
+    pub periods: [Period; PARTS],
+    /// How missing names are proved.
+    pub denial: Denial,
+    /// When the keys last changed, in seconds since 1970.
+    pub changed_s: u32,
+    /// Whether all members had them then. If not, the waiting times begin once all are there.
+    pub is_known: bool,
+    /// After how many days the zone gets a new key by itself.
+    pub roll_days: Option<u16>,
+    /// The keys. Without any, the zone is not signed.
+    pub keys: Vec<PlannedKey>,
+    /// The fingerprints of keys that have left. A plan from the other side of a split does not bring them back.
+    pub gone: Vec<String>,
+    /// Whether members without contact made plans, and the keys of both are here.
+    pub is_joined: bool,
+}
+
+impl SigningPlan {
+    /// The first plan of a zone.
+    pub fn new(origin: Name, now_s: u32, keys: Vec<PlannedKey>, denial: Denial) -> SigningPlan {
+        let (periods, gone) = (Period::first(now_s), Vec::new());
+        SigningPlan {
+            origin,
+            from_serial: 0,
+            periods,
+            denial,
+            changed_s: now_s,
+            is_known: true,
+            roll_days: None,
+            keys,
+            gone,
+            is_joined: false,
+        }
+    }
+
+    /// The same with other keys. That makes all signatures new, also if they are valid as long as before.
+    pub fn with_keys(&self, keys: Vec<PlannedKey>, now_s: u32) -> SigningPlan {
+        let left = self.keys.iter().filter(|old| keys.iter().all(|planned| planned.key != old.key));
+        let mut gone: Vec<String> =
+            self.gone.iter().cloned().chain(left.map(|old| fingerprint(old.key.dnskey()))).collect();
+        gone.retain(|gone| keys.iter().all(|planned| fingerprint(planned.key.dnskey()) != *gone));
+        gone.drain(..gone.len().saturating_sub(MAX_GONE));
+        SigningPlan { changed_s: now_s, is_known: false, keys, gone, is_joined: false, ..self.renewed(now_s) }
+    }
+
+    /// The same with new signatures for the parts of the names whose turn it is.
+    pub fn renewed(&self, now_s: u32) -> SigningPlan {
+        let periods = self.periods.map(|period| if period.is_due(now_s) { period.next(now_s) } else { period });
+        SigningPlan { periods, ..self.clone() }
+    }
+
+    /// Its id.
+    pub fn id(&self) -> PlanId {
+        *Sha256::digest(self.to_string()).first_chunk().expect("a digest is longer")
+    }
+
+    /// The plan as a version of its zone has it. `sealed` is its sealed text.
+    pub fn in_zone(&self, sealed: &str) -> Vec<u8> {
+        [&self.id()[..], sealed.as_bytes()].concat()
+    }
+
+    /// The plan for the version with this serial.
+    pub fn for_serial<'p>(plans: impl IntoIterator<Item = &'p SigningPlan>, serial: u32) -> Option<SigningPlan> {
+        SigningPlan::joined(plans.into_iter().filter(|plan| !serial_gt(plan.from_serial, serial)))
+    }
+
+    /// One plan from several. A later one counts more than an earlier one. If members made plans without contact, the keys of
+    /// all of them stay.
+    pub fn joined<'p>(plans: impl IntoIterator<Item = &'p SigningPlan>) -> Option<SigningPlan> {
+        let mut known: Vec<&SigningPlan> = plans.into_iter().collect();
+        known.sort_by(|a, b| b.precedence(a));
+        let mut plan = (*known.first()?).clone();
+        for planned in known.iter().flat_map(|plan| &plan.keys) {
+            let has_left = || known.iter().any(|plan| plan.gone.contains(&fingerprint(planned.key.dnskey())));
+            if plan.keys.iter().all(|own| own.key != planned.key) && !has_left() {
+                plan.keys.push(planned.clone());
+                plan.is_joined = true;
+            }
+        }
+        Some(plan)
+    }
+
+    /// The order of plans: that of their serials. Two members can make one for the same serial.
+    fn precedence(&self, other: &SigningPlan) -> std::cmp::Ordering {
+        let by_serial =
+            serial_gt(self.from_serial, other.from_serial).cmp(&serial_gt(other.from_serial, self.from_serial));
+        by_serial.then_with(|| (self.changed_s, self.to_string()).cmp(&(other.changed_s, other.to_string())))
+    }
+
+    /// When the next signatures are renewed, in seconds since 1970.
+    pub fn renewal_s(&self) -> u32 {
+        self.first(Period::renewal_s)
+    }
+
+    /// When the first signatures expire, in seconds since 1970.
+    pub fn expiration_s(&self) -> u32 {
+        self.first(|period| period.expiration)
+    }
+
+    fn first(&self, time: impl Fn(&Period) -> u32) -> u32 {
+        let times = self.periods.iter().map(time);
+        times.reduce(|first, other| if serial_gt(first, other) { other } else { first }).unwrap_or_default()
+    }
+
+    /// The keys for one use.
+    pub fn keys_for(&self, is_for: KeyUse) -> impl Iterator<Item = &ZoneKey> {
+        self.keys.iter().filter(move |planned| planned.is_for == is_for).map(|planned| &planned.key)
+    }
+
+    /// Whether there is a key for this use.
+    pub fn has(&self, is_for: KeyUse) -> bool {
+        self.keys_for(is_for).next().is_some()
+    }
+
+    /// Whether the parent zone has not been offered a key yet, because caches can still have unsigned answers.
+    pub fn is_first(&self) -> bool {
+        self.has(KeyUse::Next) && !self.has(KeyUse::Current)
+    }
+
+    /// The keys that the parent zone should name, and those that sign with them.
+    pub fn present_keys(&self) -> impl Iterator<Item = &ZoneKey> {
+        self.keys_for(if self.is_first() { KeyUse::Next } else { KeyUse::Current })
+    }
+
+    /// Whether the zone will not be signed any more.
+    pub fn is_ending(&self) -> bool {
+        !self.keys.is_empty() && self.keys.iter().all(|planned| planned.is_for == KeyUse::Past)
+    }
+}
+
+/// Identifies a key by the data of its DNSKEY record. Key tags are not unique.
+pub(super) fn fingerprint(dnskey: &[u8]) -> String {
+    HEXLOWER.encode(&Sha256::digest(dnskey)[..8])
+}
+
+/// `ORIGIN FROM-SERIAL PERIODS DENIAL CHANGED KNOWN ROLL-DAYS KEYS GONE`. Each key is `USE:FLAGS:ALGORITHM:SECRET`.
+impl fmt::Display for SigningPlan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let SigningPlan { origin, from_serial, periods, denial, changed_s, is_known, roll_days, keys, gone, .. } = self;
+        let list = |words: Vec<String>| if words.is_empty() { NONE.to_owned() } else { words.join(",") };
+        let periods = list(periods.iter().map(ToString::to_string).collect());
+        let keys =
+            list(keys.iter().map(|planned| format!("{}:{}", planned.is_for.word(), planned.key.text())).collect());
+        let (days, gone) = (roll_days.unwrap_or_default(), list(gone.clone()));
+        write!(f, "{origin} {from_serial} {periods} {denial} {changed_s} {is_known} {days} {keys} {gone}")
+    }
+}
+
+impl FromStr for SigningPlan {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<SigningPlan, ()> {
+        let words: Vec<&str> = text.split(' ').collect();
+        let [origin, from_serial, periods, denial, changed_s, is_known, roll_days, keys, gone, ..] = words[..] else {
+            return Err(());
+        };
+        let entries =
+            |text: &str| -> Vec<String> { text.split(',').filter(|entry| *entry != NONE).map(str::to_owned).collect() };
+        let key = |text: &String| {
+            let (word, key) = text.split_once(':')?;
+            let is_for = USES.iter().find(|(of, _)| *of == word)?.1;
+            Some(PlannedKey { is_for, key: ZoneKey::parse(key)? })
+        };
+        let periods: Option<Vec<Period>> = entries(periods).iter().map(|period| period.parse().ok()).collect();
+        let (origin, denial): (Name, Denial) = (origin.parse().map_err(drop)?, denial.parse()?);
+        Ok(SigningPlan {
+            // Earlier releases stored plans with names that are too long.
+            denial: if denial.fits(&origin) { denial } else { Denial::Nsec },
+            origin,
+            from_serial: from_serial.parse().map_err(drop)?,
+            periods: periods.ok_or(())?.try_into().map_err(drop)?,
+            changed_s: changed_s.parse().map_err(drop)?,
+            is_known: is_known.parse().map_err(drop)?,
+            roll_days: roll_days.parse().ok().filter(|days| *days > 0),
+            keys: entries(keys).iter().map(key).collect::<Option<_>>().ok_or(())?,
+            gone: entries(gone),
+            is_joined: false,
+        })
+    }
+}

@@ -1,0 +1,118 @@
+//! Another provider that signs the same zone, such as for a change of providers without a gap. Each serves the keys of both, so
+//! signatures of one are valid with the keys from the other (RFC 8901 §2.1.2, RFC 6781 §4.3.5.1). A person adds its DNSKEY
+//! records to the zone.
+
+use super::key::ds;
+use super::key_stage::is_revoked;
+use super::plan::{PlannedKey, SigningPlan, fingerprint};
+use crate::zone::{Name, Rdata, RecordType, Zone};
+
+/// The flags of a key that signs a zone, and of one that the parent zone names (RFC 4034 §2.1.1).
+const ZONE_KEY: u8 = 1;
+const NAMED: u8 = 1;
+
+/// The keys of the cluster for a zone.
+#[derive(Clone, Copy)]
+pub(super) struct OwnKeys<'p> {
+    pub(super) keys: &'p [PlannedKey],
+    /// The fingerprints of those that have left.
+    pub(super) gone: &'p [String],
+}
+
+/// The reason why a record that belongs to signing is not served although the zone has it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Unserved {
+    /// The cluster makes such records itself.
+    OwnWork,
+    /// The apex has signatures, too. So the record came with them from a former signing.
+    Former,
+    /// The cluster signs the zone with other algorithms than this one. Both providers need the same (RFC 8901 §4).
+    OtherAlgorithm(u8),
+    /// The zone has no DNSKEY record of another provider.
+    NoOtherKey,
+}
+
+/// What the apex gets beside the records of the cluster's own keys.
+#[derive(Default)]
+pub(super) struct OtherRecords {
+    pub(super) dnskeys: Vec<Rdata>,
+    pub(super) cdnskeys: Vec<Rdata>,
+    pub(super) cds: Vec<Rdata>,
+}
+
+impl OtherRecords {
+    pub(super) fn of(zone: &Zone, own: OwnKeys<'_>) -> OtherRecords {
+        let served = |rtype| -> Vec<Rdata> {
+            let rrset = zone.apex().get(rtype);
+            let rdatas = rrset.iter().flat_map(|rrset| rrset.rdatas());
+            rdatas.filter(|rdata| unserved(zone, own, rtype, rdata).is_none()).map(Rdata::new).collect()
+        };
+        let dnskeys = served(RecordType::DNSKEY);
+        if dnskeys.is_empty() {
+            return OtherRecords::default();
+        }
+        let mut records =
+            OtherRecords { cdnskeys: served(RecordType::CDNSKEY), cds: served(RecordType::CDS), dnskeys: Vec::new() };
+        // The parent zone takes exactly the keys that all providers name (RFC 8901 §7).
+        for dnskey in dnskeys.iter().filter(|dnskey| dnskey.as_wire()[1] & NAMED != 0) {
+            let named = [
+                (&mut records.cdnskeys, dnskey.clone()),
+                (&mut records.cds, Rdata::new(ds(zone.origin(), dnskey.as_wire()))),
+            ];
+            for (known, new) in named {
+                if !known.contains(&new) {
+                    known.push(new);
+                }
+            }
+        }
+        OtherRecords { dnskeys, ..records }
+    }
+}
+
+impl SigningPlan {
+    /// Why a record at the apex that belongs to signing is not served; `None` if it is, because it is another provider's.
+    pub fn unserved(&self, zone: &Zone, owner: &Name, rtype: RecordType, rdata: &[u8]) -> Option<Unserved> {
+        if owner != zone.origin() {
+            return Some(Unserved::OwnWork);
+        }
+        unserved(zone, OwnKeys { keys: &self.keys, gone: &self.gone }, rtype, rdata)
+    }
+
+    /// The DNSKEY records of other providers that the zone is served with.
+    pub fn other_keys(&self, zone: &Zone) -> Vec<Rdata> {
+        OtherRecords::of(zone, OwnKeys { keys: &self.keys, gone: &self.gone }).dnskeys
+    }
+}
+
+fn unserved(zone: &Zone, own: OwnKeys<'_>, rtype: RecordType, rdata: &[u8]) -> Option<Unserved> {
+    let algorithm = match (rtype, rdata) {
+        (RecordType::DNSKEY | RecordType::CDNSKEY, [flags, _, 3, algorithm, _, ..])
+            if flags & ZONE_KEY != 0 && !is_revoked(rdata) =>
+        {
+            *algorithm
+        }
+        // All providers have to agree before the parent zone forgets all keys (RFC 8078 §4).
+        (RecordType::CDS, [_, _, algorithm, digest, ..]) if *digest != 0 => *algorithm,
+        _ => return Some(Unserved::OwnWork),
+    };
+    let is_own = match rtype {
+        RecordType::CDS => own.keys.iter().any(|planned| planned.key.ds(zone.origin()) == rdata),
+        _ => own.keys.iter().any(|planned| planned.key.dnskey() == rdata) || own.gone.contains(&fingerprint(rdata)),
+    };
+    let is_usual = own.keys.iter().any(|planned| planned.key.algorithm().number() == algorithm);
+    let apex = zone.apex();
+    if is_own {
+        Some(Unserved::OwnWork)
+    } else if apex.get(RecordType::RRSIG).is_some() {
+        Some(Unserved::Former)
+    } else if !is_usual {
+        Some(Unserved::OtherAlgorithm(algorithm))
+    } else if rtype == RecordType::DNSKEY {
+        None
+    } else {
+        let keys = apex.get(RecordType::DNSKEY);
+        let mut keys = keys.iter().flat_map(|keys| keys.rdatas());
+        let has_other = keys.any(|dnskey| unserved(zone, own, RecordType::DNSKEY, dnskey).is_none());
+        (!has_other).then_some(Unserved::NoOtherKey)
+    }
+}

@@ -1,0 +1,236 @@
+//! The zone as it is signed: with its chain of NSEC or NSEC3 records, and the records of the keys at the apex. Signatures are
+//! not in it; see [`Zone::made_signatures`].
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use super::chain::{Denial, nsec_ttl};
+use super::key::ZoneKey;
+use super::plan::KeyUse;
+use super::providers::OtherRecords;
+use super::rollover::KEY_TTL;
+use super::zone_signer::ZoneSigner;
+use crate::zone::{
+    Block, Name, NameEntry, Rdata, RecordType, Rrset, RrsetBuf, Zone, hides_names_below, is_wire_at_or_below,
+    is_wire_occluded, moves_cut, wire_parent,
+};
+
+/// The records that ask a parent zone to remove all DS records (RFC 8078 §4).
+const REMOVE_DS: [u8; 5] = [0, 0, 0, 0, 0];
+const REMOVE_KEY: [u8; 5] = [0, 0, 3, 0, 0];
+
+/// Builds the signed view of a whole zone.
+pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
+    let (denial, origin) = (signer.denial, zone.origin().as_wire());
+    let mut sorted = zone.sorted();
+    sorted.retain(|entry| own(*entry).next().is_some());
+    let (mut cut, mut blocks) = (None::<&[u8]>, Vec::with_capacity(sorted.len()));
+    // The members of the chain with their types, and those of their names that have no data.
+    let (mut members, mut empty) = (Vec::new(), HashSet::<&[u8]>::new());
+    for entry in &sorted {
+        let owner = entry.owner();
+        let rrsets = content(zone, *entry, &signer);
+        let is_occluded = cut.is_some_and(|cut| owner.len() > cut.len() && is_wire_at_or_below(owner, cut));
+        if !is_occluded {
+            cut = hides_names_below(zone, *entry).then_some(owner);
+            members.push((denial.place(zone.origin(), owner), types(&rrsets)));
+            if denial == Denial::Nsec3 {
+                let above = parents(owner).take_while(|name| name.len() > origin.len());
+                let has_data = |name: &[u8]| zone.get(name).is_some_and(|entry| own(entry).next().is_some());
+                for name in above.take_while(|name| !has_data(name)) {
+                    if !empty.insert(name) {
+                        break;
+                    }
+                }
+            }
+        }
+        blocks.push((owner, rrsets));
+    }
+    members.extend(empty.into_iter().map(|name| (denial.place(zone.origin(), name), Vec::new())));
+    if denial == Denial::Nsec3 {
+        members.sort();
+    }
+    let first = members.first().map(|(place, _)| place.clone()).unwrap_or_default();
+    let next = members.iter().skip(1).map(|(place, _)| place).chain([&first]);
+    let mut records = members.iter().zip(next).map(|((place, types), next)| (place, denial.record(zone, next, types)));
+    let mut view = match denial {
+        Denial::Nsec => {
+            let mut records = records.peekable();
+            for (owner, rrsets) in &mut blocks {
+                rrsets.extend(records.next_if(|(place, _)| *place == owner).map(|(_, record)| record));
+            }
+            from_blocks(zone, blocks.iter().map(|(owner, rrsets)| block(owner, rrsets)).collect())
+        }
+        Denial::Nsec3 => {
+            let mut blocks: Vec<Block> = blocks.iter().map(|(owner, rrsets)| block(owner, rrsets)).collect();
+            // Somebody can have given a name the hash of another one.
+            let (taken, free): (Vec<_>, Vec<_>) = records.by_ref().partition(|(place, _)| zone.get(place).is_some());
+            blocks.extend(free.iter().map(|(place, record)| block(place, std::slice::from_ref(record))));
+            let mut view = from_blocks(zone, blocks);
+            taken.into_iter().for_each(|(place, record)| put(&mut view, place, denial.rtype(), Some(record)));
+            view
+        }
+    };
+    finish(&mut view, zone, signer);
+    view
+}
+
+/// The view of another version of the same zone, with the same keys and chain. It costs as much as the difference.
+pub(super) fn update(view: &Zone, old: &Zone, new: &Zone, signer: Arc<ZoneSigner>) -> Zone {
+    let same_ttl = nsec_ttl(old) == nsec_ttl(new);
+    let changed: Vec<_> = old.differing(new).collect();
+    let changes_others = |(before, after): &(Option<NameEntry<'_>>, Option<NameEntry<'_>>)| {
+        let owner = before.or(*after).map(|entry| entry.name());
+        moves_cut(old, *before, new, *after)
+            && owner.is_some_and(|owner| has_names_below(old, &owner) || has_names_below(new, &owner))
+    };
+    if !same_ttl || changed.iter().any(changes_others) {
+        return build(new, signer);
+    }
+    let mut view = view.clone();
+    for (before, after) in changed {
+        let Some(owner) = before.or(after).map(|entry| entry.name()) else { continue };
+        set_name(&mut view, new, &owner, after, &signer);
+    }
+    finish(&mut view, new, signer);
+    view
+}
+
+fn from_blocks(zone: &Zone, blocks: Vec<Block>) -> Zone {
+    Zone::from_blocks(zone.origin().clone(), zone.soa().clone(), zone.serial(), blocks)
+}
+
+fn finish(view: &mut Zone, zone: &Zone, signer: Arc<ZoneSigner>) {
+    view.set_soa(zone.soa().clone(), zone.serial());
+    view.set_version(zone.version());
+    view.set_hidden(zone.is_hidden());
+    view.set_signer(Some(signer));
+}
+
+/// Replaces the data of a name, and keeps the chain closed.
+fn set_name(view: &mut Zone, zone: &Zone, owner: &Name, entry: Option<NameEntry<'_>>, signer: &ZoneSigner) {
+    let denial = signer.denial;
+    let mut rrsets = entry.map(|entry| content(zone, entry, signer)).unwrap_or_default();
+    let types = types(&rrsets);
+    let in_chain = view.get(owner.as_wire()).and_then(|entry| entry.get(denial.rtype()).map(owned));
+    rrsets.extend(in_chain);
+    view.set(owner, rrsets);
+    link(view, zone, owner.as_wire(), &types, denial);
+    if denial == Denial::Nsec3 {
+        // Names without data come and go with what is below them.
+        let origin = zone.origin().as_wire();
+        for name in parents(owner.as_wire()).take_while(|name| name.len() > origin.len()) {
+            let is_empty = zone.get(name).is_none_or(|entry| own(entry).next().is_none());
+            if !is_empty || !link(view, zone, name, &[], denial) {
+                break;
+            }
+        }
+    }
+}
+
+/// Gives a name with these types its record in the chain, or takes it away. Returns whether that was needed.
+fn link(view: &mut Zone, zone: &Zone, name: &[u8], types: &[RecordType], denial: Denial) -> bool {
+    let exists =
+        !types.is_empty() || denial == Denial::Nsec3 && zone.get(name).is_some_and(|entry| entry.has_children());
+    let (belongs, place) = (exists && !is_wire_occluded(zone, name), denial.place(zone.origin(), name));
+    let known = denial.next(view, &place);
+    match (known, belongs) {
+        (Some(next), true) => {
+            put(view, &place, denial.rtype(), Some(denial.record(zone, &next, types)));
+            return false;
+        }
+        (None, true) => {
+            let previous = denial.before(view, &place);
+            let next = previous.as_ref().and_then(|previous| denial.next(view, previous.as_wire()));
+            let record = denial.record(zone, next.as_deref().unwrap_or(&place), types);
+            put(view, &place, denial.rtype(), Some(record));
+            if let Some(previous) = previous {
+                point(view, &previous, &place, denial);
+            }
+        }
+        (Some(next), false) => {
+            put(view, &place, denial.rtype(), None);
+            if let Some(previous) = denial.before(view, &place) {
+                point(view, &previous, &next, denial);
+            }
+        }
+        (None, false) => return false,
+    }
+    true
+}
+
+/// Changes the next name of a member of the chain.
+fn point(view: &mut Zone, member: &Name, next: &[u8], denial: Denial) {
+    let record = view.get(member.as_wire()).and_then(|entry| entry.get(denial.rtype()));
+    let Some(record) = record.and_then(|record| denial.pointing_to(record, next)) else { return };
+    put(view, member.as_wire(), denial.rtype(), Some(record));
+}
+
+/// Replaces one RRset at a name.
+fn put(view: &mut Zone, owner: &[u8], rtype: RecordType, rrset: Option<RrsetBuf>) {
+    let others = view.get(owner).into_iter().flat_map(|entry| entry.rrsets());
+    let others = others.filter(|other| !matches!(other.rtype, RecordType::SOA) && other.rtype != rtype);
+    let rrsets = others.map(owned).chain(rrset).collect();
+    view.set(&Name::from_valid_wire(owner), rrsets);
+}
+
+/// The names above this one, the closest first.
+fn parents(name: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::successors(wire_parent(name), |name| wire_parent(name))
+}
+
+/// The RRsets at a name that belong to the zone itself. A zone that was signed elsewhere has others.
+fn own(entry: NameEntry<'_>) -> impl Iterator<Item = Rrset<'_>> {
+    entry.rrsets().filter(|rrset| !rrset.rtype.belongs_to_signing())
+}
+
+/// The records at a name, with those of the keys at the apex, also of other providers.
+pub(crate) fn content(zone: &Zone, entry: NameEntry<'_>, signer: &ZoneSigner) -> Vec<RrsetBuf> {
+    let mut rrsets: Vec<RrsetBuf> = own(entry).map(owned).collect();
+    if entry.owner() == zone.origin().as_wire() {
+        let (keys, others) = (&signer.keys, OtherRecords::of(zone, signer.own_keys()));
+        let is_ending = keys.iter().all(|planned| planned.is_for == KeyUse::Past);
+        let is_alone = others.dnskeys.is_empty();
+        let mut add = |rtype, rdatas: Vec<Rdata>| {
+            if !rdatas.is_empty() {
+                rrsets.push(RrsetBuf::new(rtype, KEY_TTL, &rdatas));
+            }
+        };
+        // A parent zone replaces all DS records by these. So those of others are never alone unless the cluster stops.
+        let named = |data: &dyn Fn(&ZoneKey) -> Vec<u8>, others: &[Rdata], remove: [u8; 5]| -> Vec<Rdata> {
+            let current = keys.iter().filter(|planned| planned.is_for == KeyUse::Current && planned.key.is_named());
+            let mut rdatas: Vec<Rdata> = current.map(|planned| Rdata::new(data(&planned.key))).collect();
+            if is_ending || !rdatas.is_empty() {
+                rdatas.extend_from_slice(others);
+            }
+            rdatas.extend((is_ending && is_alone).then(|| Rdata::new(remove)));
+            rdatas
+        };
+        let own = keys.iter().map(|planned| Rdata::new(planned.key.dnskey()));
+        add(RecordType::DNSKEY, own.chain(others.dnskeys).collect());
+        add(RecordType::CDNSKEY, named(&|key| key.dnskey().to_vec(), &others.cdnskeys, REMOVE_KEY));
+        add(RecordType::CDS, named(&|key| key.ds(zone.origin()), &others.cds, REMOVE_DS));
+        rrsets.extend(signer.denial.parameters());
+    }
+    rrsets
+}
+
+fn types(rrsets: &[RrsetBuf]) -> Vec<RecordType> {
+    rrsets.iter().map(|rrset| rrset.view().rtype).collect()
+}
+
+fn owned(rrset: Rrset<'_>) -> RrsetBuf {
+    let mut owned = RrsetBuf::new(rrset.rtype, rrset.ttl, []);
+    rrset.rdatas().for_each(|rdata| owned.push(rdata));
+    owned
+}
+
+fn block(owner: &[u8], rrsets: &[RrsetBuf]) -> Block {
+    let mut views: Vec<_> = rrsets.iter().map(RrsetBuf::view).collect();
+    views.sort_by_key(|rrset| rrset.rtype);
+    Block::new(owner, &views, b"")
+}
+
+fn has_names_below(zone: &Zone, owner: &Name) -> bool {
+    zone.get(owner.as_wire()).is_some_and(|entry| entry.has_children())
+}

@@ -1,0 +1,283 @@
+//! The signed views of all zones that the cluster signs. A new version of a zone costs as much as its difference to the last
+//! one.
+
+use std::collections::{HashMap, HashSet};
+use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::plan::{PlanId, SigningPlan};
+use super::signed_zone;
+use super::zone_signer::{SignatureTable, ZoneSigner};
+use crate::zone::{Name, Zone, ZoneSet};
+
+/// The signatures that are made without a pause. That takes some milliseconds.
+const AT_ONCE: usize = 50;
+
+/// Knows the plans, and the newest view of each signed zone.
+pub struct SigningDesk {
+    source: PlanSource,
+    state: Mutex<DeskState>,
+}
+
+/// Opens a sealed text. `None` if this node has another key.
+pub type Unsealer = Box<dyn Fn(&str) -> Option<String> + Send + Sync>;
+
+/// How to read the plans that a version of a zone has.
+pub struct PlanSource {
+    /// The plans, as [`SigningPlan::in_zone`] made them.
+    pub in_zone: fn(&Zone) -> Vec<Vec<u8>>,
+    /// Opens a sealed text.
+    pub open: Unsealer,
+}
+
+/// This node cannot open the plan of a version.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ClosedPlan;
+
+#[derive(Debug, Default)]
+struct DeskState {
+    /// The plans of all versions that are still of use, by their texts. It takes time to make a key of its text.
+    read: HashMap<String, Option<SigningPlan>>,
+    plans: HashMap<Name, HashMap<PlanId, SigningPlan>>,
+    /// How often the plans have changed.
+    generation: u64,
+    views: HashMap<Name, SignedVersion>,
+    failed: HashMap<Name, FailedVersion>,
+}
+
+/// A version of a zone with its view.
+#[derive(Clone, Debug)]
+struct SignedVersion {
+    plain: Arc<Zone>,
+    view: Arc<Zone>,
+    signer: Arc<ZoneSigner>,
+    /// The generation of the plans that it follows.
+    generation: u64,
+}
+
+/// A version for which the program fails to make a view, and the generation of the plans.
+type FailedVersion = (Arc<Zone>, u64);
+
+/// A zone whose signatures are made before somebody needs them.
+#[derive(Debug)]
+pub struct Preparation {
+    view: Arc<Zone>,
+    signer: Arc<ZoneSigner>,
+    done: usize,
+    parts: usize,
+}
+
+impl fmt::Debug for SigningDesk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("SigningDesk").field(&self.state).finish()
+    }
+}
+
+/// No zone has a plan of its own.
+impl Default for SigningDesk {
+    fn default() -> SigningDesk {
+        SigningDesk::new(PlanSource { in_zone: |_| Vec::new(), open: Box::new(|_| None) })
+    }
+}
+
+impl SigningDesk {
+    /// A desk without plans.
+    pub fn new(source: PlanSource) -> SigningDesk {
+        SigningDesk { source, state: Mutex::default() }
+    }
+
+    /// Reads the texts of all plans. `None` for one that is damaged.
+    pub fn read(&self, texts: &[String]) -> Vec<Option<SigningPlan>> {
+        let mut state = self.state();
+        let known = std::mem::take(&mut state.read);
+        let read = |text: &String| known.get(text).cloned().unwrap_or_else(|| text.parse().ok());
+        let plans: Vec<Option<SigningPlan>> = texts.iter().map(read).collect();
+        state.read = texts.iter().cloned().zip(plans.iter().cloned()).collect();
+        plans
+    }
+
+    /// Uses these plans from now on.
+    pub fn set_plans(&self, plans: Vec<SigningPlan>) {
+        let mut by_zone: HashMap<Name, HashMap<PlanId, SigningPlan>> = HashMap::new();
+        for plan in plans {
+            by_zone.entry(plan.origin.clone()).or_default().insert(plan.id(), plan);
+        }
+        let mut state = self.state();
+        state.plans = by_zone;
+        state.generation += 1;
+    }
+
+    /// The plans for the versions of all zones that are signed.
+    pub fn plans(&self, zones: &ZoneSet) -> Vec<SigningPlan> {
+        let state = self.state();
+        let plan = |origin: &Name| state.plan(zones.get(origin)?, &self.source).ok()?;
+        let mut present: Vec<SigningPlan> = state.plans.keys().filter_map(plan).collect();
+        present.sort_by(|a, b| a.origin.cmp(&b.origin));
+        present
+    }
+
+    /// The plan for the version of one zone, if it is signed.
+    pub fn plan(&self, zones: &ZoneSet, origin: &Name) -> Result<Option<SigningPlan>, ClosedPlan> {
+        zones.get(origin).map_or(Ok(None), |zone| self.state().plan(zone, &self.source))
+    }
+
+    /// The zones as they are served: those with a plan are replaced by their signed views. If this node
+    /// cannot open a plan, it goes on with the version before.
+    pub fn views(&self, zones: &Arc<ZoneSet>) -> Arc<ZoneSet> {
+        let mut state = self.state();
+        let origins: HashSet<Name> = state.plans.keys().chain(state.views.keys()).cloned().collect();
+        let mut served = None;
+        for origin in origins {
+            let (known, failed) = (state.views.remove(&origin), state.failed.remove(&origin));
+            let Some(zone) = zones.get(&origin) else { continue };
+            // Most edits are of other zones.
+            let is_same = known
+                .as_ref()
+                .is_some_and(|known| Arc::ptr_eq(&known.plain, zone) && known.generation == state.generation);
+            let version = match (!is_same).then(|| state.plan(zone, &self.source)) {
+                None => known,
+                // After a restart there is no earlier version.
+                Some(Err(ClosedPlan)) => {
+                    let plan = known.is_none().then(|| state.plan_for_serial(zone)).flatten();
+                    known.or_else(|| state.try_signed(zone, plan?, None, failed))
+                }
+                Some(Ok(plan)) => plan.and_then(|plan| state.try_signed(zone, plan, known, failed)),
+            };
+            if let Some(version) = version {
+                served.get_or_insert_with(|| ZoneSet::clone(zones)).insert(Arc::clone(&version.view));
+                state.views.insert(origin, version);
+            }
+        }
+        served.map_or_else(|| Arc::clone(zones), Arc::new)
+    }
+
+    /// The zones that are not served as they should be, because the program fails to sign their newest versions.
+    pub fn failed(&self) -> Vec<Name> {
+        self.state().failed.keys().cloned().collect()
+    }
+
+    /// The newest view of a zone.
+    pub fn signed(&self, origin: &Name) -> Option<Arc<Zone>> {
+        self.state().views.get(origin).map(|version| Arc::clone(&version.view))
+    }
+
+    /// The version of a zone without signatures, if this view of it is the newest one.
+    pub fn plain(&self, view: &Zone) -> Option<Arc<Zone>> {
+        let state = self.state();
+        let version = state.views.get(view.origin()).filter(|version| version.plain.serial() == view.serial())?;
+        Some(Arc::clone(&version.plain))
+    }
+
+    /// An earlier version as it was served, for a secondary that has it. `None` if it had no signatures and `served`, the
+    /// present version, has some, or the other way round, or if all have changed: the whole zone takes less work then.
+    pub fn earlier(&self, served: &Zone, earlier: Zone) -> Option<Zone> {
+        let state = self.state();
+        let plan = state.plan_for_serial(&earlier);
+        if served.signer().is_none() {
+            return plan.is_none().then_some(earlier);
+        }
+        let newest = state.views.get(earlier.origin())?;
+        // Only if serials tell which plan counted.
+        state.plan_for_serial(&newest.plain).filter(|plan| newest.signer.is_for(plan))?;
+        let signer = signer(&earlier, plan?, Some(newest));
+        newest.signer.is_like(&signer).then(|| signed_zone::update(&newest.view, &newest.plain, &earlier, signer))
+    }
+
+    /// The next zone whose signatures have changed.
+    pub fn preparation(&self) -> Option<Preparation> {
+        let state = self.state();
+        let version = state.views.values().find(|version| !version.signer.is_prepared.swap(true, Ordering::Relaxed))?;
+        let (view, signer) = (Arc::clone(&version.view), Arc::clone(&version.signer));
+        Some(Preparation { parts: view.record_count() / AT_ONCE + 1, view, signer, done: 0 })
+    }
+
+    fn state(&self) -> MutexGuard<'_, DeskState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Preparation {
+    /// Makes the next signatures. Returns whether there are more to make.
+    pub fn go_on(&mut self) -> bool {
+        for block in self.view.blocks_of_part(self.done, self.parts) {
+            let entry = block.entry();
+            entry.rrsets().for_each(|rrset| drop(self.view.made_signatures(entry, rrset)));
+        }
+        self.done += 1;
+        // More than there is room for would only replace each other.
+        self.done < self.parts && self.done * AT_ONCE < self.signer.table.room()
+    }
+}
+
+impl DeskState {
+    /// The plan for a version of a zone that is served now, if it is signed.
+    fn plan(&self, zone: &Zone, source: &PlanSource) -> Result<Option<SigningPlan>, ClosedPlan> {
+        let in_zone = (source.in_zone)(zone);
+        if in_zone.is_empty() {
+            return Ok(self.plan_for_serial(zone));
+        }
+        let known = self.plans.get(zone.origin());
+        let read = |plan: &Vec<u8>| {
+            let (id, sealed) = plan.split_first_chunk()?;
+            let known = known.and_then(|known| known.get(id)).cloned();
+            known.or_else(|| (source.open)(std::str::from_utf8(sealed).ok()?)?.parse().ok())
+        };
+        let plans: Option<Vec<SigningPlan>> = in_zone.iter().map(read).collect();
+        let plan = SigningPlan::joined(&plans.ok_or(ClosedPlan)?);
+        Ok(plan.filter(|plan| !plan.keys.is_empty()))
+    }
+
+    /// The plan for a version that has none itself: an earlier one, or the first after the zone was made anew.
+    fn plan_for_serial(&self, zone: &Zone) -> Option<SigningPlan> {
+        let plans = self.plans.get(zone.origin())?.values();
+        SigningPlan::for_serial(plans, zone.soa().serial).filter(|plan| !plan.keys.is_empty())
+    }
+
+    /// Like [`DeskState::signed`], but a panic affects no other zone. The last version stays then, if there is one.
+    fn try_signed(
+        &mut self,
+        zone: &Arc<Zone>,
+        plan: SigningPlan,
+        known: Option<SignedVersion>,
+        failed: Option<FailedVersion>,
+    ) -> Option<SignedVersion> {
+        let has_failed = failed.is_some_and(|(of, generation)| Arc::ptr_eq(&of, zone) && generation == self.generation);
+        let attempt = AssertUnwindSafe(|| self.signed(zone, plan, known.clone()));
+        let version = if has_failed { None } else { catch_unwind(attempt).ok() };
+        if version.is_none() {
+            self.failed.insert(zone.origin().clone(), (Arc::clone(zone), self.generation));
+        }
+        version.or(known)
+    }
+
+    /// A version of a zone with its view. `known` is the last one.
+    fn signed(&self, zone: &Arc<Zone>, plan: SigningPlan, known: Option<SignedVersion>) -> SignedVersion {
+        let signer = signer(zone, plan, known.as_ref());
+        let generation = self.generation;
+        let view = match known {
+            Some(known) if Arc::ptr_eq(&known.plain, zone) && Arc::ptr_eq(&known.signer, &signer) => {
+                return SignedVersion { generation, ..known };
+            }
+            // Other keys have other records at the apex.
+            Some(known) if known.signer.is_like(&signer) => {
+                signed_zone::update(&known.view, &known.plain, zone, Arc::clone(&signer))
+            }
+            _ => signed_zone::build(zone, Arc::clone(&signer)),
+        };
+        SignedVersion { plain: Arc::clone(zone), view: Arc::new(view), signer, generation }
+    }
+}
+
+/// The signer for a version of a zone. `known` is the last version, whose signatures are still of use.
+fn signer(zone: &Zone, plan: SigningPlan, known: Option<&SignedVersion>) -> Arc<ZoneSigner> {
+    let known = known.map(|version| &version.signer);
+    if let Some(known) = known.filter(|known| known.is_for(&plan)) {
+        return Arc::clone(known);
+    }
+    // Most names have one RRset and an NSEC record.
+    let new_table = || Arc::new(SignatureTable::new(2 * zone.name_count()));
+    let table = known.map_or_else(new_table, |known| Arc::clone(&known.table));
+    Arc::new(ZoneSigner::new(plan, table))
+}

@@ -1,0 +1,316 @@
+//! Signed views, built at once and step by step.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use p256::ecdsa::signature::Verifier;
+use p256::ecdsa::{Signature, VerifyingKey};
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+
+use super::zone_signer::{SignatureTable, ZoneSigner};
+use super::*;
+use crate::zone::{Name, Rdata, RecordType, RrsetBuf, Soa, Zone, ZoneSet};
+
+fn name(text: &str) -> Name {
+    text.parse().expect("a name")
+}
+
+fn key(number: u8) -> ZoneKey {
+    ZoneKey::new(Algorithm::Ecdsa, &[number; 32], true).expect("a key")
+}
+
+fn current(number: u8) -> Vec<PlannedKey> {
+    vec![PlannedKey { is_for: KeyUse::Current, key: key(number) }]
+}
+
+/// The time at which the zone is signed.
+const NOW_S: u32 = 1_800_000_000;
+
+fn plan(from_serial: u32, keys: Vec<PlannedKey>) -> SigningPlan {
+    SigningPlan { from_serial, ..SigningPlan::new(name("example."), NOW_S, keys, Denial::Nsec) }
+}
+
+fn signer(denial: Denial) -> Arc<ZoneSigner> {
+    let plan = SigningPlan { denial, ..plan(1, current(1)) };
+    Arc::new(ZoneSigner::new(plan, Arc::new(SignatureTable::new(10))))
+}
+
+fn zone(serial: u64) -> Zone {
+    let root = Rdata::new([0_u8].as_slice());
+    let soa =
+        Soa { ttl: 300, mname: root.clone(), rname: root, serial: 0, refresh: 1, retry: 1, expire: 1, minimum: 60 };
+    let mut zone = Zone::new(name("example."), soa, serial);
+    zone.set(&name("example."), vec![set(RecordType::NS, b"\x02ns\x07example\0")]);
+    zone
+}
+
+fn set(rtype: RecordType, rdata: &[u8]) -> RrsetBuf {
+    RrsetBuf::new(rtype, 300, [&Rdata::new(rdata)])
+}
+
+/// Everything in a view, as text.
+fn shown(view: &Zone) -> BTreeSet<String> {
+    let records = view.iter().flat_map(|entry| {
+        entry.rrsets().flat_map(move |rrset| {
+            rrset.rdatas().map(move |rdata| format!("{} {} {rdata:02x?}", entry.name(), rrset.rtype))
+        })
+    });
+    records.collect()
+}
+
+#[test]
+fn each_step_leads_to_the_view_of_the_whole_zone() {
+    let names: Vec<Name> = ["a", "b", "*.b", "c.b", "cut", "ns.cut", "x.y.cut", "d", "e.f.g", "g", "zz"]
+        .map(|label| name(&format!("{label}.example.")))
+        .to_vec();
+    for (seed, denial) in (0..).zip([Denial::Nsec, Denial::Nsec3]) {
+        take_steps(&names, denial, &mut StdRng::seed_from_u64(seed));
+    }
+}
+
+fn take_steps(names: &[Name], denial: Denial, mut rng: &mut StdRng) {
+    let mut old = zone(1);
+    let mut view = signed_zone::build(&old, signer(denial));
+    for serial in 2..600 {
+        let mut new = old.clone();
+        for _ in 0..rng.random_range(1..4) {
+            let owner = names.choose(&mut rng).expect("there are some");
+            let content = match rng.random_range(0..5) {
+                0 | 1 => Vec::new(),
+                2 if owner.to_string().starts_with("cut") => vec![set(RecordType::NS, b"\x02ns\x03cut\x07example\0")],
+                3 if owner.to_string().starts_with("d.") => vec![set(RecordType::DNAME, b"\x01b\x07example\0")],
+                _ => vec![set(RecordType::A, &[192, 0, 2, rng.random()]), set(RecordType::TXT, b"\x01x")],
+            };
+            new.set(owner, content);
+        }
+        new.set_soa(new.soa().clone(), serial);
+        view = signed_zone::update(&view, &old, &new, signer(denial));
+        let built = signed_zone::build(&new, signer(denial));
+        assert_eq!(shown(&view), shown(&built), "{denial} {serial}");
+        let count = |view: &Zone| (view.record_count(), view.has_nsec(), view.has_nsec3());
+        assert_eq!(count(&view), count(&built));
+        old = new;
+    }
+}
+
+#[test]
+fn signatures_are_right_and_always_the_same() {
+    let mut zone = zone(1);
+    zone.set(&name("*.b.example."), vec![set(RecordType::A, &[192, 0, 2, 1])]);
+    zone.set(&name("cut.example."), vec![set(RecordType::NS, b"\x02ns\x03cut\x07example\0")]);
+    zone.set(&name("ns.cut.example."), vec![set(RecordType::A, &[192, 0, 2, 2])]);
+    let view = signed_zone::build(&zone, signer(Denial::Nsec));
+    let signatures = |owner: &str, rtype| {
+        let entry = view.get(name(owner).as_wire()).expect("it exists");
+        view.made_signatures(entry, entry.get(rtype).expect("it is there")).to_vec()
+    };
+    let [rrsig] = &signatures("*.b.example.", RecordType::A)[..] else { panic!("one signature") };
+    let period = plan(1, current(1)).periods[period::part_of(name("*.b.example.").as_wire())];
+    let times = [period.expiration.to_be_bytes(), period.inception.to_be_bytes()].concat();
+    assert_eq!((rrsig[3], &rrsig[8..16]), (2, &times[..]), "labels and times");
+    let (head, signature) = rrsig.split_at(rrsig.len() - 64);
+    let record = b"\x01*\x01b\x07example\0\0\x01\0\x01\0\0\x01\x2c\0\x04\xc0\0\x02\x01";
+    let verifying = VerifyingKey::from_sec1_bytes(&[&[4], &key(1).dnskey()[4..]].concat()).expect("a key");
+    let signature = Signature::from_slice(signature).expect("a signature");
+    assert!(verifying.verify(&[head, record].concat(), &signature).is_ok());
+    assert_eq!(signatures("*.b.example.", RecordType::A), std::slice::from_ref(rrsig));
+
+    assert_eq!(signatures("cut.example.", RecordType::NS), Vec::<Arc<[u8]>>::new());
+    assert_eq!(signatures("cut.example.", RecordType::NSEC).len(), 1);
+    assert_eq!(signatures("ns.cut.example.", RecordType::A), Vec::<Arc<[u8]>>::new());
+    assert_eq!(signatures("example.", RecordType::SOA).len(), 1);
+}
+
+#[test]
+fn keys_of_each_algorithm_sign_alike_every_time() {
+    for algorithm in [Algorithm::Ecdsa, Algorithm::Ed25519] {
+        let key = ZoneKey::new(algorithm, &[7; 32], false).expect("a key");
+        assert_eq!(ZoneKey::parse(&key.text()), Some(key.clone()));
+        assert_eq!((key.sign(b"x").len(), key.sign(b"x")), (64, key.sign(b"x")));
+        assert!(!key.is_named() && key.dnskey().starts_with(&[1, 0, 3, algorithm.number()]));
+    }
+    assert_eq!("Ed25519".parse(), Ok(Algorithm::Ed25519));
+    assert!("rsasha256".parse::<Algorithm>().is_err(), "only for keys that were made elsewhere");
+}
+
+#[test]
+fn the_key_that_the_parent_names_leaves_the_records_to_another_one() {
+    let two = new_keys(&[], &[(Algorithm::Ecdsa, true), (Algorithm::Ecdsa, false)], &mut || rand::random());
+    let tags: Vec<u16> = two.iter().map(ZoneKey::tag).collect();
+    let keys = two.into_iter().map(|key| PlannedKey { is_for: KeyUse::Current, key }).collect();
+    let signer = ZoneSigner::new(plan(1, keys), Arc::new(SignatureTable::new(1)));
+    let signing = |rtype| signer.keys_for(rtype).map(ZoneKey::tag).collect::<Vec<_>>();
+    assert_eq!((signing(RecordType::DNSKEY), signing(RecordType::A)), (tags.clone(), tags[1..].to_vec()));
+}
+
+#[test]
+fn the_serial_decides_which_plan_counts_on_every_node() {
+    let unnamed = ZoneKey::new(Algorithm::Ecdsa, &[3; 32], false).expect("a key");
+    let first = plan(5, current(1));
+    let two = [current(1), vec![PlannedKey { is_for: KeyUse::Next, key: unnamed }]].concat();
+    let second = SigningPlan { from_serial: 9, ..first.with_keys(two, NOW_S + 1) };
+    let ended = SigningPlan { from_serial: 20, ..second.with_keys(Vec::new(), NOW_S + 2) };
+    let plans = [first.clone(), second.clone(), ended.clone()];
+    let chosen = |serial| SigningPlan::for_serial(&plans, serial);
+    assert_eq!([4, 5, 8].map(chosen), [None, Some(first.clone()), Some(first.clone())]);
+    assert_eq!([9, 19, 20].map(chosen), [Some(second.clone()), Some(second), Some(ended)]);
+    for plan in &plans {
+        assert_eq!(plan.to_string().parse().as_ref(), Ok(plan));
+    }
+
+    // Two members without contact made a key each.
+    let apart = [2, 4].map(|number| {
+        let keys = [current(1), current(number)].concat();
+        SigningPlan { from_serial: 7, ..first.with_keys(keys, NOW_S + u32::from(number)) }
+    });
+    let joined = SigningPlan::for_serial(&[&[first], &apart[..]].concat(), 8).expect("a plan");
+    assert_eq!((joined.keys.len(), joined.is_joined), (3, true));
+
+    let desk = SigningDesk::default();
+    let texts: Vec<String> = plans.iter().map(ToString::to_string).collect();
+    desk.set_plans(desk.read(&texts).into_iter().flatten().collect());
+    let served = |serial| {
+        let zones = Arc::new(ZoneSet::new([Arc::new(zone(serial))]));
+        desk.views(&zones).get(&name("example.")).expect("it is served").clone()
+    };
+    assert!(served(4).signer().is_none() && served(5).signer().is_some() && served(20).signer().is_none());
+    let newest = served(10);
+    let plain = desk.plain(&newest).expect("the newest version");
+    assert_eq!(plain.serial(), 10);
+    assert!(desk.earlier(&newest, zone(4)).is_none(), "it was not signed");
+    assert!(desk.earlier(&newest, zone(6)).is_none(), "it had other keys");
+    assert_eq!(desk.earlier(&newest, zone(10)).map(|old| shown(&old)), Some(shown(&newest)));
+    assert!(desk.signed(&name("example.")).is_some());
+    desk.views(&Arc::default());
+    assert!(desk.signed(&name("example.")).is_none(), "the zone was deleted");
+    let unsigned = served(20);
+    assert!(desk.earlier(&unsigned, zone(10)).is_none(), "a difference would leave the signatures there");
+    assert_eq!(desk.earlier(&unsigned, zone(21)).map(|old| old.serial()), Some(21));
+}
+
+#[test]
+fn each_day_a_part_of_the_signatures_is_renewed() {
+    const DAY_S: u32 = 86_400;
+    let (mut now, mut renewed) = (plan(1, current(1)), Vec::new());
+    for day in 1..40 {
+        let next = now.renewed(NOW_S + day * DAY_S);
+        renewed.push(now.periods.iter().zip(&next.periods).filter(|(old, new)| old != new).count());
+        now = next;
+        let left_s = now.expiration_s() - (NOW_S + day * DAY_S);
+        assert!((7 * DAY_S..=14 * DAY_S).contains(&left_s), "day {day}: {left_s}");
+    }
+    assert!(renewed.iter().all(|parts| *parts <= 1), "{renewed:?}");
+}
+
+#[test]
+fn the_golden_text_of_a_plan() {
+    let mut golden = crate::codec::golden::Golden::lasting("signing");
+    let keys = [current(1), vec![PlannedKey { is_for: KeyUse::Next, key: key(2) }]].concat();
+    let plan = SigningPlan { roll_days: Some(90), ..plan(7, current(3)).with_keys(keys, NOW_S) };
+    golden.text("a plan", &plan.to_string());
+    golden.text("the part of a name", &period::part_of(name("www.example.").as_wire()).to_string());
+    golden.check();
+}
+
+#[test]
+fn records_of_another_signer_are_replaced() {
+    let mut zone = zone(1);
+    let apex = name("example.");
+    let foreign = [RecordType::NS, RecordType::DNSKEY, RecordType::NSEC3PARAM, RecordType::RRSIG];
+    let plain = zone.clone();
+    zone.set(&apex, foreign.map(|rtype| set(rtype, b"\x02ns\x07example\0")).to_vec());
+    zone.set(&name("hash.example."), vec![set(RecordType::NSEC3, b"\x01")]);
+    let expected = shown(&signed_zone::build(&plain, signer(Denial::Nsec)));
+    assert_eq!(shown(&signed_zone::build(&zone, signer(Denial::Nsec))), expected);
+    assert_eq!(
+        shown(&signed_zone::update(
+            &signed_zone::build(&plain, signer(Denial::Nsec)),
+            &plain,
+            &zone,
+            signer(Denial::Nsec)
+        )),
+        expected
+    );
+}
+
+#[test]
+fn a_zone_that_the_program_cannot_sign_takes_no_other_along() {
+    let long = name(&format!("{0}.{0}.{0}.{1}.", "a".repeat(63), "b".repeat(29)));
+    assert!(!Denial::Nsec3.fits(&long) && Denial::Nsec3.fits(&long.parent().expect("it has labels")));
+    let long_zone = Zone::new(long.clone(), zone(1).soa().clone(), 1);
+    let desk = SigningDesk::default();
+    let unusable = SigningPlan { origin: long.clone(), denial: Denial::Nsec3, ..plan(0, current(1)) };
+    desk.set_plans(vec![plan(0, current(1)), unusable.clone()]);
+    let zones = Arc::new(ZoneSet::new([zone(1), long_zone].map(Arc::new)));
+    for _ in 0..2 {
+        let served = desk.views(&zones);
+        assert!(served.get(&name("example.")).expect("the zone").signer().is_some());
+        assert!(served.get(&long).expect("the zone").signer().is_none());
+        assert_eq!(desk.failed(), std::slice::from_ref(&long));
+    }
+    // A stored plan is read as one that fits.
+    let read: SigningPlan = unusable.to_string().parse().expect("a plan");
+    assert_eq!(read.denial, Denial::Nsec);
+    desk.set_plans(vec![read]);
+    assert!(desk.views(&zones).get(&long).expect("the zone").signer().is_some());
+    assert!(desk.failed().is_empty());
+}
+
+#[test]
+fn keys_of_another_provider_are_served_beside_ours() {
+    let (plain, apex) = (zone(1), name("example."));
+    let other = key(7).dnskey().to_vec();
+    let zone_key = ZoneKey::new(Algorithm::Ecdsa, &[8; 32], false).expect("a key").dnskey().to_vec();
+    let with = |records: &[(RecordType, &[&[u8]])]| {
+        let mut zone = plain.clone();
+        let sets = records.iter().map(|(rtype, rdatas)| {
+            RrsetBuf::new(*rtype, 60, &rdatas.iter().map(|rdata| Rdata::new(*rdata)).collect::<Vec<_>>())
+        });
+        zone.set(&apex, sets.chain([set(RecordType::NS, b"\x02ns\x07example\0")]).collect());
+        zone
+    };
+    let served = |zone: &Zone, plan: SigningPlan| {
+        let signer = Arc::new(ZoneSigner::new(plan, Arc::new(SignatureTable::new(1))));
+        let view = signed_zone::build(zone, Arc::clone(&signer));
+        let updated = signed_zone::update(&signed_zone::build(&plain, Arc::clone(&signer)), &plain, zone, signer);
+        assert_eq!(shown(&updated), shown(&view));
+        [RecordType::DNSKEY, RecordType::CDNSKEY, RecordType::CDS].map(|rtype| -> Vec<Vec<u8>> {
+            let rrset = view.apex().get(rtype);
+            rrset.iter().flat_map(|rrset| rrset.rdatas()).map(<[u8]>::to_vec).collect()
+        })
+    };
+    let ds = |number: u8| key(number).ds(&apex);
+    let own = || key(1).dnskey().to_vec();
+    let shared = with(&[(RecordType::DNSKEY, &[&other, &zone_key])]);
+    let [keys, named, digests] = served(&shared, plan(1, current(1)));
+    assert_eq!(keys.iter().collect::<BTreeSet<_>>(), [&own(), &other, &zone_key].into_iter().collect::<BTreeSet<_>>());
+    assert_eq!((named.contains(&other), named.len(), digests.contains(&ds(7)), digests.len()), (true, 2, true, 2));
+
+    // The other provider goes on alone.
+    let ending = SigningPlan { keys: end(&plan(1, current(1))), ..plan(1, Vec::new()) };
+    assert_eq!(served(&shared, ending)[1..], [vec![other.clone()], vec![ds(7)]]);
+
+    // A DS record for a key that is not in the zone.
+    let cds = with(&[(RecordType::DNSKEY, &[&zone_key]), (RecordType::CDS, &[&ds(9), &[0, 0, 0, 0, 0]])]);
+    assert_eq!(served(&cds, plan(1, current(1)))[2].iter().collect::<BTreeSet<_>>().len(), 2);
+
+    // Remainders: of a signed file, of the cluster's own keys, of another algorithm, and without a key.
+    let rsa = [&[1, 1, 3, 8][..], &[3; 200]].concat();
+    let rolled = plan(1, [current(1), current(7)].concat()).with_keys(current(1), NOW_S);
+    for (records, plan, expected) in [
+        (
+            &[(RecordType::DNSKEY, &[&other[..]][..]), (RecordType::RRSIG, &[&[0, 2]])][..],
+            plan(1, current(1)),
+            Unserved::Former,
+        ),
+        (&[(RecordType::DNSKEY, &[&other])], SigningPlan { from_serial: 1, ..rolled }, Unserved::OwnWork),
+        (&[(RecordType::DNSKEY, &[&rsa])], plan(1, current(1)), Unserved::OtherAlgorithm(8)),
+        (&[(RecordType::CDS, &[&ds(9)])], plan(1, current(1)), Unserved::NoOtherKey),
+    ] {
+        let (zone, (rtype, rdatas)) = (with(records), records[0]);
+        assert_eq!(plan.unserved(&zone, &apex, rtype, rdatas[0]), Some(expected));
+        assert_eq!(served(&zone, plan), [vec![own()], vec![own()], vec![ds(1)]]);
+    }
+}

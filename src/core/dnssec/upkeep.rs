@@ -1,0 +1,95 @@
+//! Decides what a member does for a signed zone: it renews signatures, and goes on with changes of keys. All members decide
+//! alike, and one of them acts.
+
+use super::key::{Algorithm, ZoneKey};
+use super::parent::ParentRecords;
+use super::plan::{KeyUse, PlannedKey, SigningPlan};
+use super::rollover::{self, Memory, RolloverStep, begin, wanted_keys};
+
+/// If signatures should have been renewed this long ago, every member does it. Twice does no harm.
+const OVERDUE_S: i32 = 86_400;
+/// A clock can differ by so much from the one of the member that last changed the keys.
+const CLOCK_DIFFERENCE_S: i32 = 3600;
+const DAY_S: u32 = 86_400;
+
+/// What a member knows about a signed zone.
+#[derive(Clone, Copy, Debug)]
+pub struct Situation<'s> {
+    /// The time in seconds since 1970.
+    pub now_s: u32,
+    /// How long ago the member saw the keys change, if it did. Then its clock cannot be wrong about that.
+    pub seen_s: Option<u32>,
+    /// Whether this member is the one that looks after the zone.
+    pub is_responsible: bool,
+    /// Whether all members that belong to the cluster have the present keys.
+    pub is_complete: bool,
+    /// What the parent zone has, if that is known.
+    pub parent: Option<&'s ParentRecords>,
+    /// How long others can have earlier answers.
+    pub memory: Memory,
+}
+
+/// The next change of the keys by itself, once all members are there. `None` if there is none, or if a person has to do something
+/// first.
+pub fn next_step(plan: &SigningPlan, situation: &Situation<'_>) -> Option<RolloverStep> {
+    let age_s = situation.seen_s.unwrap_or((situation.now_s.wrapping_sub(plan.changed_s) as i32).max(0) as u32);
+    rollover::next_step(plan, age_s, situation.parent, situation.memory).or_else(|| {
+        let days = plan.roll_days.filter(|_| !plan.has(KeyUse::Next) && !plan.has(KeyUse::Past))?;
+        Some(RolloverStep { in_s: (u32::from(days) * DAY_S).saturating_sub(age_s), keys: None })
+    })
+}
+
+/// The next plan, and why it is made. `None` if there is nothing to do now.
+pub fn next_plan(
+    plan: &SigningPlan,
+    situation: &Situation<'_>,
+    random: &mut dyn FnMut() -> [u8; 32],
+) -> Option<(SigningPlan, &'static str)> {
+    let now_s = situation.now_s;
+    let late_s = now_s.wrapping_sub(plan.renewal_s()) as i32;
+    if !situation.is_responsible && late_s < OVERDUE_S {
+        return None;
+    }
+    let age_s = now_s.wrapping_sub(plan.changed_s) as i32;
+    let with = |keys| SigningPlan { is_known: situation.is_complete, ..plan.with_keys(keys, now_s) };
+    let is_settled = !plan.has(KeyUse::Next) && !plan.has(KeyUse::Past);
+    // All waiting times begin again.
+    if plan.is_joined || age_s < -CLOCK_DIFFERENCE_S {
+        return Some((with(plan.keys.clone()), "the waiting times of its keys begin again"));
+    }
+    if situation.is_complete {
+        if !plan.is_known && !is_settled {
+            return Some((with(plan.keys.clone()), "all members have the keys now"));
+        }
+        match next_step(plan, situation).filter(|step| step.in_s == 0) {
+            Some(RolloverStep { keys: Some(keys), .. }) => {
+                return Some((with(keys), "the keys of the zone have changed"));
+            }
+            Some(RolloverStep { keys: None, .. }) => {
+                let is_shared = plan.keys_for(KeyUse::Current).any(|key| !key.is_named());
+                let new = new_keys(&plan.keys, &wanted_keys(plan, None, !is_shared), random);
+                return Some((with(begin(plan, new)), "the zone gets a new key"));
+            }
+            None => {}
+        }
+    }
+    (late_s >= 0).then(|| (plan.renewed(now_s), "signatures are renewed"))
+}
+
+/// New keys for a zone. Their tags differ from those of its other keys, because some validators look at nothing else.
+pub fn new_keys(
+    known: &[PlannedKey],
+    wanted: &[(Algorithm, bool)],
+    random: &mut dyn FnMut() -> [u8; 32],
+) -> Vec<ZoneKey> {
+    let mut new = Vec::<ZoneKey>::new();
+    while let Some((algorithm, is_named)) = wanted.get(new.len()) {
+        // Nearly all numbers are keys.
+        let Some(key) = ZoneKey::new(*algorithm, &random(), *is_named) else { continue };
+        let tags = known.iter().map(|planned| planned.key.tag()).chain(new.iter().map(ZoneKey::tag));
+        if tags.into_iter().all(|tag| tag != key.tag()) {
+            new.push(key);
+        }
+    }
+    new
+}

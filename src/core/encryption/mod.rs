@@ -1,0 +1,11 @@
+//! Encryption of stored secrets with the cluster key, redaction of secrets in URLs, and the steps of a key rotation.
+
+mod key_change;
+mod sealed_url;
+mod sealer;
+mod secret_url;
+
+pub use key_change::{KeyChange, KeyStep, KeyText};
+pub use sealed_url::without_root;
+pub use sealer::KeySealer;
+pub use secret_url::{HIDDEN, SEAL_MARK, is_sealed_url, shown_url, without_secrets};

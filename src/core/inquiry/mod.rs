@@ -1,0 +1,14 @@
+//! Requests between members, and their replies.
+//!
+//! `message` is the wire format. Its variants are only ever appended, because their positions are their codes.
+
+mod edits;
+#[cfg(test)]
+mod golden;
+mod message;
+
+pub use edits::{By, EditId, KnownEdit};
+pub use message::{
+    ALIASES, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, OTHER_VERSION, Reply, SEALED_URLS, SEVERAL_RECORDS,
+    SIGNING, ServedVersion, WHOLE_CHANGES,
+};

@@ -1,0 +1,151 @@
+//! The columns of a block, which are the same while it grows and afterwards.
+
+use std::borrow::Cow;
+
+use serde::{Deserialize, Serialize};
+
+use super::query::{AnswerSource, AskingClient};
+use crate::zone::RecordType;
+
+/// The most queries in a block. Two bytes have the number of a name, a client or a kind.
+pub(super) const MAX_ROWS: usize = 1 << 16;
+
+/// The type of a question with its answer.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct AnswerKind {
+    /// The type.
+    pub rtype: RecordType,
+    /// The response code.
+    pub rcode: u8,
+    /// Where the answer came from.
+    pub source: AnswerSource,
+}
+
+/// The columns, one byte of each value in each, because the upper bytes of most values are equal and take no room when they are
+/// compressed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Column {
+    /// The names one after another, in wire form and lower case.
+    Names,
+    /// The time since the block's first query in milliseconds, the lowest byte first.
+    At0,
+    /// Its second byte.
+    At1,
+    /// Its third byte.
+    At2,
+    /// Its fourth byte.
+    At3,
+    /// The number of the name.
+    Name0,
+    /// Its second byte.
+    Name1,
+    /// The number of the client.
+    Client0,
+    /// Its second byte.
+    Client1,
+    /// The number of the kind of answer.
+    Kind0,
+    /// Its second byte.
+    Kind1,
+    /// How long the answer took, see [`super::durations::shown_us`].
+    Took,
+    /// How many equal queries the row stands for.
+    Count0,
+    /// Its second byte.
+    Count1,
+}
+
+impl Column {
+    /// All of them, in the order of their numbers.
+    pub(super) const ALL: [Column; 14] = [
+        Column::Names,
+        Column::At0,
+        Column::At1,
+        Column::At2,
+        Column::At3,
+        Column::Name0,
+        Column::Name1,
+        Column::Client0,
+        Column::Client1,
+        Column::Kind0,
+        Column::Kind1,
+        Column::Took,
+        Column::Count0,
+        Column::Count1,
+    ];
+}
+
+/// The time and the number of the queries in a block.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct BlockSpan {
+    /// The time of the first one, in milliseconds since 1970.
+    pub first_ms: u64,
+    /// The time of the last one.
+    pub last_ms: u64,
+    /// The number of rows.
+    pub rows: u32,
+}
+
+/// A block whose columns can be read. What cannot be read any more is `None`.
+pub trait BlockContent {
+    /// Its time.
+    fn span(&self) -> BlockSpan;
+    /// One column.
+    fn column(&self, column: Column) -> Option<Cow<'_, [u8]>>;
+    /// The clients.
+    fn clients(&self) -> Option<Cow<'_, [AskingClient]>>;
+    /// The kinds of answers.
+    fn kinds(&self) -> Option<Cow<'_, [AnswerKind]>>;
+}
+
+/// The number of rows before this time.
+pub fn rows_before(block: &impl BlockContent, until_ms: u64) -> usize {
+    Times::read(block).map_or(0, |times| times.first_at(block.span().rows as usize, until_ms))
+}
+
+/// A column with values of two bytes.
+pub(super) struct Numbers<'b>(Cow<'b, [u8]>, Cow<'b, [u8]>);
+
+impl<'b> Numbers<'b> {
+    pub(super) fn read(block: &'b impl BlockContent, low: Column, high: Column) -> Option<Numbers<'b>> {
+        let (low, high) = (block.column(low)?, block.column(high)?);
+        let rows = block.span().rows as usize;
+        (low.len() == rows && high.len() == rows).then_some(Numbers(low, high))
+    }
+
+    #[inline]
+    pub(super) fn get(&self, row: usize) -> usize {
+        usize::from(self.0[row]) | usize::from(self.1[row]) << 8
+    }
+}
+
+/// The column with the times.
+pub(super) struct Times<'b> {
+    first_ms: u64,
+    lower: Numbers<'b>,
+    upper: Numbers<'b>,
+}
+
+impl<'b> Times<'b> {
+    pub(super) fn read(block: &'b impl BlockContent) -> Option<Times<'b>> {
+        let lower = Numbers::read(block, Column::At0, Column::At1)?;
+        let upper = Numbers::read(block, Column::At2, Column::At3)?;
+        Some(Times { first_ms: block.span().first_ms, lower, upper })
+    }
+
+    /// The time of a row, in milliseconds since 1970.
+    #[inline]
+    pub(super) fn get(&self, row: usize) -> u64 {
+        self.first_ms + (self.lower.get(row) | self.upper.get(row) << 16) as u64
+    }
+
+    /// The first of these rows at this time or later.
+    pub(super) fn first_at(&self, rows: usize, at_ms: u64) -> usize {
+        let (mut from, mut until) = (0, rows);
+        while from < until {
+            let middle = from.midpoint(until);
+            if self.get(middle) < at_ms { from = middle + 1 } else { until = middle }
+        }
+        from
+    }
+}

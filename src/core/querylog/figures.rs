@@ -1,0 +1,272 @@
+//! Figures about queries: sums by minute, hour and day. Sums of several nodes are added, so many nodes answer as quickly as one.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::block::{BlockContent, Column, Numbers, Times};
+use super::durations::DurationSketch;
+use super::query::{AnswerSource, AskingClient, KeptSpan, QuerySearch};
+use super::search::{Selection, each_name, is_error};
+use super::top_counts::TopCounts;
+use crate::codec::{self, DecodeError};
+use crate::zone::{Name, RecordType};
+
+const MINUTE_MS: u64 = 60_000;
+const HOUR_MS: u64 = 60 * MINUTE_MS;
+const DAY_MS: u64 = 24 * HOUR_MS;
+/// The lengths of sums, each with the time after which its sums are added to the next one.
+const LENGTHS: [(u64, u64); 3] = [(MINUTE_MS, 2 * HOUR_MS), (HOUR_MS, 2 * DAY_MS), (DAY_MS, 32 * DAY_MS)];
+/// The most upstreams in a sum. People have a few.
+const MAX_UPSTREAMS: usize = 64;
+
+/// The queries of some time.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct FigureSum {
+    /// The number of queries.
+    pub queries: u64,
+    /// Those about blocked names.
+    pub blocked: u64,
+    /// Those with an error, such as SERVFAIL. Missing names are none.
+    pub errors: u64,
+    /// How long the answers took.
+    pub took: DurationSketch,
+    /// The types of the questions.
+    pub types: TopCounts<RecordType>,
+    /// The names.
+    pub names: TopCounts<Name>,
+    /// The blocked names.
+    pub blocked_names: TopCounts<Name>,
+    /// The clients.
+    pub clients: TopCounts<AskingClient>,
+    /// The upstreams by address.
+    pub upstreams: BTreeMap<Arc<str>, UpstreamFigures>,
+}
+
+/// The questions to one upstream.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct UpstreamFigures {
+    /// The number of questions.
+    pub asked: u64,
+    /// Those without a usable answer.
+    pub failed: u64,
+    /// How long the others took.
+    pub took: DurationSketch,
+}
+
+/// The number of queries in a part of the time.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Traffic {
+    /// Where it begins, in milliseconds since 1970.
+    pub from_ms: u64,
+    /// The number of queries.
+    pub queries: u64,
+    /// Those about blocked names.
+    pub blocked: u64,
+}
+
+/// The figures of one node for a time.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct NodeFigures {
+    /// The sum.
+    pub sum: FigureSum,
+    /// The traffic in parts of the time.
+    pub traffic: Vec<Traffic>,
+    /// Which queries the node keeps.
+    pub kept: KeptSpan,
+}
+
+impl NodeFigures {
+    /// The bytes for another member.
+    pub fn encode(&self) -> Vec<u8> {
+        codec::encode(self)
+    }
+
+    /// Reads them.
+    pub fn decode(bytes: &[u8]) -> Result<NodeFigures, DecodeError> {
+        codec::decode(bytes)
+    }
+}
+
+impl FigureSum {
+    /// Adds the figures of another time or node.
+    pub fn merge(&mut self, other: &FigureSum) {
+        self.queries += other.queries;
+        self.blocked += other.blocked;
+        self.errors += other.errors;
+        self.took.merge(&other.took);
+        self.types.merge(&other.types);
+        self.names.merge(&other.names);
+        self.blocked_names.merge(&other.blocked_names);
+        self.clients.merge(&other.clients);
+        for (address, figures) in &other.upstreams {
+            if let Some(sum) = self.upstream(address) {
+                sum.asked += figures.asked;
+                sum.failed += figures.failed;
+                sum.took.merge(&figures.took);
+            }
+        }
+    }
+
+    fn upstream(&mut self, address: &Arc<str>) -> Option<&mut UpstreamFigures> {
+        let has_room = self.upstreams.len() < MAX_UPSTREAMS || self.upstreams.contains_key(address);
+        has_room.then(|| self.upstreams.entry(Arc::clone(address)).or_default())
+    }
+
+    /// Leaves only numbers, without names and clients.
+    fn forget_details(&mut self) {
+        (self.names, self.blocked_names, self.clients) = Default::default();
+    }
+
+    /// Some rows of a block. `None` if it cannot be read.
+    fn of_rows(block: &impl BlockContent, rows: impl Iterator<Item = usize>) -> Option<FigureSum> {
+        let (kinds, clients, names) = (block.kinds()?, block.clients()?, block.column(Column::Names)?);
+        let name = Numbers::read(block, Column::Name0, Column::Name1)?;
+        let client = Numbers::read(block, Column::Client0, Column::Client1)?;
+        let kind = Numbers::read(block, Column::Kind0, Column::Kind1)?;
+        let count = Numbers::read(block, Column::Count0, Column::Count1)?;
+        let took = block.column(Column::Took)?;
+        let names: Vec<&[u8]> = each_name(&names).collect();
+        let (mut of_names, mut of_blocked) = (vec![0; names.len()], vec![0; names.len()]);
+        let (mut of_clients, mut of_kinds) = (vec![0; clients.len()], vec![0; kinds.len()]);
+        let (mut sum, mut of_steps) = (FigureSum::default(), [0; 256]);
+        for row in rows {
+            let (number, count) = (kind.get(row), count.get(row) as u64);
+            *of_kinds.get_mut(number)? += count;
+            *of_names.get_mut(name.get(row))? += count;
+            if matches!(kinds[number].source, AnswerSource::Blocked(_)) {
+                of_blocked[name.get(row)] += count;
+            }
+            *of_clients.get_mut(client.get(row))? += count;
+            of_steps[usize::from(*took.get(row)?)] += count;
+        }
+        let mut types = BTreeMap::<RecordType, u64>::new();
+        for (kind, count) in kinds.iter().zip(of_kinds) {
+            sum.queries += count;
+            sum.blocked += if matches!(kind.source, AnswerSource::Blocked(_)) { count } else { 0 };
+            sum.errors += if is_error(kind.rcode) { count } else { 0 };
+            *types.entry(kind.rtype).or_default() += count;
+        }
+        for (step, count) in of_steps.into_iter().enumerate().filter(|(_, count)| *count > 0) {
+            sum.took.add_step(step as u8, count);
+        }
+        let top = |counts: Vec<u64>| {
+            // The names are made only for those that are kept.
+            let top = TopCounts::new(counts.into_iter().enumerate());
+            top.map(|number| Name::from_valid_wire(names[number]))
+        };
+        (sum.names, sum.blocked_names) = (top(of_names), top(of_blocked));
+        sum.types = TopCounts::new(types);
+        sum.clients = TopCounts::new(clients.iter().copied().zip(of_clients));
+        Some(sum)
+    }
+}
+
+/// The sum that begins at this time.
+fn sum_of(sums: &mut VecDeque<(u64, FigureSum)>, begin: u64) -> &mut FigureSum {
+    let at = sums.partition_point(|(from, _)| *from < begin);
+    if sums.get(at).is_none_or(|(from, _)| *from != begin) {
+        sums.insert(at, (begin, FigureSum::default()));
+    }
+    &mut sums[at].1
+}
+
+/// The sums of one node.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Figures {
+    /// The sums of each length with their beginnings, the oldest first.
+    sums: [VecDeque<(u64, FigureSum)>; LENGTHS.len()],
+}
+
+impl Figures {
+    /// Adds some rows of a block. `None` if it cannot be read.
+    pub fn add(&mut self, block: &impl BlockContent, rows: Range<usize>) -> Option<()> {
+        let rows = rows.start..rows.end.min(block.span().rows as usize);
+        self.add_rows(block, 0, rows, |_| true)
+    }
+
+    /// Adds the queries of a block that a search is about.
+    pub fn add_found(&mut self, block: &impl BlockContent, search: &QuerySearch) -> Option<()> {
+        let Some(selection) = Selection::of(block, search)? else { return Some(()) };
+        // Minutes of a whole month would take long, and nobody looks at them.
+        let since = search.until_ms.min(block.span().last_ms).saturating_sub(search.from_ms);
+        let length = LENGTHS.iter().position(|(_, until_ms)| since <= *until_ms).unwrap_or(LENGTHS.len() - 1);
+        self.add_rows(block, length, selection.rows(), |row| selection.has(*row))
+    }
+
+    /// Adds rows to the sums of one length.
+    fn add_rows(
+        &mut self,
+        block: &impl BlockContent,
+        length: usize,
+        rows: Range<usize>,
+        is_wanted: impl Fn(&usize) -> bool,
+    ) -> Option<()> {
+        let (times, (length_ms, _)) = (Times::read(block)?, LENGTHS[length]);
+        let (mut row, end) = (rows.start, rows.end);
+        while row < end {
+            let begin = times.get(row) / length_ms * length_ms;
+            // A damaged block can be out of order.
+            let next = times.first_at(end, begin + length_ms).max(row + 1);
+            sum_of(&mut self.sums[length], begin).merge(&FigureSum::of_rows(block, (row..next).filter(&is_wanted))?);
+            row = next;
+        }
+        Some(())
+    }
+
+    /// Notes how an upstream has answered: after how many microseconds, or not at all.
+    pub fn add_upstream(&mut self, at_ms: u64, address: &Arc<str>, took_us: Option<u64>) {
+        let Some(figures) = sum_of(&mut self.sums[0], at_ms / MINUTE_MS * MINUTE_MS).upstream(address) else { return };
+        figures.asked += 1;
+        match took_us {
+            Some(took_us) => figures.took.add(took_us),
+            None => figures.failed += 1,
+        }
+    }
+
+    /// Removes the sums that begin after this time. They were made with a wrong clock.
+    pub fn forget_after(&mut self, newest_ms: u64) {
+        self.sums.iter_mut().for_each(|sums| sums.retain(|(from, _)| *from <= newest_ms));
+    }
+
+    /// The clients in all sums, with repetitions.
+    pub fn clients(&self) -> impl Iterator<Item = &AskingClient> {
+        self.sums.iter().flatten().flat_map(|(_, sum)| sum.clients.iter().map(|(client, _)| client))
+    }
+
+    /// Adds old minutes to their hours, and old hours to their days. Names and clients are kept for `details_ms`.
+    pub fn tidy(&mut self, now_ms: u64, details_ms: u64) {
+        for (index, (_, keep_ms)) in LENGTHS.into_iter().enumerate() {
+            let next = LENGTHS.get(index + 1).map(|(length, _)| *length);
+            // Whole sums of the next length only, so that no two sums are about the same time.
+            let end = now_ms.saturating_sub(keep_ms) / next.unwrap_or(DAY_MS) * next.unwrap_or(DAY_MS);
+            let old = self.sums[index].partition_point(|(from, _)| *from < end);
+            for (from, sum) in self.sums[index].drain(..old).collect::<Vec<_>>() {
+                let Some(length) = next else { continue };
+                sum_of(&mut self.sums[index + 1], from / length * length).merge(&sum);
+            }
+        }
+        self.forget_details(now_ms.saturating_sub(details_ms));
+    }
+
+    /// Removes the names and clients from the sums that end before this time.
+    pub fn forget_details(&mut self, oldest: u64) {
+        for (sums, (length, _)) in self.sums.iter_mut().zip(LENGTHS) {
+            sums.iter_mut().take_while(|(from, _)| from + length <= oldest).for_each(|(_, sum)| sum.forget_details());
+        }
+    }
+
+    /// The figures of a time, and the traffic in its parts. Sums that are partly in it count wholly, so it can begin earlier than wanted.
+    pub fn between(&self, from_ms: u64, until_ms: u64) -> (FigureSum, Vec<Traffic>) {
+        let (mut total, mut traffic) = (FigureSum::default(), Vec::new());
+        for (sums, (length, _)) in self.sums.iter().zip(LENGTHS).rev() {
+            for (from, sum) in sums.iter().filter(|(from, _)| from + length > from_ms && *from < until_ms) {
+                total.merge(sum);
+                traffic.push(Traffic { from_ms: *from, queries: sum.queries, blocked: sum.blocked });
+            }
+        }
+        (total, traffic)
+    }
+}

@@ -1,0 +1,179 @@
+//! The block that still grows.
+
+use std::borrow::Cow;
+use std::hash::BuildHasher;
+
+use hashbrown::{DefaultHashBuilder, HashMap, HashTable};
+
+use super::block::{AnswerKind, BlockContent, BlockSpan, Column, MAX_ROWS};
+use super::durations::step_of;
+use super::query::{AnswerSource, AskingClient};
+use crate::zone::RecordType;
+
+/// How long equal queries count for the same row, in milliseconds.
+const TOGETHER_MS: u64 = 1000;
+/// Threads report their answers one after another, so a query can come after newer ones. It then counts as new as these. Beyond
+/// this time the clock was set back, and another block begins.
+const DISORDER_MS: u64 = 5000;
+/// The number of rows that are remembered, to find equal ones. A power of two.
+const REMEMBERED: usize = 1 << 12;
+
+/// A query with its answer.
+#[derive(Clone, Copy, Debug)]
+pub struct NewQuery<'a> {
+    /// Its time, in milliseconds since 1970.
+    pub at_ms: u64,
+    /// The client.
+    pub client: AskingClient,
+    /// The name in wire form and lower case.
+    pub name: &'a [u8],
+    /// The type.
+    pub rtype: RecordType,
+    /// The response code.
+    pub rcode: u8,
+    /// Where the answer came from.
+    pub source: &'a AnswerSource,
+    /// How long the answer took, in microseconds.
+    pub took_us: u64,
+}
+
+/// A block that takes queries.
+#[derive(Debug, Default)]
+pub struct OpenBlock {
+    span: BlockSpan,
+    columns: [Vec<u8>; Column::ALL.len()],
+    /// Where each name begins.
+    starts: Vec<u32>,
+    names: HashTable<u16>,
+    hasher: DefaultHashBuilder,
+    clients: Vec<AskingClient>,
+    client_numbers: HashMap<AskingClient, u16>,
+    kinds: Vec<AnswerKind>,
+    kind_numbers: HashMap<AnswerKind, u16>,
+    /// The kind of the last answer. Most are of the same kind.
+    last_kind: u16,
+    /// The last rows, by what they are about.
+    recent: Vec<u32>,
+}
+
+impl OpenBlock {
+    /// Adds a query. Returns false if the block takes no further ones.
+    pub fn add(&mut self, query: &NewQuery<'_>) -> bool {
+        let rows = self.span.rows as usize;
+        if rows == 0 {
+            self.span = BlockSpan { first_ms: query.at_ms, last_ms: query.at_ms, rows: 0 };
+            self.recent.resize(REMEMBERED, u32::MAX);
+        }
+        let at_ms = query.at_ms.max(self.span.last_ms);
+        let since = at_ms - self.span.first_ms;
+        if rows == MAX_ROWS || at_ms - query.at_ms > DISORDER_MS || since > u64::from(u32::MAX) {
+            return false;
+        }
+        let (name, client, kind) = (self.name(query.name), self.client(query.client), self.kind(query));
+        let topic = (usize::from(name) * 31 + usize::from(client) * 7 + usize::from(kind)) % REMEMBERED;
+        let last = self.recent[topic] as usize;
+        if last < rows && self.is_equal(last, [name, client, kind], at_ms) && self.count_once_more(last) {
+            return true;
+        }
+        self.recent[topic] = rows as u32;
+        let since = (since as u32).to_le_bytes();
+        let ([n0, n1], [c0, c1], [k0, k1]) = (name.to_le_bytes(), client.to_le_bytes(), kind.to_le_bytes());
+        let row = [since[0], since[1], since[2], since[3], n0, n1, c0, c1, k0, k1, step_of(query.took_us), 1, 0];
+        for (column, byte) in self.columns[1..].iter_mut().zip(row) {
+            column.push(byte);
+        }
+        self.span.rows += 1;
+        self.span.last_ms = at_ms;
+        true
+    }
+
+    /// Whether the block has no query.
+    pub fn is_empty(&self) -> bool {
+        self.span.rows == 0
+    }
+
+    fn is_equal(&self, row: usize, expected: [u16; 3], at_ms: u64) -> bool {
+        let number = |low: Column| {
+            let low = low as usize;
+            u16::from_le_bytes([self.columns[low][row], self.columns[low + 1][row]])
+        };
+        let since =
+            [Column::At0, Column::At1, Column::At2, Column::At3].map(|column| self.columns[column as usize][row]);
+        [Column::Name0, Column::Client0, Column::Kind0].map(number) == expected
+            && at_ms - self.span.first_ms < u64::from(u32::from_le_bytes(since)) + TOGETHER_MS
+    }
+
+    /// Adds one to the count of a row, unless that is as high as it can be.
+    fn count_once_more(&mut self, row: usize) -> bool {
+        let [low, high] = [Column::Count0, Column::Count1].map(|column| column as usize);
+        let count = u16::from_le_bytes([self.columns[low][row], self.columns[high][row]]);
+        let Some(count) = count.checked_add(1) else { return false };
+        [self.columns[low][row], self.columns[high][row]] = count.to_le_bytes();
+        true
+    }
+
+    fn name(&mut self, name: &[u8]) -> u16 {
+        let OpenBlock { names, starts, columns, hasher, .. } = self;
+        let texts = &mut columns[Column::Names as usize];
+        let text = |texts: &[u8], number: u16| {
+            let number = usize::from(number);
+            let end = starts.get(number + 1).map_or(texts.len(), |end| *end as usize);
+            (starts[number] as usize, end)
+        };
+        let hash = hasher.hash_one(name);
+        let is_same = |number: &u16| {
+            let (start, end) = text(texts, *number);
+            texts[start..end] == *name
+        };
+        if let Some(number) = names.find(hash, is_same) {
+            return *number;
+        }
+        let number = starts.len() as u16;
+        let hash_of = |number: &u16| {
+            let (start, end) = text(texts, *number);
+            hasher.hash_one(&texts[start..end])
+        };
+        names.insert_unique(hash, number, hash_of);
+        starts.push(texts.len() as u32);
+        texts.extend_from_slice(name);
+        number
+    }
+
+    fn client(&mut self, client: AskingClient) -> u16 {
+        *self.client_numbers.entry(client).or_insert_with(|| {
+            self.clients.push(client);
+            (self.clients.len() - 1) as u16
+        })
+    }
+
+    fn kind(&mut self, query: &NewQuery<'_>) -> u16 {
+        let NewQuery { rtype, rcode, source, .. } = *query;
+        let is_same = |kind: &AnswerKind| kind.rtype == rtype && kind.rcode == rcode && kind.source == *source;
+        if !self.kinds.get(usize::from(self.last_kind)).is_some_and(is_same) {
+            let kind = AnswerKind { rtype, rcode, source: source.clone() };
+            self.last_kind = *self.kind_numbers.entry(kind).or_insert_with_key(|kind| {
+                self.kinds.push(kind.clone());
+                (self.kinds.len() - 1) as u16
+            });
+        }
+        self.last_kind
+    }
+}
+
+impl BlockContent for OpenBlock {
+    fn span(&self) -> BlockSpan {
+        self.span
+    }
+
+    fn column(&self, column: Column) -> Option<Cow<'_, [u8]>> {
+        Some(Cow::Borrowed(&self.columns[column as usize]))
+    }
+
+    fn clients(&self) -> Option<Cow<'_, [AskingClient]>> {
+        Some(Cow::Borrowed(&self.clients))
+    }
+
+    fn kinds(&self) -> Option<Cow<'_, [AnswerKind]>> {
+        Some(Cow::Borrowed(&self.kinds))
+    }
+}

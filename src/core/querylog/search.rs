@@ -1,0 +1,200 @@
+//! Finds queries in a block. The names, clients and kinds of answers are compared once; the many rows only have their numbers.
+
+use std::borrow::Cow;
+use std::ops::Range;
+
+use memchr::memmem::Finder;
+
+use super::block::{AnswerKind, BlockContent, Column, MAX_ROWS, Numbers, Times};
+use super::durations::{shown_us, step_of};
+use super::query::{AnswerSource, KeptQuery, QuerySearch, WantedAnswers, WantedNames};
+use crate::zone::{Name, wire_name_len};
+
+/// An answer that took this long is slow.
+const SLOW_US: u64 = 100_000;
+/// The response codes that are no errors: NOERROR and NXDOMAIN.
+const NO_ERRORS: [u8; 2] = [0, 3];
+
+/// Whether an answer is an error.
+pub(super) fn is_error(rcode: u8) -> bool {
+    !NO_ERRORS.contains(&rcode)
+}
+
+/// Which of the names, clients or kinds of a block count, by their numbers.
+enum Among {
+    All,
+    These(Vec<bool>),
+}
+
+impl Among {
+    /// `None` if there is none.
+    fn new(includes: impl Iterator<Item = bool>) -> Option<Among> {
+        let mut these: Vec<bool> = includes.collect();
+        if !these.contains(&true) {
+            return None;
+        }
+        // A damaged block can have any number in its rows.
+        these.resize(MAX_ROWS, false);
+        Some(Among::These(these))
+    }
+
+    #[inline]
+    fn has(&self, number: usize) -> bool {
+        match self {
+            Among::All => true,
+            Among::These(these) => these[number],
+        }
+    }
+}
+
+/// The rows of a block that a search is about.
+pub(super) struct Selection<'b> {
+    rows: Range<usize>,
+    of_names: Among,
+    of_clients: Among,
+    of_kinds: Among,
+    name: Numbers<'b>,
+    client: Numbers<'b>,
+    kind: Numbers<'b>,
+    took: Cow<'b, [u8]>,
+    /// The shortest time of a wanted answer.
+    shortest: u8,
+}
+
+impl<'b> Selection<'b> {
+    /// `None` if the block cannot be read, and `Some(None)` if it has nothing that the search is about.
+    pub(super) fn of(block: &'b impl BlockContent, search: &QuerySearch) -> Option<Option<Selection<'b>>> {
+        let span = block.span();
+        if span.rows == 0 || span.last_ms < search.from_ms || span.first_ms >= search.until_ms {
+            return Some(None);
+        }
+        let of_kinds = wanted_kinds(&block.kinds()?, search.answers);
+        let of_clients = match &search.clients {
+            None => Some(Among::All),
+            Some(wanted) => Among::new(block.clients()?.iter().map(|client| wanted.include(client))),
+        };
+        let of_names = match &search.names {
+            _ if of_kinds.is_none() || of_clients.is_none() => None,
+            None => Some(Among::All),
+            Some(wanted) => wanted_names(&block.column(Column::Names)?, wanted),
+        };
+        let (Some(of_names), Some(of_clients), Some(of_kinds)) = (of_names, of_clients, of_kinds) else {
+            return Some(None);
+        };
+        let times = Times::read(block)?;
+        let until = times.first_at(span.rows as usize, search.until_ms);
+        Some(Some(Selection {
+            rows: times.first_at(until, search.from_ms)..until,
+            of_names,
+            of_clients,
+            of_kinds,
+            name: Numbers::read(block, Column::Name0, Column::Name1)?,
+            client: Numbers::read(block, Column::Client0, Column::Client1)?,
+            kind: Numbers::read(block, Column::Kind0, Column::Kind1)?,
+            took: block.column(Column::Took).filter(|took| took.len() == span.rows as usize)?,
+            shortest: if search.answers == WantedAnswers::Slow { step_of(SLOW_US) } else { 0 },
+        }))
+    }
+
+    /// The rows within the time of the search.
+    pub(super) fn rows(&self) -> Range<usize> {
+        self.rows.clone()
+    }
+
+    #[inline]
+    pub(super) fn has(&self, row: usize) -> bool {
+        self.of_names.has(self.name.get(row))
+            && self.of_clients.has(self.client.get(row))
+            && self.of_kinds.has(self.kind.get(row))
+            && self.took[row] >= self.shortest
+    }
+}
+
+/// The newest queries in a block that a search is about, the newest first. `None` if the block cannot be read.
+pub fn search(block: &impl BlockContent, search: &QuerySearch) -> Option<Vec<KeptQuery>> {
+    let Some(selection) = Selection::of(block, search)? else { return Some(Vec::new()) };
+    let (at, mut rows) = (Times::read(block)?, Vec::new());
+    for row in selection.rows().rev().filter(|row| selection.has(*row)) {
+        if rows.len() >= search.limit as usize && rows.last().is_none_or(|last| at.get(*last) != at.get(row)) {
+            break;
+        }
+        rows.push(row);
+    }
+    if rows.is_empty() {
+        return Some(Vec::new());
+    }
+    let (names, clients, kinds) = (block.column(Column::Names)?, block.clients()?, block.kinds()?);
+    let (count, starts) = (Numbers::read(block, Column::Count0, Column::Count1)?, starts(&names));
+    let query = |row: usize| {
+        let start = *starts.get(selection.name.get(row))?;
+        let length = wire_name_len(&names[start..]).ok()?;
+        let AnswerKind { rtype, rcode, source } = kinds.get(selection.kind.get(row))?.clone();
+        Some(KeptQuery {
+            at_ms: at.get(row),
+            count: count.get(row) as u32,
+            client: *clients.get(selection.client.get(row))?,
+            name: Name::from_valid_wire(&names[start..start + length]),
+            rtype,
+            rcode,
+            source,
+            took_us: shown_us(selection.took[row]),
+        })
+    };
+    rows.into_iter().map(query).collect()
+}
+
+fn wanted_kinds(kinds: &[AnswerKind], answers: WantedAnswers) -> Option<Among> {
+    match answers {
+        WantedAnswers::All | WantedAnswers::Slow => Some(Among::All),
+        WantedAnswers::Blocked => Among::new(kinds.iter().map(|kind| matches!(kind.source, AnswerSource::Blocked(_)))),
+        WantedAnswers::Errors => Among::new(kinds.iter().map(|kind| is_error(kind.rcode))),
+    }
+}
+
+fn wanted_names(names: &[u8], wanted: &WantedNames) -> Option<Among> {
+    let text = match wanted {
+        WantedNames::Below(name) => name.as_wire(),
+        WantedNames::With(text) => text,
+    };
+    let finder = Finder::new(text);
+    // Most blocks do not have a rare name at all, which is seen much faster than its names one by one.
+    finder.find(names)?;
+    let is_wanted = |name: &[u8]| match wanted {
+        WantedNames::Below(domain) => {
+            let mut rest = name;
+            while rest.len() > domain.as_wire().len() {
+                rest = &rest[usize::from(rest[0]) + 1..];
+            }
+            rest == domain.as_wire()
+        }
+        WantedNames::With(_) => labels(name).any(|label| finder.find(label).is_some()),
+    };
+    Among::new(each_name(names).map(is_wanted))
+}
+
+/// The names in their column.
+pub(super) fn each_name(mut names: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let length = wire_name_len(names).ok()?;
+        let (name, rest) = names.split_at(length);
+        names = rest;
+        Some(name)
+    })
+}
+
+fn starts(names: &[u8]) -> Vec<usize> {
+    let ends = each_name(names).scan(0, |end, name| {
+        *end += name.len();
+        Some(*end)
+    });
+    std::iter::once(0).chain(ends).collect()
+}
+
+fn labels(mut name: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let (length, rest) = name.split_first().filter(|(length, _)| **length > 0)?;
+        let (label, rest) = rest.split_at(usize::from(*length));
+        name = rest;
+        Some(label)
+    })
+}

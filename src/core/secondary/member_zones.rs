@@ -1,0 +1,228 @@
+//! The zones that catalogs of other name servers list (RFC 9432), and the catalog that each of them belongs to.
+//!
+//! Several followed catalogs can list the same zone, for example while it moves from one to another. It belongs to the one
+//! that had it first, until that one names a successor (`coo`) or lists the zone no longer. So no catalog can take a zone
+//! from another, and no zone is deleted that a followed catalog lists.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::zone::MirroredZone;
+use crate::cluster_state::ClusterSnapshot;
+use crate::replica::{Observation, following_zones, observations};
+use crate::zone::{Name, NameEntry, RecordType, Zone, rdata};
+
+/// The label of the property that names the next catalog of a zone (RFC 9432 §4.3.1).
+const CHANGE_OF_OWNERSHIP: &[u8] = b"coo";
+
+/// A zone in a catalog.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct CatalogEntry {
+    /// The label that identifies it.
+    label: Vec<u8>,
+    /// The catalog that may take it over.
+    successor: Option<Name>,
+}
+
+/// The followed catalogs with their zones.
+#[derive(Clone, Debug)]
+struct FollowedCatalogs {
+    catalogs: Vec<(MirroredZone, BTreeMap<Name, CatalogEntry>)>,
+    /// For zones that several catalogs list, the one that had it first.
+    first: BTreeMap<Name, Name>,
+}
+
+/// What the new version of a followed catalog means for its zones.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct CatalogUpdate {
+    /// The zones that no followed catalog lists any more.
+    pub gone: BTreeSet<Name>,
+    /// The same for those that have never arrived. One may be on its way.
+    pub gone_before: BTreeSet<Name>,
+    /// The zones that wait for the followed catalog that may take them over, with that catalog.
+    pub awaited: Vec<(Name, Name)>,
+    /// The zones whose content begins anew, whatever its serial (RFC 9432 §5.6).
+    pub renewed: Vec<Name>,
+    /// The zones that belong to another followed catalog, as observations of [`Observation::Member`].
+    pub taken: Vec<String>,
+    /// Such observations that do not matter any more.
+    pub outdated: Vec<String>,
+}
+
+impl FollowedCatalogs {
+    fn read(zones: &ClusterSnapshot) -> FollowedCatalogs {
+        let listing = |mirror: MirroredZone| {
+            let members = zones.get(&mirror.origin).map(|catalog| members(catalog)).unwrap_or_default();
+            (mirror, members)
+        };
+        let catalogs = mirrored_zones(zones).into_iter().filter(|mirror| mirror.is_catalog).map(listing).collect();
+        let first = observations(zones, Observation::Member);
+        let first = first.iter().filter_map(|text| text.split_once(' '));
+        let first = first.filter_map(|(zone, catalog)| Some((zone.parse().ok()?, catalog.parse().ok()?)));
+        FollowedCatalogs { catalogs, first: first.collect() }
+    }
+
+    /// The catalogs that list a zone.
+    fn listing<'c>(&'c self, zone: &Name) -> impl Iterator<Item = (&'c MirroredZone, &'c CatalogEntry)> {
+        self.catalogs.iter().filter_map(move |(catalog, members)| Some((catalog, members.get(zone)?)))
+    }
+
+    /// The catalog that a zone belongs to.
+    fn owner(&self, zone: &Name) -> Option<(&MirroredZone, &CatalogEntry)> {
+        let among = |name: &Name| self.listing(zone).find(|(catalog, _)| catalog.origin == *name);
+        let mut owner = self.first.get(zone).and_then(among).or_else(|| self.listing(zone).next())?;
+        // Catalogs that name each other do not keep this from ending.
+        for _ in 1..self.catalogs.len() {
+            let Some(next) = owner.1.successor.as_ref().and_then(among) else { break };
+            owner = next;
+        }
+        Some(owner)
+    }
+
+    fn is_followed(&self, catalog: &Name) -> bool {
+        self.catalogs.iter().any(|(followed, _)| followed.origin == *catalog)
+    }
+}
+
+impl CatalogUpdate {
+    /// Compares a new version of a followed catalog with the published one.
+    pub fn of(zones: &ClusterSnapshot, new: &Zone) -> CatalogUpdate {
+        let (before, following) = (FollowedCatalogs::read(zones), following_zones(zones));
+        let (mut after, listed, mut update) = (before.clone(), members(new), CatalogUpdate::default());
+        let mut concerned: BTreeSet<Name> = listed.keys().cloned().collect();
+        for (catalog, members) in &mut after.catalogs {
+            if catalog.origin == *new.origin() {
+                concerned.extend(members.keys().cloned());
+                *members = listed.clone();
+            }
+        }
+        let named = named_zones(&mirrored_zones(zones));
+        for zone in concerned.into_iter().filter(|zone| !named.contains(zone)) {
+            let owner = before.owner(&zone);
+            if after.listing(&zone).nth(1).is_none() {
+                update.outdated.extend(before.first.get(&zone).map(|catalog| format!("{zone} {catalog}")));
+            } else if let Some((catalog, member)) = owner
+                && catalog.origin != *new.origin()
+                && member.successor.as_ref() != Some(new.origin())
+                && !before.first.contains_key(&zone)
+            {
+                update.taken.push(format!("{zone} {}", catalog.origin));
+                after.first.insert(zone.clone(), catalog.origin.clone());
+            }
+            let is_here = following.contains(&zone);
+            match (owner, after.owner(&zone)) {
+                (Some((_, member)), None) => match member.successor.clone().filter(|next| after.is_followed(next)) {
+                    Some(successor) if is_here => update.awaited.push((zone, successor)),
+                    Some(_) => {}
+                    None => {
+                        let gone = if is_here { &mut update.gone } else { &mut update.gone_before };
+                        gone.insert(zone);
+                    }
+                },
+                _ if !is_here => {}
+                (Some((old, was)), Some((catalog, is))) => {
+                    let is_handed_over = was.successor.as_ref() == Some(&catalog.origin);
+                    if was.label != is.label || old.origin != catalog.origin && !is_handed_over {
+                        update.renewed.push(zone);
+                    }
+                }
+                (None, Some(_)) => update.renewed.push(zone),
+                (None, None) => {}
+            }
+        }
+        update
+    }
+}
+
+/// The zones that follow a primary outside the cluster, and those in followed catalogs. A zone of this cluster does not
+/// follow a primary because a catalog lists its name.
+pub fn all_mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
+    let mut mirrors = mirrored_zones(zones);
+    if mirrors.iter().all(|mirror| !mirror.is_catalog) {
+        return mirrors;
+    }
+    let (followed, following) = (FollowedCatalogs::read(zones), following_zones(zones));
+    let named = named_zones(&mirrors);
+    let is_own = |zone: &Name| zones.get(zone).is_some() && !following.contains(zone);
+    let listed: BTreeSet<&Name> = followed.catalogs.iter().flat_map(|(_, members)| members.keys()).collect();
+    for zone in listed.into_iter().filter(|zone| !named.contains(*zone) && !is_own(zone)) {
+        if let Some((catalog, _)) = followed.owner(zone) {
+            mirrors.push(MirroredZone { origin: zone.clone(), is_catalog: false, ..catalog.clone() });
+        }
+    }
+    mirrors
+}
+
+fn mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
+    zones.state().decisions().mirrors().cloned().collect()
+}
+
+/// The zones that were mirrored one by one. A catalog changes nothing about them.
+fn named_zones(mirrors: &[MirroredZone]) -> BTreeSet<Name> {
+    mirrors.iter().map(|mirror| mirror.origin.clone()).collect()
+}
+
+/// The zones that came from a primary, and that nothing refreshes any more: they left their catalog, or that is no longer
+/// followed.
+pub fn abandoned_zones(zones: &ClusterSnapshot) -> BTreeSet<Name> {
+    let mut abandoned = following_zones(zones);
+    if !abandoned.is_empty() {
+        let mirrored: BTreeSet<Name> = all_mirrored_zones(zones).into_iter().map(|mirror| mirror.origin).collect();
+        abandoned.retain(|zone| !mirrored.contains(zone));
+    }
+    abandoned
+}
+
+/// The zones that a followed catalog lists and does not get, each with the catalog that had it first.
+pub fn contested_zones(zones: &ClusterSnapshot) -> Vec<(Name, Name)> {
+    let followed = FollowedCatalogs::read(zones);
+    let is_kept = |(zone, first): &(&Name, &Name)| {
+        let is_in_several = followed.listing(zone).nth(1).is_some();
+        is_in_several && followed.owner(zone).is_some_and(|(catalog, _)| catalog.origin == **first)
+    };
+    followed.first.iter().filter(is_kept).map(|(zone, first)| (zone.clone(), first.clone())).collect()
+}
+
+/// The followed catalog that a zone belongs to.
+pub fn mirrored_catalog_of(zones: &ClusterSnapshot, origin: &Name) -> Option<Name> {
+    FollowedCatalogs::read(zones).owner(origin).map(|(catalog, _)| catalog.origin.clone())
+}
+
+/// Whether a catalog of another name server lists a zone.
+pub fn lists(catalog: &Zone, zone: &Name) -> bool {
+    members(catalog).contains_key(zone)
+}
+
+/// The zones that a catalog of another name server lists (RFC 9432 §4.1).
+fn members(catalog: &Zone) -> BTreeMap<Name, CatalogEntry> {
+    let mut found = BTreeMap::<Name, CatalogEntry>::new();
+    let Ok(above) = catalog.origin().child(b"zones") else { return found };
+    let first = |entry: NameEntry<'_>| Name::from_wire(entry.get(RecordType::PTR)?.rdatas().next()?).ok();
+    for entry in catalog.iter() {
+        let owner = Name::from_valid_wire(entry.owner());
+        let Some(pointers) = entry.get(RecordType::PTR).filter(|_| owner.parent().as_ref() == Some(&above)) else {
+            continue;
+        };
+        let label = owner.labels().next().unwrap_or_default().to_vec();
+        let property = owner.child(CHANGE_OF_OWNERSHIP).ok();
+        let successor = property.and_then(|property| first(catalog.get(property.as_wire())?));
+        for zone in pointers.rdatas().filter_map(|pointer| Name::from_wire(pointer).ok()) {
+            // If a broken catalog has a zone twice, the choice is the same on all nodes.
+            if found.get(&zone).is_none_or(|known| label < known.label) {
+                found.insert(zone, CatalogEntry { label: label.clone(), successor: successor.clone() });
+            }
+        }
+    }
+    found
+}
+
+/// Whether a catalog has the only version that is defined (RFC 9432 §4.2.1). The zones of another one must not be used.
+pub fn is_catalog(zone: &Zone) -> bool {
+    let version = zone.origin().child(b"version").ok().and_then(|owner| {
+        let texts = zone.get(owner.as_wire())?.get(RecordType::TXT)?;
+        rdata::joined_strings(texts.rdatas().next()?)
+    });
+    version.as_deref() == Some("2")
+}
+
+#[cfg(test)]
+mod tests;

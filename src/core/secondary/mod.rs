@@ -1,0 +1,18 @@
+//! Zone exchange with other name servers: secondary zones, catalog zones (RFC 9432), and the schedule of NOTIFY (RFC 1996).
+
+mod catalog_zone;
+mod exported_catalog;
+mod member_zones;
+pub mod notifications;
+mod notify_settings;
+mod table;
+mod zone;
+
+pub use catalog_zone::CatalogZone;
+pub use exported_catalog::member_owner;
+pub use member_zones::{
+    CatalogUpdate, abandoned_zones, all_mirrored_zones, contested_zones, is_catalog, lists, mirrored_catalog_of,
+};
+pub use notifications::{Notifications, Recipient};
+pub use notify_settings::{DNS_PORT, NotifyMode, SecondaryAddress, SecondarySettings};
+pub use zone::{MirrorState, MirroredZone};

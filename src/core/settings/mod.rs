@@ -1,0 +1,13 @@
+//! The settings that all nodes share: their tables, values, recent changes and conflicts.
+//!
+//! The list of settings is in `src/config/settings.rs`.
+
+mod change_table;
+mod log;
+mod table;
+mod value;
+
+pub use change_table::SettingChange;
+pub use log::{RivalSettings, SettingLog};
+pub use table::{Setting, SettingHead, elements, list, strings};
+pub use value::{CheckedValue, ClusterSetting, NodeSetting, ValueSource};

@@ -1,0 +1,33 @@
+//! The list of all tables. Each is declared in the module of its feature.
+
+use super::kind::Schema;
+use super::kinds::{DeletedZone, Format, Irreversible};
+use crate::access::{Rule, TsigKey};
+use crate::blocking::{Group, ListFile, ListRefresh, Pause, Subscription};
+use crate::devices::Device;
+use crate::dnssec::SigningKeys;
+use crate::secondary::{CatalogZone, MirroredZone};
+use crate::settings::{Setting, SettingChange};
+use crate::users::{Logout, Token, User};
+
+pub(super) static SCHEMAS: &[Schema] = &[
+    Schema::of::<CatalogZone>(),
+    Schema::of::<DeletedZone>(),
+    Schema::of::<Device>(),
+    Schema::of::<Format>(),
+    Schema::of::<Group>(),
+    Schema::of::<Irreversible>(),
+    Schema::of::<ListFile>(),
+    Schema::of::<ListRefresh>(),
+    Schema::of::<Logout>(),
+    Schema::of::<Pause>(),
+    Schema::of::<Rule>(),
+    Schema::of::<MirroredZone>(),
+    Schema::of::<Setting>(),
+    Schema::of::<SettingChange>(),
+    Schema::of::<SigningKeys>(),
+    Schema::of::<Subscription>(),
+    Schema::of::<Token>(),
+    Schema::of::<TsigKey>(),
+    Schema::of::<User>(),
+];

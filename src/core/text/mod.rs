@@ -1,0 +1,15 @@
+//! Text from and for users: file encodings, pasted names, shell quoting, plurals and durations.
+
+mod encoding;
+mod pasted_name;
+mod plural;
+mod shell_words;
+mod span;
+
+pub use encoding::{has_only_returns, is_utf16, legible, packed_with, text_of};
+pub use pasted_name::{asked_name, expression_within, name_within};
+pub use shell_words::shell_word;
+pub use span::span;
+
+pub use plural::plural;
+pub use shell_words::shell_words;

@@ -1,0 +1,17 @@
+//! Users and API tokens: their tables, their scopes, and the delay after failed logins.
+
+mod failed_logins;
+mod logout;
+mod token;
+mod token_scope;
+mod user;
+mod user_scope;
+mod wrong_passwords;
+
+pub use failed_logins::FailedLogins;
+pub use logout::Logout;
+pub use token::Token;
+pub use token_scope::{RecordsScope, TokenScope};
+pub use user::User;
+pub use user_scope::PersonRights;
+pub use wrong_passwords::WrongPasswords;

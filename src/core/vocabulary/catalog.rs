@@ -1,8 +1,0 @@
-//! The name of the zone that lists the cluster's zones.
-
-use crate::zone::Name;
-
-/// The catalog's name. It is under `.invalid` because it is not meant to be resolved (RFC 6761 §6.4).
-pub fn catalog_name() -> Name {
-    "catalog.grapevine.invalid.".parse().expect("a constant name")
-}

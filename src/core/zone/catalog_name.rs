@@ -1,0 +1,8 @@
+//! The name of the zone that lists the cluster's zones.
+
+use super::name::Name;
+
+/// The catalog's name. It is under `.invalid` because it is not meant to be resolved (RFC 6761 §6.4).
+pub fn catalog_name() -> Name {
+    "catalog.grapevine.invalid.".parse().expect("a constant name")
+}

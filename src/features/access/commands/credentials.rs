@@ -1,0 +1,98 @@
+//! The author and the last use of tokens, keys and rules, as the lists of these show them.
+
+use crate::access::CredentialKind;
+use crate::admin::requests;
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, now_ms, print, print_json};
+use crate::client::ClientError;
+use crate::features::access::credentials::{CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember};
+
+const NOT_FOUND: u16 = 404;
+
+/// The flags of a list whose JSON is older than authors and last uses.
+#[derive(clap::Args, Debug)]
+pub(super) struct LongArgs {
+    /// Print JSON instead of text
+    #[arg(long)]
+    pub(super) json: bool,
+    /// With --json: also who made each entry, and when it was last used
+    #[arg(long, requires = "json")]
+    long: bool,
+}
+
+/// All that the cluster knows about the entries of one kind. `None` if the node runs a release without it.
+pub(crate) fn find(args: &ControlArgs, kind: CredentialKind) -> Result<Option<CredentialsReport>, CommandFailure> {
+    let client = args.client()?;
+    let mut report = ask(async { if_known(client.send(requests::CREDENTIALS).await) })?;
+    report.iter_mut().for_each(|report| report.credentials.retain(|entry| entry.kind == kind));
+    Ok(report)
+}
+
+/// An answer, or `None` if the node runs a release that does not know the request.
+pub(super) fn if_known<T>(answer: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+    match answer {
+        Ok(answer) => Ok(Some(answer)),
+        Err(ClientError::Refused { status: NOT_FOUND, .. }) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// The node runs a release without what was asked.
+pub(super) fn too_old() -> CommandFailure {
+    CommandFailure::say(Exit::No, "this node runs an earlier release, which does not know that: ask another node")
+}
+
+impl LongArgs {
+    /// Prints the long JSON if that is wanted. Returns whether it was.
+    pub(super) fn print_long(&self, args: &ControlArgs, kind: CredentialKind) -> Result<bool, CommandFailure> {
+        if self.long {
+            print_json(&find(args, kind)?.ok_or_else(too_old)?)?;
+        }
+        Ok(self.long)
+    }
+}
+
+/// Prints a table of entries with these columns, then who made each and when it was last used. The first column has the
+/// names.
+pub(crate) fn print_table<const N: usize>(
+    columns: [&str; N],
+    rows: Vec<[String; N]>,
+    report: Option<&CredentialsReport>,
+) -> Result<(), CommandFailure> {
+    let columns: Vec<(&str, Alignment)> =
+        columns.into_iter().chain(["MADE", "LAST USED"]).map(|title| (title, Alignment::Left)).collect();
+    let (mut table, now_ms) = (TextTable::new(&columns), now_ms());
+    for row in rows {
+        let entry = report.and_then(|report| report.credentials.iter().find(|entry| entry.name == row[0]));
+        let cells = entry.map_or_else(|| ["-", "-"].map(str::to_owned), |entry| cells(entry, now_ms));
+        table.cells(row.into_iter().chain(cells).collect());
+    }
+    print(&table.render())?;
+    match report {
+        Some(report) => print(&unknown("last uses", &report.unknown_on)),
+        None => print("\nthis node runs an earlier release, which does not know who made and used them\n"),
+    }
+}
+
+fn cells(CredentialReport { kind, made, last_use, .. }: &CredentialReport, now_ms: u64) -> [String; 2] {
+    let none = || "-".to_owned();
+    let made = made.as_ref().map_or_else(none, |MadeBy { who, node, at_ms }| {
+        let by = if who.is_empty() { String::new() } else { format!(" by {who}") };
+        format!("{}{by} on {node}", ago(*at_ms, now_ms))
+    });
+    let last_use = last_use.as_ref().map_or_else(none, |LastUse { at_ms, client, node }| {
+        // Nodes also sign their own messages to other servers.
+        let direction = if *kind == CredentialKind::Key { "with" } else { "from" };
+        format!("{} {direction} {client} on {node}", ago(*at_ms, now_ms))
+    });
+    [made, last_use]
+}
+
+/// A line about the members that did not answer. Empty if all did.
+pub(super) fn unknown(what: &str, members: &[SilentMember]) -> String {
+    let members: Vec<String> = members.iter().map(|member| format!("{} ({})", member.node, member.reason)).collect();
+    if members.is_empty() {
+        String::new()
+    } else {
+        format!("\n{what} on other nodes are unknown: {}\n", members.join(", "))
+    }
+}

@@ -1,0 +1,143 @@
+//! `grapevine access`: what clients may do with the zones.
+
+use super::credentials::{self, LongArgs, if_known, too_old, unknown};
+use super::revocation::revoke;
+use crate::access::{CredentialKind, RefusalReason, RefusedAttempts};
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, ask, now_ms, print, print_json};
+use crate::features::access::credentials::RefusedOn;
+use crate::features::access::handlers::AddedRule;
+
+/// Manages the rules for updates, transfers and notifications; nothing is allowed without a rule
+#[derive(clap::Subcommand, Debug)]
+pub(crate) enum AccessCommand {
+    /// Adds a rule: CLIENT ACTION ZONE [NAMES [TYPES]]
+    #[command(after_help = EXAMPLES)]
+    Add(RuleArgs),
+    /// Removes a rule
+    Remove(RuleArgs),
+    /// Lists the rules: who made each, and when it last allowed something
+    List(AccessListArgs),
+    /// Lists the clients that the nodes refused, and what would permit it
+    Refused(AccessRefusedArgs),
+}
+
+const EXAMPLES: &str = "\
+CLIENT is the name of a key or a network, ACTION is update, transfer or notify, and ZONE is a zone or `all`.
+For updates, NAMES is a name, `*.NAME` for all names below it, `LABEL.*` for all names that begin with a label,
+`self` for the name of the key, or `all`.
+
+Examples:
+  grapevine access add acme update corp.example '_acme-challenge.*' TXT
+  grapevine access add dhcp update dyn.corp.example all A,AAAA,PTR,DHCID
+  grapevine access add 192.0.2.0/24 transfer all";
+
+#[derive(clap::Args, Debug)]
+pub(super) struct RuleArgs {
+    /// The words of the rule
+    #[arg(required = true, value_name = "WORD")]
+    rule: Vec<String>,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct AccessListArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    output: LongArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct AccessRefusedArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
+    match command {
+        AccessCommand::Add(args) => {
+            let AddedRule { rule, missing } = args.control.ask(requests::ADD_RULE.with(&args.rule.join(" ")))?;
+            print(&format!("added on all nodes: {rule}\n"))?;
+            if !missing.is_empty() {
+                print(&format!("it has no effect yet: there is no {}\n", missing.join(", and no ")))?;
+            }
+        }
+        AccessCommand::Remove(args) => {
+            let done = |rule, nodes: &str| format!("removed on {nodes}: {rule}");
+            return revoke(&args.control, requests::REMOVE_RULE.with(&args.rule.join(" ")), done);
+        }
+        AccessCommand::List(args) => list(args)?,
+        AccessCommand::Refused(args) => refused(args)?,
+    }
+    Ok(Exit::Ok)
+}
+
+fn list(args: &AccessListArgs) -> Result<(), CommandFailure> {
+    if args.output.print_long(&args.control, CredentialKind::Rule)? {
+        return Ok(());
+    }
+    let rules = args.control.ask(requests::RULES)?;
+    if args.output.json {
+        return print_json(&rules);
+    }
+    if rules.is_empty() {
+        return print("no rules; `grapevine access add --help` shows examples\n");
+    }
+    let known = credentials::find(&args.control, CredentialKind::Rule)?;
+    credentials::print_table(["RULE"], rules.into_iter().map(|rule| [rule]).collect(), known.as_ref())
+}
+
+fn refused(args: &AccessRefusedArgs) -> Result<(), CommandFailure> {
+    let client = args.control.client()?;
+    let report = ask(async { if_known(client.send(requests::REFUSED).await) })?.ok_or_else(too_old)?;
+    if args.json.json {
+        return print_json(&report);
+    }
+    if report.refused.is_empty() {
+        print("nobody was refused in the last 30 days\n")?;
+    }
+    let now_ms = now_ms();
+    for RefusedOn { node, attempts } in &report.refused {
+        print(&described(node, attempts, now_ms))?;
+    }
+    print(&unknown("refused clients", &report.unknown_on))
+}
+
+/// Two or three lines about the attempts of one client.
+fn described(node: &str, attempts: &RefusedAttempts, now_ms: u64) -> String {
+    let RefusedAttempts { reason, client, credential, count, first_ms, last_ms, wanted, advice } = attempts;
+    let client = client.map_or_else(|| "other clients".to_owned(), |client| client.to_string());
+    let with = credential.as_ref().map(|name| match reason {
+        RefusalReason::TokenScope => format!(" with token {name}"),
+        _ => format!(" with key {name}"),
+    });
+    let times = match count {
+        1 => String::new(),
+        count => format!(", {count} times since {}", ago(*first_ms, now_ms)),
+    };
+    let why = match reason {
+        RefusalReason::NoToken => "it needs a token",
+        RefusalReason::UnknownToken => "the token does not exist",
+        RefusalReason::TokenScope => "the token does not permit it",
+        RefusalReason::OtherSite => "it came from a page of another site, or for another host",
+        RefusalReason::WrongPassword => "the password is wrong, or nobody has the name",
+        RefusalReason::UnknownKey => "the key does not exist",
+        RefusalReason::WrongSignature => "the signature is wrong: another secret, or another time",
+        RefusalReason::Update | RefusalReason::Transfer | RefusalReason::Notify => "no rule allows it",
+    };
+    let mut text = format!("{} on {node}: {client}{}{times}\n", ago(*last_ms, now_ms), with.unwrap_or_default());
+    let last = if *count > 1 { "the last: " } else { "" };
+    text.push_str(&match wanted.is_empty() {
+        true => format!("  {why}\n"),
+        false => format!("  {last}{wanted}: {why}\n"),
+    });
+    if let Some(advice) = advice {
+        let what = if *reason == RefusalReason::WrongSignature { "to compare the secret" } else { "to permit it" };
+        text.push_str(&format!("  {what}: {advice}\n"));
+    }
+    text
+}

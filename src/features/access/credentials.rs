@@ -1,0 +1,184 @@
+//! Who made the tokens, keys and rules of the cluster, when they were last used, and who was refused. Each node knows its own
+//! clients, so all members are asked.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use axum::Json;
+use axum::extract::State;
+use serde::{Deserialize, Serialize};
+
+use crate::access::{Credential, CredentialKind, CredentialUse, RefusedAttempts, Rule, TsigKey};
+use crate::admin::{Ctx, HandlerState};
+use crate::cluster::{ANSWER_TIME, MemberReply};
+use crate::inquiry::{Inquiry, Reply};
+use crate::tables::{Author, Kind, Row};
+use crate::users::Token;
+
+/// How much clocks of nodes may differ. An earlier use belongs to a former entry with the same name.
+const CLOCKS_DIFFER_MS: u64 = 60_000;
+
+/// The author of a token, a key or a rule.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct MadeBy {
+    /// The user or the token. Empty if the node did not know the user.
+    pub who: String,
+    /// The node that took the request.
+    pub node: String,
+    /// When, in milliseconds since 1970.
+    pub at_ms: u64,
+}
+
+/// The last time at which a node accepted a token, a key or a rule.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct LastUse {
+    /// When, in milliseconds since 1970.
+    pub at_ms: u64,
+    /// The address of the client. Of the other server if the node itself has signed a message with a key.
+    pub client: IpAddr,
+    /// The node.
+    pub node: String,
+}
+
+/// A token, a key or a rule with its author and its last use.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct CredentialReport {
+    /// What it is.
+    pub kind: CredentialKind,
+    /// The name of the token or the key, or the text of the rule.
+    pub name: String,
+    /// Who made it. Entries from releases that did not note that have no author.
+    pub made: Option<MadeBy>,
+    /// The last use, if a member knows one.
+    pub last_use: Option<LastUse>,
+}
+
+/// A member that did not say what was asked.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct SilentMember {
+    /// Its name.
+    pub node: String,
+    /// Why there is no answer.
+    pub reason: String,
+}
+
+/// All tokens, keys and rules.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct CredentialsReport {
+    /// The entries.
+    pub credentials: Vec<CredentialReport>,
+    /// The members whose last uses are unknown.
+    pub unknown_on: Vec<SilentMember>,
+}
+
+/// Refused attempts on one node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RefusedOn {
+    /// The node.
+    pub node: String,
+    /// The attempts.
+    #[serde(flatten)]
+    pub attempts: RefusedAttempts,
+}
+
+/// The refused attempts on all nodes.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RefusedReport {
+    /// The attempts, the newest first.
+    pub refused: Vec<RefusedOn>,
+    /// The members whose refused attempts are unknown.
+    pub unknown_on: Vec<SilentMember>,
+}
+
+/// The last uses that the members know.
+pub(crate) struct KnownUses {
+    last: BTreeMap<Credential, LastUse>,
+    silent: Vec<SilentMember>,
+}
+
+pub(crate) async fn credentials(State(shared): Ctx) -> Json<CredentialsReport> {
+    let uses = shared.credential_uses().await;
+    let report = |kind, name: String, made: Option<MadeBy>| {
+        let last_use = uses.last(kind, &name, made.as_ref());
+        CredentialReport { kind, name, made, last_use }
+    };
+    let decisions = shared.admin.decisions();
+    let tables = decisions.tables();
+    let tokens = tables.all::<Token>().map(|row| report(CredentialKind::Token, row.key(), MadeBy::of(&row)));
+    let keys = tables.all::<TsigKey>().map(|row| report(CredentialKind::Key, row.key(), MadeBy::of(&row)));
+    let rules = tables.all::<Rule>().map(|row| report(CredentialKind::Rule, row.key(), MadeBy::of(&row)));
+    let credentials = tokens.chain(keys).chain(rules).collect();
+    Json(CredentialsReport { credentials, unknown_on: uses.silent })
+}
+
+pub(crate) async fn refused(State(shared): Ctx) -> Json<RefusedReport> {
+    let (replies, unknown_on) = shared.ask_everybody(&Inquiry::RefusedAttempts).await;
+    let of_node = |(node, reply): (String, Reply)| {
+        let attempts = if let Reply::RefusedAttempts(attempts) = reply { attempts } else { Vec::new() };
+        attempts.into_iter().map(move |attempts| RefusedOn { node: node.clone(), attempts })
+    };
+    let mut refused: Vec<RefusedOn> = replies.into_iter().flat_map(of_node).collect();
+    refused.sort_by_key(|refused| std::cmp::Reverse(refused.attempts.last_ms));
+    Json(RefusedReport { refused, unknown_on })
+}
+
+impl MadeBy {
+    /// The author of the latest change of a row.
+    pub(crate) fn of<K>(row: &Row<'_, K>) -> Option<MadeBy> {
+        let Author { at_ms, node, who } = row.author?.clone();
+        Some(MadeBy { who, node, at_ms })
+    }
+}
+
+impl KnownUses {
+    /// The last use of an entry since it was made.
+    pub(crate) fn last(&self, kind: CredentialKind, name: &str, made: Option<&MadeBy>) -> Option<LastUse> {
+        let last = self.last.get(&Credential { kind, name: name.to_owned() })?;
+        let is_of_former = made.is_some_and(|made| last.at_ms + CLOCKS_DIFFER_MS < made.at_ms);
+        (!is_of_former).then(|| last.clone())
+    }
+
+    /// The members that did not answer.
+    pub(crate) fn unknown_on(&self) -> Vec<SilentMember> {
+        self.silent.clone()
+    }
+}
+
+impl HandlerState {
+    /// Asks all members when they last accepted each token, key and rule.
+    pub(crate) async fn credential_uses(&self) -> KnownUses {
+        let (replies, silent) = self.ask_everybody(&Inquiry::CredentialUses).await;
+        let mut last = BTreeMap::<Credential, LastUse>::new();
+        for (node, reply) in replies {
+            let uses = if let Reply::CredentialUses(uses) = reply { uses } else { Vec::new() };
+            for CredentialUse { credential, at_ms, client } in uses {
+                let is_newer = last.get(&credential).is_none_or(|known| known.at_ms < at_ms);
+                if is_newer {
+                    last.insert(credential, LastUse { at_ms, client, node: node.clone() });
+                }
+            }
+        }
+        KnownUses { last, silent }
+    }
+
+    /// The answers of all members, this node included, and the members without an answer. Those that are down are among
+    /// them.
+    async fn ask_everybody(&self, inquiry: &Inquiry) -> (Vec<(String, Reply)>, Vec<SilentMember>) {
+        let view = self.view().await;
+        let mut replies = Vec::new();
+        if let Ok(own) = self.admin.answer(inquiry.clone()).await {
+            replies.push((view.name.clone(), own));
+        }
+        let mut silent: Vec<SilentMember> = view
+            .missing()
+            .map(|member| SilentMember { node: member.name.clone(), reason: "it is down".to_owned() })
+            .collect();
+        for MemberReply { node, reply, .. } in self.ask_each(&view, inquiry, ANSWER_TIME).await {
+            match reply {
+                Ok(reply) => replies.push((node, reply)),
+                Err(reason) => silent.push(SilentMember { node, reason }),
+            }
+        }
+        (replies, silent)
+    }
+}

@@ -1,0 +1,154 @@
+//! The TSIG keys of the cluster, and the rules about what clients may do.
+
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::StatusCode;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::revocation::Confirmation;
+use crate::access::{AccessRule, Rule, RuleError, TsigKey};
+use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use crate::cluster::source_of;
+use crate::cluster_state::EntryChange;
+use crate::node::{Command, Decide};
+use crate::tables::{Irreversible, RowChange};
+use crate::wall_clock::wall_ms;
+use crate::zone::Name;
+
+/// A TSIG key with its secret.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct SharedKey {
+    /// Its name.
+    pub name: Name,
+    /// Its algorithm, such as `hmac-sha256`.
+    pub algorithm: String,
+    /// The secret in base64.
+    pub secret: String,
+}
+
+/// A request for new keys.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct AddKeys {
+    /// Keys that exist elsewhere.
+    pub keys: Vec<SharedKey>,
+    /// The name of a key to be made.
+    pub new: Option<Name>,
+    /// Its algorithm.
+    pub algorithm: Option<String>,
+}
+
+/// A rule that was added.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct AddedRule {
+    /// The rule in its usual form.
+    pub rule: String,
+    /// The key or the zone of the rule, if it does not exist yet. The rule has no effect without it.
+    pub missing: Vec<String>,
+}
+
+impl From<&TsigKey> for SharedKey {
+    fn from(key: &TsigKey) -> SharedKey {
+        SharedKey { name: key.name.clone(), algorithm: key.algorithm.to_string(), secret: key.secret_text() }
+    }
+}
+
+pub(crate) async fn keys(State(shared): Ctx) -> Json<Vec<SharedKey>> {
+    let mut keys: Vec<SharedKey> =
+        shared.admin.decisions().tables().all::<TsigKey>().map(|key| key.value.into()).collect();
+    keys.sort_by(|a, b| a.name.cmp(&b.name));
+    // Of keys that were added concurrently, the first one applies.
+    keys.dedup_by(|a, b| a.name == b.name);
+    Json(keys)
+}
+
+pub(crate) async fn add_keys(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<Json<Vec<SharedKey>>, ApiError> {
+    let request: AddKeys = read(&body)?;
+    let bad = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
+    let mut keys = Vec::new();
+    for key in &request.keys {
+        let key = TsigKey::new(&key.name.to_string(), &key.algorithm, &key.secret);
+        keys.push(key.map_err(|error| bad(error.to_string()))?);
+    }
+    if let Some(name) = request.new {
+        let algorithm = request.algorithm.map(|text| {
+            text.parse().map_err(|_| bad(format!("algorithm {text} is unknown; use hmac-sha256 or hmac-sha512")))
+        });
+        keys.push(TsigKey::generate(name, algorithm.transpose()?, rand::random()));
+    }
+    let added = keys.iter().map(SharedKey::from).collect();
+    shared.decide_for_all(EntryChange::AddKeys(keys), &caller).await?;
+    Ok(Json(added))
+}
+
+pub(crate) async fn remove_key(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(Confirmation, Json<()>), ApiError> {
+    Ok((
+        shared.revoke(RowChange::remove::<TsigKey>(&read::<Name>(&body)?.to_string()).into(), &caller).await?,
+        Json(()),
+    ))
+}
+
+pub(crate) async fn rules(State(shared): Ctx) -> Json<Vec<String>> {
+    Json(shared.admin.decisions().rules())
+}
+
+pub(crate) async fn add_rule(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<AddedRule>, ApiError> {
+    let rule = parse_rule(&read::<String>(&body)?)?;
+    shared.decide_for_all(EntryChange::add_rule(&rule), &caller).await?;
+    let key = rule.key().filter(|name| shared.admin.decisions().key(name).is_none());
+    let zone = rule.zone().filter(|zone| shared.admin.zones.load().get(zone).is_none());
+    let missing = key.map(|key| format!("key {key}")).into_iter().chain(zone.map(|zone| format!("zone {zone}")));
+    Ok(Json(AddedRule { rule: rule.to_string(), missing: missing.collect() }))
+}
+
+pub(crate) async fn remove_rule(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(Confirmation, Json<String>), ApiError> {
+    let rule = parse_rule(&read::<String>(&body)?)?;
+    Ok((shared.revoke(RowChange::remove::<Rule>(&rule.to_string()).into(), &caller).await?, Json(rule.to_string())))
+}
+
+/// Reads the JSON in a request.
+pub(crate) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
+    // An optional body may be left out. For a required one, the error below describes the empty body.
+    if body.trim_ascii().is_empty()
+        && let Ok(absent) = serde_json::from_str("null")
+    {
+        return Ok(absent);
+    }
+    serde_json::from_slice(body)
+        .map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, format!("malformed request: {error}")))
+}
+
+fn parse_rule(text: &str) -> Result<AccessRule, ApiError> {
+    text.parse().map_err(|error: RuleError| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))
+}
+
+impl HandlerState {
+    /// Changes something that the cluster has decided.
+    pub(crate) async fn decide_for_all(&self, change: EntryChange, caller: &Caller) -> Result<(), ApiError> {
+        let source = source_of(caller);
+        let decide = Decide { change: change.into(), wait: None, source };
+        self.carry_out(Command::Decide(decide), Duration::ZERO).await.map(drop)
+    }
+
+    /// Puts a command that has been carried out, and cannot be undone, into the history.
+    pub(crate) async fn record_irreversible(&self, what: String, caller: &Caller) -> Result<(), ApiError> {
+        let change = RowChange::put(&Irreversible { what: what.clone(), at_ms: wall_ms() }).into();
+        self.decide_for_all(change, caller).await.map_err(|error| error.after(&what))
+    }
+}

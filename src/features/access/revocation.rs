@@ -1,0 +1,286 @@
+//! Revocations: they apply at once on every reachable member, and the answer names the members that did not confirm them.
+//!
+//! The edit of the catalog spreads like any other. But a member applies an edit only after it has stored it, so each is also
+//! told directly, and then refuses the credential from memory.
+
+use std::convert::Infallible;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::response::{IntoResponseParts, ResponseParts};
+use futures_util::future::join_all;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use crate::access::{Removal, Revocations};
+use crate::admin::{Admin, ApiError, Caller, HandlerState};
+use crate::cluster::{inquire, others, served};
+use crate::cluster_state::EntryChange;
+use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
+use crate::node::{Command, CommandError, Decide, MemberView, View};
+use crate::replica::{EditOrigin, EditSource};
+use crate::tables::ChangeRefused;
+use crate::wall_clock::wall_ms;
+use crate::zone::catalog_name;
+
+/// How long this node's disk may take before another member is asked to store a revocation.
+const DISK_TIME: Duration = Duration::from_secs(10);
+/// How long a member may take to confirm.
+const CONFIRM_TIME: Duration = Duration::from_secs(3);
+/// How long a member waits for the stored edit. A user with new rights then never lacks an entry on a healthy node.
+const STORE_TIME: Duration = Duration::from_millis(500);
+/// The pause before a member, or this node's catalog, is checked again.
+const AGAIN: Duration = Duration::from_millis(20);
+
+/// The headers of an answer with the names of members, separated by commas.
+const CONFIRMED: HeaderName = HeaderName::from_static("x-grapevine-confirmed");
+const PENDING: HeaderName = HeaderName::from_static("x-grapevine-pending");
+const DOWN: HeaderName = HeaderName::from_static("x-grapevine-down");
+
+/// The members that have and have not confirmed a revocation. All lists are empty if nothing was revoked.
+///
+/// It is sent in headers, because released clients expect the bodies of these answers to be `null` or a string.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Confirmation {
+    /// The number of members that refuse the credential, including this one.
+    pub confirmed: usize,
+    /// The live members that did not confirm in time.
+    pub pending: Vec<String>,
+    /// The members that are down or stopped.
+    pub down: Vec<String>,
+}
+
+impl Confirmation {
+    /// Reads the headers of an answer. A node of an earlier release sends none.
+    pub(crate) fn read(headers: &HeaderMap) -> Confirmation {
+        let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
+        let names = |name| text(name).into_iter().flat_map(|names| names.split(", ")).map(str::to_owned).collect();
+        let confirmed = text(CONFIRMED).and_then(|count| count.parse().ok()).unwrap_or_default();
+        Confirmation { confirmed, pending: names(PENDING), down: names(DOWN) }
+    }
+
+    /// The members that may still accept the credential.
+    pub fn unconfirmed(&self) -> Option<String> {
+        let names = [&self.pending[..], &self.down].concat().join(", ");
+        (!names.is_empty()).then_some(names)
+    }
+}
+
+impl IntoResponseParts for Confirmation {
+    type Error = Infallible;
+
+    fn into_response_parts(self, mut parts: ResponseParts) -> Result<ResponseParts, Infallible> {
+        if self.confirmed > 0 {
+            parts.headers_mut().insert(CONFIRMED, self.confirmed.into());
+        }
+        for (header, names) in [(PENDING, self.pending), (DOWN, self.down)] {
+            let names = HeaderValue::try_from(names.join(", ")).ok().filter(|names| !names.is_empty());
+            parts.headers_mut().extend(names.map(|names| (header, names)));
+        }
+        Ok(parts)
+    }
+}
+
+impl HandlerState {
+    /// Makes a change that can revoke credentials or sessions.
+    pub(crate) async fn revoke(&self, change: EntryChange, caller: &Caller) -> Result<Confirmation, ApiError> {
+        let mut revocations = change.revocations(&self.admin.zones.load());
+        let Some(removal) = change.as_removal() else {
+            self.decide_for_all(change, caller).await?;
+            return Ok(self.confirm(revocations).await);
+        };
+        // This node's disk may be slow. But a user with a new entry should not lack one meanwhile.
+        if !matches!(removal, Removal::UserEntry { .. }) {
+            self.admin.zones.revoke(&revocations);
+        }
+        let mut storing = pin!(timeout(DISK_TIME, self.decide_for_all(change, caller)));
+        let stored = match timeout(STORE_TIME, &mut storing).await {
+            Ok(stored) => stored,
+            // The other members must not wait for a slow disk or a long edit either.
+            Err(_) => tokio::join!(storing, self.confirm(revocations.clone())).0,
+        };
+        let refusal = match stored {
+            Ok(Ok(())) => return Ok(self.confirm(revocations).await),
+            Ok(Err(refusal)) => refusal,
+            Err(_) => {
+                let message = format!("this node has not stored the revocation within {} s", DISK_TIME.as_secs());
+                ApiError::new(StatusCode::GATEWAY_TIMEOUT, message)
+            }
+        };
+        // A node with a full disk does not know newer credentials.
+        let is_unknown = refusal.status() == StatusCode::NOT_FOUND;
+        if is_unknown && (!revocations.is_empty() || others(&*self.quick_view().await).all(|member| member.in_sync)) {
+            return Err(refusal);
+        }
+        let is_logout = matches!(removal, Removal::Sessions(_));
+        let stored = self.store_elsewhere(removal, caller).await;
+        let is_stored = stored.is_some();
+        revocations.extend(stored.unwrap_or_default());
+        if revocations.is_empty() {
+            return Err(refusal);
+        }
+        let confirmation = self.confirm(revocations).await;
+        if is_stored {
+            return Ok(confirmation);
+        }
+        let remedy =
+            if is_logout { "they store it when they can" } else { "repeat the request when a node can store it" };
+        let except = confirmation.unconfirmed().map(|names| format!(" except {names}")).unwrap_or_default();
+        Err(refusal.and(&format!(
+            "no other node could store it either. All nodes{except} refuse the credential until they restart; {remedy}"
+        )))
+    }
+
+    /// Has another member make a change of an entry that this node lacks, for example because its disk is full. `None` if
+    /// no member did.
+    pub(crate) async fn revoke_elsewhere(&self, removal: Removal, caller: &Caller) -> Option<Confirmation> {
+        let revocations = self.store_elsewhere(removal, caller).await?;
+        Some(self.confirm(revocations).await)
+    }
+
+    /// Applies revocations on this node, and tells all other members.
+    pub(crate) async fn confirm(&self, revocations: Revocations) -> Confirmation {
+        if revocations.is_empty() {
+            return Confirmation::default();
+        }
+        self.admin.zones.revoke(&revocations);
+        let mut view = self.quick_view().await;
+        // A node that has just restarted does not know its members yet.
+        let deadline = Instant::now() + CONFIRM_TIME;
+        while view.rejoining && Instant::now() < deadline {
+            sleep(5 * AGAIN).await;
+            view = self.quick_view().await;
+        }
+        let asked = others(&view).map(|member| timeout(CONFIRM_TIME, self.confirmed_in_time(member, &revocations)));
+        let replies = others(&view).zip(join_all(asked).await);
+        let pending: Vec<String> =
+            replies.filter(|(_, reply)| *reply != Ok(true)).map(|(member, _)| member.name.clone()).collect();
+        let down = view.missing().map(|member| member.name.clone()).collect();
+        let confirmation = Confirmation { confirmed: 1 + others(&view).count() - pending.len(), pending, down };
+        if let Some(members) = confirmation.unconfirmed() {
+            tracing::warn!(
+                members,
+                "these members have not confirmed a revocation, and apply it when they are reachable"
+            );
+        }
+        confirmation
+    }
+
+    /// The present view, or the last one if the node is in a long step.
+    async fn quick_view(&self) -> Arc<View> {
+        timeout(STORE_TIME, self.admin.views.now()).await.unwrap_or_else(|_| self.admin.views.last())
+    }
+
+    /// Sends an inquiry, also if the node is in a long step.
+    async fn ask_urgently(&self, member: &MemberView, inquiry: Inquiry) -> Result<Reply, String> {
+        tokio::select! {
+            reply = inquire(&self.admin.members, member.gossip, inquiry.clone()) => reply,
+            Ok(reply) = inquire(&self.admin.urgent_inquiries, member.gossip, inquiry) => Ok(reply),
+        }
+    }
+
+    /// Makes several attempts that overlap, because a long step can begin on either node while a request is under way.
+    async fn confirmed_in_time(&self, member: &MemberView, revocations: &Revocations) -> bool {
+        let attempt = |number: u32| async move {
+            sleep(CONFIRM_TIME / 3 * number).await;
+            self.confirmed_by(member, revocations).await
+        };
+        tokio::select! {
+            is_confirmed = attempt(0) => is_confirmed,
+            is_confirmed = attempt(1) => is_confirmed,
+            is_confirmed = attempt(2) => is_confirmed,
+        }
+    }
+
+    /// Repeats the request until the member confirms. Returns `false` if it never will.
+    async fn confirmed_by(&self, member: &MemberView, revocations: &Revocations) -> bool {
+        let ask = |inquiry| self.ask_urgently(member, inquiry);
+        loop {
+            match ask(Inquiry::Revoke(revocations.clone())).await {
+                Ok(Reply::Revoked) => return true,
+                // An earlier release knows no logouts, and applies the rest once it serves the same catalog.
+                Err(reason) if reason == OTHER_VERSION && !revocations.sessions.is_empty() => return false,
+                Err(reason) if reason == OTHER_VERSION => {
+                    let here = served(&self.admin.zones, &catalog_name());
+                    let is_stored_here = revocations.pending(self.admin.zones.load().state().tables()).is_empty();
+                    if is_stored_here && ask(Inquiry::Served(catalog_name())).await == Ok(Reply::Served(here)) {
+                        return true;
+                    }
+                }
+                _ => {}
+            }
+            sleep(10 * AGAIN).await;
+        }
+    }
+
+    /// Asks one member after another to store a revocation. Returns what it has revoked in that member's catalog.
+    async fn store_elsewhere(&self, removal: Removal, caller: &Caller) -> Option<Revocations> {
+        /// Further members would take longer than a client waits.
+        const MAX_TRIED: usize = 5;
+        let view = self.quick_view().await;
+        let inquiry = Inquiry::Remove { removal, who: caller.who().to_owned() };
+        let mut members: Vec<&MemberView> = others(&view).collect();
+        members.sort_by_key(|member| !member.in_sync);
+        for member in members.into_iter().take(MAX_TRIED) {
+            let reply = timeout(CONFIRM_TIME, self.ask_urgently(member, inquiry.clone())).await;
+            if let Ok(Ok(Reply::Removed(Ok(revocations)))) = reply {
+                if !revocations.is_empty() {
+                    tracing::warn!(member = member.name, "this node cannot store a revocation, so another member has");
+                }
+                return Some(revocations);
+            }
+        }
+        None
+    }
+}
+
+/// Stores the logouts that this node has only in memory, until `stop`. Unlike other revocations, nobody can repeat them.
+pub async fn store_logouts(admin: Admin, stop: CancellationToken) {
+    const EVERY: Duration = Duration::from_secs(5);
+    let work = async {
+        loop {
+            let before = admin.zones.load().state().revoked().sessions.clone();
+            // Usually they are on their way to the disk.
+            sleep(EVERY).await;
+            let waiting = &before & &admin.zones.load().state().revoked().sessions;
+            for ended in waiting {
+                let user = ended.user.clone();
+                if admin.store_removal(Removal::Sessions(ended), user).await.is_err() {
+                    break;
+                }
+            }
+        }
+    };
+    stop.run_until_cancelled(work).await;
+}
+
+impl Admin {
+    /// Applies the revocations of another member.
+    pub(crate) async fn apply_revocations(&self, revocations: &Revocations) {
+        let end = Instant::now() + STORE_TIME;
+        while Instant::now() < end && !revocations.pending(self.zones.load().state().tables()).is_empty() {
+            sleep(AGAIN).await;
+        }
+        self.zones.revoke(revocations);
+    }
+
+    /// Stores a revocation for another member.
+    pub(crate) async fn store_removal(&self, removal: Removal, who: String) -> Result<Revocations, String> {
+        let change = EntryChange::of_removal(removal, self.decisions().tables(), wall_ms() / 1000)
+            .ok_or("it is not understood")?;
+        let revocations = change.revocations(&self.zones.load());
+        let source = EditSource { who, ..EditSource::new(EditOrigin::Api) };
+        let (reply, result) = oneshot::channel();
+        let stopping = "the node is stopping";
+        let command = Command::Decide(Decide { change: change.into(), wait: None, source });
+        self.commands.send((command, reply)).await.map_err(|_| stopping)?;
+        match result.await.map_err(|_| stopping)? {
+            // It was removed earlier, which the other member could not store either.
+            Ok(_) | Err(CommandError::Decision(ChangeRefused::Unknown(_))) => Ok(revocations),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! `grapevine backup` and `grapevine restore`: saves a node's zones to one file, and restores them.
+
+use std::fmt::Write as _;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
+
+use serde::Serialize;
+
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, now_ms, print, print_json};
+use crate::store::{Backup, BackupError, BackupHead, BackupZone, StoreSnapshot};
+
+/// How many zones are listed; JSON has them all.
+const SHOWN: usize = 20;
+
+/// Writes all zones of a node to one file, while it runs
+///
+/// The file appears once it is complete and has been read back. It contains everything that the node has, as of one
+/// moment.
+#[derive(clap::Args, Debug)]
+pub(crate) struct BackupArgs {
+    /// The file to write; an earlier one with that name is replaced
+    file: PathBuf,
+    /// Take it from this data directory, which no daemon uses
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["control", "config"])]
+    data: Option<PathBuf>,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// Creates a data directory from a backup
+///
+/// A node that starts with this directory has the zones of the backup. It makes edits as a new author, and only joins
+/// the members that it is told to join.
+#[derive(clap::Args, Debug)]
+pub(crate) struct RestoreArgs {
+    /// The backup
+    file: PathBuf,
+    /// The data directory to create; it must be new or empty
+    #[arg(long, value_name = "DIR", required_unless_present = "list")]
+    data: Option<PathBuf>,
+    /// Check the backup and show its content, and restore nothing
+    #[arg(long, conflicts_with = "data")]
+    list: bool,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// The content of a backup, as it is printed.
+#[derive(Serialize)]
+struct Shown<'b> {
+    file: &'b Path,
+    bytes: u64,
+    taken_ms: u64,
+    node: &'b str,
+    cluster: &'b str,
+    zones: &'b [BackupZone],
+}
+
+pub(crate) fn back_up(args: &BackupArgs) -> Result<Exit, CommandFailure> {
+    let part = with_suffix(&args.file, ".part");
+    let written = write(args, &part).and_then(|()| Ok(Backup::read(&part)?));
+    let backup = written.inspect_err(|_| {
+        // The new file is useless. An earlier backup stays as it is.
+        let _ = fs::remove_file(&part);
+    })?;
+    let renamed = fs::rename(&part, &args.file).and_then(|()| {
+        let directory = args.file.parent().filter(|parent| !parent.as_os_str().is_empty());
+        File::open(directory.unwrap_or(Path::new(".")))?.sync_all()
+    });
+    renamed.map_err(|error| cannot_write(&args.file, &error))?;
+    show(&args.file, &backup, args.json.json, "written and read back")
+}
+
+pub(crate) fn restore(args: &RestoreArgs) -> Result<Exit, CommandFailure> {
+    let backup = Backup::read(&args.file)?;
+    let Some(data) = &args.data else { return show(&args.file, &backup, args.json.json, "whole") };
+    backup.restore(data)?;
+    give_to_service(data).map_err(|error| cannot_write(data, &error))?;
+    show(&args.file, &backup, args.json.json, &format!("restored into {}", data.display()))
+}
+
+/// Gives a directory that root has made, and the files in it, to the owner of the directory above. For the package's service
+/// that is a user of its own.
+fn give_to_service(data: &Path) -> io::Result<()> {
+    let data = std::path::absolute(data)?;
+    let Some(above) = data.parent().filter(|_| rustix::process::geteuid().is_root()) else { return Ok(()) };
+    let owner = fs::metadata(above)?;
+    let files = fs::read_dir(&data)?.map(|file| Ok(file?.path())).collect::<io::Result<Vec<_>>>()?;
+    files.iter().chain([&data]).try_for_each(|path| chown(path, Some(owner.uid()), Some(owner.gid())))
+}
+
+fn write(args: &BackupArgs, part: &Path) -> Result<(), CommandFailure> {
+    let failed = |error: io::Error| cannot_write(part, &error);
+    // Zones may be internal, so only the owner can read the file.
+    let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(part).map_err(failed)?;
+    let mut out = BufWriter::new(file);
+    match &args.data {
+        Some(data) => StoreSnapshot::of_directory(data)?.write(&BackupHead::new(now_ms(), "", ""), &mut out)?,
+        None => ask(args.control.client()?.backup(&mut |bytes| out.write_all(bytes)))?,
+    }
+    let file = out.into_inner().map_err(|error| failed(error.into_error()))?;
+    file.sync_all().map_err(failed)
+}
+
+fn cannot_write(path: &Path, error: &io::Error) -> CommandFailure {
+    CommandFailure::say(Exit::No, format_args!("cannot write {}: {error}", path.display()))
+}
+
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(suffix);
+    name.into()
+}
+
+fn show(file: &Path, backup: &Backup, json: bool, done: &str) -> Result<Exit, CommandFailure> {
+    let bytes = fs::metadata(file).map_or(0, |metadata| metadata.len());
+    let Backup { head: BackupHead { taken_ms, node, cluster, .. }, zones, .. } = backup;
+    if json {
+        print_json(&Shown { file, bytes, taken_ms: *taken_ms, node, cluster, zones })?;
+        return Ok(Exit::Ok);
+    }
+    let moment = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(*taken_ms));
+    let whose = if node.is_empty() { "a stopped node".to_owned() } else { format!("{node} of cluster {cluster}") };
+    let mut text = String::new();
+    for zone in zones.iter().take(SHOWN) {
+        writeln!(text, "{} serial {}, {} records", zone.origin, zone.serial, zone.records)
+            .expect("writing to a string does not fail");
+    }
+    if zones.len() > SHOWN {
+        writeln!(text, "… and {} more zones", zones.len() - SHOWN).expect("writing to a string does not fail");
+    }
+    let count = if zones.len() == 1 { "1 zone".to_owned() } else { format!("{} zones", zones.len()) };
+    let file = file.display();
+    print(&format!("{text}{file}: {count}, {bytes} bytes, {done}\ntaken {moment} from {whose}\n"))?;
+    Ok(Exit::Ok)
+}
+
+impl From<BackupError> for CommandFailure {
+    fn from(error: BackupError) -> CommandFailure {
+        CommandFailure::new(Exit::No, error)
+    }
+}

@@ -1,0 +1,448 @@
+//! Changes of what is blocked for whom: names, lists, groups and pauses.
+//!
+//! The node checks each change when it makes the edit. Here the requests become typed changes, and the answers get what only this
+//! part of the node knows.
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
+use crate::blocking::{
+    BlockingChange, ForWhom, GroupClients, ListPurpose, Subject, checked_source, new_policy_zone, zone_of_removed,
+};
+use crate::cluster::{blocking, source_of};
+use crate::features::access::read;
+use crate::features::explain::reason;
+use crate::features::zones::{Edited, answer, apply_saves, parse_wait, report, who};
+
+use crate::blocking::{Hours, POLICY_ZONE, group_of};
+use crate::devices::DeviceIndex;
+use crate::node::{Command, CommandError, Decide, Declare, Part, Together, Wait, WaitFor};
+use crate::replica::{EditOrigin, EditSource};
+use crate::zone::Name;
+
+/// How a change is made.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ChangeOptions {
+    /// The members to wait for: `local`, `quorum` or `all`.
+    pub wait: Option<String>,
+    /// How long to wait, as `10s` or `2m`.
+    pub timeout: Option<String>,
+    /// The author, for the zone's history.
+    pub who: Option<String>,
+    /// The reason, for the zone's history.
+    pub note: Option<String>,
+}
+
+/// Names to block, to allow, or to leave to the lists again.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NamesRequest {
+    /// Names, which stand for everything below them too. `ads-*.example.net` and `/EXPRESSION/` stand for all that match.
+    pub names: Vec<String>,
+    /// When they are blocked or allowed, if not always.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hours: Option<HoursRequest>,
+}
+
+/// Hours of some days of the week, in the cluster's time zone.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HoursRequest {
+    /// Their beginning, such as `20:00`.
+    pub from: String,
+    /// Their end, such as `07:00`, which can be on the next day.
+    pub to: String,
+    /// The days on which they begin: `weekdays`, `weekends`, or days such as `mon,wed` and `sun-thu`. Without them, all.
+    #[serde(default)]
+    pub days: Option<String>,
+}
+
+impl HoursRequest {
+    fn read(&self) -> Result<Hours, ApiError> {
+        Hours::read(&self.from, &self.to, self.days.as_deref()).map_err(bad)
+    }
+}
+
+/// A list to add or to change.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ListRequest {
+    /// Its short name.
+    pub name: String,
+    /// Its URL, or `file://NODE/PATH` for a file on one node.
+    pub source: String,
+    /// Whether its names are allowed, and not blocked.
+    #[serde(default)]
+    pub allow: bool,
+    /// The groups that it is for. Without any, it is for all clients.
+    #[serde(default)]
+    pub groups: Vec<String>,
+    /// When it counts, if not always.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hours: Option<HoursRequest>,
+}
+
+/// The groups of a list.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ListGroupsRequest {
+    /// The name of the list.
+    pub name: String,
+    /// The groups that it is for. Without any, it is for all clients.
+    pub groups: Vec<String>,
+}
+
+/// A group to make or to change.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct GroupRequest {
+    /// Its short name.
+    pub name: String,
+    /// All its clients: devices by their names, hardware addresses, addresses and networks. Without them, `add` and `remove` change the present ones.
+    #[serde(default)]
+    pub clients: Option<Vec<String>>,
+    /// Clients that come to the group.
+    #[serde(default)]
+    pub add: Vec<String>,
+    /// Clients that leave the group.
+    #[serde(default)]
+    pub remove: Vec<String>,
+    /// Whether what is blocked for all clients does not count for it. `null` leaves that as it is.
+    #[serde(default)]
+    pub exempt: Option<bool>,
+}
+
+/// A pause to begin or to end.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct PauseRequest {
+    /// For how long, as `10m` or `2h`. To end a pause, leave it out.
+    pub time: Option<String>,
+    /// Only for the clients of this group.
+    pub group: Option<String>,
+}
+
+pub(crate) type ChangeAnswer = Result<(StatusCode, Json<Edited>), ApiError>;
+
+pub(crate) async fn block(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let request: NamesRequest = read(&body)?;
+    shared.change_names(&origin, request, Some(ListPurpose::Block), options, &caller).await
+}
+
+pub(crate) async fn allow(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let request: NamesRequest = read(&body)?;
+    shared.change_names(&origin, request, Some(ListPurpose::Allow), options, &caller).await
+}
+
+pub(crate) async fn unblock(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let request: NamesRequest = read(&body)?;
+    shared.change_names(&origin, request, None, options, &caller).await
+}
+
+pub(crate) async fn set_list(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let (change, readable) = shared.list_change(read(&body)?)?;
+    let (_, Json(mut edited)) = shared.change_blocking(change, options, &caller).await?;
+    edited.warnings.extend(readable);
+    Ok(answer(edited))
+}
+
+pub(crate) async fn set_list_groups(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let ListGroupsRequest { name, groups } = read(&body)?;
+    shared.change_blocking(BlockingChange::SetListGroups { name, groups }, options, &caller).await
+}
+
+pub(crate) async fn refresh_lists(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let names: Vec<String> = read(&body)?;
+    shared.change_blocking(BlockingChange::RefreshLists(names), options, &caller).await
+}
+
+pub(crate) async fn remove_list(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let name: String = read(&body)?;
+    shared.change_blocking(BlockingChange::RemoveList(name), options, &caller).await
+}
+
+pub(crate) async fn set_group(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let change = shared.group_change(read(&body)?)?;
+    shared.change_blocking(change, options, &caller).await
+}
+
+pub(crate) async fn remove_group(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let name: String = read(&body)?;
+    shared.change_blocking(BlockingChange::RemoveGroup(name), options, &caller).await
+}
+
+pub(crate) async fn pause(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let PauseRequest { time, group } = read(&body)?;
+    let change = match time {
+        Some(time) => {
+            let time = humantime::parse_duration(&time)
+                .map_err(|_| bad(format!("{time:?}: write a time with its unit, such as 10m")))?;
+            BlockingChange::Pause { group, seconds: time.as_secs() }
+        }
+        None => BlockingChange::Resume(group),
+    };
+    shared.change_blocking(change, options, &caller).await
+}
+
+impl HandlerState {
+    pub(crate) fn group_change(&self, request: GroupRequest) -> Result<BlockingChange, ApiError> {
+        let GroupRequest { name, clients, add, remove, exempt } = request;
+        let zones = self.admin.zones.load();
+        let present = zones.state().blocking().group(&name.to_ascii_lowercase());
+        let clients = match clients {
+            Some(_) if !add.is_empty() || !remove.is_empty() => {
+                return Err(bad("give either all clients, or those that come and go".to_owned()));
+            }
+            Some(clients) => GroupClients::All(self.members(&clients, present)?),
+            None => GroupClients::But { add: self.members(&add, present)?, remove: self.members(&remove, present)? },
+        };
+        Ok(BlockingChange::SetGroup { name, clients, exempt })
+    }
+}
+
+impl NamesRequest {
+    pub(crate) fn hours(&self) -> Result<Option<Hours>, ApiError> {
+        self.hours.as_ref().map(HoursRequest::read).transpose()
+    }
+
+    pub(crate) async fn subjects(self) -> Result<Vec<Subject>, ApiError> {
+        let read = |text: &String| Subject::read(text).map_err(|advice| bad(format!("{text:?}: {advice}")));
+        // Each expression takes time.
+        blocking(move || self.names.iter().map(read).collect()).await?
+    }
+}
+
+impl ChangeOptions {
+    fn wait(&self) -> Result<Option<Wait>, ApiError> {
+        let level = self.wait.as_ref().map(|level| serde_json::from_value(level.clone().into()));
+        let wrong = |_| bad("wait is local, quorum or all".to_owned());
+        let level: WaitFor = level.transpose().map_err(wrong)?.unwrap_or_default();
+        parse_wait(level, self.timeout.as_deref()).map_err(bad)
+    }
+}
+
+fn bad(message: String) -> ApiError {
+    ApiError::new(StatusCode::BAD_REQUEST, message)
+}
+
+impl HandlerState {
+    /// Whom the names in a zone are blocked for.
+    pub(super) fn place(&self, origin: Name) -> ForWhom {
+        if origin.to_string() == POLICY_ZONE {
+            return ForWhom::Everybody;
+        }
+        let zones = self.admin.zones.load();
+        // `group` is a domain of the Internet too.
+        let is_ordinary = zones.get(&origin).is_some() && !zones.state().is_private(&origin);
+        match group_of(&origin).filter(|_| !is_ordinary) {
+            Some(group) => ForWhom::Group(group),
+            None => ForWhom::Zone(origin),
+        }
+    }
+
+    /// The zone with the names. A group must exist.
+    pub(super) fn zone_at(&self, place: &ForWhom) -> Result<Name, ApiError> {
+        let change = BlockingChange::Names { place: place.clone(), names: Vec::new(), action: None, hours: None };
+        if let ForWhom::Group(group) = place
+            && self.admin.zones.load().state().blocking().group(group).is_none()
+        {
+            let message = format!("there is no group {group}; make it with `grapevine group set {group} ADDRESS...`");
+            return Err(ApiError::new(StatusCode::CONFLICT, message));
+        }
+        Ok(change.zone())
+    }
+
+    /// The change of a list. If others can read a secret in its URL, there is a warning.
+    pub(crate) fn list_change(&self, request: ListRequest) -> Result<(BlockingChange, Option<String>), ApiError> {
+        let ListRequest { name, source, allow, groups, hours } = request;
+        let hours = hours.as_ref().map(HoursRequest::read).transpose()?;
+        let source = checked_source(&source).map_err(bad)?;
+        let readable = self.readable_url(&source);
+        let purpose = if allow { ListPurpose::Allow } else { ListPurpose::Block };
+        Ok((BlockingChange::SetList { name, source, purpose, groups, hours }, readable))
+    }
+
+    async fn change_names(
+        &self,
+        origin: &str,
+        request: NamesRequest,
+        action: Option<ListPurpose>,
+        options: ChangeOptions,
+        caller: &Caller,
+    ) -> ChangeAnswer {
+        let place = self.place(parse_origin(origin)?);
+        let hours = request.hours()?;
+        let names = request.subjects().await?;
+        let change = BlockingChange::Names { place: place.clone(), names: names.clone(), action, hours };
+        let changed = self.change_blocking(change, options, caller).await;
+        let (_, Json(mut edited)) = match changed {
+            Err(refused) if action.is_none() && refused.status() == StatusCode::CONFLICT => {
+                return Err(self.with_advice(refused, &place, &names));
+            }
+            changed => changed?,
+        };
+        let zone = &edited.origin;
+        if !matches!(place, ForWhom::Group(_)) && !self.admin.answers.is_configured_policy(zone) {
+            let warning =
+                format!("the setting resolver.policies of this node does not have {zone}, so that has no effect");
+            edited.warnings.push(warning);
+        }
+        Ok(answer(edited))
+    }
+
+    /// The address of a client of a group.
+    pub(super) fn client_of_group(&self, group: &str) -> Option<IpAddr> {
+        self.admin.zones.load().state().client_of(group, |hardware| self.admin.devices.addresses_of(hardware))
+    }
+
+    /// What to do if a name is not there that a person wanted to remove: something else can block it.
+    fn with_advice(&self, refused: ApiError, place: &ForWhom, names: &[Subject]) -> ApiError {
+        let client = match place {
+            ForWhom::Group(group) => self.client_of_group(group),
+            _ => None,
+        };
+        let client = client.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
+        let blocked_by = names.iter().find_map(|name| match name {
+            Subject::Domain(known) if refused.message().starts_with(&format!("{name} ")) => {
+                let rule = self.admin.answers.policy_rule(known, client)?;
+                Some(reason(known, &rule))
+            }
+            _ => None,
+        });
+        refused.and(&blocked_by.unwrap_or_else(|| "`grapevine block` lists all".to_owned()))
+    }
+
+    /// Makes a change, and the policy zone if there is none yet.
+    pub(crate) async fn change_blocking(
+        &self,
+        change: BlockingChange,
+        options: ChangeOptions,
+        caller: &Caller,
+    ) -> ChangeAnswer {
+        let wait = options.wait()?;
+        let (zone, leftover) = (change.zone(), zone_of_removed(&change));
+        let caller = &if change.has_rows() { caller.in_one_change() } else { caller.clone() };
+        let source = EditSource {
+            who: who(options.who.as_deref(), caller.who()),
+            note: options.note.unwrap_or_default(),
+            ..source_of(caller)
+        };
+        leftover.iter().try_for_each(|zone| self.check_leftover(caller, zone))?;
+        let held = apply_saves(self, &zone, wait).await?;
+        let command = || Command::Decide(Decide { change: change.clone().into(), wait, source: source.clone() });
+        let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
+        let applied = match self.submit(caller, command(), patience).await? {
+            Err(CommandError::NoSuchZone(_)) => {
+                self.make_policy_zones([&zone], &source).await?;
+                self.submit(caller, command(), patience).await?
+            }
+            applied => applied,
+        }?;
+        let applied =
+            applied.detail.as_ref().and_then(|detail| detail.parts.first()).map_or(&applied, |(_, part)| part);
+        if let Some(zone) = leftover.filter(|zone| self.admin.zones.load().get(zone).is_some()) {
+            match self.command(Command::Delete { zone, source: source.clone() }, Duration::ZERO).await? {
+                Ok(_) | Err(CommandError::NoSuchZone(_)) => {}
+                Err(error) => return Err(ApiError::from(error).after("it was removed")),
+            }
+        }
+        let message = applied.detail.as_ref().map(|detail| detail.said.clone()).unwrap_or_default();
+        let mut edited = Edited { held, message, ..report(&zone, applied, false) };
+        if change.has_rows() {
+            edited.spread = self.spread_of_zone(zone.clone(), &source, wait).await;
+        }
+        let missing = Vec::from_iter(self.admin.views.last().missing().map(|member| member.name.clone())).join(", ");
+        if edited.changed && !missing.is_empty() {
+            edited.warnings.push(format!("members that are down get the change when they return: {missing}"));
+        }
+        if edited.changed {
+            tracing::info!(zone = %zone, serial = edited.serial, changes = edited.changes.len(), "what is blocked was changed");
+        }
+        Ok(answer(edited))
+    }
+
+    /// Creates policy zones without rules. Each is the same on every node, so two nodes can create it at once.
+    pub(crate) async fn make_policy_zones(
+        &self,
+        zones: impl IntoIterator<Item = &Name>,
+        source: &EditSource,
+    ) -> Result<(), ApiError> {
+        // An empty policy zone is no part of the client's change, and stays after its undo.
+        let source = EditSource { origin: EditOrigin::System, note: String::new(), request: None, ..source.clone() };
+        let declare = |zone| {
+            Part::Declare(Declare {
+                content: Box::new(new_policy_zone(zone)),
+                prune: false,
+                may_shrink: false,
+                dry_run: false,
+                wait: None,
+                compared_with: None,
+                expect: None,
+                source: source.clone(),
+            })
+        };
+        let parts = zones.into_iter().map(declare).collect();
+        self.carry_out(Command::Together(Together { parts, dry_run: false, source }), Duration::ZERO).await.map(drop)
+    }
+}

@@ -1,0 +1,111 @@
+//! `grapevine block`, `allow` and `unblock`: say what clients get about names of other zones.
+
+use super::hours::HoursArgs;
+use super::policy_zone::{GroupArg, answer, change, read, show_change, zone_of_group};
+use crate::admin::{ApiRequest, requests};
+use crate::blocking::{POLICY_ZONE, Subject};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json};
+use crate::client::ControlClient;
+use crate::features::blocking::change::{HoursRequest, NamesRequest};
+use crate::features::zones::Edited;
+use crate::zone::Name;
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct BlockArgs {
+    /// The names; everything below them is included. ads-*.example.net and /EXPRESSION/ stand for all names that match.
+    /// Without any, all that are blocked and allowed are listed
+    #[arg(value_name = "NAME", value_parser = Subject::read)]
+    names: Vec<Subject>,
+    #[command(flatten)]
+    hours: HoursArgs,
+    #[command(flatten)]
+    place: PolicyPlace,
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct UnblockArgs {
+    /// The names, as they were blocked or allowed
+    #[arg(required = true, value_name = "NAME", value_parser = Subject::read)]
+    names: Vec<Subject>,
+    #[command(flatten)]
+    place: PolicyPlace,
+}
+
+/// The policy zone that a command edits.
+#[derive(clap::Args, Debug)]
+struct PolicyPlace {
+    #[command(flatten)]
+    group: GroupArg,
+    /// The policy zone
+    #[arg(long, value_name = "ORIGIN", default_value = POLICY_ZONE, conflicts_with = "group")]
+    zone: Name,
+    /// The reason, for the zone's history
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+impl PolicyPlace {
+    fn origin(&self) -> Result<Name, CommandFailure> {
+        self.group.group.as_deref().map_or_else(|| Ok(self.zone.clone()), zone_of_group)
+    }
+}
+
+pub(crate) fn block(args: &BlockArgs) -> Result<Exit, CommandFailure> {
+    set(args, requests::BLOCK)
+}
+
+pub(crate) fn allow(args: &BlockArgs) -> Result<Exit, CommandFailure> {
+    set(args, requests::ALLOW)
+}
+
+fn set(args: &BlockArgs, verb: ApiRequest<NamesRequest, Edited>) -> Result<Exit, CommandFailure> {
+    let hours = args.hours.request()?;
+    if args.names.is_empty() { list(&args.place) } else { send(&args.names, hours, &args.place, verb) }
+}
+
+/// Removes the names, so that the lists decide about them again.
+pub(crate) fn unblock(args: &UnblockArgs) -> Result<Exit, CommandFailure> {
+    send(&args.names, None, &args.place, requests::UNBLOCK)
+}
+
+/// Changes all names in one edit.
+fn send(
+    names: &[Subject],
+    hours: Option<HoursRequest>,
+    place: &PolicyPlace,
+    verb: ApiRequest<NamesRequest, Edited>,
+) -> Result<Exit, CommandFailure> {
+    let (client, origin) = (place.control.client()?, place.origin()?);
+    let request = NamesRequest { names: names.iter().map(Subject::to_text).collect(), hours };
+    let edited = change(&client, verb.with(&request).of(&origin).maybe("note", place.note.as_deref()))?;
+    show_change(&edited, &place.json)
+}
+
+fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
+    let client: ControlClient = place.control.client()?;
+    let names = answer(client.send(requests::POLICY_NAMES.of(&place.origin()?)))?;
+    if place.json.json {
+        print_json(&names)?;
+        return Ok(Exit::Ok);
+    }
+    let group = place.group.group.as_ref();
+    if names.is_empty() {
+        let whom = group.map_or(String::new(), |group| format!(" for the group {group}"));
+        print(&format!("no name is blocked or allowed{whom}; `grapevine blocklist list` shows the lists\n"))?;
+    } else {
+        let mut table = TextTable::new(&[("NAME", Alignment::Left), ("CLIENTS GET", Alignment::Left)]);
+        for listed in names {
+            let when = listed.hours.map_or(String::new(), |hours| format!(", {hours}"));
+            table.row([listed.name, format!("{}{when}", listed.action)]);
+        }
+        print(&table.render())?;
+    }
+    if group.is_none() && !read(&client)?.groups.is_empty() {
+        print("\n`grapevine group list` shows groups with names of their own.\n")?;
+    }
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,246 @@
+//! `grapevine blocklist`: public lists of names to block, which the cluster keeps up to date.
+
+use std::path::Path;
+
+use super::hours::HoursArgs;
+use super::policy_zone::{change, read, told};
+use crate::admin::requests;
+use crate::blocking::checked_source;
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, ask, now_ms, print, print_json,
+};
+use crate::client::ControlClient;
+use crate::encryption::without_secrets;
+use crate::features::blocking::change::ListRequest;
+use crate::features::blocking::lists::trial::{ListTrial, try_list};
+use crate::features::blocking::report::{BlockingReport, ListReport};
+use crate::tables::IgnoredRecord;
+use crate::text::plural;
+
+/// Subscribes to public blocklists; one node refreshes each list every day for all
+#[derive(clap::Subcommand, Debug)]
+pub(crate) enum BlocklistCommand {
+    /// Subscribes to a list: a hosts file, names, rules of an ad blocker, or a policy zone (RPZ)
+    Add(AddArgs),
+    /// Reads lists again now, and takes them as they are, even if they have become much shorter
+    Refresh(RefreshArgs),
+    /// Ends the subscription
+    Remove(RemoveArgs),
+    /// Shows the lists with the number of their names
+    List(ListArgs),
+    /// Reads a list once, and shows each line that is no rule for names. Nothing changes
+    Check(CheckArgs),
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct AddArgs {
+    /// A short name for the list
+    name: String,
+    /// Its URL, or a file on this node, which is read again when it changes
+    #[arg(value_name = "URL|FILE")]
+    source: String,
+    /// Only for the clients of these groups; see `grapevine group`
+    #[arg(long, value_name = "GROUP", value_delimiter = ',')]
+    group: Vec<String>,
+    /// Allows the names, whatever other lists say
+    #[arg(long)]
+    allow: bool,
+    #[command(flatten)]
+    hours: HoursArgs,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct RefreshArgs {
+    /// The names of the lists. Without any, all are read
+    #[arg(value_name = "NAME")]
+    names: Vec<String>,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct RemoveArgs {
+    /// The name of the list
+    name: String,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct ListArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct CheckArgs {
+    /// The name of a list, a URL or a file
+    #[arg(value_name = "NAME|URL|FILE")]
+    list: String,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+pub(crate) fn run(command: &BlocklistCommand) -> Result<Exit, CommandFailure> {
+    match command {
+        BlocklistCommand::Add(args) => add(args),
+        BlocklistCommand::Refresh(args) => refresh(args),
+        BlocklistCommand::Remove(args) => remove(args),
+        BlocklistCommand::List(args) => list(args),
+        BlocklistCommand::Check(args) => check(args),
+    }
+}
+
+/// The URL of a list, or the place of its file on this node.
+fn source_of(text: &str, client: &ControlClient) -> Result<String, CommandFailure> {
+    let usage = |message: String| CommandFailure::say(Exit::Usage, message);
+    if text.contains("://") {
+        return checked_source(text).map_err(usage);
+    }
+    let path = Path::new(text);
+    let path = path.canonicalize().map_err(|error| {
+        usage(format!("{}: {error}; give a file, or a URL that begins with https://", path.display()))
+    })?;
+    if !path.is_file() {
+        return Err(usage(format!("{} is not a file; a list is read again whenever it changes", path.display())));
+    }
+    Ok(format!("file://{}{}", ask(client.send(requests::STATUS))?.view.name, path.display()))
+}
+
+fn add(args: &AddArgs) -> Result<Exit, CommandFailure> {
+    let (client, hours) = (args.control.client()?, args.hours.request()?);
+    let (name, groups) = (args.name.clone(), args.group.clone());
+    let request = ListRequest { name, source: source_of(&args.source, &client)?, allow: args.allow, groups, hours };
+    told(&change(&client, requests::SET_LIST.with(&request))?)?;
+    Ok(Exit::Ok)
+}
+
+fn refresh(args: &RefreshArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    told(&change(&client, requests::REFRESH_LISTS.with(&args.names))?)?;
+    Ok(Exit::Ok)
+}
+
+fn remove(args: &RemoveArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    told(&change(&client, requests::REMOVE_LIST.with(&args.name))?)?;
+    Ok(Exit::Ok)
+}
+
+fn check(args: &CheckArgs) -> Result<Exit, CommandFailure> {
+    let is_source = args.list.contains("://") || Path::new(&args.list).exists();
+    let source = if is_source { args.list.clone() } else { subscribed_source(args)? };
+    let ListTrial { rules, read, left_out, untold } = try_list(&source).map_err(|problem| {
+        CommandFailure::say(Exit::No, format!("{} cannot be read as a list: {problem}", without_secrets(&source)))
+    })?;
+    let mut text = format!("{}: {read}\n", plural(rules, "rule"));
+    left_out.iter().for_each(|line| text.push_str(&format!("  {line}\n")));
+    if untold > 0 {
+        text.push_str(&format!("and {untold} more\n"));
+    }
+    print(&text)?;
+    Ok(Exit::Ok)
+}
+
+/// Where a list comes from that the cluster has.
+fn subscribed_source(args: &CheckArgs) -> Result<String, CommandFailure> {
+    let client = args.control.client()?;
+    let name = args.list.to_ascii_lowercase();
+    if !read(&client)?.lists.iter().any(|list| list.name == name) {
+        let message = format!("there is no list {name}; `grapevine blocklist list` shows all");
+        return Err(CommandFailure::say(Exit::No, message));
+    }
+    // The node says why it cannot read a URL.
+    let source = ask(client.send(requests::LIST_URL.of(&name)))?;
+    match source.strip_prefix("file://").and_then(|file| file.split_once('/')) {
+        Some((node, path)) if ask(client.send(requests::STATUS))?.view.name == node => Ok(format!("/{path}")),
+        Some((node, path)) => {
+            Err(CommandFailure::say(Exit::No, format!("the list is the file /{path} on {node}; ask there")))
+        }
+        None => Ok(source),
+    }
+}
+
+fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
+    let BlockingReport { lists, pauses, ignored, .. } = read(&args.control.client()?)?;
+    if args.json.json {
+        print_json(&lists)?;
+        return Ok(Exit::Ok);
+    }
+    if lists.is_empty() {
+        print("no lists; add one with `grapevine blocklist add NAME URL`\n")?;
+    } else {
+        print(&render(&lists, now_ms()))?;
+        print(if pauses.starts_with("there is no") { "" } else { &pauses })?;
+    }
+    let told = |record: &IgnoredRecord| format!("{}: {}\n", record.record, record.why);
+    if !ignored.is_empty() {
+        print("\nThese parts of the blocking configuration have no effect:\n")?;
+        print(&ignored.iter().map(told).collect::<String>())?;
+    }
+    Ok(Exit::Ok)
+}
+
+fn render(lists: &[ListReport], now_ms: u64) -> String {
+    let mut table = TextTable::new(&[
+        ("LIST", Alignment::Left),
+        ("RULES", Alignment::Right),
+        ("SOURCE", Alignment::Left),
+        ("READ", Alignment::Left),
+        ("FOR", Alignment::Left),
+    ]);
+    for list in lists {
+        let rules = list.rules.map_or("not yet".to_owned(), |rules| rules.to_string());
+        let age = list.read_ms.map_or("-".to_owned(), |time| ago(time, now_ms));
+        let whom = if list.groups.is_empty() { "all".to_owned() } else { list.groups.join(", ") };
+        let whom = list.hours.as_ref().map_or_else(|| whom.clone(), |hours| format!("{whom}, {hours}"));
+        table.row([list.name.clone(), rules, list.source.clone(), age, whom]);
+    }
+    let mut text = table.render();
+    for list in lists {
+        if let Some(read) = &list.read {
+            text.push_str(&format!("{}: {read}\n", list.name));
+        }
+        if let Some(problem) = &list.problem {
+            text.push_str(&format!("{}: not refreshed: {problem}\n", list.name));
+        }
+    }
+    if lists.iter().filter_map(|list| list.read.as_deref()).any(|read| read.contains(" left out")) {
+        text.push_str("`grapevine blocklist check LIST` shows all that was left out\n");
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_has_its_age_and_its_last_error() {
+        let list = |name: &str, rules, groups: &[&str], read_ms, problem: Option<&str>| ListReport {
+            name: name.to_owned(),
+            source: format!("https://{name}.example/"),
+            allow: false,
+            rules,
+            read: rules.map(|_| "names".to_owned()),
+            groups: groups.iter().map(|group| (*group).to_owned()).collect(),
+            hours: None,
+            read_ms,
+            problem: problem.map(str::to_owned),
+        };
+        let lists =
+            [list("ads", Some(7), &[], Some(0), None), list("adult", None, &["kids"], None, Some("status 404"))];
+        let expected = "\
+LIST     RULES  SOURCE                  READ    FOR
+ads          7  https://ads.example/    2m ago  all
+adult  not yet  https://adult.example/  -       kids
+ads: names
+adult: not refreshed: status 404
+";
+        assert_eq!(render(&lists, 120_000), expected);
+    }
+}

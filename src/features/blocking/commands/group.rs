@@ -1,0 +1,170 @@
+//! `grapevine group`: groups of clients, each with blocklists and names of its own.
+
+use ipnet::IpNet;
+
+use super::policy_zone::{change, read, told};
+use crate::admin::requests;
+use crate::blocking::GroupMember;
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json};
+use crate::features::blocking::change::GroupRequest;
+use crate::features::blocking::report::GroupReport;
+
+/// Groups of clients, each with blocklists and blocked names of its own
+#[derive(clap::Subcommand, Debug)]
+pub(crate) enum GroupCommand {
+    /// Makes a group of these clients, or changes its clients
+    Set(GroupSetArgs),
+    /// Adds clients to a group, and leaves the others
+    Add(GroupAddArgs),
+    /// Removes clients from a group, or the whole group with the names that are blocked and allowed for it
+    Remove(GroupRemoveArgs),
+    /// Lists the groups
+    List(GroupListArgs),
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct GroupSetArgs {
+    /// A short name for the group
+    name: String,
+    /// Devices by their names or hardware addresses, addresses, and networks such as 198.51.100.0/24. The device decides, and
+    /// then the smallest network. `new` stands for all devices that nobody has named or put into a group
+    #[arg(required = true, value_name = "CLIENT", value_parser = read_client)]
+    clients: Vec<String>,
+    /// Nothing is blocked for these clients, except what is blocked for the group itself
+    #[arg(long)]
+    exempt: bool,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct GroupAddArgs {
+    /// The name of the group
+    name: String,
+    /// Devices, addresses and networks
+    #[arg(required = true, value_name = "CLIENT", value_parser = read_client)]
+    clients: Vec<String>,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct GroupRemoveArgs {
+    /// The name of the group
+    name: String,
+    /// Only these clients, as `grapevine group list` shows them
+    #[arg(value_name = "CLIENT", value_parser = read_client)]
+    clients: Vec<String>,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct GroupListArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+fn read_client(text: &str) -> Result<String, String> {
+    let advice = if text.contains([',', ';']) { "; several are divided by blanks" } else { "" };
+    let problem = || {
+        format!("a client is a device, an address or a network, such as tablet, 192.0.2.17 or 198.51.100.0/24{advice}")
+    };
+    GroupMember::read(text).map(|_| text.to_owned()).ok_or_else(problem)
+}
+
+pub(crate) fn run(command: &GroupCommand) -> Result<Exit, CommandFailure> {
+    match command {
+        GroupCommand::Set(args) => set(args),
+        GroupCommand::Add(args) => change_clients(&args.control, &args.name, &args.clients, &[]),
+        GroupCommand::Remove(args) if args.clients.is_empty() => remove(args),
+        GroupCommand::Remove(args) => change_clients(&args.control, &args.name, &[], &args.clients),
+        GroupCommand::List(args) => list(args),
+    }
+}
+
+fn set(args: &GroupSetArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    let request = GroupRequest {
+        name: args.name.clone(),
+        clients: Some(args.clients.clone()),
+        add: Vec::new(),
+        remove: Vec::new(),
+        exempt: Some(args.exempt),
+    };
+    told(&change(&client, requests::SET_GROUP.with(&request))?)
+}
+
+fn change_clients(
+    control: &ControlArgs,
+    name: &str,
+    add: &[String],
+    remove: &[String],
+) -> Result<Exit, CommandFailure> {
+    let (add, remove) = (add.to_vec(), remove.to_vec());
+    let request = GroupRequest { name: name.to_owned(), clients: None, add, remove, exempt: None };
+    told(&change(&control.client()?, requests::SET_GROUP.with(&request))?)
+}
+
+fn remove(args: &GroupRemoveArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    told(&change(&client, requests::REMOVE_GROUP.with(&args.name))?)
+}
+
+fn list(args: &GroupListArgs) -> Result<Exit, CommandFailure> {
+    let groups = read(&args.control.client()?)?.groups;
+    if args.json.json {
+        print_json(&groups)?;
+    } else if groups.is_empty() {
+        print("no groups; make one with `grapevine group add NAME DEVICE`\n")?;
+    } else {
+        print(&render(&groups))?;
+    }
+    Ok(Exit::Ok)
+}
+
+fn render(groups: &[GroupReport]) -> String {
+    let mut table = TextTable::new(&[
+        ("GROUP", Alignment::Left),
+        ("NAMES", Alignment::Right),
+        ("LISTS", Alignment::Left),
+        ("CLIENTS", Alignment::Left),
+    ]);
+    for group in groups {
+        let mut lists = group.lists.clone();
+        lists.insert(0, if group.exempt { "exempt" } else { "all common ones" }.to_owned());
+        let clients: Vec<String> =
+            group.devices.iter().cloned().chain(group.clients.iter().map(IpNet::to_string)).collect();
+        table.row([group.name.clone(), group.names.to_string(), lists.join(", "), clients.join(" ")]);
+    }
+    table.render()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_group_is_listed_with_what_is_blocked_for_it() {
+        let group = |name: &str, exempt, lists: &[&str], client: &str| GroupReport {
+            name: name.to_owned(),
+            clients: vec![client.parse().expect("a network")],
+            devices: if exempt { Vec::new() } else { vec!["tablet".to_owned()] },
+            exempt,
+            lists: lists.iter().map(|list| (*list).to_owned()).collect(),
+            names: 2,
+            example: None,
+        };
+        let shown =
+            render(&[group("kids", false, &["adult"], "192.0.2.17/32"), group("office", true, &[], "198.51.100.0/24")]);
+        let expected = "\
+GROUP   NAMES  LISTS                   CLIENTS
+kids        2  all common ones, adult  tablet 192.0.2.17/32
+office      2  exempt                  198.51.100.0/24
+";
+        assert_eq!(shown, expected);
+        assert!(read_client("tablet").is_ok() && read_client("a.b").is_err());
+    }
+}

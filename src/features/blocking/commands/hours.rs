@@ -1,0 +1,27 @@
+//! The hours in which a rule counts, as options of a command.
+
+use crate::blocking::Hours;
+use crate::cli::{CommandFailure, Exit};
+use crate::features::blocking::change::HoursRequest;
+
+/// When a rule counts, if not always.
+#[derive(clap::Args, Debug, Default)]
+pub(super) struct HoursArgs {
+    /// Only from this time of the day on, such as 20:00; see the setting resolver.time-zone
+    #[arg(long, value_name = "TIME", requires = "to")]
+    from: Option<String>,
+    /// Until this time, such as 07:00, which can be on the next day
+    #[arg(long, value_name = "TIME", requires = "from")]
+    to: Option<String>,
+    /// Only if it begins on these days: weekdays, weekends, or days such as mon,wed or sun-thu
+    #[arg(long, value_name = "DAYS", requires = "from")]
+    days: Option<String>,
+}
+
+impl HoursArgs {
+    pub(super) fn request(&self) -> Result<Option<HoursRequest>, CommandFailure> {
+        let (Some(from), Some(to)) = (self.from.clone(), self.to.clone()) else { return Ok(None) };
+        Hours::read(&from, &to, self.days.as_deref()).map_err(|problem| CommandFailure::say(Exit::Usage, problem))?;
+        Ok(Some(HoursRequest { from, to, days: self.days.clone() }))
+    }
+}

@@ -1,0 +1,71 @@
+//! `grapevine pause`: blocks nothing for a while, and says until when.
+
+use std::time::Duration;
+
+use super::policy_zone::{GroupArg, change, read, show_change, zone_of_group};
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::features::blocking::change::PauseRequest;
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct PauseArgs {
+    /// For how long, such as 10m or 2h. Without a time, the command says whether there is a pause
+    #[arg(value_name = "TIME", value_parser = read_time)]
+    time: Option<Duration>,
+    /// Ends the pause now
+    #[arg(long, conflicts_with = "time")]
+    end: bool,
+    #[command(flatten)]
+    group: GroupArg,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+fn read_time(text: &str) -> Result<Duration, String> {
+    match humantime::parse_duration(text) {
+        Ok(time) if time < Duration::from_secs(1) => {
+            Err("a pause lasts a second or longer; `grapevine pause --end` ends one".to_owned())
+        }
+        Ok(_) if text.ends_with('M') => Err(format!("M stands for months: write {} for minutes", text.to_lowercase())),
+        Ok(time) => Ok(time),
+        Err(_) => Err(format!("a time has a unit, such as {}m", text.parse().unwrap_or(10_u32))),
+    }
+}
+
+pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
+    let (client, group) = (args.control.client()?, args.group.group.clone());
+    group.as_deref().map(zone_of_group).transpose()?;
+    if args.time.is_none() && !args.end {
+        let report = read(&client)?;
+        if let Some(group) =
+            group.filter(|group| !report.groups.iter().any(|known| known.name.eq_ignore_ascii_case(group)))
+        {
+            let message = format!("there is no group {group}; make it with `grapevine group set {group} ADDRESS...`");
+            return Err(CommandFailure::say(Exit::No, message));
+        }
+        if args.json.json {
+            let too_old = || CommandFailure::say(Exit::Refused, "this node is too old for `pause --json`; upgrade it");
+            print_json(&report.active_pauses.ok_or_else(too_old)?)?;
+        } else {
+            print(&report.pauses)?;
+        }
+        return Ok(Exit::Ok);
+    }
+    let time = args.time.map(|time| format!("{}s", time.as_secs()));
+    show_change(&change(&client, requests::PAUSE.with(&PauseRequest { time, group }))?, &args.json)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_has_a_unit_and_lasts() {
+        assert!(read_time("15").is_err_and(|advice| advice.ends_with("15m")));
+        assert!(read_time("5M").is_err_and(|advice| advice.contains("write 5m")));
+        assert!(["0s", "0", "0m", "10ms"].iter().all(|none| read_time(none).is_err_and(|why| why.contains("--end"))));
+        assert_eq!(read_time("2h"), Ok(Duration::from_secs(7200)));
+    }
+}

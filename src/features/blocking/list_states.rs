@@ -1,0 +1,88 @@
+//! The state of the blocklists, from the nodes that refresh them.
+
+use axum::Json;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+
+use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use crate::blocking::{ListState, list_origin};
+use crate::cluster::{Answers, ClusterFacts};
+use crate::encryption::without_root;
+use crate::inquiry::{Inquiry, Reply};
+use crate::node::View;
+use crate::wall_clock::wall_ms;
+
+/// For so long a list may fail to be read without a word, in milliseconds.
+const QUIET_MS: u64 = 3 * 86_400_000;
+
+pub(crate) async fn lists(State(shared): Ctx, caller: Caller) -> Result<Json<Vec<ListState>>, ApiError> {
+    let view = shared.view().await;
+    Ok(Json(shared.list_states(&view, caller.sees_secrets()).await))
+}
+
+/// The whole URL of a list, which is sealed in the policy zone if it has a secret.
+pub(crate) async fn url(State(shared): Ctx, Path(list): Path<String>) -> Result<Json<String>, ApiError> {
+    let zones = shared.admin.zones.load();
+    let known = zones.state().blocking().list(&list);
+    let known = known.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("there is no list {list}")))?;
+    let sealed = || ApiError::new(StatusCode::CONFLICT, without_root(&list));
+    shared.admin.sealer.open_url(&known.source).map(Json).ok_or_else(sealed)
+}
+
+impl HandlerState {
+    /// The state of each list. Only administrators get quotations: others could not fetch what the node has fetched.
+    pub(super) async fn list_states(&self, view: &View, with_quotes: bool) -> Vec<ListState> {
+        let own = self.admin.lists.borrow().to_vec();
+        let Answers { replies, .. } = self.inquire_all(view, &Inquiry::Lists).await;
+        let others = replies.into_iter().flat_map(|(_, reply)| match reply {
+            Reply::Lists(lists) => lists,
+            _ => Vec::new(),
+        });
+        let states = own.into_iter().chain(others);
+        newest(states.map(|state| if with_quotes { state } else { state.without_quotes() }).collect())
+    }
+
+    /// The lists that block nothing, or not what their publishers block today.
+    pub(crate) fn failing_lists(&self, facts: &ClusterFacts) -> Vec<String> {
+        let zones = self.admin.zones.load();
+        let is_there = |name: &str| list_origin(name).is_some_and(|origin| zones.get(&origin).is_some());
+        let states = facts.details().flat_map(|(_, details)| &details.lists).cloned();
+        let states = newest(states.map(ListState::without_quotes).collect());
+        states.iter().filter_map(|state| notice(state, is_there(&state.name), wall_ms())).collect()
+    }
+}
+
+/// The notice about a list, if it needs one.
+fn notice(state: &ListState, is_there: bool, now_ms: u64) -> Option<String> {
+    let (name, problem) = (&state.name, state.problem.as_ref()?);
+    if !is_there {
+        return Some(format!("the blocklist {name} blocks nothing yet: {problem}"));
+    }
+    let age_ms = now_ms.saturating_sub(state.read_ms?);
+    let days = age_ms / 86_400_000;
+    (age_ms > QUIET_MS).then(|| format!("the blocklist {name} was not read for {days} days: {problem}"))
+}
+
+/// One state for each list. After the death of a node, another one refreshes its lists, and both may know them.
+fn newest(mut states: Vec<ListState>) -> Vec<ListState> {
+    states.sort_by(|a, b| a.name.cmp(&b.name).then(b.read_ms.cmp(&a.read_ms)));
+    states.dedup_by(|later, earlier| later.name == earlier.name);
+    states
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_two_nodes_the_one_that_read_the_list_last_counts() {
+        let state =
+            |name: &str, read_ms| ListState { name: name.to_owned(), read_ms, rules: None, read: None, problem: None };
+        let states = vec![state("b", None), state("a", Some(1)), state("a", Some(2)), state("a", None)];
+        let failing = |read_ms| ListState { problem: Some("status 404".to_owned()), ..state("a", read_ms) };
+        assert!(notice(&failing(None), false, 0).is_some_and(|notice| notice.ends_with("yet: status 404")));
+        assert_eq!(notice(&failing(Some(0)), true, 86_400_000), None);
+        assert!(notice(&failing(Some(0)), true, 4 * 86_400_000).is_some_and(|notice| notice.contains("4 days")));
+        assert_eq!(newest(states), [state("a", Some(2)), state("b", None)]);
+    }
+}

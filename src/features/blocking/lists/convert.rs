@@ -1,0 +1,307 @@
+//! Turns the text of a blocklist into a policy zone.
+//!
+//! It is a policy zone already (RPZ), or a list of [`Rules`]. Rules that count more than exceptions are repeated below
+//! `rpz-important`, so that they are known as such beside other lists.
+
+use std::borrow::Cow;
+use std::collections::HashMap;
+use std::net::IpAddr;
+
+use super::disabled::MAX_SHARED;
+use super::omitted::OmittedLines;
+use super::policy_zone;
+use super::read::read;
+use super::rules::{Covers, ListAction, NameRule, Rules};
+use super::unpack::unpacked;
+use crate::blocking::{ListPurpose, answers_owner, disabled_owner, expression_owner, expression_strings};
+use crate::text::text_of;
+use crate::zone::{Name, Rdata, RecordType, Soa, Zone, ZoneBuilder};
+
+/// A space that web pages have between words.
+const NO_BREAK_SPACE: char = '\u{a0}';
+/// How long clients remember that a name is blocked, in seconds.
+pub(super) const TTL: u32 = 300;
+/// The targets of aliases for names that do not exist, for those without data, and for the real answer.
+const NO_NAME: &[u8] = b"\0";
+const NO_DATA: &[u8] = b"\x01*\0";
+pub(super) const PASS: &[u8] = b"\x0crpz-passthru\0";
+/// The name server of the zone, which nobody asks.
+const LOCALHOST: &[u8] = b"\x09localhost\0";
+const NOBODY: &[u8] = b"\x06nobody\x07invalid\0";
+/// The label below which rules that count more than exceptions are repeated.
+const IMPORTANT: &str = "rpz-important";
+
+/// A list as a policy zone.
+#[derive(Debug)]
+pub(super) struct ConvertedList {
+    pub(super) zone: Zone,
+    /// The number of its rules.
+    pub(super) rules: usize,
+    /// The form of the list, and what was left out, for people.
+    pub(super) read: String,
+    pub(super) left_out: OmittedLines,
+}
+
+/// Makes the policy zone with the names of a list. `disabling` are lines of other lists that disable rules.
+pub(super) fn convert(
+    origin: &Name,
+    text: &[u8],
+    purpose: ListPurpose,
+    disabling: &[String],
+) -> Result<ConvertedList, String> {
+    let text = unpacked(text)?;
+    let text = text_of(&text);
+    let text = text.trim_start_matches('\u{feff}');
+    // People copy lines from web pages.
+    let text =
+        &*if text.contains(NO_BREAK_SPACE) { Cow::Owned(text.replace(NO_BREAK_SPACE, " ")) } else { text.into() };
+    let allows = purpose == ListPurpose::Allow;
+    if let Some(form) = policy_zone::form_of(text) {
+        let problem = "it is a policy zone, which says itself what is allowed: add it without --allow";
+        return if allows { Err(problem.to_owned()) } else { policy_zone::take_over(origin, text, form) };
+    }
+    let mut list = read(text, disabling)?;
+    if allows {
+        list.allow_all();
+    }
+    list.names.sort_unstable();
+    list.names.dedup();
+    let is_same_name = |a: &NameRule, b: &NameRule| a.name == b.name;
+    let exceptions = list.names.iter().filter(|rule| rule.action.is_exception()).count();
+    let exceptions = match exceptions {
+        _ if allows => ", all of them allowed".to_owned(),
+        0 => String::new(),
+        count => format!(", {count} of them exceptions"),
+    };
+    let left_out = std::mem::take(&mut list.left_out);
+    Ok(ConvertedList {
+        rules: list.names.chunk_by(is_same_name).count() + list.patterns.len(),
+        read: format!("{}{exceptions}{}", list.form, left_out.told("line")),
+        left_out,
+        zone: zone_of(origin, list),
+    })
+}
+
+/// The zone for the sorted rules of a list.
+fn zone_of(origin: &Name, mut list: Rules) -> Zone {
+    if list.are_ranked {
+        drop_outranked(&mut list.names);
+    }
+    let mut builder = ZoneBuilder::default();
+    builder.reserve(2 * list.names.len(), 64 * list.names.len());
+    builder.add(origin.as_wire(), RecordType::NS, TTL, LOCALHOST);
+    let mut owner = Vec::new();
+    for rules in list.names.chunk_by(|a, b| a.name == b.name) {
+        let is_redirected = rules.iter().any(|rule| rule.covers == Covers::Redirected);
+        for wildcard in [false, true] {
+            let is_meant = |rule: &&NameRule| match rule.covers {
+                Covers::Name => !wildcard || is_redirected,
+                Covers::Below => wildcard,
+                Covers::Domain | Covers::Redirected => true,
+            };
+            let actions = rules.iter().filter(is_meant).map(|rule| rule.action);
+            let Some(first) = actions.clone().next() else { continue };
+            // A name has one action, or several addresses.
+            let addresses = actions.skip(1).filter(|action| {
+                use ListAction::{Answer, Rewrite};
+                matches!((first, action), (Answer(_), Answer(_)) | (Rewrite(_), Rewrite(_)))
+            });
+            let labels: &[&str] = if first < ListAction::Allow { &["", IMPORTANT] } else { &[""] };
+            for label in labels {
+                set_owner(&mut owner, wildcard, &rules[0].name, label, origin);
+                let actions = [first].into_iter().chain(addresses.clone());
+                actions.for_each(|action| add_action(&mut builder, &owner, action, &list.aliases));
+            }
+        }
+    }
+    for rule in &list.patterns {
+        let Some(owner) = expression_owner(&rule.expression, origin) else { break };
+        builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&expression_strings(rule)));
+    }
+    if let Some(owner) = disabled_owner(origin) {
+        let lines = list.disabling.iter().take(MAX_SHARED);
+        for line in lines {
+            builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&[line]));
+        }
+    }
+    if let Some(owner) = answers_owner(origin).filter(|_| list.names.iter().any(|rule| rule.action.is_answer())) {
+        builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&["yes"]));
+    }
+    builder.finish(origin.clone(), soa())
+}
+
+/// The name in wire form, below a label and the origin.
+fn set_owner(owner: &mut Vec<u8>, wildcard: bool, name: &str, label: &str, origin: &Name) {
+    owner.clear();
+    let labels = name.split('.').chain([label]).filter(|label| !label.is_empty());
+    for label in wildcard.then_some("*").into_iter().chain(labels) {
+        owner.push(label.len() as u8);
+        owner.extend_from_slice(label.as_bytes());
+    }
+    owner.extend_from_slice(origin.as_wire());
+}
+
+fn add_action(builder: &mut ZoneBuilder, owner: &[u8], action: ListAction, aliases: &[Box<str>]) {
+    match action {
+        ListAction::Alias(target) => {
+            let mut name = Vec::new();
+            set_owner(&mut name, false, &aliases[target], "", &Name::root());
+            builder.add(owner, RecordType::CNAME, TTL, &name)
+        }
+        ListAction::Allow | ListAction::AllowAlways => builder.add(owner, RecordType::CNAME, TTL, PASS),
+        ListAction::Block | ListAction::BlockAlways | ListAction::Refuse => {
+            builder.add(owner, RecordType::CNAME, TTL, NO_NAME)
+        }
+        ListAction::NoData => builder.add(owner, RecordType::CNAME, TTL, NO_DATA),
+        ListAction::Answer(address) | ListAction::Rewrite(address) => match address {
+            IpAddr::V4(address) => builder.add(owner, RecordType::A, TTL, &address.octets()),
+            IpAddr::V6(address) => builder.add(owner, RecordType::AAAA, TTL, &address.octets()),
+        },
+    };
+}
+
+/// The SOA of a policy zone that is made here.
+pub(super) fn soa() -> Soa {
+    let (mname, rname) = (Rdata::new(LOCALHOST), Rdata::new(NOBODY));
+    Soa { ttl: TTL, mname, rname, serial: 1, refresh: 3600, retry: 600, expire: 86400, minimum: TTL }
+}
+
+/// TXT rdata. Long strings are split.
+pub(super) fn txt(strings: &[&str]) -> Vec<u8> {
+    let mut rdata = Vec::new();
+    for part in strings.iter().flat_map(|string| string.as_bytes().chunks(usize::from(u8::MAX))) {
+        rdata.push(part.len() as u8);
+        rdata.extend_from_slice(part);
+    }
+    rdata
+}
+
+/// Removes the rules for names below a domain whose own rule counts more, such as an exception. In a policy zone the longest
+/// name would win.
+fn drop_outranked(rules: &mut Vec<NameRule>) {
+    let is_above = |rule: &&NameRule| rule.covers != Covers::Name && rule.action != ListAction::Block;
+    let mut strong: HashMap<Box<str>, ListAction> = HashMap::new();
+    // They are sorted, so the first rule for a name counts most.
+    for rule in rules.iter().filter(is_above) {
+        strong.entry(rule.name.clone()).or_insert(rule.action);
+    }
+    if strong.is_empty() {
+        return;
+    }
+    rules.retain(|rule| {
+        let above = std::iter::successors(rule.name.split_once('.'), |(_, domain)| domain.split_once('.'));
+        let mut above = above.filter_map(|(_, domain)| strong.get(domain));
+        !above.any(|first| *first < rule.action && !(first.is_answer() && rule.action.is_answer()))
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::master::render;
+
+    fn converted(text: &str) -> Vec<String> {
+        let ConvertedList { zone, .. } =
+            convert(&"ads.list.".parse().expect("a name"), text.as_bytes(), ListPurpose::Block, &[]).expect("a zone");
+        let text = String::from_utf8(render(&zone, None)).expect("text");
+        let records = text.lines().filter(|line| line.contains("CNAME"));
+        records.map(|line| line.split_ascii_whitespace().collect::<Vec<_>>().join(" ")).collect()
+    }
+
+    #[test]
+    fn every_usual_form_is_read() {
+        let hosts = "# ads\n127.0.0.1 localhost\n::1 ip6-localhost\n0.0.0.0 Ads.Example.net b.example.net # two\n";
+        let names = "\u{feff}b.example.net\r\nads.example.net\nads.example.net\n";
+        for list in [hosts, names] {
+            let records = converted(list);
+            assert_eq!(records.len(), 2, "{records:?}");
+            assert!(records[0].starts_with("ads.example.net") && records[0].ends_with("CNAME ."), "{records:?}");
+        }
+        let rules =
+            "[Adblock Plus]\n! title\n||ads.example.net^\n||x.example^$third-party\n@@||good.example^\n/banner/\n";
+        let records = converted(rules);
+        assert_eq!(records.len(), 4, "{records:?}");
+        assert_eq!(records.iter().filter(|record| record.ends_with("rpz-passthru.")).count(), 2, "{records:?}");
+        let zone =
+            "$TTL 60\n@ SOA localhost. root.localhost. 5 1h 1h 1h 1h\n NS localhost.\nads.example.net CNAME *.\n";
+        assert_eq!(converted(zone).len(), 1);
+    }
+
+    #[test]
+    fn a_policy_zone_of_another_name_and_long_rules_are_taken_over() {
+        let zone = "$ORIGIN rpz.example.\n$TTL 60\n@ SOA a. b. 5 1h 1h 1h 1h\n NS a.\nads.example.net CNAME .\n";
+        let records = converted(zone);
+        assert!(records[0].starts_with("ads.example.net ") && records.len() == 1, "{records:?}");
+        let list = format!("a.example\n{}.example\n", vec!["a"; 120].join("."));
+        let list =
+            convert(&"ads.list.".parse().expect("a name"), list.as_bytes(), ListPurpose::Block, &[]).expect("a zone");
+        assert_eq!((list.rules, list.read.starts_with("names; 1 line left out")), (1, true), "{}", list.read);
+    }
+
+    #[test]
+    fn an_exception_and_a_real_address_win_over_a_block() {
+        let list =
+            "! list\n||a.example^\n@@||a.example^\n0.0.0.0 b.example\n192.0.2.1 b.example\n2001:db8::1 b.example\n";
+        let ConvertedList { zone, rules, read, .. } =
+            convert(&"ads.list.".parse().expect("a name"), list.as_bytes(), ListPurpose::Block, &[]).expect("a zone");
+        assert_eq!(
+            (zone.record_count(), rules, &read[..]),
+            (2 + 2 + 2 + 1, 2, "rules of an ad blocker, 1 of them exceptions")
+        );
+    }
+
+    #[test]
+    fn all_names_of_a_list_to_allow_are_allowed() {
+        let origin = "good.list.".parse().expect("a name");
+        for text in ["a.example\n", "0.0.0.0 a.example\n", "! list\n|a.example^\n", "192.0.2.1 a.example\n"] {
+            let list = convert(&origin, text.as_bytes(), ListPurpose::Allow, &[]).expect("a list");
+            let zone = String::from_utf8(render(&list.zone, None)).expect("text");
+            assert!(zone.contains("rpz-passthru.") && list.read.contains("all of them allowed"), "{text}: {zone}");
+        }
+        let zone = "@ SOA localhost. root.localhost. 5 1h 1h 1h 1h\n NS localhost.\na.example CNAME .\n";
+        assert!(convert(&origin, zone.as_bytes(), ListPurpose::Allow, &[]).is_err());
+    }
+
+    #[test]
+    fn an_exception_holds_for_all_below_it_unless_a_rule_is_important() {
+        let list = "! list\n||x.good.example^\n@@||good.example^\n||bad.example^$important\n@@||y.bad.example^\n";
+        let records = converted(list);
+        let names: Vec<&str> = records.iter().filter_map(|record| record.split(' ').next()).collect();
+        let marks = ["bad.example.rpz-important", "*.bad.example.rpz-important"];
+        let expected = ["bad.example", "*.bad.example", "good.example", "*.good.example"];
+        assert_eq!(names, [&expected[..], &marks].concat(), "{records:?}");
+    }
+
+    #[test]
+    fn a_rule_can_say_that_a_name_has_no_data() {
+        let records = converted("! list\n|a.example^$dnsrewrite=NOERROR;;\n|b.example^$dnsrewrite=NXDOMAIN;;\n");
+        let targets = records.iter().filter(|record| !record.contains("rpz-important"));
+        let targets: Vec<_> = targets.filter_map(|record| record.rsplit(' ').next()).collect();
+        assert_eq!(targets, ["*.", "."], "{records:?}");
+    }
+
+    #[test]
+    fn packed_lists_and_those_of_windows_are_read() {
+        let text = "# ads\r\n0.0.0.0 ads.example\r\n";
+        let wide: Vec<u8> = "\u{feff}".encode_utf16().chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect();
+        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        std::io::Write::write_all(&mut packed, text.as_bytes()).expect("into memory");
+        let copied = text.replace(' ', "\u{a0}").into_bytes();
+        let packed = packed.finish().expect("into memory");
+        let mut parts = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        std::io::Write::write_all(&mut parts, b"# more\n").expect("into memory");
+        let parts = [parts.finish().expect("into memory"), packed.clone()].concat();
+        for bytes in [text.as_bytes().to_vec(), copied, wide, packed, parts] {
+            let list = convert(&"ads.list.".parse().expect("a name"), &bytes, ListPurpose::Block, &[]).expect("a zone");
+            assert_eq!(list.zone.record_count(), 3);
+        }
+    }
+
+    #[test]
+    fn a_page_with_an_error_is_no_list() {
+        let origin = "ads.list.".parse().expect("a name");
+        for text in ["", "<html><body>Not found</body></html>", "\0\u{1}\u{2}", "@ SOA broken"] {
+            assert!(convert(&origin, text.as_bytes(), ListPurpose::Block, &[]).is_err(), "{text}");
+        }
+    }
+}

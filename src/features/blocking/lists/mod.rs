@@ -1,0 +1,25 @@
+//! Public blocklists: downloads those that people subscribe to, and turns each into a policy zone of the cluster.
+//!
+//! The subscriptions are a part of the [cluster's state](crate::cluster_state), so every node knows them. One node refreshes the
+//! list for all.
+
+mod browser_rule;
+mod convert;
+mod disabled;
+mod download;
+mod excluding;
+pub(crate) mod inherited_files;
+mod omitted;
+mod policy_zone;
+mod read;
+mod reading;
+pub(crate) mod refresh;
+mod rules;
+mod server_line;
+#[cfg(test)]
+mod tests;
+pub(crate) mod trial;
+mod unpack;
+mod usable_name;
+
+pub use inherited_files::inherited_files;

@@ -1,0 +1,147 @@
+//! Reads one list and declares its zone.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use tokio::sync::{Semaphore, mpsc, oneshot};
+use ureq::http::HeaderValue;
+
+use super::convert::{ConvertedList, convert};
+use super::download::{Downloaded, MAX_BYTES, download};
+use crate::blocking::{Blocklist, without_quote};
+use crate::encryption::without_root;
+use crate::named_file::{open_at_once, read_opened};
+use crate::node::{Command, Declare};
+use crate::ports::CommandRequest;
+use crate::replica::{EditOrigin, EditSource};
+use crate::secret_files::{SecretFiles, file_id};
+
+/// After a person wanted a list to be read, it may be much shorter than before for so long.
+const WANTED_FOR: Duration = Duration::from_secs(600);
+/// The most downloads at a time.
+const MAX_DOWNLOADS: usize = 16;
+
+/// Keeps the memory for long lists within bounds: one is converted at a time.
+#[derive(Clone)]
+pub(super) struct ReadingLimits {
+    downloads: Arc<Semaphore>,
+    conversions: Arc<Semaphore>,
+}
+
+impl Default for ReadingLimits {
+    fn default() -> ReadingLimits {
+        let limit = |most| Arc::new(Semaphore::new(most));
+        ReadingLimits { downloads: limit(MAX_DOWNLOADS), conversions: limit(1) }
+    }
+}
+
+/// What is needed to read a list.
+pub(super) struct ListReading {
+    pub(super) list: Blocklist,
+    /// Its file, if it is on this node.
+    pub(super) file: Option<PathBuf>,
+    pub(super) secrets: SecretFiles,
+    /// The version that is known.
+    pub(super) tag: Option<HeaderValue>,
+    /// The lines of all lists that disable rules.
+    pub(super) disabling: Arc<[String]>,
+    pub(super) commands: mpsc::Sender<CommandRequest>,
+    pub(super) limits: ReadingLimits,
+}
+
+/// A list that was read.
+pub(super) enum ReadList {
+    /// It is still the known version.
+    Same,
+    /// Its zone is declared.
+    New { tag: Option<HeaderValue>, rules: usize, read: String },
+}
+
+impl ListReading {
+    /// Reads the list. An error says why it stays as it is.
+    pub(super) async fn run(self) -> Result<ReadList, String> {
+        let ListReading { list, file, secrets, tag, disabling, commands, limits } = self;
+        let stopping = "the node is stopping";
+        let origin = list.zone.clone();
+        if list.is_sealed() {
+            return Err(without_root(&list.name));
+        }
+        let download_permit = limits.downloads.acquire().await.map_err(|_| stopping)?;
+        let source = list.source.clone();
+        let get = move || match file {
+            Some(file) => {
+                let text = read_file(&file, &secrets).map_err(|error| {
+                    let is_closed = error.kind() == io::ErrorKind::PermissionDenied;
+                    let advice = if is_closed {
+                        "; the node's user must be able to read it: the service of the package reads no home directories, but /etc/grapevine"
+                    } else {
+                        ""
+                    };
+                    format!("{}: {error}{advice}", file.display())
+                })?;
+                Ok(Some(Downloaded { text, tag: None }))
+            }
+            None => download(&source, tag.as_ref()),
+        };
+        let found = tokio::task::spawn_blocking(get).await.map_err(|error| error.to_string())??;
+        drop(download_permit);
+        let Some(Downloaded { text, tag }) = found else { return Ok(ReadList::Same) };
+        let _permit = limits.conversions.acquire().await.map_err(|_| stopping)?;
+        let (zone, purpose) = (origin.clone(), list.purpose);
+        let converted = tokio::task::spawn_blocking(move || convert(&zone, &text, purpose, &disabling)).await;
+        let ConvertedList { zone: content, rules, read, .. } = converted.map_err(|error| error.to_string())??;
+        let records = content.record_count();
+        let who = "blocklist".to_owned();
+        let note = format!("{}: {}", list.shown_source(), without_quote(&read));
+        let source = EditSource { who, note, ..EditSource::new(EditOrigin::System) };
+        let declare = Declare {
+            content: Box::new(content),
+            prune: true,
+            may_shrink: was_just_wanted(&list.wanted),
+            dry_run: false,
+            wait: None,
+            compared_with: None,
+            expect: None,
+            source,
+        };
+        let (reply, result) = oneshot::channel();
+        commands.send((Command::Declare(declare), reply)).await.map_err(|_| stopping)?;
+        let applied = result.await.map_err(|_| stopping)?.map_err(|error| {
+            format!("{error}; if the new list is right, `grapevine blocklist refresh {}` takes it as it is", list.name)
+        })?;
+        if applied.changed {
+            tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
+        }
+        Ok(ReadList::New { tag, rules, read })
+    }
+}
+
+fn read_file(path: &Path, secrets: &SecretFiles) -> io::Result<Vec<u8>> {
+    let file = open_at_once(path)?;
+    secrets.check(path, file_id(&file.metadata()?))?;
+    read_opened(&file, MAX_BYTES)
+}
+
+/// Whether a person wanted the list to be read a moment ago. The clocks of nodes can differ a little.
+fn was_just_wanted(wanted: &str) -> bool {
+    let Ok(wanted) = humantime::parse_rfc3339(wanted) else { return false };
+    let now = SystemTime::now();
+    let difference = now.duration_since(wanted).unwrap_or_else(|ahead| ahead.duration());
+    difference < WANTED_FOR
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_may_shrink_only_while_a_person_wants_it() {
+        let at = |moment: SystemTime| humantime::format_rfc3339_seconds(moment).to_string();
+        let now = SystemTime::now();
+        assert!(was_just_wanted(&at(now)) && was_just_wanted(&at(now + Duration::from_secs(60))));
+        assert!(!was_just_wanted(&at(now - 2 * WANTED_FOR)) && !was_just_wanted(&at(now + 2 * WANTED_FOR)));
+        assert!(!was_just_wanted(""));
+    }
+}

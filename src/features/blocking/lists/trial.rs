@@ -1,0 +1,34 @@
+//! Reads a list once, for people who want to know what becomes of it.
+
+use super::convert::{ConvertedList, convert};
+use super::download::{MAX_BYTES, download};
+use crate::blocking::ListPurpose;
+use crate::named_file;
+use crate::zone::Name;
+
+/// How a list would be read.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ListTrial {
+    /// The number of its rules.
+    pub rules: usize,
+    /// Its form, and what was left out.
+    pub read: String,
+    /// The lines or records that were left out, each with the reason.
+    pub left_out: Vec<String>,
+    /// The number of those for which there was no room.
+    pub untold: usize,
+}
+
+/// Reads a list from a URL or a file. Blocks.
+pub fn try_list(source: &str) -> Result<ListTrial, String> {
+    let text = if source.starts_with("http://") || source.starts_with("https://") {
+        download(source, None)?.ok_or("the server sent nothing")?.text
+    } else {
+        named_file::read(source.as_ref(), MAX_BYTES).map_err(|error| error.to_string())?
+    };
+    let origin: Name = "trial.list.".parse().expect("a name");
+    let ConvertedList { rules, read, left_out, .. } = convert(&origin, &text, ListPurpose::Block, &[])?;
+    let untold = left_out.count - left_out.lines.len();
+    let left_out = left_out.lines.iter().map(|line| format!("{}: {}", line.text, line.reason)).collect();
+    Ok(ListTrial { rules, read, left_out, untold })
+}

@@ -1,0 +1,118 @@
+//! Lists that are packed: with gzip, in a tar archive, or both.
+
+use std::borrow::Cow;
+use std::io::{self, Read};
+
+use flate2::read::MultiGzDecoder;
+use tar::Archive;
+
+use super::download::MAX_BYTES;
+use crate::text::packed_with;
+
+/// The name of the file with the names in the archives for SquidGuard, such as those of the University of Toulouse. Beside it
+/// are files with URLs and notes.
+const DOMAINS: &str = "domains";
+/// The most files of an archive that an error message names.
+const MAX_NAMED: usize = 3;
+
+/// The text of a list.
+pub(super) fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, String> {
+    let list = if bytes.starts_with(&[0x1f, 0x8b]) { Cow::Owned(decompressed(bytes)?) } else { Cow::Borrowed(bytes) };
+    match packed_with(&list) {
+        None => Ok(list),
+        Some("tar") => only_list(&list).map(Cow::Owned),
+        Some(program) => Err(format!(
+            "it is packed with {program}: give the URL of the list itself, or unpack it and add the file with `grapevine blocklist \
+             add NAME FILE`"
+        )),
+    }
+}
+
+fn decompressed(bytes: &[u8]) -> Result<Vec<u8>, String> {
+    let mut list = Vec::new();
+    let read = MultiGzDecoder::new(bytes).take(MAX_BYTES + 1).read_to_end(&mut list);
+    read.map_err(cannot_be_unpacked)?;
+    if list.len() as u64 > MAX_BYTES { Err("unpacked it is too long".to_owned()) } else { Ok(list) }
+}
+
+/// The list in a tar archive. If there are several, they are for different purposes, and a person has to choose.
+fn only_list(archive: &[u8]) -> Result<Vec<u8>, String> {
+    let (mut others, mut lists) = (Vec::new(), Vec::new());
+    for file in Archive::new(archive).entries().map_err(cannot_be_unpacked)? {
+        let mut file = file.map_err(cannot_be_unpacked)?;
+        if !file.header().entry_type().is_file() {
+            continue;
+        }
+        let path = file.path().map_err(cannot_be_unpacked)?.into_owned();
+        let mut text = Vec::new();
+        file.read_to_end(&mut text).map_err(cannot_be_unpacked)?;
+        let files = if path.ends_with(DOMAINS) { &mut lists } else { &mut others };
+        files.push((path.display().to_string(), text));
+    }
+    let mut files = if lists.is_empty() { others } else { lists };
+    if files.len() > 1 {
+        let named: Vec<&str> = files.iter().take(MAX_NAMED).map(|(path, _)| path.as_str()).collect();
+        let more = if files.len() > MAX_NAMED { ", …" } else { "" };
+        return Err(format!(
+            "it is an archive with several files: unpack it, and add those that you want with `grapevine blocklist add NAME FILE`; \
+             details: it has {}{more}",
+            named.join(", ")
+        ));
+    }
+    files.pop().map(|(_, text)| text).ok_or_else(|| "it is an archive without files".to_owned())
+}
+
+fn cannot_be_unpacked(error: io::Error) -> String {
+    format!("it cannot be unpacked; details: {error}")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use flate2::Compression;
+    use flate2::write::GzEncoder;
+
+    use super::*;
+
+    fn archive(files: &[(&str, &str)]) -> Vec<u8> {
+        let mut archive = tar::Builder::new(Vec::new());
+        for (path, text) in files {
+            let mut header = tar::Header::new_ustar();
+            header.set_size(text.len() as u64);
+            archive.append_data(&mut header, path, text.as_bytes()).expect("a vector takes all");
+        }
+        archive.into_inner().expect("a vector takes all")
+    }
+
+    fn compressed(bytes: &[u8]) -> Vec<u8> {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+        encoder.write_all(bytes).expect("a vector takes all");
+        encoder.finish().expect("a vector takes all")
+    }
+
+    #[test]
+    fn a_packed_list_is_read_whole_or_refused_with_its_kind() {
+        let text = "first.example\nsecond.example\n";
+        for list in [
+            text.as_bytes().to_vec(),
+            compressed(text.as_bytes()),
+            archive(&[("list.txt", text)]),
+            compressed(&archive(&[
+                ("games/domains", text),
+                ("games/urls", "x.example/games"),
+                ("games/usage", "black"),
+            ])),
+        ] {
+            assert_eq!(unpacked(&list).as_deref(), Ok(text.as_bytes()));
+        }
+        let several = archive(&[("BL/ads/domains", text), ("BL/games/domains", text), ("BL/COPYRIGHT", "")]);
+        for (list, reason) in [
+            (&several[..], "it has BL/ads/domains, BL/games/domains"),
+            (b"PK\x03\x04\x14\0", "packed with zip"),
+            (&compressed(b"\xfd7zXZ\0\0"), "packed with xz"),
+        ] {
+            assert!(unpacked(list).is_err_and(|why| why.contains(reason)), "{reason}");
+        }
+    }
+}

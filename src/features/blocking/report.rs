@@ -1,0 +1,148 @@
+//! What is blocked for whom, as people and programs read it.
+
+use std::net::IpAddr;
+
+use axum::Json;
+use axum::extract::{Path, State};
+use ipnet::IpNet;
+use serde::{Deserialize, Serialize};
+
+use crate::admin::{ApiError, Caller, Ctx, parse_origin};
+use crate::blocking::{GroupMember, ListPurpose, ListedName, listed_names};
+use crate::cluster::versions;
+use crate::tables::IgnoredRecord;
+use crate::wall_clock::wall_ms;
+use crate::zone::Name;
+
+/// What is blocked for whom, without the names.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct BlockingReport {
+    /// The pauses that last, a line each. Without any, the text says so.
+    pub pauses: String,
+    /// The same pauses as data. Nodes of release 135870b omit it.
+    #[serde(default)]
+    pub active_pauses: Option<Vec<PauseReport>>,
+    /// The groups of clients.
+    pub groups: Vec<GroupReport>,
+    /// The lists.
+    pub lists: Vec<ListReport>,
+    /// The records of the policy zones that have no effect, with the reasons.
+    pub ignored: Vec<IgnoredRecord>,
+}
+
+/// An active pause of blocking.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct PauseReport {
+    /// The group that it applies to, or `null` for all clients.
+    pub group: Option<String>,
+    /// Its end, in milliseconds since 1970.
+    pub until_ms: u64,
+}
+
+/// A group of clients.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct GroupReport {
+    /// Its name.
+    pub name: String,
+    /// The networks of its clients.
+    #[schemars(with = "Vec<String>")]
+    pub clients: Vec<IpNet>,
+    /// Its devices: their names or hardware addresses, and `new` for those that nobody has named or put into a group.
+    #[serde(default)]
+    pub devices: Vec<String>,
+    /// Whether what is blocked for all clients does not count for it.
+    pub exempt: bool,
+    /// The lists for this group only.
+    pub lists: Vec<String>,
+    /// The number of names that are blocked and allowed for this group.
+    pub names: usize,
+    /// The address of one of its clients. `null` if all are in smaller networks of other groups, or have not been seen.
+    pub example: Option<IpAddr>,
+}
+
+/// A list with its size and state.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ListReport {
+    /// Its name.
+    pub name: String,
+    /// Where it comes from, without a password or a token.
+    pub source: String,
+    /// The number of rules. `null` before the first download.
+    pub rules: Option<usize>,
+    /// How the list was read, and what was left out.
+    pub read: Option<String>,
+    /// The groups that it is for. Without any, it is for all clients.
+    pub groups: Vec<String>,
+    /// When it counts, such as `from 20:00 to 07:00 on weekdays`. `null` if always.
+    #[serde(default)]
+    pub hours: Option<String>,
+    /// Whether its names are allowed, and not blocked.
+    #[serde(default)]
+    pub allow: bool,
+    /// When its source was last read, in milliseconds since 1970.
+    pub read_ms: Option<u64>,
+    /// Why the last attempt failed.
+    pub problem: Option<String>,
+}
+
+pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<BlockingReport> {
+    let view = shared.view().await;
+    let states = shared.list_states(&view, caller.sees_secrets()).await;
+    let zones = shared.admin.zones.load();
+    let blocking = zones.state().blocking();
+    // The SOA and the NS record are no rules.
+    let records = |zone: &Name| zones.get(zone).map(|zone| zone.record_count().saturating_sub(2));
+    let groups = blocking.groups.iter().map(|group| GroupReport {
+        name: group.name.clone(),
+        clients: group.clients.iter().filter_map(network_of).collect(),
+        devices: group.clients.iter().filter(|client| network_of(client).is_none()).map(ToString::to_string).collect(),
+        exempt: group.is_exempt,
+        lists: blocking
+            .lists
+            .iter()
+            .filter(|list| list.groups.contains(&group.name))
+            .map(|list| list.name.clone())
+            .collect(),
+        // Each name has a record for itself and one for all below it.
+        names: records(&group.zone).unwrap_or_default() / 2,
+        example: shared.client_of_group(&group.name),
+    });
+    let lists = blocking.lists.iter().map(|list| {
+        let state = states.iter().find(|state| state.name == list.name);
+        ListReport {
+            name: list.name.clone(),
+            source: list.shown_source(),
+            allow: list.purpose == ListPurpose::Allow,
+            // Most lists have two records for each rule.
+            rules: state.and_then(|state| state.rules).or_else(|| records(&list.zone)),
+            read: state.and_then(|state| state.read.clone()),
+            groups: list.groups.clone(),
+            hours: list.hours.map(|hours| hours.to_string()),
+            read_ms: state.and_then(|state| state.read_ms),
+            problem: state.and_then(|state| state.problem.clone()),
+        }
+    });
+    let now_s = wall_ms() / 1000;
+    let active_pauses = blocking
+        .active_pauses(now_s)
+        .map(|(group, end_s)| PauseReport { group: group.map(str::to_owned), until_ms: end_s.saturating_mul(1000) });
+    Json(BlockingReport {
+        pauses: blocking.told_pauses(now_s),
+        active_pauses: Some(active_pauses.collect()),
+        groups: groups.collect(),
+        lists: lists.collect(),
+        ignored: zones.state().ignored(),
+    })
+}
+
+fn network_of(client: &GroupMember) -> Option<IpNet> {
+    if let GroupMember::Network(network) = client { Some(*network) } else { None }
+}
+
+/// The names that a policy zone blocks and allows. Without the zone, there are none.
+pub(crate) async fn names(State(shared): Ctx, Path(origin): Path<String>) -> Result<Json<Vec<ListedName>>, ApiError> {
+    let place = shared.place(parse_origin(&origin)?);
+    let zone = shared.admin.zones.load().get(&shared.zone_at(&place)?).cloned();
+    let names = versions::blocking(move || zone.map(|zone| listed_names(&zone)));
+    Ok(Json(names.await?.unwrap_or_default()))
+}

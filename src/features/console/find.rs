@@ -1,0 +1,274 @@
+//! Finds zones, names, nodes and devices by a part of their text, for people who do not know where to look.
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+
+use axum::Json;
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, Needs};
+use crate::cluster::blocking;
+use crate::features::zones::TextSearch;
+use crate::master::rdata_to_text;
+use crate::node::ZoneView;
+use crate::replica::HistoryEntry;
+use crate::zone::{Name, RecordType, ZoneSet, catalog_name};
+
+/// The number of zones in a page.
+const USUAL_LIMIT: usize = 100;
+const MAX_LIMIT: usize = 1000;
+/// How many changes are read to find the zones that were changed last. The others follow by name.
+const CHANGES_READ: usize = 2000;
+/// The number of names, devices and nodes that a search finds.
+const FOUND: usize = 10;
+
+/// Which zones are wanted.
+#[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
+pub(crate) struct ZonesQuery {
+    /// A part of the name.
+    text: Option<String>,
+    /// `signed`, `mirrored`, `reverse`, or `attention` for those that need somebody.
+    kind: Option<String>,
+    /// `changed` for the last changed first, `name`, or `size` for the largest first.
+    order: Option<String>,
+    /// The number of zones to pass over.
+    skip: Option<usize>,
+    /// The number of zones, up to 1000.
+    limit: Option<usize>,
+}
+
+/// Some zones.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ZonesPage {
+    /// The zones.
+    pub zones: Vec<ZoneRow>,
+    /// The number of those that are wanted.
+    pub found: usize,
+    /// The number of all zones.
+    pub total: usize,
+}
+
+/// A zone with its last change.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ZoneRow {
+    /// The zone.
+    #[serde(flatten)]
+    pub zone: ZoneView,
+    /// Whether clients get signatures, made here or elsewhere.
+    pub has_signatures: bool,
+    /// The last change that this node has seen.
+    pub last: Option<LastChange>,
+}
+
+/// The last change of a zone.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct LastChange {
+    /// When, in milliseconds since 1970.
+    pub at_ms: u64,
+    /// Who made it. Empty for the nodes themselves.
+    pub who: String,
+    /// What it was.
+    pub what: String,
+    /// The author's words about it.
+    pub note: String,
+}
+
+impl LastChange {
+    fn of(entry: &HistoryEntry) -> LastChange {
+        let source = entry.cause.made().map(|made| made.source.clone());
+        let (who, note) = source.map_or_else(Default::default, |source| (source.who, source.note));
+        LastChange { at_ms: entry.at_ms, who, what: entry.cause.to_string(), note }
+    }
+}
+
+pub(crate) async fn zones(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(query): Query<ZonesQuery>,
+) -> Result<Json<ZonesPage>, ApiError> {
+    let view = shared.recent_view().await;
+    let text = TextSearch::new(&query.text.unwrap_or_default());
+    let needs_somebody =
+        |zone: &ZoneView| zone.same_on < zone.live || zone.conflicts + zone.shadowed + zone.contested > 0 || zone.stale;
+    let is_wanted: Box<dyn Fn(&ZoneView) -> bool + Send> = match query.kind.as_deref().unwrap_or_default() {
+        "" | "all" => Box::new(|_| true),
+        "signed" => Box::new(|zone| zone.signed || shared.admin.has_signatures(&zone.origin)),
+        "mirrored" => Box::new(|zone| zone.mirrored),
+        "reverse" => Box::new(|zone| zone.origin.labels().last() == Some(b"arpa")),
+        "attention" => Box::new(needs_somebody),
+        other => {
+            let message = format!("{other:?} is no kind of zones: signed, mirrored, reverse or attention");
+            return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
+        }
+    };
+    let mut found: Vec<&ZoneView> = view.zones.iter().filter(|zone| is_wanted(zone)).collect();
+    drop(is_wanted);
+    found.retain(|zone| text.is_empty() || zone.origin.to_string().contains(text.text()));
+    let mut last = HashMap::new();
+    match query.order.as_deref().unwrap_or("changed") {
+        "name" => found.sort_by(|a, b| a.origin.cmp(&b.origin)),
+        "size" => found.sort_by_key(|zone| std::cmp::Reverse(zone.records)),
+        "changed" => {
+            last = shared.last_changes().await?;
+            found.sort_by(|a, b| a.origin.cmp(&b.origin));
+            let changed = |zone: &&ZoneView| last.get(&zone.origin).map(|change: &LastChange| change.at_ms);
+            found.sort_by_key(|zone| std::cmp::Reverse(changed(zone)));
+        }
+        other => {
+            let message = format!("zones have no order {other:?}: changed, name or size");
+            return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
+        }
+    }
+    let limit = query.limit.unwrap_or(USUAL_LIMIT).min(MAX_LIMIT);
+    let (count, total) = (found.len(), view.zones.len());
+    let mut rows = Vec::new();
+    for zone in found.into_iter().skip(query.skip.unwrap_or(0)).take(limit) {
+        let last = match last.remove(&zone.origin) {
+            Some(last) => Some(last),
+            None => shared
+                .admin
+                .read_changes(Some(&zone.origin), None, 1)
+                .await?
+                .entries
+                .first()
+                .map(|(_, it)| LastChange::of(it)),
+        };
+        let may_read = caller.may_read(&shared.admin.zones.load(), &zone.origin);
+        let last = last.map(|last| if may_read { last } else { LastChange { note: String::new(), ..last } });
+        let has_signatures = zone.signed || shared.admin.has_signatures(&zone.origin);
+        rows.push(ZoneRow { zone: zone.clone(), has_signatures, last });
+    }
+    Ok(Json(ZonesPage { zones: rows, found: count, total }))
+}
+
+impl HandlerState {
+    /// The last change of the zones that were changed last.
+    async fn last_changes(&self) -> Result<HashMap<Name, LastChange>, ApiError> {
+        let page = self.admin.read_changes(None, None, CHANGES_READ).await?;
+        let mut last = HashMap::new();
+        for (_, entry) in page.entries.iter().filter(|(_, entry)| entry.zone != catalog_name()) {
+            last.entry(entry.zone.clone()).or_insert_with(|| LastChange::of(entry));
+        }
+        Ok(last)
+    }
+}
+
+/// What somebody looks for.
+#[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
+pub(crate) struct FindQuery {
+    /// A part of a name, or an address.
+    text: String,
+}
+
+/// What was found, the nearest first.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FoundReport {
+    /// Zones.
+    pub zones: Vec<Name>,
+    /// Names in zones.
+    pub names: Vec<FoundName>,
+    /// Devices of clients, for whoever may see them.
+    pub devices: Vec<FoundDevice>,
+    /// Nodes.
+    pub nodes: Vec<String>,
+}
+
+/// A name with one of its records.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FoundName {
+    /// The name.
+    pub name: Name,
+    /// Its zone.
+    pub zone: Name,
+    /// The type of the record.
+    pub rtype: String,
+    /// The record's data.
+    pub data: String,
+}
+
+/// A device.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FoundDevice {
+    /// Its name, if it has one.
+    pub name: Option<String>,
+    /// Its addresses.
+    pub addresses: Vec<IpAddr>,
+}
+
+/// The names that contain a text, or have an address.
+fn names(zones: &ZoneSet, text: &TextSearch, may_read: impl Fn(&Name) -> bool) -> Vec<FoundName> {
+    let address: Option<IpAddr> = text.text().parse().ok();
+    let rdata = address.map(|address| match address {
+        IpAddr::V4(address) => (RecordType::A, address.octets().to_vec()),
+        IpAddr::V6(address) => (RecordType::AAAA, address.octets().to_vec()),
+    });
+    let mut found = Vec::new();
+    for zone in zones.iter().filter(|zone| !zone.is_hidden() && may_read(zone.origin())) {
+        for entry in zone.iter() {
+            let record = match &rdata {
+                Some((rtype, rdata)) => entry.get(*rtype).filter(|rrset| rrset.rdatas().any(|it| it == rdata)),
+                None if text.is_in_name(entry) => entry.rrsets().next(),
+                None => None,
+            };
+            let Some((rrset, data)) = record.and_then(|rrset| Some((rrset, rrset.rdatas().next()?))) else { continue };
+            let data = rdata.as_ref().map_or(data, |(_, wanted)| wanted);
+            let (name, zone) = (entry.name(), zone.origin().clone());
+            found.push(FoundName {
+                name,
+                zone,
+                rtype: rrset.rtype.to_string(),
+                data: rdata_to_text(rrset.rtype, data),
+            });
+            if found.len() >= 100 * FOUND {
+                return found;
+            }
+        }
+    }
+    found
+}
+
+/// Those that begin with the text come first, and short ones before long ones.
+fn nearest<T>(mut found: Vec<T>, text: &str, of: impl Fn(&T) -> String) -> Vec<T> {
+    found.sort_by_cached_key(|it| {
+        let name = of(it);
+        (!name.starts_with(text), name.len(), name)
+    });
+    found.truncate(FOUND);
+    found
+}
+
+pub(crate) async fn find(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(query): Query<FindQuery>,
+) -> Result<Json<FoundReport>, ApiError> {
+    let wanted = TextSearch::new(&query.text);
+    if wanted.is_empty() {
+        return Ok(Json(FoundReport::default()));
+    }
+    let text = wanted.text().to_owned();
+    let has_text = |name: &str| name.to_lowercase().contains(&text);
+    let view = shared.recent_view().await;
+    let zones = view.zones.iter().map(|zone| zone.origin.clone()).filter(|zone| has_text(&zone.to_string()));
+    let zones = nearest(zones.collect(), &text, Name::to_string);
+    let nodes = view.members.iter().map(|member| member.name.clone()).filter(|name| has_text(name));
+    let nodes = nearest(nodes.collect(), &text, Clone::clone);
+    let devices = if caller.may(Needs::QueryReader, None) { shared.found_devices(has_text) } else { Vec::new() };
+    let devices = nearest(devices, &text, |device| device.name.clone().unwrap_or_default().to_lowercase());
+    let snapshot = shared.admin.zones.load().clone();
+    let names = blocking(move || names(&snapshot, &wanted, |zone| caller.may_read(&snapshot, zone))).await?;
+    let names = nearest(names, &text, |found| found.name.to_string());
+    Ok(Json(FoundReport { zones, names, devices, nodes }))
+}
+
+impl HandlerState {
+    fn found_devices(&self, has_text: impl Fn(&str) -> bool) -> Vec<FoundDevice> {
+        let all = self.known_devices().into_iter().filter(|device| {
+            device.name.as_deref().is_some_and(&has_text)
+                || device.addresses.iter().any(|address| has_text(&address.to_string()))
+        });
+        all.map(|device| FoundDevice { name: device.name, addresses: device.addresses }).collect()
+    }
+}

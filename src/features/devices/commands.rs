@@ -1,0 +1,131 @@
+//! `grapevine device`: the devices of clients, and their names.
+
+use std::net::IpAddr;
+
+use super::handlers::{DeviceReport, NameDevice};
+use crate::admin::requests;
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, ask, now_ms, print, print_json, wrap,
+};
+use crate::features::blocking::commands::policy_zone::change;
+use crate::features::blocking::told;
+
+/// The most addresses that a line of the table shows. Phones have many.
+const MAX_SHOWN: usize = 3;
+
+/// Lists the devices that ask for names, with all their addresses, or names one
+#[derive(clap::Args, Debug)]
+#[command(args_conflicts_with_subcommands = true)]
+pub(crate) struct DeviceArgs {
+    #[command(subcommand)]
+    command: Option<DeviceCommand>,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+#[derive(clap::Subcommand, Debug)]
+enum DeviceCommand {
+    /// Names a device, so that groups can have it whatever its addresses are
+    Name(DeviceNameArgs),
+    /// Takes the name of a device away
+    Forget(DeviceForgetArgs),
+}
+
+#[derive(clap::Args, Debug)]
+struct DeviceNameArgs {
+    /// An address of the device, its hardware address, or the name that it has
+    device: String,
+    /// The new name: letters, digits and hyphens
+    name: String,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+#[derive(clap::Args, Debug)]
+struct DeviceForgetArgs {
+    /// The name
+    name: String,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+pub(crate) fn run(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
+    match &args.command {
+        None => list(args),
+        Some(DeviceCommand::Name(args)) => {
+            let request = NameDevice { device: args.device.clone(), name: args.name.clone() };
+            told(&change(&args.control.client()?, requests::NAME_DEVICE.with(&request))?)
+        }
+        Some(DeviceCommand::Forget(args)) => {
+            told(&change(&args.control.client()?, requests::FORGET_DEVICE.with(&args.name))?)
+        }
+    }
+}
+
+fn list(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
+    let report = ask(args.control.client()?.send(requests::DEVICES))?;
+    if args.json.json {
+        print_json(&report)?;
+        return Ok(Exit::Ok);
+    }
+    if report.devices.is_empty() {
+        print("no device has asked yet\n")?;
+    } else {
+        print(&render(&report.devices, now_ms()))?;
+    }
+    if !report.notes.is_empty() {
+        print(&format!("\n{}", report.notes.iter().map(|note| wrap(note, "  ")).collect::<String>()))?;
+    }
+    Ok(Exit::Ok)
+}
+
+fn render(devices: &[DeviceReport], now_ms: u64) -> String {
+    let mut table = TextTable::new(&[
+        ("DEVICE", Alignment::Left),
+        ("GROUP", Alignment::Left),
+        ("SEEN", Alignment::Left),
+        ("HARDWARE", Alignment::Left),
+        ("ADDRESSES", Alignment::Left),
+    ]);
+    for device in devices {
+        let name = device.name.clone().unwrap_or_else(|| "-".to_owned());
+        let seen = device.seen_ms.map_or("-".to_owned(), |seen_ms| ago(seen_ms, now_ms));
+        let mut hardware = device.hardware.first().cloned().unwrap_or_else(|| "-".to_owned());
+        if device.is_random {
+            hardware.push_str(" (made up)");
+        }
+        let shown: Vec<String> = device.addresses.iter().take(MAX_SHOWN).map(IpAddr::to_string).collect();
+        let more = device.addresses.len().saturating_sub(MAX_SHOWN);
+        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        let group = device.group.clone().unwrap_or_else(|| "-".to_owned());
+        table.row([name, group, seen, hardware, format!("{}{more}", shown.join(" "))]);
+    }
+    table.render()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_device_is_a_line_with_its_group_and_its_addresses() {
+        let device = |name: Option<&str>, addresses: &[&str], is_random| DeviceReport {
+            name: name.map(str::to_owned),
+            is_random,
+            hardware: vec!["02:00:5e:00:53:01".to_owned()],
+            addresses: addresses.iter().map(|address| address.parse().expect("an address")).collect(),
+            seen_ms: Some(60_000),
+            ..DeviceReport::default()
+        };
+        let many = ["192.0.2.17", "2001:db8::1", "2001:db8::2", "2001:db8::3", "2001:db8::4"];
+        let devices = [device(Some("tablet"), &many, true), device(None, &["192.0.2.18"], false)];
+        let expected = "\
+DEVICE  GROUP  SEEN    HARDWARE                     ADDRESSES
+tablet  -      1m ago  02:00:5e:00:53:01 (made up)  192.0.2.17 2001:db8::1 2001:db8::2 and 2 more
+-       -      1m ago  02:00:5e:00:53:01            192.0.2.18
+";
+        assert_eq!(render(&devices, 120_000), expected);
+    }
+}

@@ -1,0 +1,446 @@
+//! The devices of clients, as all nodes together see them, and the names that people give them.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::net::IpAddr;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use crate::blocking::{BlockingChange, ClientGroup, GroupMember, NamedDevice};
+use crate::cluster::Answers;
+use crate::cluster_state::ClusterSnapshot;
+use crate::devices::{DeviceIndex, Sighting};
+use crate::features::access::read;
+use crate::features::blocking::{ChangeAnswer, ChangeOptions};
+use crate::inquiry::{Inquiry, Reply};
+use crate::net::{HardwareAddress, reverse_zones};
+use crate::netlink::gateways;
+use crate::ports::DeviceLookup;
+use crate::querylog::{AskingClient, WantedClients};
+use crate::zone::{Name, RecordType};
+
+/// The devices, and what keeps the nodes from seeing more.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct DevicesReport {
+    /// The devices: first those with names.
+    pub devices: Vec<DeviceReport>,
+    /// Problems, each with the way out.
+    pub notes: Vec<String>,
+}
+
+/// One device.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct DeviceReport {
+    /// Its name. `null` if nobody has given it one, and neither has it.
+    pub name: Option<String>,
+    /// Whether a person has given it the name. Otherwise it comes from a DHCP server or a reverse zone.
+    pub is_named: bool,
+    /// Its hardware addresses.
+    pub hardware: Vec<String>,
+    /// Whether it makes up its hardware address, and may come back with another one.
+    pub is_random: bool,
+    /// Its addresses, those in use last first.
+    pub addresses: Vec<IpAddr>,
+    /// Its group, if it is in one.
+    pub group: Option<String>,
+    /// When it was last seen, in milliseconds since 1970. `null` if no node remembers.
+    pub seen_ms: Option<u64>,
+}
+
+/// A name for a device.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NameDevice {
+    /// An address of the device, its hardware address, or the name that it has.
+    pub device: String,
+    /// The new name.
+    pub name: String,
+}
+
+pub(crate) async fn devices(State(shared): Ctx) -> Result<Json<DevicesReport>, ApiError> {
+    let (own, own_problems) = (shared.admin.devices.all(), shared.admin.devices.problems());
+    let view = shared.view().await;
+    let Answers { replies, silent } = shared.inquire_all(&view, &Inquiry::Devices).await;
+    let (mut sightings, mut notes) =
+        (own, own_problems.into_iter().map(|it| format!("{}: {it}", view.name)).collect::<Vec<_>>());
+    for (node, reply) in replies {
+        if let Reply::Devices { seen, problems } = reply {
+            sightings.extend(seen);
+            notes.extend(problems.into_iter().map(|problem| format!("{node}: {problem}")));
+        }
+    }
+    notes.extend(silent.into_iter().map(|node| format!("{node} has not answered; it may have seen some later")));
+    let zones = shared.admin.zones.load();
+    let known = KnownSightings::new(sightings);
+    let report = known.report(&zones, |hardware| shared.admin.devices.is_shared(hardware));
+    notes.extend(report.1);
+    notes.extend(shared.hiding_router().await);
+    Ok(Json(DevicesReport { devices: report.0, notes }))
+}
+
+pub(crate) async fn name(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let request: NameDevice = read(&body)?;
+    shared.find_devices(vec![&request]).await;
+    let change = shared.device_name(&request)?;
+    shared.change_blocking(change, options, &caller).await
+}
+
+pub(crate) async fn forget(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let name: String = read(&body)?;
+    shared.change_blocking(BlockingChange::ForgetDevice(name), options, &caller).await
+}
+
+impl HandlerState {
+    /// Looks up the MAC addresses of devices that are given by an IP address.
+    pub(crate) async fn find_devices(&self, requests: Vec<&NameDevice>) {
+        /// Half of the kernel's usual limit for its neighbour table.
+        const AT_ONCE: usize = 512;
+        let addresses: Vec<IpAddr> = requests.iter().filter_map(|request| request.device.parse().ok()).collect();
+        for addresses in addresses.chunks(AT_ONCE) {
+            join_all(addresses.iter().map(|address| self.admin.devices.find_out(*address))).await;
+        }
+    }
+
+    /// The change that names a device, after [`HandlerState::find_devices`].
+    pub(crate) fn device_name(&self, NameDevice { device, name }: &NameDevice) -> Result<BlockingChange, ApiError> {
+        let missing = || format!("there is no device {device}; `grapevine device` lists all, and an address works too");
+        let marks = self.marks_of(device);
+        let mark = marks.first().ok_or_else(|| ApiError::new(StatusCode::CONFLICT, missing()))?.clone();
+        let addresses = marks.iter().filter_map(GroupMember::address);
+        Ok(BlockingChange::NameDevice { addresses: addresses.collect(), mark, name: name.clone() })
+    }
+
+    /// What a device is known by, the best first: its hardware address if no other device has it, and its addresses. `text` is one
+    /// of them, or a name that it has. Empty if it is not known.
+    fn marks_of(&self, text: &str) -> Vec<GroupMember> {
+        let (zones, devices) = (self.admin.zones.load(), &self.admin.devices);
+        let of_hardware = |hardware: HardwareAddress| {
+            let addresses = if devices.is_shared(hardware) { Vec::new() } else { devices.addresses_of(hardware) };
+            let addresses = addresses.into_iter().map(|address| GroupMember::Network(address.into()));
+            [GroupMember::Hardware(hardware)].into_iter().chain(addresses).collect()
+        };
+        match GroupMember::read(text) {
+            Some(GroupMember::Hardware(hardware)) => of_hardware(hardware),
+            Some(member) if let Some(address) = member.address() => {
+                let device = devices.known(address).filter(|device| !device.addresses.is_empty());
+                device.map_or_else(|| vec![member], |device| of_hardware(device.hardware))
+            }
+            Some(GroupMember::Device(name)) => match zones.state().blocking().device(&name) {
+                Some(device) => device.marks().collect(),
+                None => {
+                    let named = self.named_by_itself(&name);
+                    let Some((first, others)) = named.split_first() else { return Vec::new() };
+                    match first.hardware {
+                        // Another device can call itself the same.
+                        _ if others.iter().any(|other| other.hardware != first.hardware) => Vec::new(),
+                        Some(hardware) => of_hardware(hardware),
+                        None if others.is_empty() => vec![GroupMember::Network(first.address.into())],
+                        None => Vec::new(),
+                    }
+                }
+            },
+            _ => Vec::new(),
+        }
+    }
+
+    /// The addresses whose devices call themselves so.
+    fn named_by_itself(&self, name: &str) -> Vec<Sighting> {
+        let is_meant =
+            |seen: &Sighting| seen.host.as_deref().is_some_and(|host| short(host).eq_ignore_ascii_case(name));
+        self.admin.devices.all().into_iter().filter(is_meant).collect()
+    }
+
+    /// The members of a group that people mean by these texts. A device that only calls itself so is meant by its hardware address,
+    /// so that no other one can take its place.
+    pub(crate) fn members(
+        &self,
+        texts: &[String],
+        present: Option<&ClientGroup>,
+    ) -> Result<Vec<GroupMember>, ApiError> {
+        let zones = self.admin.zones.load();
+        let has = |member: &GroupMember| present.is_some_and(|group| group.has(member));
+        let read = |text: &String| {
+            let wrong = || {
+                let message = format!("{text:?} is no address, no network and no device");
+                ApiError::new(StatusCode::BAD_REQUEST, message)
+            };
+            let member = GroupMember::read(text).ok_or_else(wrong)?;
+            let is_single = match &member {
+                GroupMember::Device(name) => zones.state().blocking().device(name).is_none(),
+                other => other.is_single(),
+            };
+            if has(&member) || !is_single {
+                return Ok(member);
+            }
+            let marks = self.marks_of(text);
+            let known = marks.iter().find(|mark| has(mark));
+            let named = matches!(member, GroupMember::Device(_)).then(|| marks.first()).flatten();
+            Ok(known.or(named).cloned().unwrap_or(member))
+        };
+        texts.iter().map(read).collect()
+    }
+
+    /// The address of a device by its name or its hardware address.
+    pub(crate) fn address_of_device(&self, text: &str) -> Option<IpAddr> {
+        let addresses = |mark: &GroupMember| match mark {
+            GroupMember::Hardware(hardware) => self.admin.devices.addresses_of(*hardware).last().copied(),
+            GroupMember::Network(network) => Some(network.addr()),
+            GroupMember::Device(_) | GroupMember::New => None,
+        };
+        self.marks_of(text).iter().find_map(addresses)
+    }
+
+    /// A note if the network's router asks for all devices behind it, so that they look like one.
+    async fn hiding_router(&self) -> Option<String> {
+        let gateways = crate::cluster::blocking(gateways).await.ok()?.ok()?;
+        let router = gateways.into_iter().find(|gateway| self.admin.devices.has_asked(*gateway))?;
+        Some(format!(
+            "the router {router} asks for the devices behind it, so they look like one: let them ask this cluster directly, by the \
+             router's DHCP settings; or if the router can name them, as dnsmasq does with add-mac and add-subnet=32,128, run \
+             `grapevine settings add devices.forwarders {router}`"
+        ))
+    }
+}
+
+/// The names of devices, for lists of what they do.
+pub(crate) struct DeviceNames(HashMap<GroupMember, String>);
+
+impl DeviceNames {
+    /// The name of a client, if it has one.
+    pub(crate) fn of(&self, client: &AskingClient) -> Option<&str> {
+        let marks =
+            [client.hardware.map(GroupMember::Hardware), client.address.map(|it| GroupMember::Network(it.into()))];
+        marks.into_iter().flatten().find_map(|mark| self.0.get(&mark)).map(String::as_str)
+    }
+}
+
+impl HandlerState {
+    /// All devices that this node knows.
+    pub(crate) fn known_devices(&self) -> Vec<DeviceReport> {
+        let devices = &self.admin.devices;
+        let known = KnownSightings::new(devices.all());
+        known.report(&self.admin.zones.load(), |hardware| devices.is_shared(hardware)).0
+    }
+
+    /// The names of all devices that this node knows.
+    pub(crate) fn device_names(&self) -> DeviceNames {
+        let mut names = HashMap::new();
+        for DeviceReport { name, hardware, addresses, .. } in self.known_devices() {
+            let Some(name) = name else { continue };
+            let hardware = hardware.iter().filter_map(|hardware| hardware.parse().ok()).map(GroupMember::Hardware);
+            let marks = hardware.chain(addresses.into_iter().map(|address| GroupMember::Network(address.into())));
+            names.extend(marks.map(|mark| (mark, name.clone())));
+        }
+        DeviceNames(names)
+    }
+
+    /// The clients that a person means: a device with all its addresses, or a network.
+    pub(crate) fn wanted_clients(&self, text: &str) -> Result<WantedClients, ApiError> {
+        let marks = match GroupMember::read(text) {
+            Some(network @ GroupMember::Network(_)) if !network.is_single() => vec![network],
+            _ => self.marks_of(text),
+        };
+        if marks.is_empty() {
+            let message = format!(
+                "there is no device {text}; `grapevine device` lists all, and an address or a network works too"
+            );
+            return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
+        }
+        let mut wanted = WantedClients::default();
+        for mark in marks {
+            match mark {
+                GroupMember::Hardware(hardware) => wanted.hardware.push(hardware),
+                GroupMember::Network(network) => wanted.networks.push(network),
+                GroupMember::Device(_) | GroupMember::New => {}
+            }
+        }
+        Ok(wanted)
+    }
+}
+
+/// What all nodes have seen, each address once.
+struct KnownSightings(BTreeMap<IpAddr, Sighting>);
+
+impl KnownSightings {
+    fn new(all: Vec<Sighting>) -> KnownSightings {
+        let mut known = BTreeMap::<IpAddr, Sighting>::new();
+        for seen in all {
+            match known.get_mut(&seen.address) {
+                None => drop(known.insert(seen.address, seen)),
+                Some(before) => {
+                    let is_better = (seen.hardware.is_some(), seen.seen_s) > (before.hardware.is_some(), before.seen_s);
+                    let (newer, older) = if is_better { (seen, before.clone()) } else { (before.clone(), seen) };
+                    let (host, seen_s) = (newer.host.or(older.host), newer.seen_s.max(older.seen_s));
+                    *before = Sighting { host, seen_s, ..newer };
+                }
+            }
+        }
+        KnownSightings(known)
+    }
+
+    /// The devices, and notes about them.
+    fn report(
+        &self,
+        zones: &ClusterSnapshot,
+        is_shared: impl Fn(HardwareAddress) -> bool,
+    ) -> (Vec<DeviceReport>, Vec<String>) {
+        let (blocking, mut rows) = (zones.state().blocking(), BTreeMap::<RowKey, Vec<&Sighting>>::new());
+        let marks = |device| NamedDevice::marks(device).map(move |mark| (mark, device));
+        let named: HashMap<GroupMember, &NamedDevice> = blocking.devices.iter().flat_map(marks).collect();
+        let mut behind = BTreeMap::<HardwareAddress, usize>::new();
+        for seen in self.0.values() {
+            let shared = seen.hardware.filter(|hardware| is_shared(*hardware));
+            shared.into_iter().for_each(|hardware| *behind.entry(hardware).or_default() += 1);
+            let marks = [seen.hardware.map(GroupMember::Hardware), Some(GroupMember::Network(seen.address.into()))];
+            let named = marks.into_iter().flatten().find_map(|mark| named.get(&mark));
+            let key = match (named, seen.hardware) {
+                (Some(device), _) => RowKey::Named(device.name.clone()),
+                (None, Some(hardware)) if shared.is_none() => RowKey::Hardware(hardware),
+                _ => RowKey::Address(seen.address),
+            };
+            rows.entry(key).or_default().push(seen);
+        }
+        // Some have not been seen since the nodes have started.
+        for device in &blocking.devices {
+            rows.entry(RowKey::Named(device.name.clone())).or_default();
+        }
+        let mut devices: Vec<DeviceReport> = rows.into_iter().map(|(key, seen)| describe(&key, seen, zones)).collect();
+        devices
+            .sort_by(|a, b| (a.name.is_none(), &a.name, &a.addresses).cmp(&(b.name.is_none(), &b.name, &b.addresses)));
+        let notes = behind.into_iter().map(|(hardware, count)| {
+            format!("{hardware} is a router or a repeater: the {count} addresses behind it count as a client each")
+        });
+        (devices, notes.collect())
+    }
+}
+
+/// What one line of the list is about.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum RowKey {
+    Named(String),
+    Hardware(HardwareAddress),
+    Address(IpAddr),
+}
+
+fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot) -> DeviceReport {
+    seen.sort_by_key(|seen| (std::cmp::Reverse(seen.seen_s), seen.address));
+    let blocking = zones.state().blocking();
+    let mut hardware: Vec<HardwareAddress> = seen.iter().filter_map(|seen| seen.hardware).collect();
+    let (name, is_named) = match key {
+        RowKey::Named(name) => {
+            hardware.extend(blocking.device(name).into_iter().flat_map(|device| &device.hardware));
+            (Some(name.clone()), true)
+        }
+        // Another device cannot pass itself off as one that a person has named.
+        _ => {
+            (own_name(&seen, zones).filter(|name| blocking.device(&short(name).to_ascii_lowercase()).is_none()), false)
+        }
+    };
+    let mut known = BTreeSet::new();
+    hardware.retain(|address| known.insert(*address));
+    let addresses: Vec<IpAddr> = seen.iter().map(|seen| seen.address).collect();
+    let newest = hardware.first().copied();
+    let device = newest.map(|hardware| crate::devices::ClientDevice { hardware, addresses: addresses.clone() });
+    let client = addresses.first().copied().or(blocking_address(key, zones));
+    let group = client.or(device.as_ref().map(|_| IpAddr::from([0, 0, 0, 0]))).and_then(|client| {
+        let rules = zones.state().clients().of(client, device.as_ref());
+        let own = rules.own.first()?;
+        Some(blocking.groups.iter().find(|group| group.zone == own.name)?.name.clone())
+    });
+    DeviceReport {
+        name,
+        is_named,
+        is_random: newest.is_some_and(HardwareAddress::is_random),
+        hardware: hardware.iter().map(HardwareAddress::to_string).collect(),
+        group,
+        seen_ms: seen.first().map(|seen| seen.seen_s * 1000).filter(|seen_ms| *seen_ms > 0),
+        addresses,
+    }
+}
+
+/// The address by which a person has named a device.
+fn blocking_address(key: &RowKey, zones: &ClusterSnapshot) -> Option<IpAddr> {
+    let RowKey::Named(name) = key else { return None };
+    zones.state().blocking().device(name)?.addresses.first().copied()
+}
+
+/// The name that a device has given itself, or that a reverse zone has for one of its addresses.
+fn own_name(seen: &[&Sighting], zones: &ClusterSnapshot) -> Option<String> {
+    let host = seen.iter().find_map(|seen| seen.host.clone());
+    host.or_else(|| seen.iter().find_map(|seen| reverse_name(seen.address, zones)))
+}
+
+fn reverse_name(address: IpAddr, zones: &ClusterSnapshot) -> Option<String> {
+    let reverse = reverse_zones(address.into()).into_iter().next()?;
+    let entry = zones.find(reverse.as_wire())?.get(reverse.as_wire())?;
+    let target = entry.get(RecordType::PTR)?.rdatas().next()?;
+    Some(Name::from_wire(target).ok()?.to_string().trim_end_matches('.').to_owned())
+}
+
+/// The first label of a name.
+fn short(name: &str) -> &str {
+    name.split('.').next().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn seen(address: &str, last: u8, host: &str, seen_s: u64) -> Sighting {
+        Sighting {
+            address: address.parse().expect("an address"),
+            hardware: (last > 0).then_some(HardwareAddress([2, 0, 0x5e, 0, 0x53, last])),
+            host: (!host.is_empty()).then(|| host.to_owned()),
+            seen_s,
+        }
+    }
+
+    #[test]
+    fn each_device_is_one_line_with_what_all_nodes_know() {
+        let known = KnownSightings::new(vec![
+            seen("192.0.2.17", 1, "", 100),
+            seen("192.0.2.17", 1, "tablet", 50),
+            seen("2001:db8::17", 1, "", 200),
+            seen("192.0.2.17", 0, "", 300),
+            seen("192.0.2.18", 2, "", 100),
+            seen("192.0.2.19", 2, "", 100),
+            seen("198.51.100.1", 0, "", 100),
+        ]);
+        let (devices, notes) = known.report(&ClusterSnapshot::default(), |hardware| hardware.0[5] == 2);
+        let shown = |device: &DeviceReport| {
+            let addresses: Vec<String> = device.addresses.iter().map(IpAddr::to_string).collect();
+            format!(
+                "{} {} {}",
+                device.name.as_deref().unwrap_or("-"),
+                addresses.join(","),
+                device.seen_ms.unwrap_or_default()
+            )
+        };
+        let expected = [
+            "tablet 192.0.2.17,2001:db8::17 300000",
+            "- 192.0.2.18 100000",
+            "- 192.0.2.19 100000",
+            "- 198.51.100.1 100000",
+        ];
+        assert_eq!(devices.iter().map(shown).collect::<Vec<_>>(), expected);
+        assert!(
+            devices[0].is_random && notes.len() == 1 && notes[0].contains("02:00:5e:00:53:02 is a router"),
+            "{notes:?}"
+        );
+    }
+}

@@ -1,0 +1,333 @@
+//! The devices that this node knows, for the threads that answer. They only read, unless an address is new.
+
+use std::hash::BuildHasher;
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::time::{Duration, UNIX_EPOCH};
+
+use futures_util::future::BoxFuture;
+use hashbrown::{DefaultHashBuilder, HashMap};
+use tokio::sync::{Notify, mpsc};
+use tokio::time::timeout;
+
+use super::neighbour_lookup::NeighbourLookup;
+use crate::answer::{FindsDevices, NotYetKnown};
+use crate::devices::{ClientDevice, DeviceIndex, DeviceTable, Sighting};
+use crate::net::HardwareAddress;
+use crate::netlink::ask_for;
+use crate::ports::DeviceLookup;
+
+/// The parts of the table for readers. Threads that write to one do not stop those that read others.
+const PARTS: usize = 64;
+/// The most news that wait for the other members. They get further ones when they ask.
+const MAX_NEWS: usize = 4096;
+
+/// How long a query waits for the hardware address of its client. In a wireless network, a phone that sleeps takes a while.
+const NEIGHBOUR_TIME: Duration = Duration::from_millis(300);
+
+/// All devices, with the addresses that they have now.
+#[derive(Debug)]
+pub struct KnownDevices {
+    hasher: DefaultHashBuilder,
+    parts: Vec<RwLock<HashMap<IpAddr, ReadyAddress>>>,
+    table: Mutex<DeviceTable>,
+    lookup: Mutex<NeighbourLookup>,
+    /// Wakes those who wait for an address.
+    arrivals: Notify,
+    /// What other members should know.
+    news: mpsc::Sender<Sighting>,
+    /// What keeps this node from seeing devices, each with the remedy.
+    problems: Mutex<HashMap<String, String>>,
+}
+
+/// An address, ready for queries.
+#[derive(Debug)]
+struct ReadyAddress {
+    device: Option<Arc<ClientDevice>>,
+    /// When a client last asked from there, in seconds since 1970. 0 if none has.
+    seen_s: AtomicU64,
+    /// Whether its next use is to be noted, see [`DeviceTable::is_doubtful`].
+    is_doubtful: bool,
+}
+
+impl FindsDevices for KnownDevices {
+    fn device_of(
+        &self,
+        client: IpAddr,
+        hardware: Option<HardwareAddress>,
+    ) -> Result<Option<Arc<ClientDevice>>, NotYetKnown> {
+        if client.is_loopback() {
+            return Ok(None);
+        }
+        let now_s = now_s();
+        if let Some(known) = self.part(client).read().unwrap_or_else(PoisonError::into_inner).get(&client) {
+            // Many threads read this, so it is only written if it changes.
+            if known.seen_s.load(Ordering::Relaxed) != now_s {
+                known.seen_s.store(now_s, Ordering::Relaxed);
+            }
+            let is_as_told = hardware.is_none() || hardware == known.device.as_ref().map(|device| device.hardware);
+            if is_as_told && !known.is_doubtful {
+                return Ok(known.device.clone());
+            }
+        }
+        self.identify(client, hardware, now_s)
+    }
+}
+
+impl KnownDevices {
+    /// Without any device yet. The other end gets what other members should know.
+    pub fn new() -> (KnownDevices, mpsc::Receiver<Sighting>) {
+        let (news, for_members) = mpsc::channel(MAX_NEWS);
+        let known = KnownDevices {
+            hasher: DefaultHashBuilder::default(),
+            parts: (0..PARTS).map(|_| RwLock::default()).collect(),
+            table: Mutex::default(),
+            lookup: Mutex::default(),
+            arrivals: Notify::new(),
+            news,
+            problems: Mutex::default(),
+        };
+        (known, for_members)
+    }
+
+    fn part(&self, address: IpAddr) -> &RwLock<HashMap<IpAddr, ReadyAddress>> {
+        &self.parts[self.hasher.hash_one(address) as usize % PARTS]
+    }
+
+    fn table(&self) -> MutexGuard<'_, DeviceTable> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether a client has asked from this address.
+    pub fn has_asked(&self, address: IpAddr) -> bool {
+        let part = self.part(address).read().unwrap_or_else(PoisonError::into_inner);
+        part.get(&address).is_some_and(|known| known.seen_s.load(Ordering::Relaxed) > 0)
+    }
+
+    /// Finds out about a client whose address is new, or whose device may have several addresses at once.
+    #[cold]
+    fn identify(
+        &self,
+        client: IpAddr,
+        hardware: Option<HardwareAddress>,
+        now_s: u64,
+    ) -> Result<Option<Arc<ClientDevice>>, NotYetKnown> {
+        let is_known = self.table().get(client).is_some();
+        let hardware = match hardware {
+            None if !is_known => {
+                let mut lookup = self.lookup.lock().unwrap_or_else(PoisonError::into_inner);
+                lookup.hardware_of(client)?
+            }
+            known => known,
+        };
+        let seen = Sighting { address: client, hardware, host: None, seen_s: now_s };
+        let mut changed = match hardware {
+            None if is_known => self.table().used(client, now_s),
+            _ => self.table().learn(&seen, now_s),
+        };
+        // Another thread may have just learned it, and not made it ready yet.
+        changed.push(client);
+        self.refresh(&changed);
+        if let Some(known) = self.part(client).read().unwrap_or_else(PoisonError::into_inner).get(&client) {
+            known.seen_s.store(now_s, Ordering::Relaxed);
+        }
+        let device = self.known(client);
+        if let Some(device) = &device {
+            self.tell(Sighting { hardware: Some(device.hardware), ..seen });
+        }
+        Ok(device)
+    }
+
+    /// Finds out the hardware address of a client in a local network. If the kernel does not know it yet, this waits a moment. Clients
+    /// without one are told by their addresses.
+    async fn await_neighbour(&self, client: IpAddr) {
+        if self.known(client).is_some() {
+            return;
+        }
+        let found = self.lookup.lock().unwrap_or_else(PoisonError::into_inner).hardware_of(client);
+        let hardware = match found {
+            Ok(hardware) => hardware,
+            Err(NotYetKnown) => {
+                let arrived = async {
+                    loop {
+                        let arrival = self.arrivals.notified();
+                        if self.known(client).is_some() {
+                            break;
+                        }
+                        arrival.await;
+                    }
+                };
+                // Without an answer, the client is told by its address.
+                let _ = ask_for(client);
+                if timeout(NEIGHBOUR_TIME, arrived).await.is_ok() {
+                    return;
+                }
+                None
+            }
+        };
+        // Without a hardware address, only a query shows that somebody is there.
+        let now_s = now_s();
+        let seen = Sighting { address: client, hardware, host: None, seen_s: hardware.map_or(0, |_| now_s) };
+        let changed = self.table().learn(&seen, now_s);
+        self.refresh(&changed);
+    }
+
+    /// Takes in what this node sees without a query.
+    pub fn see(&self, seen: Sighting) {
+        let now_s = now_s();
+        let is_new = self.table().get(seen.address).is_none_or(|known| {
+            seen.hardware.is_some_and(|hardware| known.hardware != Some(hardware))
+                || seen.host.is_some() && known.host != seen.host
+        });
+        if is_new {
+            let changed = self.table().learn(&seen, now_s);
+            self.refresh(&changed);
+            self.arrivals.notify_waiters();
+            self.tell(seen);
+        }
+    }
+
+    /// Takes in what another member has seen.
+    pub fn learn(&self, all: &[Sighting]) {
+        let now_s = now_s();
+        for seen in all.iter().filter(|seen| !seen.address.is_loopback()) {
+            let changed = self.table().learn(seen, now_s);
+            self.refresh(&changed);
+        }
+    }
+
+    fn tell(&self, seen: Sighting) {
+        // Members that lack some get them when they start, or when the client asks them.
+        let _ = self.news.try_send(seen);
+    }
+
+    /// Makes what has changed ready for queries.
+    fn refresh(&self, changed: &[IpAddr]) {
+        for &address in changed {
+            let (device, is_doubtful, is_known) = {
+                let table = self.table();
+                (table.device_of(address).map(Arc::new), table.is_doubtful(address), table.get(address).is_some())
+            };
+            let mut part = self.part(address).write().unwrap_or_else(PoisonError::into_inner);
+            if !is_known {
+                part.remove(&address);
+                continue;
+            }
+            let before = part.get(&address).map_or(0, |ready| ready.seen_s.load(Ordering::Relaxed));
+            part.insert(address, ReadyAddress { device, seen_s: AtomicU64::new(before), is_doubtful });
+        }
+    }
+
+    /// Notes what keeps the node from seeing some devices, or that it does not any more.
+    pub fn note_problem(&self, place: &str, problem: Option<String>) {
+        let mut problems = self.problems.lock().unwrap_or_else(PoisonError::into_inner);
+        match problem {
+            Some(problem) => drop(problems.insert(place.to_owned(), problem)),
+            None => drop(problems.remove(place)),
+        }
+    }
+
+    /// What keeps the node from seeing some devices, each with the remedy.
+    pub fn problems(&self) -> Vec<String> {
+        let problems = self.problems.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut problems: Vec<String> = problems.values().cloned().collect();
+        problems.sort_unstable();
+        problems
+    }
+}
+
+/// The time in seconds since 1970.
+pub(super) fn now_s() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_secs()
+}
+
+impl DeviceIndex for KnownDevices {
+    fn known(&self, address: IpAddr) -> Option<Arc<ClientDevice>> {
+        self.part(address).read().unwrap_or_else(PoisonError::into_inner).get(&address)?.device.clone()
+    }
+
+    fn addresses_of(&self, hardware: HardwareAddress) -> Vec<IpAddr> {
+        self.table().addresses_of(hardware).to_vec()
+    }
+
+    fn is_shared(&self, hardware: HardwareAddress) -> bool {
+        self.table().is_shared(hardware)
+    }
+
+    fn all(&self) -> Vec<Sighting> {
+        let known: Vec<Sighting> = self
+            .table()
+            .iter()
+            .map(|(address, known)| Sighting {
+                address,
+                hardware: known.hardware,
+                host: known.host.clone(),
+                seen_s: known.told_s,
+            })
+            .collect();
+        let used = |address: IpAddr| -> Option<u64> {
+            let part = self.part(address).read().unwrap_or_else(PoisonError::into_inner);
+            Some(part.get(&address)?.seen_s.load(Ordering::Relaxed))
+        };
+        known
+            .into_iter()
+            .map(|seen| Sighting { seen_s: used(seen.address).unwrap_or_default().max(seen.seen_s), ..seen })
+            .collect()
+    }
+}
+
+impl DeviceLookup for KnownDevices {
+    fn find_out(&self, client: IpAddr) -> BoxFuture<'_, ()> {
+        Box::pin(self.await_neighbour(client))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ports::DevicesAtRest;
+
+    fn seen(address: &str, last: u8) -> Sighting {
+        let hardware = Some(HardwareAddress([0, 0, 0x5e, 0, 0x53, last]));
+        Sighting { address: address.parse().expect("an address"), hardware, host: None, seen_s: now_s() }
+    }
+
+    #[test]
+    fn a_device_keeps_its_group_with_an_address_that_only_another_node_has_seen() {
+        let (here, mut news) = KnownDevices::new();
+        let (there, _) = KnownDevices::new();
+        here.see(seen("192.0.2.17", 1));
+        here.see(seen("2001:db8::17", 1));
+        here.see(seen("2001:db8::17", 1));
+        while let Ok(seen) = news.try_recv() {
+            there.learn(&[seen]);
+        }
+        let client = "2001:db8::17".parse().expect("an address");
+        let device = there.device_of(client, None).expect("nobody has to wait").expect("it is known there");
+        assert_eq!(device.addresses.len(), 2);
+        assert_eq!(there.device_of("::1".parse().expect("an address"), None), Ok(None));
+    }
+
+    #[tokio::test]
+    async fn an_address_that_somebody_only_names_was_not_seen() {
+        let (known, _news) = KnownDevices::new();
+        known.find_out("127.0.0.9".parse().expect("an address")).await;
+        assert_eq!(known.all().iter().map(|seen| seen.seen_s).collect::<Vec<_>>(), [0]);
+    }
+
+    #[test]
+    fn only_a_query_says_that_an_address_is_in_use() {
+        let (known, _news) = KnownDevices::new();
+        known.learn(&[Sighting { seen_s: 100, ..seen("192.0.2.17", 1) }]);
+        let client = "192.0.2.17".parse().expect("an address");
+        assert!(DevicesAtRest(&known).device_of(client, None).is_ok_and(|device| device.is_some()));
+        assert_eq!(known.all()[0].seen_s, 100);
+        assert!(known.device_of(client, None).is_ok_and(|device| device.is_some()));
+        assert!(known.all()[0].seen_s > 100);
+        // A forwarder knows better who it is.
+        let other = HardwareAddress([0, 0, 0x5e, 0, 0x53, 2]);
+        let device = known.device_of(client, Some(other)).expect("nobody has to wait");
+        assert_eq!(device.map(|device| device.hardware), Some(other));
+    }
+}

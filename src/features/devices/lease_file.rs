@@ -1,0 +1,126 @@
+//! The lease files of DHCP servers: who has which address. Those of dnsmasq have a lease on each line, and those of Kea are tables
+//! that grow: the last line about an address counts.
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+
+use crate::devices::Sighting;
+use crate::net::HardwareAddress;
+
+/// The first column in files of Kea.
+const KEA: &str = "address,";
+/// What dnsmasq writes for a device without a name.
+const NO_NAME: &str = "*";
+
+/// The leases in a file that are valid at this time. `written_s` is when the file was written.
+pub(super) fn leases(text: &str, written_s: u64, now_s: u64) -> Vec<Sighting> {
+    if text.starts_with(KEA) { leases_of_kea(text, now_s) } else { leases_of_dnsmasq(text, written_s, now_s) }
+}
+
+/// `EXPIRES HARDWARE ADDRESS NAME CLIENT`. For IPv6, an id comes instead of the hardware address.
+fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> Vec<Sighting> {
+    let lease = |line: &str| {
+        let [expires, id, address, host, client] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+        // 0 stands for a lease without an end.
+        let expires: u64 = expires.parse().ok().filter(|expires| *expires == 0 || *expires > now_s)?;
+        // Other networks than Ethernet have their number before the address.
+        let hardware = id.rsplit_once('-').map_or(id, |(_, hardware)| hardware);
+        let hardware = hardware.parse().ok().or_else(|| hardware_of_duid(client));
+        let host = (host != NO_NAME).then(|| host.to_owned());
+        // The file does not say when the device was there. Later leases expire later.
+        Some((expires, Sighting { address: address.parse().ok()?, hardware, host, seen_s: written_s }))
+    };
+    let mut leases: Vec<(u64, Sighting)> = text.lines().filter_map(lease).collect();
+    leases.sort_by_key(|(expires, _)| *expires);
+    leases.into_iter().map(|(_, lease)| lease).collect()
+}
+
+fn leases_of_kea(text: &str, now_s: u64) -> Vec<Sighting> {
+    let mut lines = text.lines();
+    let head: Vec<&str> = lines.next().unwrap_or_default().split(',').collect();
+    let column = |name: &str| head.iter().position(|column| *column == name);
+    let (address, hardware, duid, host) = (column("address"), column("hwaddr"), column("duid"), column("hostname"));
+    let (lifetime, expire, state) = (column("valid_lifetime"), column("expire"), column("state"));
+    let mut last: HashMap<IpAddr, (u64, Option<Sighting>)> = HashMap::new();
+    for line in lines {
+        let fields: Vec<&str> = line.split(',').collect();
+        let field = |column: Option<usize>| column.and_then(|column| fields.get(column).copied()).unwrap_or_default();
+        let number = |column| field(column).parse::<u64>().ok();
+        let (Ok(address), Some(lifetime), Some(expire)) = (field(address).parse(), number(lifetime), number(expire))
+        else {
+            continue;
+        };
+        let hardware = field(hardware).parse().ok().or_else(|| hardware_of_duid(field(duid)));
+        // State 0 is an address in use, and a lifetime of 0 one that was given back.
+        let is_valid = lifetime > 0 && expire > now_s && matches!(field(state), "" | "0");
+        // Commas in names are escaped.
+        let host = field(host).replace("&#x2c", ",");
+        let host = (!host.is_empty()).then_some(host);
+        let seen_s = expire.saturating_sub(lifetime);
+        let lease = is_valid.then_some(Sighting { address, hardware, host, seen_s });
+        last.insert(address, (seen_s, lease));
+    }
+    let mut leases: Vec<(u64, Sighting)> =
+        last.into_values().filter_map(|(seen_s, lease)| Some((seen_s, lease?))).collect();
+    leases.sort_by_key(|(seen_s, lease)| (*seen_s, lease.address));
+    leases.into_iter().map(|(_, lease)| lease).collect()
+}
+
+/// The hardware address in the id of a DHCPv6 client, if it was made from an Ethernet address (RFC 8415 §11.2, §11.4).
+fn hardware_of_duid(duid: &str) -> Option<HardwareAddress> {
+    let bytes: Option<Vec<u8>> = duid.split(':').map(|byte| u8::from_str_radix(byte, 16).ok()).collect();
+    match &bytes?[..] {
+        [0, 1, 0, 1, _, _, _, _, hardware @ ..] | [0, 3, 0, 1, hardware @ ..] => HardwareAddress::of_device(hardware),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shown(text: &str) -> Vec<String> {
+        let leases = leases(text, 1_700_000_000, 1_700_000_000);
+        let text = |lease: &Sighting| {
+            let hardware = lease.hardware.map(|hardware| hardware.to_string()).unwrap_or_default();
+            format!("{} {hardware} {}", lease.address, lease.host.as_deref().unwrap_or("-"))
+        };
+        leases.iter().map(text).collect()
+    }
+
+    #[test]
+    fn the_leases_of_dnsmasq_are_read() {
+        let text = "1700003600 00:00:5e:00:53:01 192.0.2.17 tablet 01:00:00:5e:00:53:01\n\
+            1600000000 00:00:5e:00:53:02 192.0.2.18 gone *\n\
+            0 06-00:00:5e:00:53:03 192.0.2.19 * *\n\
+            nonsense\n\nduid 00:01:00:01:2a:00:00:00:00:00:5e:00:53:ff\n\
+            1700003601 7340033 2001:db8::17 tablet 00:01:00:01:2a:00:00:00:00:00:5e:00:53:01\n\
+            1700003602 T7340034 2001:db8::18 * 00:04:aa\n";
+        assert_eq!(
+            shown(text),
+            [
+                "192.0.2.19 00:00:5e:00:53:03 -",
+                "192.0.2.17 00:00:5e:00:53:01 tablet",
+                "2001:db8::17 00:00:5e:00:53:01 tablet",
+                "2001:db8::18  -",
+            ]
+        );
+    }
+
+    #[test]
+    fn the_last_line_about_an_address_counts_in_files_of_kea() {
+        let text = "address,hwaddr,client_id,valid_lifetime,expire,subnet_id,fqdn_fwd,fqdn_rev,hostname,state,user_context,pool_id\n\
+            192.0.2.17,00:00:5e:00:53:01,,3600,1700001000,1,0,0,old,0,,0\n\
+            192.0.2.18,00:00:5e:00:53:02,,3600,1700001000,1,0,0,given back,0,,0\n\
+            192.0.2.17,00:00:5e:00:53:03,,3600,1700002000,1,0,0,a&#x2cb,0,,0\n\
+            192.0.2.18,00:00:5e:00:53:02,,0,1700001000,1,0,0,given back,0,,0\n\
+            192.0.2.19,00:00:5e:00:53:04,,3600,1700001000,1,0,0,declined,1,,0\n\
+            192.0.2.20,00:00:5e:00:53:05,,3600,1600000000,1,0,0,expired,0,,0\n\
+            192.0.2.21,00:00:5e";
+        assert_eq!(shown(text), ["192.0.2.17 00:00:5e:00:53:03 a,b"]);
+        let text = "address,duid,valid_lifetime,expire,subnet_id,pref_lifetime,lease_type,iaid,prefix_len,fqdn_fwd,fqdn_rev,hostname,hwaddr,state,user_context,hwtype,hwaddr_source,pool_id\n\
+            2001:db8::17,00:03:00:01:00:00:5e:00:53:01,4000,1700001000,1,3000,0,1,128,0,0,tablet.lan.,,0,,,,0\n";
+        assert_eq!(shown(text), ["2001:db8::17 00:00:5e:00:53:01 tablet.lan."]);
+        assert_eq!(shown("address,\n\n,,,\n"), [""; 0]);
+    }
+}

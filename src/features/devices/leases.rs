@@ -1,0 +1,111 @@
+//! Follows the lease files of DHCP servers on this machine.
+
+use std::collections::{BTreeMap, HashSet};
+use std::io;
+use std::net::IpAddr;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::known_devices::{KnownDevices, now_s};
+use super::lease_file::leases;
+use crate::account;
+use crate::devices::{Sighting, USUAL_LEASE_FILES};
+use crate::named_file::read_soon;
+use crate::net::HardwareAddress;
+use crate::text::{shell_word, text_of};
+
+/// How often the files are looked at.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// The longest file that is read. A million leases need less.
+const MAX_BYTES: u64 = 256 << 20;
+
+/// The state of a file when it was read.
+type FileState = (u64, i64, i64, u64);
+
+/// What was read from a file.
+#[derive(Default)]
+struct ReadFile {
+    state: Option<FileState>,
+    known: HashSet<(IpAddr, Option<HardwareAddress>, Option<String>)>,
+}
+
+/// Reads the files whenever they change, until `stop` is cancelled.
+pub async fn follow_leases(devices: &KnownDevices, mut files: watch::Receiver<Vec<PathBuf>>, stop: CancellationToken) {
+    let follow = async {
+        let mut read = BTreeMap::<PathBuf, ReadFile>::new();
+        loop {
+            let paths = files.borrow_and_update().clone();
+            read.retain(|path, _| {
+                let is_wanted = paths.contains(path);
+                if !is_wanted {
+                    devices.note_problem(&path.to_string_lossy(), None);
+                }
+                is_wanted
+            });
+            for path in paths {
+                let before = read.remove(&path).unwrap_or_default();
+                let place = path.clone();
+                // A slow disk must not stop others.
+                let looked = tokio::task::spawn_blocking(move || look(&place, before)).await;
+                let Ok((after, news, problem)) = looked else { continue };
+                news.into_iter().for_each(|lease| devices.see(lease));
+                // Most machines have no DHCP server.
+                let is_usual = USUAL_LEASE_FILES.iter().any(|usual| Path::new(usual) == path);
+                let is_missing = |error: &io::Error| is_usual && is_absent(error);
+                let problem = problem.filter(|error| !is_missing(error)).map(|error| describe(&path, &error));
+                devices.note_problem(&path.to_string_lossy(), problem);
+                read.insert(path, after);
+            }
+            tokio::select! {
+                () = sleep(LOOK_EVERY) => {}
+                // Without a sender the settings stay.
+                Ok(()) = files.changed() => {}
+            }
+        }
+    };
+    stop.run_until_cancelled(follow).await;
+}
+
+fn is_absent(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
+}
+
+/// Reads a file if it has changed. Returns the new leases.
+fn look(path: &Path, before: ReadFile) -> (ReadFile, Vec<Sighting>, Option<io::Error>) {
+    let state = match path.metadata() {
+        Ok(found) => (found.ino(), found.mtime(), found.mtime_nsec(), found.size()),
+        Err(error) => return (ReadFile { state: None, ..before }, Vec::new(), Some(error)),
+    };
+    if before.state == Some(state) {
+        return (before, Vec::new(), None);
+    }
+    let text = match read_soon(path, MAX_BYTES) {
+        Ok(bytes) => text_of(&bytes),
+        Err(error) => return (ReadFile { state: None, ..before }, Vec::new(), Some(error)),
+    };
+    let written_s = u64::try_from(state.1).unwrap_or_default();
+    let all = leases(&text, written_s, now_s());
+    let key = |lease: &Sighting| (lease.address, lease.hardware, lease.host.clone());
+    let known = all.iter().map(key).collect();
+    let news = all.into_iter().filter(|lease| !before.known.contains(&key(lease))).collect();
+    (ReadFile { state: Some(state), known }, news, None)
+}
+
+/// What keeps the node from reading a file, and the way out.
+fn describe(path: &Path, error: &io::Error) -> String {
+    let shown = path.display();
+    if error.kind() != io::ErrorKind::PermissionDenied {
+        return format!("the leases in {shown} cannot be read: {error}");
+    }
+    let user = account::name_of(rustix::process::geteuid().as_raw());
+    // DHCP servers replace the file, so the next one needs the permission too.
+    let directory = shell_word(&path.parent().unwrap_or(path).to_string_lossy());
+    format!(
+        "the leases in {shown} cannot be read: {error}; `setfacl -R -m u:{user}:rX,d:u:{user}:rX {directory}` permits it"
+    )
+}

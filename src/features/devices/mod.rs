@@ -1,0 +1,22 @@
+//! Identifies the device of each client. [`crate::devices`] has the rules.
+//!
+//! ```text
+//! neighbour table ─┐
+//! lease files ─────┼──► KnownDevices ──► the policy for a query, `grapevine device`
+//! other members ───┘         ▲
+//! queries ───────────────────┘  mark an address as in use; an unknown one is looked up in the neighbour table, once
+//! ```
+
+pub(crate) mod commands;
+pub(crate) mod handlers;
+mod known_devices;
+mod lease_file;
+mod leases;
+mod neighbour_lookup;
+mod neighbour_table;
+pub(crate) mod sharing;
+
+pub(crate) use handlers::DeviceNames;
+pub use handlers::{DevicesReport, NameDevice};
+pub use known_devices::KnownDevices;
+pub(crate) use sharing::DeviceSharing;

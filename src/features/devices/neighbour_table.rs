@@ -1,0 +1,52 @@
+//! Follows the neighbour table of the kernel.
+
+use std::io;
+use std::time::Duration;
+
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::known_devices::{KnownDevices, now_s};
+use crate::devices::Sighting;
+use crate::netlink::{Neighbour, NeighbourEvents, neighbours};
+
+/// The pause before the table is read again after an error.
+const AGAIN: Duration = Duration::from_secs(1);
+/// The name of the problem if the table cannot be read.
+const PLACE: &str = "neighbours";
+
+/// Follows the table until `stop` is cancelled.
+pub async fn follow_neighbours(devices: &KnownDevices, stop: CancellationToken) {
+    let follow = async {
+        loop {
+            let problem = match follow_until_error(devices).await {
+                // Many devices have changed at once.
+                Err(error) if error.raw_os_error() == Some(libc::ENOBUFS) => None,
+                Err(error) => {
+                    Some(format!("the neighbour table cannot be read, so devices are told by their addresses: {error}"))
+                }
+                Ok(()) => None,
+            };
+            devices.note_problem(PLACE, problem);
+            sleep(AGAIN).await;
+        }
+    };
+    stop.run_until_cancelled(follow).await;
+}
+
+async fn follow_until_error(devices: &KnownDevices) -> io::Result<()> {
+    let mut events = NeighbourEvents::listen()?;
+    let mut all = neighbours()?;
+    // The address that a device got last counts for it.
+    all.sort_by_key(|neighbour| std::cmp::Reverse(neighbour.age));
+    devices.note_problem(PLACE, None);
+    loop {
+        all.iter().for_each(|neighbour| devices.see(sighting(neighbour)));
+        all = events.next().await?;
+    }
+}
+
+fn sighting(neighbour: &Neighbour) -> Sighting {
+    let seen_s = now_s().saturating_sub(neighbour.age.as_secs());
+    Sighting { address: neighbour.address, hardware: Some(neighbour.hardware), host: None, seen_s }
+}

@@ -1,0 +1,103 @@
+//! Tells the other members which devices this node sees, and learns theirs. What one node has seen, all know.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rand::seq::IteratorRandom;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+use tokio_util::sync::CancellationToken;
+
+use super::known_devices::KnownDevices;
+use super::leases::follow_leases;
+use super::neighbour_table::follow_neighbours;
+use crate::cluster::inquire;
+use crate::daemon::{Ended, Supervisor};
+use crate::devices::Sighting;
+use crate::inquiry::{Inquiry, Reply};
+use crate::node::View;
+use crate::ports::{OutgoingInquiry, RecentView, Views};
+
+/// The most devices in one message.
+const MAX_TOLD: usize = 1000;
+/// The most messages that members have not answered. Further news wait.
+const MAX_WAITING: usize = 512;
+/// How often a node asks another one for everything, in case it has missed a message.
+const ASK_EVERY: Duration = Duration::from_secs(300);
+/// The pause before it looks for another member that answers.
+const ASK_AGAIN: Duration = Duration::from_secs(1);
+
+/// Starts all tasks about devices. The lease files can be changed later.
+pub(crate) fn start(
+    tasks: &mut Supervisor,
+    files: Vec<PathBuf>,
+    sharing: DeviceSharing,
+) -> watch::Sender<Vec<PathBuf>> {
+    let (wanted, leases) = watch::channel(files);
+    let (devices, stop) = (Arc::clone(&sharing.devices), tasks.stop());
+    tasks.spawn_named("the neighbour table", async move { follow_neighbours(&devices, stop).await });
+    let (devices, stop) = (Arc::clone(&sharing.devices), tasks.stop());
+    tasks.spawn_named("the lease files", async move { follow_leases(&devices, leases, stop).await });
+    tasks.spawn(sharing.run(tasks.stop()));
+    wanted
+}
+
+/// Passes on what this node sees.
+pub(crate) struct DeviceSharing {
+    pub(crate) views: Views,
+    pub(crate) members: mpsc::Sender<OutgoingInquiry>,
+    pub(crate) news: mpsc::Receiver<Sighting>,
+    pub(crate) devices: Arc<KnownDevices>,
+}
+
+impl DeviceSharing {
+    pub(super) async fn run(mut self, stop: CancellationToken) -> Ended {
+        let mut view = RecentView::new(self.views);
+        let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());
+        let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
+        loop {
+            tokio::select! {
+                () = stop.cancelled() => return Ok("the devices of clients"),
+                Some(_) = told.join_next() => {}
+                Some(answered) = asked.join_next() => {
+                    let all: Option<Vec<Sighting>> = answered.ok().flatten();
+                    ask_at = Instant::now() + if all.is_some() { ASK_EVERY } else { ASK_AGAIN };
+                    self.devices.learn(&all.unwrap_or_default());
+                }
+                () = sleep_until(ask_at), if asked.is_empty() => {
+                    ask_at = Instant::now() + ASK_AGAIN;
+                    let view = view.get().await;
+                    if let Some(member) = others(&view).choose(&mut rand::rng()) {
+                        let members = self.members.clone();
+                        asked.spawn(async move {
+                            match inquire(&members, member, Inquiry::Devices).await {
+                                Ok(Reply::Devices { seen, .. }) => Some(seen),
+                                _ => None,
+                            }
+                        });
+                    }
+                }
+                count = self.news.recv_many(&mut batch, MAX_TOLD), if told.len() < MAX_WAITING => {
+                    if count == 0 {
+                        return Ok("the devices of clients");
+                    }
+                    let view = view.get().await;
+                    for member in others(&view) {
+                        let (members, seen) = (self.members.clone(), Inquiry::SeenDevices(batch.clone()));
+                        // A member that misses it asks for everything later.
+                        told.spawn(async move { inquire(&members, member, seen).await.is_ok() });
+                    }
+                    batch.clear();
+                }
+            }
+        }
+    }
+}
+
+/// The gossip addresses of the other members.
+fn others(view: &View) -> impl Iterator<Item = SocketAddr> {
+    view.members.iter().filter(|member| !member.this_node && member.state.is_active()).map(|member| member.gossip)
+}

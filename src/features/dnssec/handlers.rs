@@ -1,0 +1,268 @@
+//! Signs zones, changes their keys, and ends that. The plans are settings of the cluster, sealed with its key.
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use super::report::SignedZone;
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
+use crate::cluster::TAKEN_OVER;
+use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
+use crate::features::access::read;
+use crate::inquiry::SIGNING;
+use crate::wall_clock::wall_ms;
+use crate::zone::Name;
+
+/// How to sign a zone.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default)]
+pub struct SignZone {
+    /// The private keys that sign the zone now, as the other server stores them. Without any, it gets a new key.
+    pub keys: Vec<String>,
+    /// The names of their files, in the same order, for messages.
+    pub key_names: Vec<String>,
+    /// The algorithm of a new key: `ecdsa` or `ed25519`.
+    pub algorithm: Option<String>,
+    /// Whether the zone gets two new keys: one that the parent zone names, and one for its records.
+    pub zone_key: bool,
+    /// How missing names are proved: `nsec` or `nsec3`.
+    pub denial: Option<String>,
+}
+
+/// How to change a key of a zone.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default)]
+pub struct RollKey {
+    /// Remove the old key now, whatever the parent zone has.
+    pub finish: bool,
+    /// The algorithm of the new key: `ecdsa` or `ed25519`. Without it, the algorithm stays.
+    pub algorithm: Option<String>,
+    /// Whether to change the key for the records, and not the one that the parent zone names.
+    pub zone_key: bool,
+    /// After how many days the key changes by itself from now on. 0 ends that. With it, no key changes now.
+    pub every_days: Option<u16>,
+}
+
+/// How to end the signing of a zone.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default)]
+pub struct UnsignZone {
+    /// Remove the signatures now, whatever the parent zone has.
+    pub now: bool,
+    /// Change nothing unless the signatures can leave now without harm.
+    pub only_if_safe: bool,
+}
+
+pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<SignedZone>> {
+    Json(shared.reports(shared.admin.present_plans()).await)
+}
+
+pub(crate) async fn sign(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<Json<SignedZone>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let request = read::<Option<SignZone>>(&body)?.unwrap_or_default();
+    let problem = || unusable("missing names are proved with nsec or nsec3".to_owned());
+    let denial = request.denial.as_deref().map(|text| text.parse::<Denial>().map_err(|()| problem())).transpose()?;
+    let algorithm = parse_algorithm(request.algorithm.as_deref())?;
+    let view = shared.view().await;
+    let Some(zone) = view.zones.iter().find(|zone| zone.origin == origin) else {
+        return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}")));
+    };
+    let now_s = now_s();
+    if let Some(known) = shared.admin.present_plan(&origin)? {
+        if !request.keys.is_empty() || algorithm.is_some() || request.zone_key {
+            return Err(refused(format!(
+                "{origin} has keys already; `grapevine dnssec roll {origin}` gives it a new one"
+            )));
+        }
+        let plan = if known.is_ending() { shared.continued(&known).await } else { known.clone() };
+        let plan = SigningPlan { denial: denial.unwrap_or(known.denial), ..plan };
+        return if plan == known {
+            Ok(Json(shared.report(known).await))
+        } else {
+            shared
+                .change(plan, if known.is_ending() { "the keys stay" } else { "denial of existence changed" }, &caller)
+                .await
+        };
+    }
+    let is_foreign = zone.signed || zone.mirrored;
+    let mut left_out = Vec::new();
+    let mut keys: Vec<PlannedKey> = match &request.keys[..] {
+        [] if is_foreign => {
+            return Err(refused(format!(
+                "{origin} is signed elsewhere or follows another server; give its private keys with --key, so that clients \
+                 that validate go on to get answers"
+            )));
+        }
+        [] => {
+            let algorithm = algorithm.unwrap_or_default();
+            let wanted = [(algorithm, true), (algorithm, false)];
+            let keys = new_keys(&[], &wanted[..1 + usize::from(request.zone_key)], &mut rand::random);
+            keys.into_iter().map(|key| PlannedKey { is_for: KeyUse::Next, key }).collect()
+        }
+        _ => {
+            let given = shared.given_keys(&origin, &request)?;
+            left_out = given.left_out;
+            given.keys
+        }
+    };
+    // Caches still have answers without signatures, and the parent zone must not name a key yet.
+    if !zone.signed {
+        keys.iter_mut().for_each(|planned| planned.is_for = KeyUse::Next);
+    }
+    // A zone that comes here keeps its way to deny names, unless somebody wants another one.
+    let was_hashed = shared.admin.zones.load().get(&origin).is_some_and(|zone| zone.has_nsec3());
+    let denial = denial.unwrap_or(if was_hashed { Denial::Nsec3 } else { Denial::Nsec });
+    let Json(mut report) = shared
+        .change(SigningPlan::new(origin, now_s, keys, denial), if is_foreign { TAKEN_OVER } else { "" }, &caller)
+        .await?;
+    report.notes.extend(left_out);
+    Ok(Json(report))
+}
+
+pub(crate) async fn roll(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<Json<SignedZone>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let request = read::<Option<RollKey>>(&body)?.unwrap_or_default();
+    let (plan, algorithm) = (shared.signed_plan(&origin)?, parse_algorithm(request.algorithm.as_deref())?);
+    if let Some(days) = request.every_days {
+        return shared
+            .change(
+                SigningPlan { roll_days: Some(days).filter(|days| *days > 0), ..plan },
+                "rollover interval changed",
+                &caller,
+            )
+            .await;
+    }
+    let is_changing = plan.has(KeyUse::Next) && !plan.is_first();
+    let keys = match (request.finish, is_changing, plan.has(KeyUse::Past)) {
+        _ if plan.is_ending() => {
+            return Err(refused(format!("the signing of {origin} ends; `grapevine dnssec sign {origin}` keeps it")));
+        }
+        (false, false, false) => {
+            if request.zone_key && plan.keys.iter().all(|planned| planned.key.is_named()) {
+                return Err(refused(format!("{origin} has one key for everything; change it without --zone-key")));
+            }
+            let wanted = wanted_keys(&plan, algorithm, !request.zone_key);
+            begin(&plan, new_keys(&plan.keys, &wanted, &mut rand::random))
+        }
+        (true, false, true) => finish(&plan),
+        (true, false, false) => return Err(refused(format!("{origin} has no old key"))),
+        _ => {
+            return Err(refused(format!(
+                "{origin} is changing its key; `grapevine dnssec status` says what comes next"
+            )));
+        }
+    };
+    shared
+        .change(
+            plan.with_keys(keys, now_s()),
+            if request.finish { "key rollover finished" } else { "key rollover started" },
+            &caller,
+        )
+        .await
+}
+
+/// Ends the signing now if the parent zone has no DS record, and otherwise later.
+pub(crate) async fn unsign(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<Json<Option<SignedZone>>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let request = read::<Option<UnsignZone>>(&body)?.unwrap_or_default();
+    // That is also possible without the keys.
+    let is_closed = request.now && shared.admin.present_plan(&origin).is_err();
+    let plan = match is_closed {
+        true => SigningPlan::new(origin.clone(), now_s(), Vec::new(), Denial::Nsec),
+        false => shared.signed_plan(&origin)?,
+    };
+    if plan.is_ending() && !request.now {
+        return Ok(Json(Some(shared.report(plan).await)));
+    }
+    let reason = shared.reason_to_stay_signed(&origin).await;
+    if let Some(reason) = reason.as_ref().filter(|_| request.only_if_safe) {
+        let way_out = match request.now {
+            true => format!("`grapevine dnssec unsign {origin} --now --yes` removes the signatures all the same"),
+            false => format!(
+                "`grapevine dnssec unsign {origin} --yes` lets the signatures leave by themselves at the right time"
+            ),
+        };
+        return Err(refused(format!("{origin} stays signed: {reason}. {way_out}")));
+    }
+    if reason.is_some() && !request.now {
+        let ending = plan.with_keys(end(&plan), now_s());
+        return shared.change(ending, "end of signing requested", &caller).await.map(|Json(report)| Json(Some(report)));
+    }
+    let ended = shared.put_plan(plan.with_keys(Vec::new(), now_s()), "", &caller).await?;
+    let Some(reason) = reason else { return Ok(Json(None)) };
+    Ok(Json(Some(SignedZone { next: format!("{}.", capitalised(&reason)), ..shared.report(ended).await })))
+}
+
+pub(super) fn refused(message: String) -> ApiError {
+    ApiError::new(StatusCode::CONFLICT, message)
+}
+
+pub(super) fn unusable(message: String) -> ApiError {
+    ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message)
+}
+
+fn parse_algorithm(text: Option<&str>) -> Result<Option<Algorithm>, ApiError> {
+    text.map(|text| text.parse().map_err(unusable)).transpose()
+}
+
+/// The text as a sentence begins.
+fn capitalised(text: &str) -> String {
+    let (first, rest) = text.split_at(text.chars().next().map_or(0, char::len_utf8));
+    first.to_uppercase() + rest
+}
+
+/// The time in seconds since 1970, as signatures have it.
+pub(super) fn now_s() -> u32 {
+    (wall_ms() / 1000) as u32
+}
+
+impl HandlerState {
+    /// The plan of a zone that the cluster signs.
+    fn signed_plan(&self, origin: &Name) -> Result<SigningPlan, ApiError> {
+        let plan = self.admin.present_plan(origin)?;
+        plan.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("the cluster does not sign {origin}")))
+    }
+
+    /// The plan that keeps the keys of one whose signing ends.
+    async fn continued(&self, ending: &SigningPlan) -> SigningPlan {
+        let is_named =
+            self.parent_records(&ending.origin).await.is_some_and(|parent| parent.names_one(ending, KeyUse::Past));
+        let is_for = if is_named { KeyUse::Current } else { KeyUse::Next };
+        ending.with_keys(ending.keys.iter().map(|planned| PlannedKey { is_for, ..planned.clone() }).collect(), now_s())
+    }
+
+    /// Signs the zone by this plan from now on, if all live members can do that.
+    pub(super) async fn change(
+        &self,
+        plan: SigningPlan,
+        step: &str,
+        caller: &Caller,
+    ) -> Result<Json<SignedZone>, ApiError> {
+        let view = self.view().await;
+        if let Some(silent) = self.member_without(&view, SIGNING).await {
+            return Err(refused(format!(
+                "{silent} runs a release that cannot sign zones, or does not answer; update it first"
+            )));
+        }
+        self.check_clock(&view).await?;
+        let plan = self.put_plan(plan, step, caller).await?;
+        Ok(Json(self.report(plan).await))
+    }
+}

@@ -1,0 +1,212 @@
+//! Takes the keys of a zone that another server signs.
+
+use super::handlers::{SignZone, now_s, unusable};
+use crate::admin::{ApiError, HandlerState};
+use crate::dnssec::{KeyStage, KeyUse, PlannedKey, ZoneKey, is_revoked, key_tag, public_key, read_key};
+use crate::zone::{Name, RecordType};
+
+/// The keys that a zone gets from files.
+#[derive(PartialEq, Eq, Debug)]
+pub(super) struct GivenKeys {
+    /// Those that the zone has.
+    pub(super) keys: Vec<PlannedKey>,
+    /// The others, each with the reason.
+    pub(super) left_out: Vec<String>,
+}
+
+/// The DNSKEY records of a zone, before the cluster signs it.
+#[derive(Clone, Copy)]
+struct PublishedKeys<'z> {
+    dnskeys: &'z [&'z [u8]],
+    /// Whether the zone is signed with them. Then it has no other keys.
+    is_signed: bool,
+}
+
+impl HandlerState {
+    /// The keys in the files of a request. If the zone is signed, these must be all of its keys. If it has no DNSKEY records, the
+    /// files have to say what each key is for, unless there is only one.
+    pub(super) fn given_keys(&self, origin: &Name, request: &SignZone) -> Result<GivenKeys, ApiError> {
+        let zones = self.admin.zones.load();
+        let zone = zones.get(origin);
+        let dnskeys = zone.and_then(|zone| zone.apex().get(RecordType::DNSKEY));
+        let dnskeys: Vec<&[u8]> = dnskeys.iter().flat_map(|keys| keys.rdatas()).collect();
+        let is_signed = zone.is_some_and(|zone| zone.is_signed());
+        choose(origin, PublishedKeys { dnskeys: &dnskeys, is_signed }, request, now_s()).map_err(unusable)
+    }
+}
+
+fn choose(origin: &Name, published: PublishedKeys<'_>, request: &SignZone, now_s: u32) -> Result<GivenKeys, String> {
+    let mut given = GivenKeys { keys: Vec::new(), left_out: Vec::new() };
+    for (index, text) in request.keys.iter().enumerate() {
+        let label = label(request, index);
+        let stage = KeyStage::of(text, now_s);
+        match find_key(origin, published, text, &stage, request.keys.len() > 1) {
+            // Two equal keys would be one record, and no signature would fit.
+            Ok(Ok(key)) if given.keys.iter().any(|planned| planned.key == key) => {}
+            Ok(Ok(key)) => given.keys.push(PlannedKey { is_for: use_at(&stage), key }),
+            Ok(Err(why)) => given.left_out.push(format!("{label} is left out: {why}")),
+            Err(problem) => return Err(format!("{label}: {problem}")),
+        }
+    }
+    for is_named in [true, false] {
+        keep_one_current(&mut given.keys, is_named);
+    }
+    let is_missing = |dnskey: &&&[u8]| given.keys.iter().all(|planned| planned.key.dnskey() != **dnskey);
+    let missing = published.dnskeys.iter().filter(is_missing);
+    let (revoked, missing): (Vec<&&[u8]>, Vec<&&[u8]>) = missing.partition(|dnskey| is_revoked(dnskey));
+    let tags = |dnskeys: &[&&[u8]]| -> String {
+        dnskeys.iter().map(|dnskey| key_tag(dnskey).to_string()).collect::<Vec<_>>().join(", ")
+    };
+    if given.keys.is_empty() {
+        return Err(format!("none of these keys signs {origin}: {}", given.left_out.join("; ")));
+    }
+    if published.is_signed && !missing.is_empty() {
+        return Err(format!("{origin} is also signed with the keys {}; give their files, too", tags(&missing)));
+    }
+    if given.keys.iter().all(|planned| !planned.key.is_named()) {
+        return Err("none of these keys can be named by the parent zone".to_owned());
+    }
+    if published.is_signed && !revoked.is_empty() {
+        given.left_out.push(format!("the key {} leaves the zone: it was revoked", tags(&revoked)));
+    }
+    Ok(given)
+}
+
+/// The key in a file, or why the zone does not have it. Fails if the zone may need a key that cannot be used.
+fn find_key(
+    origin: &Name,
+    published: PublishedKeys<'_>,
+    text: &str,
+    stage: &KeyStage,
+    has_others: bool,
+) -> Result<Result<ZoneKey, String>, String> {
+    let is_published = |dnskey: &[u8]| published.dnskeys.contains(&dnskey);
+    let absence = match stage {
+        KeyStage::Gone(reason) => Some(reason.to_string()),
+        KeyStage::Coming => Some("the zone was to get it later".to_owned()),
+        _ => None,
+    };
+    // The records of a signed zone count more than the dates in files.
+    let is_absent = match public_key(text) {
+        Some(dnskey) if published.is_signed => !is_published(&dnskey),
+        _ => absence.is_some() && !published.is_signed,
+    };
+    let no_record = || format!("{origin} has no DNSKEY record for it");
+    if is_absent {
+        return Ok(Err(absence.unwrap_or_else(no_record)));
+    }
+    let found = match (read_key(text), absence) {
+        (Err(_), Some(absence)) => return Ok(Err(absence)),
+        (found, _) => found?,
+    };
+    match (found.iter().find(|key| is_published(key.dnskey())), &found[..]) {
+        (Some(key), _) => Ok(Ok(key.clone())),
+        (None, _) if published.is_signed => Ok(Err(no_record())),
+        (None, [first, second, ..]) if has_others && first.algorithm() == second.algorithm() => Err(format!(
+            "{origin} has no DNSKEY record for it here, and the file does not say what the key is for: keep the file that ends in \
+             .key beside it, or save the signed zone first"
+        )),
+        (None, found) => Ok(found.first().cloned().ok_or_else(no_record)),
+    }
+}
+
+/// The use of a key here. The cluster goes on from the stage that the key had on its last server.
+fn use_at(stage: &KeyStage) -> KeyUse {
+    match stage {
+        KeyStage::Coming | KeyStage::Ahead => KeyUse::Next,
+        KeyStage::Active => KeyUse::Current,
+        KeyStage::Retired | KeyStage::Gone(_) => KeyUse::Past,
+    }
+}
+
+/// Dates are wrong if no key is left for the same work.
+fn keep_one_current(keys: &mut [PlannedKey], is_named: bool) {
+    let mut same: Vec<&mut PlannedKey> = keys.iter_mut().filter(|planned| planned.key.is_named() == is_named).collect();
+    if same.iter().all(|planned| planned.is_for != KeyUse::Current) {
+        same.iter_mut().for_each(|planned| planned.is_for = KeyUse::Current);
+    }
+}
+
+/// The name of a key in messages: its file, or else its tag.
+fn label(request: &SignZone, index: usize) -> String {
+    let text = &request.keys[index];
+    let tag = || {
+        let key = public_key(text).or_else(|| Some(read_key(text).ok()?.first()?.dnskey().to_vec()))?;
+        Some(format!("the key {}", key_tag(&key)))
+    };
+    request.key_names.get(index).cloned().or_else(tag).unwrap_or_else(|| format!("the key file number {}", index + 1))
+}
+
+#[cfg(test)]
+mod tests {
+    use data_encoding::BASE64;
+
+    use super::*;
+    use crate::dnssec::Algorithm;
+
+    /// 2026-12-21.
+    const NOW_S: u32 = 1_797_811_200;
+
+    /// The file of a key as BIND writes it, with these further lines, and the data of its record.
+    fn file(number: u8, is_named: bool, lines: &str) -> (String, Vec<u8>) {
+        let key = ZoneKey::new(Algorithm::Ecdsa, &[number; 32], is_named).expect("a key");
+        let (secret, public) = (BASE64.encode(&[number; 32]), BASE64.encode(&key.dnskey()[4..]));
+        let flags = if is_named { 257 } else { 256 };
+        let text = format!(
+            "Private-key-format: v1.3\nAlgorithm: 13 (ECDSAP256SHA256)\nPrivateKey: {secret}\n{lines}\n\
+             example. IN DNSKEY {flags} 3 13 {public}\n"
+        );
+        (text, key.dnskey().to_vec())
+    }
+
+    fn chosen(published: &[&[u8]], is_signed: bool, files: &[&str]) -> Result<(Vec<KeyUse>, Vec<String>), String> {
+        let keys = files.iter().map(|text| (*text).to_owned()).collect();
+        let names = (1..=files.len()).map(|number| format!("K{number}")).collect();
+        let request = SignZone { keys, key_names: names, ..SignZone::default() };
+        let origin = "example.".parse().expect("a name");
+        let given = choose(&origin, PublishedKeys { dnskeys: published, is_signed }, &request, NOW_S)?;
+        Ok((given.keys.iter().map(|planned| planned.is_for).collect(), given.left_out))
+    }
+
+    #[test]
+    fn keys_that_have_left_do_not_sign_and_are_named() {
+        let (named, dnskey) = file(1, true, "Activate: 20260101000000");
+        let (deleted, _) = file(2, false, "Inactive: 20261101000000\nDelete: 20261201000000");
+        let old_algorithm = "Algorithm: 5 (RSASHA1)\nModulus: AQ==\nDelete: 20261201000000\n";
+        for (published, is_signed) in [(&[&dnskey[..]][..], true), (&[], false)] {
+            let (uses, left_out) = chosen(published, is_signed, &[&named, &deleted, old_algorithm]).expect("keys");
+            let left = "is left out: it left the zone on 2026-12-01";
+            assert_eq!((uses, left_out), (vec![KeyUse::Current], vec![format!("K2 {left}"), format!("K3 {left}")]));
+        }
+        let (other, _) = file(3, false, "");
+        let (_, left_out) = chosen(&[&dnskey], true, &[&named, &other]).expect("a key");
+        assert_eq!(left_out, ["K2 is left out: example. has no DNSKEY record for it"]);
+        let none = chosen(&[], false, &[&deleted]).expect_err("it has left");
+        assert!(none.starts_with("none of these keys signs example.: K1 is left out"), "{none}");
+        let missing = chosen(&[&dnskey], true, &[&file(2, true, "").0]).expect_err("another key");
+        assert!(missing.contains("K1"), "{missing}");
+    }
+
+    #[test]
+    fn a_change_of_keys_goes_on_where_the_last_server_was() {
+        let (old, old_dnskey) =
+            file(1, true, "Activate: 20260101000000\nInactive: 20261201000000\nDelete: 20270101000000");
+        let (new, new_dnskey) = file(2, true, "Activate: 20261201000000");
+        let (ahead, ahead_dnskey) = file(3, true, "Publish: 20261201000000\nActivate: 20270101000000");
+        let published = [&old_dnskey[..], &new_dnskey, &ahead_dnskey];
+        let (uses, left_out) = chosen(&published, true, &[&old, &new, &ahead]).expect("keys");
+        assert_eq!((uses, left_out), (vec![KeyUse::Past, KeyUse::Current, KeyUse::Next], vec![]));
+        // The zone was signed with it all the same.
+        assert_eq!(chosen(&published[..1], true, &[&old]), Ok((vec![KeyUse::Current], vec![])));
+        let missing = chosen(&published, true, &[&new]).expect_err("the zone has more keys");
+        assert!(missing.contains("give their files, too"), "{missing}");
+    }
+
+    #[test]
+    fn a_revoked_key_is_not_needed() {
+        let (key, dnskey) = file(1, true, "");
+        let revoked = [&[1, 0x81, 3, 13][..], &[7; 64]].concat();
+        let (_, left_out) = chosen(&[&dnskey, &revoked], true, &[&key]).expect("a key");
+        assert!(left_out[0].contains("it was revoked"), "{left_out:?}");
+    }
+}

@@ -1,0 +1,138 @@
+//! Reads the private keys of a zone that another server signs.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::cli::{CommandFailure, Exit};
+use crate::named_file;
+use crate::text::text_of;
+use crate::zone::Name;
+
+/// The files that BIND keeps beside a private key: the public record, and how far the key has come.
+const BESIDE: [&str; 2] = ["key", "state"];
+/// The longest key file. Those of RSA keys have some KiB.
+const MAX_KEY_FILE: u64 = 64 << 10;
+
+/// Keys with the names of their files.
+#[derive(Debug, Default)]
+pub(super) struct KeyFiles {
+    pub(super) texts: Vec<String>,
+    pub(super) names: Vec<String>,
+}
+
+impl KeyFiles {
+    /// Reads these files, and those of the zone in these directories.
+    pub(super) fn read<'p>(
+        zone: &Name,
+        paths: impl IntoIterator<Item = &'p PathBuf>,
+    ) -> Result<KeyFiles, CommandFailure> {
+        let mut private = Vec::new();
+        for path in paths {
+            let found = if path.is_dir() { in_directory(zone, path)? } else { vec![private_of(path)?] };
+            private.extend(found);
+        }
+        let mut read = KeyFiles::default();
+        for path in private {
+            let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
+            if read.names.contains(&name) {
+                continue;
+            }
+            if let Some(other) = zone_of_key(&path).filter(|other| other != zone) {
+                return Err(usage(format!(
+                    "{} is a key of {other}, and not of {zone}; `--key DIRECTORY` takes only those of the zone",
+                    path.display()
+                )));
+            }
+            let text =
+                named_file::read(&path, MAX_KEY_FILE).map_err(|error| usage(format!("{}: {error}", path.display())))?;
+            let beside = BESIDE.iter().filter(|_| path.extension().is_some_and(|end| end == "private"));
+            let beside = beside.filter_map(|end| named_file::read(&path.with_extension(end), MAX_KEY_FILE).ok());
+            let beside = beside.map(|bytes| text_of(&bytes).to_string());
+            let texts: Vec<String> = [text_of(&text).to_string()].into_iter().chain(beside).collect();
+            read.texts.push(texts.join("\n"));
+            read.names.push(name);
+        }
+        Ok(read)
+    }
+}
+
+/// The private keys of a zone in a directory. The names of Knot's files do not say to which zone they belong.
+fn in_directory(zone: &Name, directory: &Path) -> Result<Vec<PathBuf>, CommandFailure> {
+    let unread = |error| usage(format!("{}: {error}", directory.display()));
+    let entries = fs::read_dir(directory).map_err(unread)?;
+    let mut files: Vec<PathBuf> = entries.map(|entry| Ok(entry?.path())).collect::<Result<_, _>>().map_err(unread)?;
+    files.sort();
+    let ends_in = |path: &PathBuf, end: &str| path.extension().is_some_and(|known| known == end);
+    let of_zone = |path: &&PathBuf| ends_in(path, "private") && zone_of_key(path).as_ref() == Some(zone);
+    let named: Vec<PathBuf> = files.iter().filter(of_zone).cloned().collect();
+    let found = if named.is_empty() { files.into_iter().filter(|path| ends_in(path, "pem")).collect() } else { named };
+    if found.is_empty() {
+        return Err(usage(format!(
+            "{} has no private key of {zone}: their files are called K{zone}+013+12345.private, or end in .pem",
+            directory.display()
+        )));
+    }
+    Ok(found)
+}
+
+/// The private key that a file belongs to: a shell's `K*` also stands for the files beside it.
+fn private_of(path: &Path) -> Result<PathBuf, CommandFailure> {
+    if !BESIDE.iter().any(|end| path.extension().is_some_and(|known| known == *end)) || zone_of_key(path).is_none() {
+        return Ok(path.to_owned());
+    }
+    let private = path.with_extension("private");
+    if private.is_file() {
+        return Ok(private);
+    }
+    Err(usage(format!("{} has no secret, and {} does not exist; give that file", path.display(), private.display())))
+}
+
+/// The zone in the name of a key file, such as `Kcorp.example.+013+12345.private`.
+fn zone_of_key(path: &Path) -> Option<Name> {
+    let (zone, _) = path.file_name()?.to_str()?.strip_prefix('K')?.split_once("+0")?;
+    // BIND writes a slash as `%2F`.
+    percent_encoding::percent_decode_str(zone).decode_utf8().ok()?.parse().ok()
+}
+
+fn usage(message: String) -> CommandFailure {
+    CommandFailure::say(Exit::Usage, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_name_of_a_key_file_has_its_zone() {
+        let zone = |file: &str| zone_of_key(Path::new(file)).map(|zone| zone.to_string());
+        assert_eq!(zone("keys/Kcorp.example.+013+12345.private").as_deref(), Some("corp.example."));
+        assert_eq!(zone("K0%2F25.2.0.192.in-addr.arpa.+013+1.private").as_deref(), Some("0/25.2.0.192.in-addr.arpa."));
+        assert_eq!((zone("exported"), zone("K.private")), (None, None));
+    }
+
+    #[test]
+    fn a_directory_and_all_its_files_stand_for_the_private_keys_of_the_zone() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let save = |name: &str| {
+            let path = directory.path().join(name);
+            fs::write(&path, name).expect("the directory is ours");
+            path
+        };
+        let of_zone = ["key", "private", "state"].map(|end| save(&format!("Kcorp.example.+013+00001.{end}")));
+        let public = save("Kcorp.example.+013+00002.key");
+        let other = save("Kother.example.+013+00003.private");
+        let zone: Name = "corp.example.".parse().expect("a name");
+        let whole = [directory.path().to_owned()];
+        for given in [&of_zone[..], &whole] {
+            let read = KeyFiles::read(&zone, given).expect("they are keys");
+            assert_eq!(read.names, ["Kcorp.example.+013+00001.private"]);
+            let text = &read.texts[0];
+            assert!(text.find(".private") < text.find(".key") && text.find(".key") < text.find(".state"), "{text}");
+        }
+        let refused = |path: &PathBuf| KeyFiles::read(&zone, [path]).expect_err("it cannot be used").to_string();
+        assert!(refused(&public).contains("00002.private does not exist"));
+        assert!(refused(&other).contains("is a key of other.example."));
+        let unknown = KeyFiles::read(&"test.".parse().expect("a name"), &whole).expect_err("it has none");
+        assert!(unknown.to_string().contains("Ktest.+013+"), "{unknown}");
+    }
+}

@@ -1,0 +1,21 @@
+//! DNSSEC signing: sign, key rollover, unsign, signature renewal, and monitoring of the parent's DS records.
+//!
+//! A signing plan is a row of the cluster's configuration, encrypted with the cluster key. [`crate::dnssec`] decides each step.
+
+mod change;
+pub(crate) mod commands;
+pub(crate) mod handlers;
+mod import;
+mod key_files;
+mod parent;
+mod parent_watch;
+mod renewal;
+mod report;
+pub(crate) mod signed_zones;
+mod undo;
+
+pub use handlers::{RollKey, SignZone, UnsignZone};
+pub use parent_watch::ParentWatch;
+pub use renewal::keep_signed;
+pub use report::SignedZone;
+pub(crate) use report::ds_text;

@@ -1,0 +1,154 @@
+//! Finds out what the parent zone says about the keys of a zone, and notes for all members when that changed.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::handlers::now_s;
+use crate::admin::{Admin, HandlerState};
+use crate::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
+use crate::node::{Command, Configure};
+use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation, observations};
+use crate::text::span;
+use crate::zone::{Name, RecordType, Zone, is_wire_occluded};
+
+impl Admin {
+    /// The last known DS records of all zones that are or were signed.
+    pub(super) fn parent_notes(&self) -> HashMap<Name, ParentNote> {
+        let mut notes = HashMap::<Name, ParentNote>::new();
+        for text in observations(&self.zones.load(), Observation::Parent) {
+            let Ok(note) = text.parse::<ParentNote>() else { continue };
+            let known = notes.remove(&note.origin);
+            let joined = ParentNote::joined(known.into_iter().chain([note]));
+            notes.extend(joined.map(|note| (note.origin.clone(), note)));
+        }
+        notes
+    }
+
+    /// Whether clients get signatures for a zone, made here or elsewhere.
+    pub(crate) fn has_signatures(&self, origin: &Name) -> bool {
+        self.signing.signed(origin).is_some() || self.zones.load().get(origin).is_some_and(|zone| zone.is_signed())
+    }
+
+    /// The TTL of a zone's keys, made here or elsewhere.
+    fn key_ttl(&self, origin: &Name) -> u32 {
+        let zone = self.signing.signed(origin).or_else(|| self.zones.load().get(origin).cloned());
+        zone.and_then(|zone| Some(zone.apex().get(RecordType::DNSKEY)?.ttl)).unwrap_or_default()
+    }
+
+    /// The zones whose signatures come from other programs.
+    pub(super) fn zones_signed_elsewhere(&self) -> Vec<Name> {
+        let zones = self.zones.load();
+        zones.iter().filter(|zone| zone.is_signed()).map(|zone| zone.origin().clone()).collect()
+    }
+
+    /// The zones without signatures for which clients expect some.
+    pub(super) fn zones_without_expected_signatures(&self) -> Vec<String> {
+        let notes = self.parent_notes().into_values();
+        let is_expected = |note: &ParentNote| !note.ds.is_empty() && !self.has_signatures(&note.origin);
+        let mut missing: Vec<String> = notes.filter(is_expected).map(|note| missing_signatures(&note.origin)).collect();
+        missing.sort();
+        missing
+    }
+}
+
+/// What to do about a zone that lost its signatures too early.
+pub(crate) fn missing_signatures(origin: &Name) -> String {
+    format!(
+        "the parent zone has a DS record for {origin}, which is not signed here any more: clients that validate refuse its \
+         answers until the record is removed there"
+    )
+}
+
+impl HandlerState {
+    /// The DS records of a zone at its parent now. `None` if nobody can tell.
+    pub(super) async fn parent_records(&self, origin: &Name) -> Option<ParentRecords> {
+        let known = self.admin.parent_notes().remove(origin);
+        let (note, records) = self.look_at_parent(origin, known.as_ref()).await?;
+        if known.as_ref() != Some(&note) {
+            self.replace_notes(vec![(origin.clone(), Some(note))]).await;
+        }
+        Some(records)
+    }
+
+    /// Asks for the DS records of a zone. `known` is the last note about them. Returns the next one, too.
+    pub(super) async fn look_at_parent(
+        &self,
+        origin: &Name,
+        known: Option<&ParentNote>,
+    ) -> Option<(ParentNote, ParentRecords)> {
+        let found = self.find_parent_records(origin).await?;
+        let next = ParentNote::next(known, origin, &found, self.admin.key_ttl(origin), now_s());
+        let is_new = next.as_ref().is_some_and(|next| known.is_none_or(|known| known.since_s != next.since_s));
+        let note = next.or_else(|| known.cloned())?;
+        let seen_s = self.admin.parents.seen_s(&note, is_new);
+        let records = note.records(found.is_direct, now_s(), seen_s);
+        Some((note, records))
+    }
+
+    /// Replaces what is known about the parents of these zones, for all members.
+    pub(super) async fn replace_notes(&self, notes: Vec<(Name, Option<ParentNote>)>) {
+        // The note of a node with a wrong clock would mislead others.
+        if notes.is_empty() || self.check_clock(&*self.view().await).await.is_err() {
+            return;
+        }
+        let notes: HashMap<Name, Option<ParentNote>> = notes.into_iter().collect();
+        let mut remove = observations(&self.admin.zones.load(), Observation::Parent);
+        // Entries of a later release stay.
+        remove.retain(|text| text.parse().is_ok_and(|note: ParentNote| notes.contains_key(&note.origin)));
+        let add = notes.into_values().flatten().map(|note| note.to_string()).collect();
+        let source = EditSource::new(EditOrigin::System);
+        let configure =
+            Command::Configure(Configure { edit: EntryEdit { kind: Observation::Parent, remove, add }, source });
+        if let Err(error) = self.carry_out(configure, Duration::ZERO).await {
+            tracing::warn!(error = error.message(), "the DS records of parent zones are not noted");
+        }
+    }
+
+    /// The parent of a zone, if this cluster is authoritative for it.
+    pub(super) fn local_parent(&self, origin: &Name) -> Option<Arc<Zone>> {
+        // A zone further up can have delegated the parent to other servers.
+        let is_parent = |zone: &&Arc<Zone>| !is_wire_occluded(zone, origin.as_wire());
+        self.admin.zones.load().find(origin.parent()?.as_wire()).filter(is_parent).cloned()
+    }
+
+    /// The DS records at the parent of a zone, from this cluster or from the parent's own servers.
+    async fn find_parent_records(&self, origin: &Name) -> Option<ParentAnswer> {
+        origin.parent()?;
+        if let Some(parent) = self.local_parent(origin) {
+            let ds = parent.get(origin.as_wire()).and_then(|entry| entry.get(RecordType::DS));
+            let (ttl, data) = (ds.map(|ds| ds.ttl), ds.iter().flat_map(|ds| ds.rdatas().map(<[u8]>::to_vec)));
+            return Some(ParentAnswer { ds: data.collect(), ttl, is_direct: true });
+        }
+        self.admin.resolver.get()?.ds_records(origin).await
+    }
+
+    /// Why a zone must keep its signatures for now. `None` if they can leave.
+    pub(crate) async fn reason_to_stay_signed(&self, origin: &Name) -> Option<String> {
+        let parent = self.parent_records(origin).await;
+        let date = |in_s: u32| date(now_s().saturating_add(in_s));
+        match ParentRecords::departure(parent.as_ref()) {
+            Departure::Safe => None,
+            Departure::Later(in_s) => Some(format!(
+                "the parent zone has no DS record for {origin}, but caches can have one until {}, and clients that validate \
+                 would refuse answers without signatures",
+                date(in_s)
+            )),
+            Departure::Named(wait_s) => Some(format!(
+                "the parent zone has a DS record for {origin}, so clients that validate refuse answers without signatures. Remove \
+                 the record there; the signatures can leave {} after that",
+                span(Duration::from_secs(wait_s.into()))
+            )),
+            Departure::Unknown => Some(format!(
+                "this node cannot find out whether the parent zone has a DS record for {origin}. With one, clients that validate \
+                 refuse answers without signatures. If there is one, remove it, and wait until its TTL has passed"
+            )),
+        }
+    }
+}
+
+/// A moment for people.
+pub(super) fn date(time_s: u32) -> String {
+    let time = std::time::UNIX_EPOCH + Duration::from_secs(u64::from(time_s).next_multiple_of(60));
+    humantime::format_rfc3339_seconds(time).to_string()
+}

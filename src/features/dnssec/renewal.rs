@@ -1,0 +1,200 @@
+//! Renews signatures before they expire, and goes on with changes of keys.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::{StreamExt, stream};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::handlers::{now_s, refused};
+
+use crate::admin::{Admin, ApiError, HandlerState};
+use crate::dnssec::{KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step};
+use crate::node::View;
+use crate::rendezvous::choose_member;
+use crate::zone::{Name, catalog_name};
+
+/// How often the plans are looked at. If one changes, or if it is time for a step, that is sooner.
+const LOOK_EVERY: Duration = Duration::from_secs(60);
+const CHECK_EVERY: Duration = Duration::from_secs(1);
+/// How often the parent of a zone is asked while nothing is about to change, and while something is.
+const ASK_PARENT_EVERY: Duration = Duration::from_secs(600);
+const ASK_PARENT_SOON: Duration = Duration::from_secs(10);
+/// How many parents are asked at once.
+const PARENTS_AT_ONCE: usize = 16;
+/// Most caches keep no record for longer, in seconds.
+const MAX_TTL: u32 = 7 * 86_400;
+/// Secondaries that missed a notification look for themselves within this time.
+const MAX_REFRESH: u32 = 86_400;
+/// How long the parent of a deleted zone is watched, in seconds. After that, the zone has probably moved.
+const WATCHED_S: u32 = 7 * 86_400;
+/// If a clock differs from most others by more than this, its node makes no plans.
+const MAX_CLOCK_DIFFERENCE_MS: i64 = 600_000;
+
+/// What this node saw of a zone with signatures.
+#[derive(Default)]
+struct Observed {
+    /// The last change of the keys. The moment is missing if the change was before the node looked.
+    keys: Option<(u32, Option<Instant>)>,
+    /// When the parent was asked last.
+    asked: Option<Instant>,
+    /// When the keys change next.
+    step: Option<Instant>,
+}
+
+impl Observed {
+    fn see(&mut self, plan: &SigningPlan) {
+        let seen = self.keys.get_or_insert((plan.changed_s, None));
+        if seen.0 != plan.changed_s {
+            *self = Observed { keys: Some((plan.changed_s, Some(Instant::now()))), ..Observed::default() };
+        }
+    }
+
+    /// Whether to ask the parent again.
+    fn is_due(&self, is_urgent: bool) -> bool {
+        let pause = if is_urgent { ASK_PARENT_SOON } else { ASK_PARENT_EVERY };
+        self.asked.is_none_or(|asked| asked.elapsed() >= pause) || self.step.is_some_and(|step| step <= Instant::now())
+    }
+}
+
+impl HandlerState {
+    /// Looks after the zones that this node is responsible for. Returns when the next step of one is due.
+    async fn look_after_signed_zones(&self, observed: &mut HashMap<Name, Observed>) -> Duration {
+        let plans = self.admin.present_plans();
+        plans.iter().for_each(|plan| observed.entry(plan.origin.clone()).or_default().see(plan));
+        let view = self.view().await;
+        let is_mine = |zone: &Name| choose_member(zone, view.names_alive()) == Some(&view.name);
+        let parents = self.ask_parents(&plans, &is_mine, observed).await;
+        if plans.is_empty() {
+            return LOOK_EVERY;
+        }
+        let is_complete =
+            view.missing().next().is_none() && self.is_served_everywhere(&catalog_name(), &mut Vec::new()).await;
+        for plan in plans {
+            let Some(observed) = observed.get_mut(&plan.origin) else { continue };
+            let situation = Situation {
+                now_s: now_s(),
+                seen_s: observed.keys.and_then(|(_, seen)| Some(seen?.elapsed().as_secs() as u32)),
+                is_responsible: is_mine(&plan.origin),
+                is_complete,
+                parent: parents.get(&plan.origin),
+                memory: self.memory(&plan),
+            };
+            let Some((next, what)) = next_plan(&plan, &situation, &mut rand::random) else {
+                let step = next_step(&plan, &situation).filter(|_| is_complete);
+                let at = step.map(|step| Instant::now() + Duration::from_secs(step.in_s.into()));
+                observed.step = at.or(observed.step);
+                continue;
+            };
+            observed.step = None;
+            let changed = async {
+                self.check_clock(&view).await?;
+                self.step_plan(&plan, next).await
+            };
+            match changed.await {
+                Ok(true) => tracing::info!(zone = %plan.origin, "{what}"),
+                Ok(false) => observed.step = Some(Instant::now() + CHECK_EVERY),
+                Err(error) => tracing::error!(zone = %plan.origin, "{what}, but this failed: {}", error.message()),
+            }
+        }
+        let steps = observed.values().filter_map(|observed| observed.step);
+        steps.map(|step| step.saturating_duration_since(Instant::now())).min().unwrap_or(LOOK_EVERY).min(LOOK_EVERY)
+    }
+
+    /// Asks the parents of this node's share of the zones that are or were signed, often while something is about to change.
+    async fn ask_parents(
+        &self,
+        plans: &[SigningPlan],
+        is_mine: &(dyn Fn(&Name) -> bool + Sync),
+        observed: &mut HashMap<Name, Observed>,
+    ) -> HashMap<Name, ParentRecords> {
+        let (notes, now_s) = (self.admin.parent_notes(), now_s());
+        let changing = plans.iter().filter(|plan| plan.keys.iter().any(|planned| planned.is_for != KeyUse::Current));
+        let unsettled = notes.values().filter(|note| note.settled_s > now_s || note.unsigned_s.is_some());
+        let urgent: HashSet<&Name> =
+            changing.map(|plan| &plan.origin).chain(unsettled.map(|note| &note.origin)).collect();
+        let own = plans.iter().map(|plan| plan.origin.clone());
+        let all: BTreeSet<Name> = self.admin.zones_signed_elsewhere().into_iter().chain(own).collect();
+        observed.retain(|zone, _| all.contains(zone) || notes.contains_key(zone));
+        let is_due = |zone: &Name| observed.get(zone).is_none_or(|observed| observed.is_due(urgent.contains(zone)));
+        let due = all.iter().chain(notes.keys()).filter(|zone| is_mine(zone) && is_due(zone));
+        let due: BTreeSet<Name> = due.cloned().collect();
+        let known = &notes;
+        let look = |zone: Name| async move {
+            let answer = self.look_at_parent(&zone, known.get(&zone)).await;
+            (zone, answer)
+        };
+        let answers: Vec<_> = stream::iter(due).map(look).buffer_unordered(PARENTS_AT_ONCE).collect().await;
+        let (mut parents, mut changed) = (HashMap::new(), Vec::new());
+        for (zone, answer) in answers {
+            let observed = observed.entry(zone.clone()).or_default();
+            (observed.asked, observed.step) = (Some(Instant::now()), None);
+            let known = notes.get(&zone);
+            let (note, records) = answer.map_or((known.cloned(), None), |(note, records)| (Some(note), Some(records)));
+            let note = note.and_then(|note| self.with_signatures(note, records.as_ref()));
+            if note.as_ref() != known {
+                changed.push((zone.clone(), note));
+            }
+            parents.extend(records.map(|records| (zone, records)));
+        }
+        self.replace_notes(changed).await;
+        parents
+    }
+
+    /// The note with the moment since when the zone has had no signatures. It leaves with the DS records of the parent, or with a
+    /// zone that was deleted long ago.
+    fn with_signatures(&self, note: ParentNote, parent: Option<&ParentRecords>) -> Option<ParentNote> {
+        if self.admin.has_signatures(&note.origin) {
+            return Some(ParentNote { unsigned_s: None, ..note });
+        }
+        let since_s = note.unsigned_s.unwrap_or_else(now_s);
+        let is_old = now_s().saturating_sub(since_s) > WATCHED_S;
+        let has_moved = is_old && self.admin.zones.load().get(&note.origin).is_none();
+        let is_over = has_moved || parent.is_some_and(|parent| parent.ds.is_empty());
+        (!is_over).then_some(ParentNote { unsigned_s: Some(since_s), ..note })
+    }
+
+    /// How long caches and secondaries can have earlier answers, if that decides when the keys change.
+    pub(super) fn memory(&self, plan: &SigningPlan) -> Memory {
+        if plan.keys.iter().all(|planned| planned.is_for == KeyUse::Current) {
+            return Memory::default();
+        }
+        let zones = self.admin.zones.load();
+        let Some(zone) = zones.get(&plan.origin) else { return Memory::default() };
+        let ttls = zone.iter().flat_map(|entry| entry.rrsets().map(|rrset| rrset.ttl));
+        let caches_s = ttls.max().unwrap_or_default().min(MAX_TTL);
+        Memory { caches_s, secondaries_s: zone.soa().refresh.min(MAX_REFRESH) }
+    }
+
+    /// An error if this node's clock differs from most others. Its signatures could be invalid.
+    pub(super) async fn check_clock(&self, view: &View) -> Result<(), ApiError> {
+        let clocks = self.clocks(view).await;
+        let agreeing = clocks.values().filter(|ahead| ahead.abs() <= MAX_CLOCK_DIFFERENCE_MS).count();
+        // Of two clocks nobody knows which one is wrong, and without new signatures the zone fails.
+        if 2 * agreeing >= clocks.len() {
+            return Ok(());
+        }
+        Err(refused(format!(
+            "the clock of {} differs from most others; synchronise it, such as with chrony",
+            view.name
+        )))
+    }
+}
+
+/// Looks after the signed zones until `stop`.
+pub async fn keep_signed(admin: Admin, stop: CancellationToken) {
+    let (shared, mut observed) = (Arc::new(HandlerState::new(admin, 0, stop.clone())), HashMap::new());
+    let catalog = || shared.admin.zones.load().get(&catalog_name()).map(|catalog| catalog.version());
+    let (mut seen, mut next_look) = (None, Instant::now());
+    while stop.run_until_cancelled(sleep(CHECK_EVERY)).await.is_some() {
+        let now = catalog();
+        if seen == now && Instant::now() < next_look {
+            continue;
+        }
+        seen = now;
+        let Some(pause) = stop.run_until_cancelled(shared.look_after_signed_zones(&mut observed)).await else { return };
+        next_look = Instant::now() + pause.max(CHECK_EVERY);
+    }
+}

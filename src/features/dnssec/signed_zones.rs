@@ -1,0 +1,60 @@
+//! Connects the zones with their signed views, which clients get.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use crate::dnssec::{PlanSource, SigningDesk, SigningKeys};
+use crate::encryption::KeySealer;
+use crate::ports::Published;
+use crate::replica::signing_plans;
+
+/// How soon to look for new signatures that can be made, and the pause after some of them. So this takes a quarter of a core.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+const PAUSE: u32 = 3;
+
+/// Reads the plans in the versions of zones.
+pub(crate) fn source(sealer: &Arc<KeySealer>) -> PlanSource {
+    let sealer = Arc::clone(sealer);
+    PlanSource { in_zone: signing_plans, open: Box::new(move |sealed| sealer.open_text(sealed)) }
+}
+
+/// The zones as clients get them. They follow `zones` from now on.
+pub(crate) fn served(zones: &Published, desk: Arc<SigningDesk>) -> Arc<Published> {
+    let served = Arc::new(Published::default());
+    let (views, known) = (Arc::clone(&served), Mutex::new(None));
+    zones.follow(move |snapshot| {
+        let decisions = snapshot.state().decisions();
+        let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
+        if !known.as_ref().is_some_and(|known| Arc::ptr_eq(known, decisions)) {
+            let texts: Vec<String> = decisions.tables().all::<SigningKeys>().map(|keys| keys.plan.clone()).collect();
+            desk.set_plans(desk.read(&texts).into_iter().flatten().collect());
+            *known = Some(Arc::clone(decisions));
+        }
+        let before = desk.failed();
+        views.publish_snapshot(snapshot.with_views(desk.views(snapshot.zones())));
+        for zone in desk.failed().iter().filter(|zone| !before.contains(zone)) {
+            tracing::error!(%zone, "the program fails to sign this zone, which is a bug; all others are served as usual");
+        }
+    });
+    served
+}
+
+/// Makes signatures before somebody needs them, until `stop`.
+pub(crate) async fn prepare(desk: Arc<SigningDesk>, stop: CancellationToken) {
+    while stop.run_until_cancelled(sleep(LOOK_EVERY)).await.is_some() {
+        while let Some(mut preparation) = desk.preparation() {
+            loop {
+                let began = Instant::now();
+                let some = tokio::task::spawn_blocking(move || (preparation.go_on(), preparation));
+                let Ok((has_more, rest)) = some.await else { break };
+                if !has_more || stop.run_until_cancelled(sleep(began.elapsed() * PAUSE)).await.is_none() {
+                    break;
+                }
+                preparation = rest;
+            }
+        }
+    }
+}

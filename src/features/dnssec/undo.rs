@@ -1,0 +1,81 @@
+//! Undoes a DNSSEC command, if neither the parent's DS record nor caches forbid that.
+
+use super::change::KEPT;
+use super::handlers::now_s;
+use crate::admin::{ApiError, Caller, HandlerState};
+use crate::dnssec::SigningPlan;
+use crate::features::history::refused;
+use crate::replica::HistoryEntry;
+use crate::zone::{Name, RecordType, ZoneDelta, serial_gt};
+
+impl HandlerState {
+    /// Undoes the command that led to this serial of a zone at this time.
+    pub(crate) async fn undo_dnssec_command(
+        &self,
+        zone: &Name,
+        serial: u32,
+        at_ms: u64,
+        dry_run: bool,
+        caller: &Caller,
+    ) -> Result<(), ApiError> {
+        let restored = self.plan_before(zone, serial, at_ms).await?;
+        if !dry_run {
+            self.change(restored, "undo", caller).await.map(drop)?;
+        }
+        Ok(())
+    }
+
+    /// Whether the history of the parent zone proves that it has had no DS record since this time. Queries to a parent outside the
+    /// cluster cannot prove that.
+    async fn has_had_no_ds(&self, zone: &Name, since_ms: u64) -> Result<bool, ApiError> {
+        let Some(parent) = self.local_parent(zone) else { return Ok(false) };
+        let concerns_ds =
+            |delta: &ZoneDelta| delta.removed.iter().any(|it| it.rtype == RecordType::DS && it.owner == *zone);
+        let visit = |_, entry: HistoryEntry| match entry.at_ms < since_ms {
+            true => Some(true),
+            false => (entry.cause.made().is_none() || entry.delta.as_ref().is_none_or(concerns_ds)).then_some(false),
+        };
+        let has_ds = parent.get(zone.as_wire()).is_some_and(|entry| entry.get(RecordType::DS).is_some());
+        Ok(!has_ds && self.admin.search_history(Some(parent.origin()), None, visit).await? == Some(true))
+    }
+
+    async fn plan_before(&self, zone: &Name, serial: u32, at_ms: u64) -> Result<SigningPlan, ApiError> {
+        let refuse = |why: &str| {
+            refused(format_args!(
+                "the change is a DNSSEC step for {zone}, and {why}; `grapevine dnssec status` shows the state, and `grapevine \
+                 dnssec sign`, `roll` and `unsign` change it safely"
+            ))
+        };
+        let plans = Vec::from_iter(
+            self.admin.sealed_plans().into_iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *zone),
+        );
+        let earlier = plans.iter().filter(|plan| serial_gt(serial, plan.from_serial));
+        let before = earlier.min_by_key(|plan| serial.wrapping_sub(plan.from_serial));
+        let Some(after) =
+            plans.iter().find(|plan| plan.from_serial == serial).filter(|_| before.is_some() || plans.len() < KEPT)
+        else {
+            return Err(refuse("the cluster no longer has the keys from before it"));
+        };
+        if after.keys.is_empty() {
+            return Err(refuse("resolvers may have cached unsigned answers"));
+        }
+        let is_unchanged =
+            |now: &SigningPlan| (&now.keys, now.denial, now.roll_days) == (&after.keys, after.denial, after.roll_days);
+        let Some(now) = self.admin.present_plan(zone)?.filter(is_unchanged) else {
+            return Err(refuse("its signing has changed since"));
+        };
+        match before.filter(|before| !before.keys.is_empty()) {
+            None => match self.reason_to_stay_signed(zone).await {
+                // The zone was unsigned before, so only a DS record that has appeared since can be cached.
+                Some(reason) if !now.is_first() || !self.has_had_no_ds(zone, at_ms).await? => Err(refuse(&reason)),
+                _ => Ok(now.with_keys(Vec::new(), now_s())),
+            },
+            Some(before) if before.keys == after.keys => {
+                Ok(SigningPlan { denial: before.denial, roll_days: before.roll_days, ..now })
+            }
+            // The waiting times of a rollover begin again.
+            Some(before) if after.is_ending() => Ok(now.with_keys(before.keys.clone(), now_s())),
+            Some(_) => Err(refuse("resolvers and the parent zone may have seen its keys")),
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! `grapevine keygen` and `grapevine keys`: the key that the nodes of a cluster share.
+
+use std::path::PathBuf;
+
+use serde::Serialize;
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, print, print_json};
+use crate::gossip::{ClusterKey, Keyring};
+
+/// Creates a new cluster key
+///
+/// Every machine with the key can join the cluster and change its zones. Copy the file to every node, and pass it with
+/// --key-file.
+#[derive(clap::Args, Debug)]
+pub(crate) struct KeygenArgs {
+    /// Write the key to this file, which only you can read; an existing file is never overwritten. Without a file it is
+    /// printed
+    file: Option<PathBuf>,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// Changes the key that the nodes of the cluster share
+#[derive(clap::Subcommand, Debug)]
+pub(crate) enum KeysCommand {
+    /// Gives all nodes a new key, and removes the old one
+    ///
+    /// The nodes go on in the meantime. All of them must run, and must be able to write their key files.
+    Rotate(KeysRotateArgs),
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct KeysRotateArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// The result. The key itself is only included if it is in no file.
+#[derive(Serialize)]
+struct NewKey {
+    id: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file: Option<PathBuf>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
+}
+
+pub(crate) fn change(KeysCommand::Rotate(args): &KeysCommand) -> Result<Exit, CommandFailure> {
+    let rotation = args.control.ask(requests::ROTATE_KEY)?;
+    if args.json.json {
+        print_json(&rotation)?;
+    } else {
+        let nodes = match rotation.members.as_slice() {
+            [only] => format!("{only} uses"),
+            members => format!("all {} nodes use", members.len()),
+        };
+        print(&format!("{nodes} a new key, and the old one is not accepted any more\n"))?;
+    }
+    Ok(Exit::Ok)
+}
+
+pub(crate) fn run(args: &KeygenArgs) -> Result<Exit, CommandFailure> {
+    let key = ClusterKey::generate().or_exit(Exit::Internal)?;
+    if let Some(path) = &args.file {
+        Keyring::save_new(path, &key).or_exit(Exit::No)?;
+    }
+    let id = key.id().to_string();
+    match (&args.file, args.json.json) {
+        (Some(path), true) => print_json(&NewKey { id, file: Some(path.clone()), key: None })?,
+        (None, true) => print_json(&NewKey { id, file: None, key: Some(key.to_base64()) })?,
+        (Some(path), false) => {
+            let path = path.display();
+            print(&format!("key {id} is in {path}; copy it to every node and start each with --key-file {path}\n"))?;
+        }
+        (None, false) => print(&format!("{}\n", key.to_base64()))?,
+    }
+    Ok(Exit::Ok)
+}

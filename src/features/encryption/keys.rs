@@ -1,0 +1,148 @@
+//! The cluster's keys on this node: read from their file, used, and exchanged together with the other members.
+
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use crate::admin::ClusterKeys;
+use crate::config::Config;
+use crate::encryption::{KeyChange, KeySealer, KeyStep, KeyText};
+use crate::gossip::{ClusterKey, KeyError, Keyring, Secrets};
+use crate::ports::{CredentialCheck, Published};
+use crate::serve::CookieRoots;
+
+/// How long an exchange of the key may take for its next step. Until then no other exchange can begin: members that took
+/// part in different ones would end with different keys.
+const EXCHANGE_TIME: Duration = Duration::from_secs(120);
+
+/// The keys, and everything that is derived from them.
+pub(crate) struct NodeKeys {
+    secrets: Arc<Secrets>,
+    sealer: Arc<KeySealer>,
+    /// Their decisions are sealed with the keys.
+    zones: Arc<Published>,
+    cookies: Arc<CookieRoots>,
+    state: Mutex<KeyState>,
+    /// Whether browsers on other machines reach a page of this node.
+    has_page: bool,
+}
+
+struct KeyState {
+    /// The key file. `None` if the cluster has no key.
+    file: Option<PathBuf>,
+    /// The present exchange of the key, and when it made its last step.
+    exchange: Option<(KeyChange, Instant)>,
+}
+
+impl NodeKeys {
+    pub(crate) fn new(
+        config: &Config,
+        secrets: Arc<Secrets>,
+        sealer: Arc<KeySealer>,
+        zones: Arc<Published>,
+        cookies: Arc<CookieRoots>,
+    ) -> NodeKeys {
+        let state = Mutex::new(KeyState { file: config.gossip.key_file.clone(), exchange: None });
+        let has_page = config.http.listen.iter().any(|address| !address.ip().is_loopback());
+        NodeKeys { secrets, sealer, zones, cookies, state, has_page }
+    }
+
+    fn state(&self) -> MutexGuard<'_, KeyState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reads the key file again. Returns the number of keys if they have changed.
+    pub(crate) fn reload(&self, config: &Config) -> anyhow::Result<Option<usize>> {
+        let mut state = self.state();
+        let keyring = load_keys(config)?;
+        state.file.clone_from(&config.gossip.key_file);
+        Ok(self.use_keys(&keyring, state.file.is_some()).then_some(keyring.keys().len()))
+    }
+
+    /// Returns whether anything has changed.
+    fn use_keys(&self, keyring: &Keyring, is_secret: bool) -> bool {
+        let before = self.secrets.cookie_roots();
+        self.secrets.rotate(keyring);
+        self.sealer.rotate(self.secrets.setting_roots());
+        self.zones.read_again();
+        let roots = self.secrets.cookie_roots();
+        let has_changed = roots != before;
+        if has_changed && is_secret {
+            self.cookies.rotate(roots);
+        }
+        has_changed
+    }
+}
+
+/// Without the keys, so that they do not get into logs.
+impl fmt::Debug for NodeKeys {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NodeKeys").finish_non_exhaustive()
+    }
+}
+
+impl ClusterKeys for NodeKeys {
+    fn is_secret(&self) -> bool {
+        self.state().file.is_some()
+    }
+
+    fn invite(
+        &self,
+        valid: Duration,
+        names: &[String],
+        service: &[String],
+        inviter: CredentialCheck,
+    ) -> Result<String, String> {
+        let state = self.state();
+        let file = state.file.as_ref().ok_or_else(without_key)?;
+        // The key file may have been replaced since it was last read.
+        let loaded = Keyring::load(file).map_err(text)?;
+        self.secrets.invite(&loaded.keyring, valid, names, service, self.has_page, inviter).map_err(text)
+    }
+
+    fn generate(&self) -> Result<KeyText, String> {
+        self.state().file.as_ref().ok_or_else(without_key)?;
+        ClusterKey::generate().map(|key| KeyText(key.to_base64())).map_err(text)
+    }
+
+    fn change(&self, change: &KeyChange) -> Result<(), String> {
+        let mut state = self.state();
+        let file = state.file.clone().ok_or_else(without_key)?;
+        if let Some((KeyChange { by, key, .. }, since)) = &state.exchange
+            && *key != change.key
+            && since.elapsed() < EXCHANGE_TIME
+        {
+            return Err(format!("{by} is changing the key at the moment; try again in two minutes"));
+        }
+        let key = ClusterKey::parse(&change.key.0).ok_or("the new key is malformed")?;
+        let old = Keyring::load(&file).map_err(text)?.keyring;
+        let new = old.with_step(change.step, &key)?;
+        if new != old {
+            new.save(&file).map_err(text)?;
+        }
+        self.use_keys(&new, true);
+        let is_last = matches!(change.step, KeyStep::AcceptOnly | KeyStep::Withdraw);
+        state.exchange = (!is_last).then(|| (change.clone(), Instant::now()));
+        tracing::info!(by = %change.by, step = ?change.step, "the cluster's key is being changed");
+        Ok(())
+    }
+}
+
+/// The keys in the configured file.
+pub(crate) fn load_keys(config: &Config) -> anyhow::Result<Keyring> {
+    let Some(path) = &config.gossip.key_file else { return Ok(Keyring::insecure()) };
+    let loaded = Keyring::load(path)?;
+    if loaded.exposed {
+        tracing::warn!(path = %path.display(), "other users can read the key file; protect it with chmod 600");
+    }
+    Ok(loaded.keyring)
+}
+
+fn without_key() -> String {
+    "this cluster has no key: start its nodes with --key-file, see `grapevine keygen`".to_owned()
+}
+
+fn text(error: KeyError) -> String {
+    error.to_string()
+}

@@ -1,0 +1,136 @@
+//! The cluster's keys: invitations for new machines, and the exchange of the key on all members.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep};
+
+use crate::admin::{Admin, ApiError, Caller, Ctx, HandlerState};
+use crate::cluster::{MemberReply, others};
+use crate::encryption::{KeyChange, KeyStep};
+use crate::features::access::read;
+use crate::inquiry::{Inquiry, Reply};
+use crate::tables::Trouble;
+
+/// The longest time for which an invitation is valid.
+const MAX_VALID: Duration = Duration::from_secs(24 * 3600);
+
+/// How long a member may take to write its key file.
+const WRITE_TIME: Duration = Duration::from_secs(10);
+
+/// How long the TSIG keys may take until they are sealed with the new key.
+const SEAL_TIME: Duration = Duration::from_secs(45);
+
+/// How often the TSIG keys are looked at in the meantime.
+const LOOK_AGAIN: Duration = Duration::from_millis(200);
+
+/// The result of a rotation.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct KeyRotation {
+    /// The members that use the new key.
+    pub members: Vec<String>,
+}
+
+/// Makes an invitation. The body is the number of seconds for which it is valid.
+pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<String>, ApiError> {
+    let valid = Duration::from_secs(read(&body)?).min(MAX_VALID);
+    let view = shared.view().await;
+    let names: Vec<String> =
+        others(&view).map(|member| &member.name).chain([&view.name]).map(ToOwned::to_owned).collect();
+    // The report is empty until this node takes part, some seconds after its start.
+    let held: Vec<IpAddr> = shared.admin.service.report.borrow().addresses.iter().map(|state| state.address).collect();
+    let service: BTreeSet<String> =
+        shared.service_addresses_wanted().into_iter().chain(held).map(|address| address.to_string()).collect();
+    let service: Vec<String> = service.into_iter().collect();
+    shared.admin.keys.invite(valid, &names, &service, caller.credential()).map(Json).map_err(refused)
+}
+
+/// Gives all members a new key, and removes the old ones. First all accept the new key, then all seal with it, and then
+/// the old ones go: so the members understand each other at every moment.
+pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<KeyRotation>, ApiError> {
+    // Right after a restart, the node does not yet list the members that are down, and would lock them out.
+    while shared.view().await.rejoining {
+        sleep(LOOK_AGAIN).await;
+    }
+    let by = shared.view().await.name.clone();
+    let key = shared.admin.keys.generate().map_err(refused)?;
+    let change = |step| KeyChange { by: by.clone(), key: key.clone(), step };
+    if let Err(reason) = shared.change_keys(&change(KeyStep::Accept)).await {
+        let _ = shared.change_keys(&change(KeyStep::Withdraw)).await;
+        return Err(refused(format!("the key stays as it was: {reason}")));
+    }
+    let unfinished = |reason: String| {
+        refused(format!(
+            "{reason}; all nodes go on, and accept the old key too: run the command again when this is solved"
+        ))
+    };
+    shared.change_keys(&change(KeyStep::SealWith)).await.map_err(unfinished)?;
+    shared.await_sealed().await.map_err(unfinished)?;
+    // Once more, in case that a member has joined with the old key.
+    shared.change_keys(&change(KeyStep::SealWith)).await.map_err(unfinished)?;
+    let members = shared.change_keys(&change(KeyStep::AcceptOnly)).await.map_err(unfinished)?;
+    shared.record_irreversible("cluster key rotated".to_owned(), &caller).await?;
+    Ok(Json(KeyRotation { members }))
+}
+
+fn refused(reason: String) -> ApiError {
+    ApiError::new(StatusCode::CONFLICT, reason)
+}
+
+impl Admin {
+    /// Changes this node's own keys.
+    pub(crate) async fn change_own_keys(&self, change: KeyChange) -> Result<(), String> {
+        let keys = Arc::clone(&self.keys);
+        spawn_blocking(move || keys.change(&change)).await.unwrap_or_else(|_| Err("the node is stopping".to_owned()))
+    }
+}
+
+impl HandlerState {
+    /// Carries out one step on all members, and returns their names. It fails if one of them is away or refuses.
+    async fn change_keys(&self, change: &KeyChange) -> Result<Vec<String>, String> {
+        let view = self.view().await;
+        if let Some(away) = view.missing().next() {
+            let name = &away.name;
+            let remedy = format!("start it, or remove it with `grapevine members forget {name}`");
+            return Err(format!("{name} is down and would not get the new key: {remedy}"));
+        }
+        let inquiry = Inquiry::ChangeKeys(change.clone());
+        let (own, replies) =
+            tokio::join!(self.admin.change_own_keys(change.clone()), self.ask_each(&view, &inquiry, WRITE_TIME));
+        let mut results = vec![(view.name.clone(), own)];
+        results.extend(replies.into_iter().map(|MemberReply { node, reply, .. }| match reply {
+            Ok(Reply::KeysChanged(result)) => (node, result),
+            Ok(_) => (node, Err("it answered another question".to_owned())),
+            Err(reason) => (node, Err(reason)),
+        }));
+        results.sort();
+        let named = |(node, result): (String, Result<(), String>)| match result {
+            Ok(()) => Ok(node),
+            Err(reason) => Err(format!("{node}: {reason}")),
+        };
+        results.into_iter().map(named).collect()
+    }
+
+    /// Waits until no sealed key needs the cluster's old key any more.
+    async fn await_sealed(&self) -> Result<(), String> {
+        let since = Instant::now();
+        while self.admin.decisions().tables().with_trouble(Trouble::OldKey).next().is_some() || self.has_old_seal() {
+            if since.elapsed() > SEAL_TIME {
+                return Err(
+                    "the TSIG keys, the keys of signed zones and the URLs with passwords are not sealed with the new key yet"
+                        .to_owned(),
+                );
+            }
+            sleep(LOOK_AGAIN).await;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,163 @@
+//! How a name is answered, by every member side by side.
+
+use std::collections::BTreeSet;
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use domain::base::Message;
+use serde::{Deserialize, Serialize};
+
+use crate::admin::{ApiError, Caller, Ctx, parse_question};
+use crate::cluster::MemberReply;
+use crate::inquiry::{Inquiry, Reply};
+use crate::master::record_to_text;
+use crate::report::OwnAnswer;
+use crate::resolver::{blocked_by, explained};
+use crate::update::read_record;
+use crate::zone::{Name, RecordType};
+
+/// How long a member may take. It may have to ask upstreams.
+const ASK_TIME: std::time::Duration = std::time::Duration::from_secs(6);
+
+/// The answers of all live members to one question.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct AskReport {
+    /// The name.
+    pub name: Name,
+    /// The type, such as A.
+    pub rtype: String,
+    /// The answers, by member.
+    pub answers: Vec<MemberAnswer>,
+    /// Whether all members gave the same answer.
+    pub is_same: bool,
+    /// The members that are down. They were not asked.
+    #[serde(default)]
+    pub down: Vec<String>,
+}
+
+/// The answer of one member.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct MemberAnswer {
+    /// The member's name.
+    pub node: String,
+    /// The response code, such as NOERROR. `null` if there was no answer.
+    pub rcode: Option<String>,
+    /// Whether the answer comes from a zone of the cluster.
+    pub authoritative: bool,
+    /// The records of the answer section, in a fixed order.
+    pub records: Vec<String>,
+    /// How long the answer took on the member's machine, in microseconds.
+    pub took_us: u64,
+    /// Why there was no answer.
+    pub error: Option<String>,
+    /// The policy zone or the blocklist that blocks the name.
+    #[serde(default)]
+    pub blocked_by: Option<String>,
+    /// Why there are no records, or old ones, such as signatures that have expired.
+    #[serde(default)]
+    pub reason: Option<String>,
+}
+
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct AskQuery {
+    /// The record type; A without it.
+    #[serde(rename = "type")]
+    rtype: Option<String>,
+    /// The client that gets the answer: its address, or its name as a device or in the cluster's zones. Without it, the answer is for this
+    /// machine, which may then resolve all names.
+    pub(super) client: Option<String>,
+}
+
+impl AskQuery {
+    pub(super) fn rtype(&self) -> Result<RecordType, ApiError> {
+        let Some(text) = &self.rtype else { return Ok(RecordType::A) };
+        let is_askable = |rtype: &RecordType| !rtype.is_meta() || *rtype == RecordType::ANY;
+        text.parse()
+            .ok()
+            .filter(is_askable)
+            .ok_or_else(|| ApiError::new(StatusCode::BAD_REQUEST, format!("{text:?} is not a type of records")))
+    }
+}
+
+/// Asks every live member.
+pub(crate) async fn ask(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(name): Path<String>,
+    Query(query): Query<AskQuery>,
+) -> Result<Json<AskReport>, ApiError> {
+    let (name, rtype, client) = (parse_question(&name)?, query.rtype()?, shared.client_of(&query, &caller).await?);
+    let view = shared.view().await;
+    // Members of an earlier release know only the first question.
+    let inquiry = match client {
+        None => Inquiry::Ask(name.clone(), rtype),
+        Some(client) => Inquiry::AskAs { name: name.clone(), rtype, client },
+    };
+    let own = shared.admin.ask_itself(&name, rtype, client);
+    let (own, replies) = tokio::join!(own, shared.ask_each(&view, &inquiry, ASK_TIME));
+    let mut answers = vec![read(view.name.clone(), own)];
+    answers.extend(replies.into_iter().map(|MemberReply { node, reply, .. }| {
+        let answer = match reply {
+            Ok(Reply::Asked(answer)) => answer,
+            Ok(_) => OwnAnswer { message: Err("it answered another question".to_owned()), took_us: 0 },
+            Err(reason) => OwnAnswer { message: Err(reason), took_us: 0 },
+        };
+        read(node, answer)
+    }));
+    answers.sort_by(|a, b| a.node.cmp(&b.node));
+    let is_same = answers.windows(2).all(|pair| pair[0].is_like(&pair[1]));
+    let down = view.missing().map(|member| member.name.clone()).collect();
+    Ok(Json(AskReport { name, rtype: rtype.to_string(), answers, is_same, down }))
+}
+
+impl MemberAnswer {
+    /// Whether a client could not tell the two answers apart. The TTLs of cached answers fall.
+    fn is_like(&self, other: &MemberAnswer) -> bool {
+        if self.authoritative && other.authoritative {
+            return self.rcode == other.rcode && self.records == other.records;
+        }
+        let without_ttl = |answer: &MemberAnswer| {
+            let parts = answer.records.iter().map(|record| {
+                let mut words = record.splitn(3, ' ').map(str::to_owned);
+                (words.next(), words.nth(1))
+            });
+            parts.collect::<BTreeSet<_>>()
+        };
+        self.rcode == other.rcode && without_ttl(self) == without_ttl(other)
+    }
+}
+
+pub(super) fn read(node: String, answer: OwnAnswer) -> MemberAnswer {
+    let took_us = answer.took_us;
+    let failed = |error: String| MemberAnswer {
+        node: node.clone(),
+        rcode: None,
+        authoritative: false,
+        records: Vec::new(),
+        took_us,
+        error: Some(error),
+        blocked_by: None,
+        reason: None,
+    };
+    let message = match answer.message {
+        Ok(message) => message,
+        Err(reason) => return failed(reason),
+    };
+    let Ok(message) = Message::from_slice(&message) else { return failed("the answer is malformed".to_owned()) };
+    let Ok(section) = message.answer() else { return failed("the answer is malformed".to_owned()) };
+    let mut records: Vec<String> =
+        section.filter_map(|record| read_record(&record.ok()?)).map(|record| record_to_text(&record)).collect();
+    records.sort();
+    let header = message.header();
+    MemberAnswer {
+        node,
+        rcode: Some(header.rcode().to_string()),
+        authoritative: header.aa(),
+        records,
+        took_us,
+        error: None,
+        blocked_by: blocked_by(message),
+        reason: explained(message),
+    }
+}

@@ -1,0 +1,64 @@
+//! The client that a question is about, by its address or its name.
+
+use std::net::IpAddr;
+
+use axum::http::StatusCode;
+
+use super::ask::{AskQuery, read};
+use crate::admin::{ApiError, Caller, HandlerState, Needs};
+use crate::answer::clients_named;
+use crate::zone::{Name, RecordType};
+
+impl HandlerState {
+    /// The address of the client, if the request names one. A caller without the scope `read` learns no more than it would with
+    /// its own DNS query, so it is the client itself.
+    pub(super) async fn client_of(&self, query: &AskQuery, caller: &Caller) -> Result<Option<IpAddr>, ApiError> {
+        match &query.client {
+            Some(_) if caller.is_stranger() => Err(self.lacks(caller, "the answer for another client", "read")),
+            None if caller.is_stranger() => Ok(caller.address().map(|address| address.to_canonical())),
+            // Not everybody may know the devices.
+            Some(text)
+                if caller.may(Needs::QueryReader, None)
+                    && let Some(address) = self.address_of_device(text) =>
+            {
+                Ok(Some(address.to_canonical()))
+            }
+            Some(text) => self.client_address(text).await.map(Some),
+            None => Ok(None),
+        }
+    }
+
+    async fn client_address(&self, text: &str) -> Result<IpAddr, ApiError> {
+        if let Ok(address) = text.parse::<IpAddr>() {
+            return Ok(address.to_canonical());
+        }
+        let wrong = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
+        let name: Name = text.parse().map_err(|_| wrong(format!("{text:?} is neither an address nor a name")))?;
+        let clients = clients_named(&self.admin.zones.load(), &name);
+        match clients.len() {
+            1 => Ok(clients.into_values().next().expect("there is one")),
+            0 => self
+                .resolved(&name)
+                .await
+                .ok_or_else(|| wrong(format!("no client named {text} is known: give its address, such as 192.0.2.17"))),
+            _ => {
+                let clients: Vec<String> =
+                    clients.iter().map(|(name, address)| format!("{name} ({address})")).collect();
+                Err(wrong(format!("{text} can be {}: give the address", clients.join(" or "))))
+            }
+        }
+    }
+
+    /// The address of a name that is not in the zones. The names of clients are often those that a router gave them.
+    async fn resolved(&self, name: &Name) -> Option<IpAddr> {
+        for rtype in [RecordType::A, RecordType::AAAA] {
+            let answer = self.admin.ask_itself(name, rtype, None).await;
+            let records = read(String::new(), answer).records;
+            let address = records.iter().find_map(|record| record.rsplit(' ').next()?.parse().ok());
+            if address.is_some() {
+                return address;
+            }
+        }
+        None
+    }
+}

@@ -1,0 +1,360 @@
+//! Why a client gets its answer from this node.
+
+use std::collections::VecDeque;
+use std::net::{IpAddr, Ipv4Addr};
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use serde::{Deserialize, Serialize};
+
+use super::ask::{AskQuery, MemberAnswer, read};
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_question};
+use crate::answer::{Deferred, Match, PolicyEffect, PolicyRule, TraceStep, trace};
+use crate::blocking::{POLICY_ZONE, group_of, list_of};
+use crate::cluster::{EditIndex, edits_of};
+use crate::features::history::BlamedRecord;
+use crate::node::{Inspection, InspectionResult};
+use crate::replica::alias_notes;
+use crate::resolution::CachedAnswer;
+use crate::zone::{MAX_NAME, Name, RecordType};
+
+/// The most steps that are told.
+const MAX_STEPS: usize = 16;
+/// The effect of a rule after which clients get the real answer.
+const ALLOWED: &str = "allowed";
+/// The reason for a caller without the right to read settings and blocking.
+const WITHHELD: &str =
+    "no public zone of this cluster has it; a token with the scope `read` shows how it is resolved or blocked";
+
+/// Why a name has its answer.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ExplainReport {
+    /// The answer of this node.
+    pub answer: MemberAnswer,
+    /// The steps by which it was found: one for the name, and one for each alias.
+    pub steps: Vec<ExplainStep>,
+    /// The cached answers about the name, if it is outside the cluster's zones.
+    pub cached: Vec<CachedAnswer>,
+}
+
+/// One step of a lookup.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ExplainStep {
+    /// The name.
+    pub name: Name,
+    /// The zone of the cluster that has the name. `null` if none has.
+    pub zone: Option<Name>,
+    /// The serial of that zone.
+    pub serial: Option<u32>,
+    /// The reason in words.
+    pub why: String,
+    /// The records that were used, each with the edit that it comes from.
+    pub records: Vec<BlamedRecord>,
+    /// The rule of a policy zone that decides about the name for this client.
+    #[serde(default)]
+    pub rule: Option<StepRule>,
+}
+
+/// A rule of a policy zone.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct StepRule {
+    /// The policy zone.
+    pub zone: Name,
+    /// A name, the name of a network of clients, or a regular expression between slashes.
+    pub rule: String,
+    /// `allowed`, `blocked` or `replaced`.
+    pub effect: String,
+}
+
+impl StepRule {
+    /// Whether clients do not get the real answer.
+    pub fn blocks(&self) -> bool {
+        self.effect != ALLOWED
+    }
+}
+
+/// Explains the answer of this node.
+pub(crate) async fn explain(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(name): Path<String>,
+    Query(query): Query<AskQuery>,
+) -> Result<Json<ExplainReport>, ApiError> {
+    let (name, rtype, client) = (parse_question(&name)?, query.rtype()?, shared.client_of(&query, &caller).await?);
+    let node = shared.view().await.name.clone();
+    let answer = read(node, shared.admin.ask_itself(&name, rtype, client).await);
+    let (mut steps, mut names, mut first_outside) = (Vec::<ExplainStep>::new(), VecDeque::from([name]), None);
+    let mut is_subject = true;
+    'names: while let Some(name) = names.pop_front() {
+        if steps.len() >= MAX_STEPS || steps.iter().any(|step| step.name == name) {
+            break;
+        }
+        let traced = trace(&shared.admin.zones.load(), &name, rtype);
+        for step in traced {
+            // An alias, even one in a zone that the caller may read, can lead to any name.
+            let is_withheld = match &step.zone {
+                Some(zone) => !caller.may_read(&shared.admin.zones.load(), zone),
+                None => caller.is_stranger() && shared.admin.resolver.get().is_some(),
+            };
+            if is_withheld {
+                steps.push(OutsideStep { name: step.name, why: WITHHELD.to_owned(), rule: None }.into());
+                break 'names;
+            }
+            if step.zone.is_some() {
+                // The cluster has this name itself, so aliases from upstream servers are not followed further.
+                names.clear();
+                steps.push(shared.own_step(step, rtype).await?);
+                continue;
+            }
+            let is_first = first_outside.is_none();
+            let outside = shared.outside_step(step.name.clone(), rtype, client, (is_first, is_subject));
+            let effect = outside.rule.as_ref().map(|rule| rule.effect);
+            steps.push(outside.into());
+            // A name that is allowed frees the aliases behind it.
+            is_subject &= !(is_first && effect == Some(PolicyEffect::Allowed));
+            first_outside.get_or_insert_with(|| step.name.clone());
+            if effect.is_some_and(|effect| effect != PolicyEffect::Allowed) {
+                break 'names;
+            }
+            if names.is_empty() {
+                names.extend(shared.aliases_of(&step.name, rtype));
+            }
+        }
+    }
+    let resolver = shared.admin.resolver.get();
+    let cached = first_outside.zip(resolver).map(|(name, resolver)| resolver.cached(&name)).unwrap_or_default();
+    Ok(Json(ExplainReport { answer, steps, cached }))
+}
+
+/// A step to a name that no zone of the cluster has.
+struct OutsideStep {
+    name: Name,
+    why: String,
+    rule: Option<PolicyRule>,
+}
+
+impl From<OutsideStep> for ExplainStep {
+    fn from(OutsideStep { name, why, rule }: OutsideStep) -> ExplainStep {
+        let rule = rule.map(|PolicyRule { zone, rule, effect, .. }| {
+            let effect = match effect {
+                PolicyEffect::Allowed => ALLOWED,
+                PolicyEffect::Blocked | PolicyEffect::Canary => "blocked",
+                PolicyEffect::Replaced => "replaced",
+            };
+            StepRule { zone, rule, effect: effect.to_owned() }
+        });
+        ExplainStep { name, zone: None, serial: None, why, records: Vec::new(), rule }
+    }
+}
+
+/// The reason for a decision about a name, and the way out if it is blocked.
+pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
+    let PolicyRule { zone, rule, effect, hours } = rule;
+    let shown = hours.map_or_else(|| rule.clone(), |hours| format!("{rule} {hours}"));
+    let (list, group) = (list_of(zone), group_of(zone));
+    let who = match (&list, &group) {
+        (Some(list), _) => format!("the blocklist {list}"),
+        (None, Some(group)) => format!("the group {group}"),
+        (None, None) => format!("the policy zone {zone}"),
+    };
+    let is_about_clients = rule.ends_with(".rpz-client-ip");
+    let place = match group {
+        Some(group) => format!(" --group {group}"),
+        None if zone.to_string() == POLICY_ZONE => String::new(),
+        None => format!(" --zone {zone}"),
+    };
+    match effect {
+        PolicyEffect::Allowed => format!("{who} allows it: {shown}"),
+        PolicyEffect::Canary => {
+            let place = if list.is_some() { "" } else { &place };
+            format!(
+                "{who} blocks names: programs ask for {rule} to find out whether they may go around this server, and may \
+                 not if it does not exist; `grapevine allow {rule}{place}` lets them"
+            )
+        }
+        PolicyEffect::Replaced => format!("{who} has another answer: {shown}"),
+        PolicyEffect::Blocked if is_about_clients => format!("{who} blocks everything for this client: {rule}"),
+        PolicyEffect::Blocked if list.is_some() => {
+            let name = name.to_string();
+            format!("{who} blocks it: {shown}; `grapevine allow {}` overrules that", name.trim_end_matches('.'))
+        }
+        PolicyEffect::Blocked => {
+            let blocked = rule.trim_start_matches("*.");
+            let is_name = blocked.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+            let blocked = if is_name { blocked.to_owned() } else { format!("'{blocked}'") };
+            format!("{who} blocks it: {shown}; `grapevine unblock {blocked}{place}` ends that")
+        }
+    }
+}
+
+impl HandlerState {
+    /// Why a client gets its answer about a name now, with the rule that decides if there is one.
+    pub(crate) fn reason_now(
+        &self,
+        name: &Name,
+        rtype: RecordType,
+        client: Option<IpAddr>,
+    ) -> (String, Option<PolicyRule>) {
+        match trace(&self.admin.zones.load(), name, rtype).first() {
+            Some(step) if step.zone.is_some() => (describe(step, rtype).2, None),
+            _ => {
+                let step = self.outside_step(name.clone(), rtype, client, (true, true));
+                (step.why, step.rule)
+            }
+        }
+    }
+}
+
+/// The owner and the type of the records that a step used, and the reason in words.
+fn describe(step: &TraceStep, rtype: RecordType) -> (Option<Name>, RecordType, String) {
+    let name = &step.name;
+    let used = if step.has_type || step.alias.is_none() { rtype } else { RecordType::CNAME };
+    let has = |owner: &Name| match (step.has_type, &step.alias) {
+        (true, _) => String::new(),
+        _ if rtype == RecordType::ANY => String::new(),
+        (false, Some(alias)) => format!(" as an alias for {alias}"),
+        (false, None) => format!(", but {owner} has no {rtype} records"),
+    };
+    match &step.found {
+        Match::Outside => (None, rtype, "no zone of this cluster has it".to_owned()),
+        Match::Exact => (Some(name.clone()), used, format!("the name exists{}", has(name))),
+        Match::Wildcard(owner) => {
+            (Some(owner.clone()), used, format!("the name does not exist, and {owner} stands for it{}", has(owner)))
+        }
+        Match::Delegation(cut) => {
+            (Some(cut.clone()), RecordType::NS, format!("{cut} is delegated to other name servers"))
+        }
+        Match::Dname(owner) => {
+            (Some(owner.clone()), RecordType::DNAME, format!("all names below {owner} are redirected"))
+        }
+        Match::Missing(encloser) => {
+            (None, rtype, format!("the name does not exist; the closest name above it is {encloser}"))
+        }
+    }
+}
+
+impl HandlerState {
+    /// A step in one of the cluster's zones.
+    async fn own_step(&self, step: TraceStep, rtype: RecordType) -> Result<ExplainStep, ApiError> {
+        let (owner, used, mut why) = describe(&step, rtype);
+        if let Some(target) =
+            step.zone.as_ref().zip(owner.as_ref()).and_then(|(zone, owner)| self.followed(zone, owner))
+        {
+            why.push_str(&format!(", and its ALIAS record gives it the addresses of {target}"));
+        }
+        let records = match (&step.zone, owner) {
+            (Some(zone), Some(owner)) => self.written_by(zone, owner, used).await?,
+            _ => Vec::new(),
+        };
+        let serial = step.zone.as_ref().and_then(|zone| Some(self.admin.zones.load().get(zone)?.soa().serial));
+        Ok(ExplainStep { name: step.name, zone: step.zone, serial, why, records, rule: None })
+    }
+
+    /// The target of an alias that a name has its addresses from.
+    fn followed(&self, zone: &Name, owner: &Name) -> Option<Name> {
+        let zones = self.admin.zones.load();
+        let note = alias_notes(&zones, zone).remove(owner)?;
+        let alias = zones.get(zone)?.get(owner.as_wire())?.alias()?;
+        (!note.addresses.is_empty()).then_some(alias.target)
+    }
+
+    /// A step outside them. Upstreams gave all but the first one as aliases. `is_subject` says whether a policy can block it.
+    fn outside_step(
+        &self,
+        name: Name,
+        rtype: RecordType,
+        client: Option<IpAddr>,
+        (is_first, is_subject): (bool, bool),
+    ) -> OutsideStep {
+        let place = if is_first { "no zone of this cluster has it" } else { "an alias leads here" };
+        let answers = &self.admin.answers;
+        let Some(resolver) = self.admin.resolver.get() else {
+            return OutsideStep { name, why: format!("{place}, and no upstream resolver is configured"), rule: None };
+        };
+        if let Some(client) = client.filter(|client| !answers.may_resolve(*client)) {
+            let why = format!("{place}, and {client} is not in the setting resolver.allow");
+            return OutsideStep { name, why, rule: None };
+        }
+        let client = client.unwrap_or(Ipv4Addr::LOCALHOST.into());
+        let rule = is_subject.then(|| answers.policy_rule(&name, client)).flatten();
+        let own = resolver.reason_for_own_answer(&name, rtype).filter(|_| is_first);
+        let why = match (&rule, own) {
+            (Some(rule), _) => format!("{place}, and {}", reason(&name, rule)),
+            (None, Some(own)) => format!("{place}, and {own}"),
+            (None, None) if is_first && answers.is_paused(client) => {
+                format!(
+                    "{place}, and `grapevine pause` says until when nothing is blocked; upstream resolvers are asked"
+                )
+            }
+            (None, None) if is_first => format!("{place}, so upstream resolvers are asked"),
+            (None, None) => place.to_owned(),
+        };
+        OutsideStep { name, why, rule }
+    }
+
+    /// The names that the cached answer about a name leads to.
+    fn aliases_of(&self, name: &Name, rtype: RecordType) -> Vec<Name> {
+        let question = Deferred::local(name.as_wire(), rtype, MAX_NAME);
+        let answer = self.admin.resolver.get().and_then(|resolver| resolver.find_cached(&question));
+        answer.iter().flat_map(|answer| answer.targets()).filter_map(|target| Name::from_wire(target).ok()).collect()
+    }
+
+    /// The served records of an RRset with the edits that they come from.
+    async fn written_by(&self, zone: &Name, owner: Name, rtype: RecordType) -> Result<Vec<BlamedRecord>, ApiError> {
+        let question = Inspection::Standings { zone: zone.clone(), owner: Some(owner) };
+        let InspectionResult::Standings(mut standings) = self.inspect(question).await? else {
+            return Err(ApiError::stopping());
+        };
+        standings.retain(|standing| standing.served && (standing.record.rtype == rtype || rtype == RecordType::ANY));
+        let edits = EditIndex::find(self, zone, edits_of(&standings)).await?;
+        Ok(standings.iter().map(|standing| edits.blame(standing)).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_blocked_name_comes_with_the_way_out() {
+        let told = |zone: &str, rule: &str, effect| {
+            let rule = PolicyRule { zone: zone.parse().expect("a name"), rule: rule.to_owned(), effect, hours: None };
+            reason(&"x.ads.example.".parse().expect("a name"), &rule)
+        };
+        for (zone, rule, expected) in [
+            (
+                "ads.list.",
+                "*.ads.example",
+                "the blocklist ads blocks it: *.ads.example; `grapevine allow x.ads.example`",
+            ),
+            (
+                "rpz.",
+                "*.ads.example",
+                "the policy zone rpz. blocks it: *.ads.example; `grapevine unblock ads.example` ",
+            ),
+            ("rpz.", "/^x/", "the policy zone rpz. blocks it: /^x/; `grapevine unblock '/^x/'` "),
+            (
+                "kids.group.",
+                "x.ads.example",
+                "the group kids blocks it: x.ads.example; `grapevine unblock x.ads.example --group kids` ",
+            ),
+            (
+                "policy.example.",
+                "x.ads.example",
+                "the policy zone policy.example. blocks it: x.ads.example; `grapevine unblock x.ads.example --zone policy.example.` ",
+            ),
+            (
+                "rpz.",
+                "32.1.2.0.192.rpz-client-ip",
+                "the policy zone rpz. blocks everything for this client: 32.1.2.0.192.rpz-client-ip",
+            ),
+        ] {
+            let reason = told(zone, rule, PolicyEffect::Blocked);
+            assert!(reason.starts_with(expected), "{reason}");
+        }
+        let canary = |zone| told(zone, "mask.icloud.com", PolicyEffect::Canary);
+        assert!(canary("ads.list.").ends_with("; `grapevine allow mask.icloud.com` lets them"));
+        assert!(canary("kids.group.").ends_with("; `grapevine allow mask.icloud.com --group kids` lets them"));
+        assert_eq!(told("ads.list.", "ads.example", PolicyEffect::Allowed), "the blocklist ads allows it: ads.example");
+    }
+}

@@ -1,0 +1,364 @@
+//! Several changes in one request, also of several zones: all of them are made, or none, and one request takes them back.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::StatusCode;
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+use tokio::sync::MutexGuard;
+
+use crate::cluster::{blocking, request_of, set_of};
+use crate::features::access::read;
+use crate::features::blocking::{GroupRequest, HoursRequest, ListRequest, NamesRequest};
+use crate::features::devices::NameDevice;
+use crate::features::settings::ChangeSetting;
+use crate::features::zones::{Edited, RecordVerb, RecordsRequest, parse_wait, parse_zone, refusal, report, who};
+use futures_util::future::OptionFuture;
+
+use crate::access::AccessRule;
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, Needs};
+use crate::blocking::{BlockingChange, ForWhom, ListPurpose, POLICY_ZONE, policy_zone};
+use crate::cluster_state::{ClusterChange, EntryChange};
+use crate::node::{Applied, Command, Decide, Declare, Part, Spread, Together, Wait, WaitFor};
+use crate::replica::{EditOrigin, EditSource, EditTerms};
+use crate::zone::{Name, RecordType, catalog_name};
+
+/// The most changes at once.
+const MAX_CHANGES: usize = 10_000;
+
+/// Several changes that are made as one: all of them, or none. Other nodes get them zone by zone.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ChangeSet {
+    /// The changes. Each zone can have one.
+    pub changes: Vec<OneChange>,
+    /// An id chosen by the client. The changes are made once, however often they are sent with this id.
+    pub request: Option<String>,
+    /// The members to wait for.
+    pub wait: WaitFor,
+    /// How long to wait, as `10s` or `2m`.
+    pub timeout: Option<String>,
+    /// Whether to only report the changes.
+    pub dry_run: bool,
+    /// The author, for the history.
+    pub who: Option<String>,
+    /// The reason, for the history.
+    pub note: Option<String>,
+}
+
+/// One of several changes.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum OneChange {
+    /// Edits records of a zone.
+    Records(EditOne),
+    /// Deploys the text of a whole zone.
+    Declare(DeclareOne),
+    /// Deletes a zone on every node.
+    Delete(Name),
+    /// Blocks names.
+    Block(NamesFor),
+    /// Allows names, whatever the lists say.
+    Allow(NamesFor),
+    /// Lets the lists decide about names again.
+    Unblock(NamesFor),
+    /// Subscribes to a blocklist, or changes it.
+    List(ListRequest),
+    /// Makes a group of clients, or changes it.
+    Group(GroupRequest),
+    /// Names a device.
+    Device(NameDevice),
+    /// Changes a setting on all nodes.
+    Setting(ChangeSetting),
+    /// Adds a rule about what clients may do.
+    Rule(String),
+}
+
+/// An edit of records.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EditOne {
+    /// The zone.
+    pub zone: Name,
+    /// The action.
+    #[serde(default)]
+    pub verb: RecordVerb,
+    /// The records, as in a master file.
+    pub lines: String,
+    /// The TTL in seconds for records without one.
+    #[serde(default)]
+    pub ttl: Option<u32>,
+    /// The serial that the client has seen. If another one is served, nothing is changed.
+    #[serde(default)]
+    pub expect: Option<u32>,
+}
+
+/// The deployment of a zone.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DeclareOne {
+    /// The zone.
+    pub zone: Name,
+    /// The text of the whole zone file, without `$INCLUDE`.
+    pub content: String,
+    /// The name of the text in diagnostics.
+    #[serde(default)]
+    pub source: Option<String>,
+    /// Whether to remove records that were never declared, too.
+    #[serde(default)]
+    pub prune: bool,
+    /// Whether to continue even if much of the zone would be removed.
+    #[serde(default)]
+    pub may_shrink: bool,
+    /// The serial that the client has seen. If another one is served, nothing is changed.
+    #[serde(default)]
+    pub expect: Option<u32>,
+}
+
+/// Names for all clients, or for those of a group.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NamesFor {
+    /// The group.
+    #[serde(default)]
+    pub group: Option<String>,
+    /// Names, which stand for everything below them too. `ads-*.example.net` and `/EXPRESSION/` stand for all that match.
+    pub names: Vec<String>,
+    /// When they are blocked or allowed, if not always.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hours: Option<HoursRequest>,
+}
+
+/// The result of several changes.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ChangedSet {
+    /// The id with which all of them can be taken back. `null` if nothing has changed.
+    pub set: Option<String>,
+    /// Whether anything changed, or would in a dry run.
+    pub changed: bool,
+    /// Whether the same request was carried out before, so that nothing was done now.
+    pub repeated: bool,
+    /// Whether the request was a dry run.
+    pub dry_run: bool,
+    /// The zones with their changes. The cluster's catalog stands for settings and rules.
+    pub zones: Vec<Edited>,
+    /// What the client should know besides.
+    pub warnings: Vec<String>,
+}
+
+impl ChangedSet {
+    /// Whether everything that the client waited for has happened.
+    pub fn is_complete(&self) -> bool {
+        self.zones.iter().all(Edited::is_complete)
+    }
+}
+
+pub(crate) async fn change(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(StatusCode, Json<ChangedSet>), ApiError> {
+    let text = body.clone();
+    let request: ChangeSet = blocking(move || read(&text)).await??;
+    let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
+    let wait = parse_wait(request.wait, request.timeout.as_deref()).map_err(bad)?;
+    if request.changes.is_empty() || request.changes.len() > MAX_CHANGES {
+        return Err(bad(format!("a request has 1 to {MAX_CHANGES} changes")));
+    }
+    let source = EditSource {
+        who: who(request.who.as_deref(), caller.who()),
+        note: request.note.unwrap_or_default(),
+        request: Some(request_of(request.request, &body)?),
+        ..EditSource::new(EditOrigin::Api)
+    };
+    shared.prepare_policy_changes(&request.changes, &caller).await?;
+    let has_settings = request.changes.iter().any(|change| matches!(change, OneChange::Setting(_)));
+    let guard =
+        if has_settings && caller.may(Needs::Admin, None) { Some(shared.settings_lock.lock().await) } else { None };
+    let (mut parts, mut warnings) = (Vec::new(), Vec::new());
+    for change in request.changes {
+        parts.extend(shared.part(change, &caller, &mut warnings).await?);
+    }
+    let together = Together { parts, dry_run: request.dry_run, source };
+    let mut changed = shared.make_together(&caller, together, wait, guard).await?;
+    changed.warnings.extend(warnings);
+    let status = if changed.is_complete() { StatusCode::OK } else { StatusCode::ACCEPTED };
+    Ok((status, Json(changed)))
+}
+
+impl HandlerState {
+    /// Checks the right to change lists, groups and devices before anything is looked up for the client. Then finds the MAC
+    /// addresses of all devices at once, since each lookup can wait for a timeout.
+    async fn prepare_policy_changes(&self, changes: &[OneChange], caller: &Caller) -> Result<(), ApiError> {
+        let is_of_policy =
+            |change: &OneChange| matches!(change, OneChange::List(_) | OneChange::Group(_) | OneChange::Device(_));
+        if changes.iter().any(is_of_policy) {
+            self.check_right(caller, Needs::Editor, Some(&POLICY_ZONE.parse().expect("a name")))?;
+        }
+        let devices = changes.iter().filter_map(|change| match change {
+            OneChange::Device(request) => Some(request),
+            _ => None,
+        });
+        self.find_devices(devices.collect()).await;
+        Ok(())
+    }
+
+    /// One of the changes as the node makes it. A setting that has the value already needs none.
+    async fn part(
+        &self,
+        change: OneChange,
+        caller: &Caller,
+        warnings: &mut Vec<String>,
+    ) -> Result<Option<Part>, ApiError> {
+        let names = |of: NamesFor, action| async move {
+            let place = of.group.map_or(ForWhom::Everybody, ForWhom::Group);
+            let request = NamesRequest { names: of.names, hours: of.hours };
+            let hours = request.hours()?;
+            let names = request.subjects().await?;
+            Ok::<_, ApiError>(BlockingChange::Names { place, names, action, hours })
+        };
+        let change = match change {
+            OneChange::Records(edit) => return self.records_part(edit, caller, warnings).await.map(Some),
+            OneChange::Declare(declare) => return self.declare_part(declare, caller, warnings).await.map(Some),
+            OneChange::Delete(zone) => {
+                self.check_right(caller, Needs::Editor, Some(&zone))?;
+                return Ok(Some(Part::Delete(zone)));
+            }
+            OneChange::Setting(change) => {
+                self.check_right(caller, Needs::Admin, None)?;
+                let wanted = self.wanted_setting(&change)?;
+                let checked = self.check_setting(wanted, change.accept_loss, caller).await?;
+                warnings.extend(checked.warning);
+                return Ok(checked.entry.map(|change| Part::Decide(change.into())));
+            }
+            OneChange::Rule(rule) => {
+                self.check_right(caller, Needs::Admin, None)?;
+                let wrong = |error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{error}"));
+                let rule: AccessRule = rule.parse().map_err(wrong)?;
+                return Ok(Some(Part::Decide(EntryChange::add_rule(&rule).into())));
+            }
+            OneChange::Block(of) => names(of, Some(ListPurpose::Block)).await?,
+            OneChange::Allow(of) => names(of, Some(ListPurpose::Allow)).await?,
+            OneChange::Unblock(of) => names(of, None).await?,
+            OneChange::List(request) => {
+                let (change, readable) = self.list_change(request)?;
+                warnings.extend(readable);
+                change
+            }
+            OneChange::Group(request) => self.group_change(request)?,
+            OneChange::Device(request) => self.device_name(&request)?,
+        };
+        self.check_right(caller, Needs::Editor, Some(&change.zone()))?;
+        Ok(Some(Part::Decide(change.into())))
+    }
+
+    async fn records_part(&self, edit: EditOne, caller: &Caller, warnings: &mut Vec<String>) -> Result<Part, ApiError> {
+        let EditOne { zone, verb, lines, ttl, expect } = edit;
+        self.check_right(caller, Needs::RecordEditor, Some(&zone))?;
+        let request = RecordsRequest { verb, lines, ttl, ..RecordsRequest::default() };
+        let (edit, whole) = request.edit(&zone, caller.who())?;
+        let mut changes = self.permitted(caller, &zone, edit.changes)?;
+        warnings.extend(self.seal_urls(&zone, &mut changes).await);
+        Ok(Part::Records { zone, changes, serial: edit.serial, terms: EditTerms { whole, expect, seen: Vec::new() } })
+    }
+
+    async fn declare_part(
+        &self,
+        declare: DeclareOne,
+        caller: &Caller,
+        warnings: &mut Vec<String>,
+    ) -> Result<Part, ApiError> {
+        let DeclareOne { zone, content, source, prune, may_shrink, expect } = declare;
+        self.check_right(caller, Needs::Editor, Some(&zone))?;
+        let (origin, path) = (zone.clone(), source.unwrap_or_else(|| zone.to_string()));
+        let (mut content, unfit) = blocking(move || parse_zone(&origin, &path, &content)).await??;
+        if content.apex().get(RecordType::RRSIG).is_some() {
+            let message =
+                format!("zone {zone} is signed elsewhere, and cannot be deployed with others: deploy it alone");
+            return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+        }
+        warnings.extend(unfit);
+        warnings.extend(self.seal_zone(&mut content).await);
+        let source = EditSource::new(EditOrigin::Api);
+        let (content, dry_run, wait, compared_with) = (Box::new(content), false, None, None);
+        Ok(Part::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with, expect, source }))
+    }
+
+    /// Makes several changes as one, and waits for other members. It releases the lock of the settings before that.
+    pub(super) async fn make_together(
+        &self,
+        caller: &Caller,
+        together: Together,
+        wait: Option<Wait>,
+        settings_guard: Option<MutexGuard<'_, ()>>,
+    ) -> Result<ChangedSet, ApiError> {
+        let (dry_run, source) = (together.dry_run, together.source.clone());
+        let missing = self.missing_policies(&together.parts);
+        if !dry_run && !missing.is_empty() {
+            // Changes that are refused leave no new zone behind.
+            let trial = Together { dry_run: true, ..together.clone() };
+            self.submit(caller, Command::Together(trial), Duration::ZERO).await?.map_err(refusal)?;
+            self.make_policy_zones(&missing, &source).await?;
+        }
+        let deleted: BTreeSet<Name> = together.parts.iter().filter_map(deleted).collect();
+        let made = self.submit(caller, Command::Together(together), Duration::ZERO).await?.map_err(refusal)?;
+        drop(settings_guard);
+        let detail = made.detail.as_deref().cloned().unwrap_or_default();
+        let wait = wait.filter(|_| made.changed && !dry_run);
+        let zones = detail.parts.into_iter().map(|(zone, applied)| {
+            let wait = wait.filter(|_| !deleted.contains(&zone) && zone != catalog_name());
+            self.confirmed(zone, applied, dry_run, wait, &source)
+        });
+        let zones = join_all(zones).await;
+        let id = set_of(&source);
+        let set = id.filter(|_| !dry_run && (made.changed || detail.repeated)).map(str::to_owned);
+        if made.changed && !dry_run {
+            tracing::info!(zones = zones.len(), set, "several changes were made as one");
+        }
+        Ok(ChangedSet { set, changed: made.changed, repeated: detail.repeated, dry_run, zones, warnings: Vec::new() })
+    }
+
+    /// Reports the change of one zone, once enough members have it.
+    async fn confirmed(
+        &self,
+        zone: Name,
+        applied: Applied,
+        dry_run: bool,
+        wait: Option<Wait>,
+        source: &EditSource,
+    ) -> Edited {
+        let message = applied.detail.as_ref().map(|detail| detail.said.clone()).unwrap_or_default();
+        let warnings = if dry_run { Vec::new() } else { self.doubts(&zone, &applied) };
+        let edited = Edited { warnings, message, ..report(&zone, &applied, dry_run) };
+        Edited { spread: self.spread_of_zone(zone, source, wait).await, ..edited }
+    }
+
+    /// Waits until enough members have the present version of a zone. For `rpz`, that includes the tables.
+    pub(crate) async fn spread_of_zone(&self, zone: Name, source: &EditSource, wait: Option<Wait>) -> Option<Spread> {
+        let (timeout, source) = (wait?.timeout, EditSource { request: None, ..source.clone() });
+        let spread = |waited: Result<Applied, ApiError>| waited.ok()?.detail.as_ref()?.spread;
+        let nothing = Decide { change: EntryChange::Rows(Vec::new()).into(), wait, source: source.clone() };
+        let of_tables =
+            OptionFuture::from((zone == policy_zone()).then(|| self.carry_out(Command::Decide(nothing), timeout)));
+        let (of_zone, of_tables) = tokio::join!(self.await_members(zone, source, wait), of_tables);
+        spread(of_zone).into_iter().chain(of_tables.and_then(spread)).min_by_key(|spread| spread.seen)
+    }
+
+    /// The policy zones that changes of blocking need, and that nobody has made yet.
+    fn missing_policies(&self, parts: &[Part]) -> BTreeSet<Name> {
+        let policy = |part: &Part| match part {
+            Part::Decide(ClusterChange::Blocking(change)) => Some(change.zone()),
+            _ => None,
+        };
+        let zones = self.admin.zones.load();
+        parts.iter().filter_map(policy).filter(|zone| zones.get(zone).is_none()).collect()
+    }
+}
+
+fn deleted(part: &Part) -> Option<Name> {
+    if let Part::Delete(zone) = part { Some(zone.clone()) } else { None }
+}

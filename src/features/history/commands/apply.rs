@@ -1,0 +1,264 @@
+//! `grapevine apply`: deploys zone files to a running node, whichever it is.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use serde::Serialize;
+
+use super::change_set;
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::client::ControlClient;
+use crate::features::history::change_set::{ChangeSet, DeclareOne, OneChange};
+use crate::features::zones::{
+    DeclareRequest, Edited, ZoneFileArgs, exit_of, include, level, origin_by_name, outcome, parse_timeout, person,
+    read, render_changes, unsettled,
+};
+use crate::master::{Level, ZoneFile, render};
+use crate::node::WaitFor;
+use crate::zone::Name;
+
+/// Deploys zone files: makes zones equal to what the files declare
+///
+/// Records that the last deployment declared and this one lacks are removed, and missing ones are added. Records that
+/// were never declared, such as those from `grapevine record`, stay. All files are checked before the first zone is
+/// changed.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ApplyArgs {
+    #[command(flatten)]
+    files: ZoneFileArgs,
+    /// Also remove records that no deployment has declared
+    #[arg(long)]
+    prune: bool,
+    /// Go on even if much of a zone would be removed
+    #[arg(long, visible_alias = "yes", short = 'y')]
+    force: bool,
+    /// Refuse the deployment of a zone that has another serial, because somebody has changed it since you looked
+    #[arg(long, value_name = "ORIGIN=SERIAL", value_parser = expected)]
+    expect: Vec<(Name, u32)>,
+    /// Change all zones or none, as one change that `grapevine undo` takes back
+    #[arg(long)]
+    together: bool,
+    /// Show what would change, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Return when the zones are on the disk of this node, of more than half of the live members, or of all
+    #[arg(long, value_name = "WHERE", default_value = "local", value_parser = level())]
+    wait: WaitFor,
+    /// How long to wait for other members, for each zone, as 30s or 2m
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_timeout)]
+    timeout: Duration,
+    /// Why, for the zones' history
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// A zone file without errors.
+struct Deployment {
+    path: PathBuf,
+    origin: Name,
+    /// The whole zone as one text.
+    content: String,
+}
+
+/// The result for one file.
+#[derive(Serialize)]
+struct ApplyReport {
+    path: PathBuf,
+    origin: Name,
+    /// The edit. `None` if the deployment was refused.
+    edited: Option<Edited>,
+    /// The reason why the deployment was refused.
+    error: Option<String>,
+}
+
+pub(crate) fn run(args: &ApplyArgs) -> Result<Exit, CommandFailure> {
+    let deployments = read_all(&args.files)?;
+    let is_deployed = |origin: &Name| deployments.iter().any(|deployment| deployment.origin == *origin);
+    if let Some((origin, _)) = args.expect.iter().find(|(origin, _)| !is_deployed(origin)) {
+        let message = format!("--expect is about {origin}, and none of the files is of that zone");
+        return Err(CommandFailure::say(Exit::Usage, message));
+    }
+    let client = args.control.client()?;
+    if args.together {
+        return args.deploy_together(&client, deployments);
+    }
+    let is_single = deployments.len() == 1;
+    let client = if is_single { client } else { client.in_one_change() };
+    // A wrong serial of a later zone must not leave the earlier ones deployed.
+    for deployment in
+        deployments.iter().filter(|it| !is_single && args.expect.iter().any(|(zone, _)| *zone == it.origin))
+    {
+        if args.deploy(&client, deployment, true)?.created {
+            let message =
+                format!("nothing was deployed: --expect is about {}, which does not exist", deployment.origin);
+            return Err(CommandFailure::say(Exit::Refused, message));
+        }
+    }
+    let (mut exit, mut reports) = (Exit::Ok, Vec::new());
+    for deployment in deployments {
+        let outcome = args.deploy(&client, &deployment, args.dry_run);
+        let Deployment { path, origin, .. } = deployment;
+        let report = match outcome {
+            Ok(edited) => ApplyReport { path, origin, edited: Some(edited), error: None },
+            // The other zones are deployed all the same, because they are independent.
+            Err(failure) if failure.exit() == Exit::Refused => {
+                ApplyReport { path, origin, edited: None, error: Some(failure.to_string()) }
+            }
+            Err(failure) => return Err(failure),
+        };
+        let ended = if args.json.json { report.exit() } else { report.show(args.timeout)? };
+        exit = graver(exit, ended);
+        reports.push(report);
+    }
+    if args.json.json {
+        print_json(&reports)?;
+    }
+    Ok(exit)
+}
+
+/// The exit code for several zones: a refusal before a contested edit, before one that is not confirmed.
+fn graver(one: Exit, other: Exit) -> Exit {
+    let order = [Exit::Refused, Exit::Contested, Exit::Pending];
+    order.into_iter().find(|exit| [one, other].contains(exit)).unwrap_or(other)
+}
+
+impl ApplyArgs {
+    fn deploy_together(&self, client: &ControlClient, deployments: Vec<Deployment>) -> Result<Exit, CommandFailure> {
+        let count = deployments.len();
+        let declare = |Deployment { path, origin, content }| {
+            OneChange::Declare(DeclareOne {
+                content,
+                source: Some(path.display().to_string()),
+                prune: self.prune,
+                may_shrink: self.force,
+                expect: self.expect.iter().find(|(zone, _)| *zone == origin).map(|(_, serial)| *serial),
+                zone: origin,
+            })
+        };
+        let request = ChangeSet {
+            changes: deployments.into_iter().map(declare).collect(),
+            request: None,
+            wait: self.wait,
+            timeout: Some(format!("{}ms", self.timeout.as_millis())),
+            dry_run: self.dry_run,
+            who: person(),
+            note: self.note.clone().or_else(|| Some(format!("{count} zones deployed"))),
+        };
+        let changed = ask(client.send(requests::CHANGE_TOGETHER.with(&request).longer_by(self.timeout)))?;
+        if self.json.json {
+            print_json(&changed)?;
+            return Ok(if changed.is_complete() { Exit::Ok } else { Exit::Pending });
+        }
+        change_set::show(&changed)
+    }
+
+    fn deploy(&self, client: &ControlClient, deployment: &Deployment, dry_run: bool) -> Result<Edited, CommandFailure> {
+        let path = deployment.path.display().to_string();
+        let request = DeclareRequest {
+            content: deployment.content.clone(),
+            note: self.note.clone().or_else(|| Some(path.clone())),
+            source: Some(path),
+            only_create: false,
+            prune: self.prune,
+            may_shrink: self.force,
+            dry_run,
+            expect: self.expect.iter().find(|(origin, _)| *origin == deployment.origin).map(|(_, serial)| *serial),
+            wait: self.wait,
+            timeout: Some(format!("{}ms", self.timeout.as_millis())),
+            who: person(),
+        };
+        ask(client.send(requests::DECLARE_ZONE.with(&request).of(&deployment.origin).longer_by(self.timeout)))
+    }
+}
+
+impl ApplyReport {
+    fn exit(&self) -> Exit {
+        match &self.edited {
+            None => Exit::Refused,
+            Some(edited) => exit_of(edited),
+        }
+    }
+
+    /// Prints the result for the zone, with errors on standard error.
+    fn show(&self, timeout: Duration) -> Result<Exit, CommandFailure> {
+        let exit = self.exit();
+        if let Some(edited) = &self.edited {
+            print(&render_changes(edited))?;
+            edited.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+            match exit {
+                Exit::Pending | Exit::Contested => drop(CommandFailure::say(exit, unsettled(edited, timeout)).report()),
+                _ => print(&format!("{}\n", outcome(edited)))?,
+            }
+        }
+        if let Some(error) = &self.error {
+            CommandFailure::say(exit, format_args!("{}: {error}", self.path.display())).report();
+        }
+        Ok(exit)
+    }
+}
+
+/// Reads `ORIGIN=SERIAL`.
+fn expected(text: &str) -> Result<(Name, u32), String> {
+    let form = "write the zone and its serial, such as corp.example=2026122101";
+    let (origin, serial) = text.rsplit_once('=').ok_or(form)?;
+    let serial = serial.parse().map_err(|_| format!("{serial:?} is no serial; {form}"))?;
+    Ok((origin.parse().map_err(|error| format!("{origin:?}: {error}"))?, serial))
+}
+
+/// Reads all files and the files that they include. If one has errors, the errors of all files are reported.
+fn read_all(files: &ZoneFileArgs) -> Result<Vec<Deployment>, CommandFailure> {
+    let (origin, paths) = files.expand()?;
+    let (mut deployments, mut wrong, mut seen) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for path in paths {
+        match read_file(&path, origin.as_ref()) {
+            Ok((origin, ..)) if !seen.insert(origin.clone()) => {
+                let message = format!("{} is a second file of zone {origin}", path.display());
+                return Err(CommandFailure::say(Exit::Usage, message));
+            }
+            Ok((origin, file, _)) => deployments.push(Deployment { content: whole_text(&file), path, origin }),
+            Err(reason) => wrong.push(reason),
+        }
+    }
+    if wrong.is_empty() {
+        return Ok(deployments);
+    }
+    Err(CommandFailure::say(Exit::No, format_args!("nothing was deployed:\n{}", wrong.join("\n"))))
+}
+
+/// The text of a zone's file, with its comments. A file that includes others, or that is not UTF-8, has a new text without
+/// them, and the second value says so.
+pub(crate) fn text_of(path: &Path, origin: &Name) -> Result<(String, Option<&'static str>), String> {
+    let (_, file, text) = read_file(path, Some(origin))?;
+    let why = match (file.texts().count(), String::from_utf8(text)) {
+        (1, Ok(text)) => return Ok((text, None)),
+        (1, Err(_)) => "it is not encoded as UTF-8",
+        _ => "it includes other files",
+    };
+    Ok((whole_text(&file), Some(why)))
+}
+
+fn whole_text(file: &ZoneFile) -> String {
+    String::from_utf8_lossy(&render(file.zone(), None)).into_owned()
+}
+
+/// A zone file without errors, with its zone and its bytes.
+fn read_file(path: &Path, origin: Option<&Name>) -> Result<(Name, ZoneFile, Vec<u8>), String> {
+    let shown = path.display();
+    let origin = origin.map_or_else(|| origin_by_name(path), |origin| Ok(origin.clone()));
+    let origin = origin.map_err(|reason| format!("{shown}: {reason}"))?;
+    let text = read(path).map_err(|error| format!("{shown}: cannot read it: {error}"))?;
+    let file = ZoneFile::parse(&path.to_string_lossy(), &text, &origin, &mut include);
+    let found = match file {
+        Ok(file) if file.warnings().iter().all(|found| found.level != Level::Fault) => return Ok((origin, file, text)),
+        Ok(file) => file.warnings().to_vec(),
+        Err(found) => found,
+    };
+    let errors = found.iter().filter(|found| found.level != Level::Warning);
+    Err(errors.map(|found| found.with_source()).collect::<Vec<_>>().join("\n"))
+}

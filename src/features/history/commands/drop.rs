@@ -1,0 +1,34 @@
+//! `grapevine zone drop`: resolves a conflict between incarnations of a zone by dropping one that is not served.
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::zone::Name;
+
+/// Drops, on every node, an incarnation of a zone that is not served
+///
+/// First copy the records that you want to keep: `grapevine zone show ORIGIN --incarnation ID` prints them.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneDropArgs {
+    /// The zone
+    origin: Name,
+    /// The id of the incarnation, or its first characters if they are unique; `grapevine conflicts` lists them
+    incarnation: String,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &ZoneDropArgs) -> Result<Exit, CommandFailure> {
+    let dropped =
+        args.control.ask(requests::DROP_INCARNATION.of(&args.origin).query("incarnation", &args.incarnation))?;
+    if args.json.json {
+        print_json(&dropped)?;
+    } else {
+        print(&format!(
+            "incarnation {} of {} is dropped here; the other nodes follow\n",
+            dropped.incarnation, dropped.origin
+        ))?;
+    }
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,66 @@
+//! `grapevine zone rollback`: restores an earlier version of a zone with a new edit.
+
+use std::io::{self, Write};
+
+use super::diff::lines;
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::zone::Name;
+
+/// Restores the version of a zone with an earlier serial
+///
+/// This is a new edit like any other: the serial rises, all nodes follow, and it can be rolled back too. The changes
+/// are printed, and on a terminal the command asks first.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneRollbackArgs {
+    /// The zone
+    origin: Name,
+    /// The serial of the version to restore; `grapevine zone log` lists them
+    serial: u32,
+    /// Show the changes without making them
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &ZoneRollbackArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    if !args.dry_run && args.confirm.asks() {
+        let plan =
+            ask(client.send(requests::ROLL_BACK.of(&args.origin).query("serial", args.serial).flag("dry_run", true)))?;
+        eprint_lines(&plan.changes);
+        if !plan.changes.is_empty() {
+            args.confirm.ask(&format!("Make these {} changes?", plan.changes.len()), "nothing was changed")?;
+        }
+    }
+    let done =
+        ask(client
+            .send(requests::ROLL_BACK.of(&args.origin).query("serial", args.serial).flag("dry_run", args.dry_run)))?;
+    if args.json.json {
+        print_json(&done)?;
+        return Ok(Exit::Ok);
+    }
+    done.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    let outcome = match done.serial {
+        Some(serial) if !done.warnings.is_empty() => {
+            format!("{} is rolled back to serial {}, with warnings; its serial is now {serial}", done.origin, done.to)
+        }
+        Some(serial) => format!("{} is as it was at serial {}; its serial is now {serial}", done.origin, done.to),
+        None if done.changes.is_empty() && done.warnings.is_empty() => {
+            format!("{} is the same as at serial {}: nothing to change", done.origin, done.to)
+        }
+        None => format!("nothing was changed: {} stays at serial {}", done.origin, done.from),
+    };
+    print(&format!("{}{outcome}\n", lines(&done.changes)))?;
+    Ok(Exit::Ok)
+}
+
+fn eprint_lines(changes: &[String]) {
+    // If standard error is closed, nobody can be asked either.
+    let _ = write!(io::stderr(), "{}", lines(changes));
+}

@@ -1,0 +1,42 @@
+//! `grapevine zone show`: prints a version of a zone as a master file.
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::zone::Name;
+
+/// Prints a zone as a master file: the served version, an earlier one, or another incarnation
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneShowArgs {
+    /// The zone; earlier versions of a deleted one can be shown too
+    origin: Name,
+    /// The version with this serial on this node; `grapevine zone log` lists them
+    #[arg(long, value_name = "SERIAL")]
+    at: Option<u32>,
+    /// The id of an incarnation, served or not; `grapevine conflicts` lists them
+    #[arg(long, value_name = "ID", conflicts_with = "at")]
+    incarnation: Option<String>,
+    /// The served version with the signatures that the cluster makes
+    #[arg(long, conflicts_with_all = ["at", "incarnation"])]
+    signed: bool,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &ZoneShowArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    let version = if args.signed {
+        ask(client.send(requests::SHOW.of(&args.origin).flag("signed", true)))?
+    } else {
+        ask(client.send(
+            requests::SHOW.of(&args.origin).maybe("at", args.at).maybe("incarnation", args.incarnation.as_deref()),
+        ))?
+    };
+    if args.json.json {
+        print_json(&version)?
+    } else {
+        print(&version.text)?
+    }
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,176 @@
+//! `grapevine undo`: reverts a change of any kind, completely or not at all.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::changes::walk;
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::client::{ClientError, ControlClient};
+use crate::features::access::{Confirmation, report_unconfirmed};
+use crate::features::history::change_set::ChangedSet;
+use crate::features::history::undo::routes::{UndoRequest, UndoneChange};
+use crate::features::settings::confirmed;
+use crate::features::status::ZoneChange;
+use crate::features::zones::{outcome, render_changes};
+use crate::zone::Name;
+
+/// The HTTP status for a change that the history does not have.
+const NOT_FOUND: u16 = 404;
+
+/// Undoes a change of any kind, completely or not at all, and keeps the later ones
+#[derive(clap::Args, Debug)]
+pub(crate) struct UndoArgs {
+    /// Its number in `grapevine changes`; without it, the newest change that a user made
+    number: Option<u64>,
+    /// The last change of each zone with this note, such as a deployment of several zones
+    #[arg(long, value_name = "TEXT", conflicts_with = "number")]
+    note: Option<String>,
+    /// Its cluster-wide id in `grapevine changes --json`
+    #[arg(long, value_name = "ID", conflicts_with_all = ["number", "note", "set"])]
+    id: Option<String>,
+    /// The id of a set in `grapevine changes`
+    #[arg(long, value_name = "ID", conflicts_with_all = ["number", "note"])]
+    set: Option<String>,
+    /// Show what would be undone, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// One thing to undo.
+enum Target {
+    /// A whole change, by its number or by the arguments.
+    Change(Option<u64>),
+    /// One edit of a change whose other zones have a later edit with the same note.
+    Edit(Name, u32),
+}
+
+pub(crate) fn run(args: &UndoArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    let targets = match &args.note {
+        Some(note) => with_note(&client, note)?,
+        None => vec![Target::Change(args.number)],
+    };
+    let (mut exit, mut results) = (Exit::Ok, Vec::new());
+    for target in targets {
+        let undone = match target {
+            Target::Change(number) => undo_change(&client, args, number),
+            Target::Edit(zone, serial) => undo_edit(&client, args, &zone, serial),
+        };
+        match undone {
+            Ok((mut undone, confirmation)) if args.json.json => {
+                undone
+                    .result
+                    .warnings
+                    .extend(confirmation.unconfirmed().map(|nodes| format!("not confirmed by {nodes}")));
+                results.push(undone);
+            }
+            Ok((undone, confirmation)) => show(&undone, &confirmation)?,
+            // Changes with the same note are independent of each other.
+            Err(failure) => exit = failure.report(),
+        }
+    }
+    if args.json.json {
+        print_json(&results)?;
+    }
+    Ok(exit)
+}
+
+fn undo_change(
+    client: &ControlClient,
+    args: &UndoArgs,
+    number: Option<u64>,
+) -> Result<(UndoneChange, Confirmation), CommandFailure> {
+    let found = confirmed(client, &args.confirm, async |client, accept_loss| {
+        let request =
+            UndoRequest { number, id: args.id.clone(), set: args.set.clone(), dry_run: args.dry_run, accept_loss };
+        match client.send_confirmed(requests::UNDO_CHANGE.with(&request)).await {
+            Err(ClientError::Refused { status: NOT_FOUND, message }) => Ok(Err(message)),
+            answer => answer.map(Ok),
+        }
+    })?;
+    found.or_else(|message| {
+        let changes = ask(client.send(requests::CHANGES))?;
+        Err(if changes.iter().any(|change| change.entry.by.is_some() && change.entry.id.is_none()) {
+            CommandFailure::say(
+                Exit::Refused,
+                "the node runs an earlier release; run its own `grapevine undo`, or use an upgraded node",
+            )
+        } else {
+            CommandFailure::say(if args.set.is_some() { Exit::Refused } else { Exit::No }, message)
+        })
+    })
+}
+
+fn undo_edit(
+    client: &ControlClient,
+    args: &UndoArgs,
+    zone: &Name,
+    serial: u32,
+) -> Result<(UndoneChange, Confirmation), CommandFailure> {
+    let edited = ask(client.send(requests::UNDO.of(zone).query("serial", serial).flag("dry_run", args.dry_run)))?;
+    let warnings = edited.stays.iter().map(|rrset| format!("{rrset} was changed later, and stays as it is")).collect();
+    let result = ChangedSet {
+        changed: edited.changed,
+        dry_run: args.dry_run,
+        zones: vec![edited],
+        warnings,
+        ..ChangedSet::default()
+    };
+    let description = format!("edit of {zone} (serial {serial})");
+    let undone = UndoneChange { id: String::new(), note: format!("taken back: {description}"), description, result };
+    Ok((undone, Confirmation::default()))
+}
+
+/// The last change of each zone with this note.
+fn with_note(client: &ControlClient, note: &str) -> Result<Vec<Target>, CommandFailure> {
+    let (mut last_ids, mut superseded, mut last) = (BTreeMap::new(), BTreeSet::new(), Vec::new());
+    walk(client, |change| {
+        if change.entry.by.as_ref().is_some_and(|by| by.note == note) {
+            match last_ids.entry(change.origin.clone()) {
+                Entry::Vacant(vacant) => {
+                    vacant.insert(change.entry.id.clone());
+                    last.push(change);
+                }
+                Entry::Occupied(newer) if *newer.get() != change.entry.id => drop(superseded.insert(change.entry.id)),
+                Entry::Occupied(_) => {}
+            }
+        }
+        true
+    })?;
+    let mut seen = BTreeSet::new();
+    let target = |ZoneChange { origin, entry }| match entry.serial {
+        Some(serial) if superseded.contains(&entry.id) => Some(Target::Edit(origin, serial)),
+        _ => seen.insert(entry.id).then_some(Target::Change(Some(entry.number))),
+    };
+    let targets: Vec<Target> = last.into_iter().filter_map(target).collect();
+    if targets.is_empty() {
+        let message = "there is no such change in the history of this node; `grapevine changes` lists what it has";
+        return Err(CommandFailure::say(Exit::No, message));
+    }
+    Ok(targets)
+}
+
+fn show(
+    UndoneChange { description, note, result, .. }: &UndoneChange,
+    confirmation: &Confirmation,
+) -> Result<(), CommandFailure> {
+    for edited in result.zones.iter().filter(|edited| edited.changed && !edited.is_about_cluster()) {
+        let summary = if edited.message.is_empty() { format!("{}\n", outcome(edited)) } else { edited.message.clone() };
+        print(&format!("{}{summary}", render_changes(edited)))?;
+    }
+    let warnings = result.zones.iter().flat_map(|edited| &edited.warnings).chain(&result.warnings);
+    warnings.for_each(|warning| eprintln!("warning: {warning}"));
+    print(&match (result.changed, result.dry_run) {
+        (false, _) => format!("nothing had to change: no effect remains of {description}\n"),
+        (true, true) => format!("this would be taken back: {description}\n"),
+        (true, false) => format!("{note}\n"),
+    })?;
+    report_unconfirmed(confirmation)
+}

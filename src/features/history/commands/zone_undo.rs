@@ -1,0 +1,50 @@
+//! `grapevine zone undo`: takes back one edit.
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::features::zones::{Edited, outcome, render_changes};
+use crate::zone::Name;
+
+/// Takes back one edit of a zone, and leaves the later ones
+///
+/// This is a new edit like any other. To restore a whole earlier version, use `grapevine zone rollback`.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneUndoArgs {
+    /// The zone
+    origin: Name,
+    /// The serial that the edit led to; `grapevine zone log` lists them
+    serial: u32,
+    /// The node whose log has the serial; only needed if separated nodes gave it to different edits
+    #[arg(long, value_name = "NODE")]
+    log_of: Option<String>,
+    /// Show the changes without making them
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &ZoneUndoArgs) -> Result<Exit, CommandFailure> {
+    let edited = args.control.ask(
+        requests::UNDO
+            .of(&args.origin)
+            .query("serial", args.serial)
+            .maybe("log_of", args.log_of.as_deref())
+            .flag("dry_run", args.dry_run),
+    )?;
+    if args.json.json {
+        print_json(&edited)?;
+    } else {
+        show(&edited)?;
+    }
+    Ok(Exit::Ok)
+}
+
+/// Prints what was taken back.
+fn show(edited: &Edited) -> Result<(), CommandFailure> {
+    edited.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    let stays = edited.stays.iter().map(|records| format!("= {records} was changed later, and stays as it is\n"));
+    print(&format!("{}{}{}\n", render_changes(edited), stays.collect::<String>(), outcome(edited)))
+}

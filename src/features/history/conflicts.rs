@@ -1,0 +1,111 @@
+//! The requests about conflicts that a person must resolve: shadowed records, and incarnations that are not served.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use serde::Deserialize;
+use tokio::sync::oneshot;
+
+use super::reports::{ConflictsReport, Dropped, IncarnationReport, ShadowedReport, ZoneConflictsReport};
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, ask, parse_origin};
+use crate::cluster::{EditIndex, contested_report, edits_of, standing};
+use crate::master::rdata_to_text;
+use crate::node::{Command, Incarnation, Inspection, InspectionResult, ZoneConflicts};
+use crate::replica::{EditOrigin, EditSource, ShadowRule, Shadowed, Standing};
+use crate::text::shell_word;
+use crate::zone::Name;
+
+pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json<ConflictsReport>, ApiError> {
+    let InspectionResult::Conflicts(found) = shared.inspect(Inspection::Conflicts).await? else {
+        return Err(ApiError::stopping());
+    };
+    let mut zones = Vec::new();
+    for conflicts in found {
+        let mut report = report(&shared, conflicts).await?;
+        if !caller.may_read(&shared.admin.zones.load(), &report.origin) {
+            report.shadowed.clear();
+            report.contested.clear();
+        }
+        zones.push(report);
+    }
+    Ok(Json(ConflictsReport { zones, configuration: shared.configuration_conflicts(&caller) }))
+}
+
+async fn report(shared: &Arc<HandlerState>, found: ZoneConflicts) -> Result<ZoneConflictsReport, ApiError> {
+    let ZoneConflicts { origin, shadowed, shadowed_count, contested, contested_count, served, others } = found;
+    let stated: Vec<Standing> = contested.iter().flat_map(|(statements, _)| statements).map(standing).collect();
+    let all = shadowed.iter().flat_map(|shadowed| std::iter::once(&shadowed.standing).chain(&shadowed.instead));
+    let edits = EditIndex::find(shared, &origin, edits_of(all.chain(&stated))).await?;
+    let contested = contested.iter().filter_map(|(made, served)| contested_report(&origin, made, served, &edits));
+    Ok(ZoneConflictsReport {
+        shadowed_count,
+        contested_count,
+        contested: contested.collect(),
+        shadowed: shadowed.iter().map(|shadowed| shadow_report(&origin, shadowed, &edits)).collect(),
+        served: served.map(|incarnation| incarnation_report(&origin, &incarnation, true)),
+        others: others.iter().map(|incarnation| incarnation_report(&origin, incarnation, false)).collect(),
+        origin,
+    })
+}
+
+fn shadow_report(origin: &Name, shadowed: &Shadowed, edits: &EditIndex) -> ShadowedReport {
+    let Shadowed { standing, rule, instead } = shadowed;
+    let why = match rule {
+        ShadowRule::CnameAlone => "a CNAME must be the only record at its name, and the newest write is served",
+        ShadowRule::OnlyOne => "a name has one such record, and the newest write is served",
+        ShadowRule::SameButForCase => "it differs from a served record only in upper and lower case",
+    };
+    ShadowedReport {
+        record: edits.blame(standing),
+        why: why.to_owned(),
+        instead: instead.iter().map(|standing| edits.blame(standing)).collect(),
+        keep: vec![delete(origin, standing)],
+        restore: instead.iter().map(|standing| delete(origin, standing)).collect(),
+    }
+}
+
+/// The command that deletes a record, quoted for a shell.
+fn delete(origin: &Name, standing: &Standing) -> String {
+    let record = &standing.record;
+    let text = format!("{} {} {}", record.owner, record.rtype, rdata_to_text(record.rtype, record.rdata.as_wire()));
+    format!("grapevine record delete {origin} {}", shell_word(&text))
+}
+
+fn incarnation_report(origin: &Name, incarnation: &Incarnation, served: bool) -> IncarnationReport {
+    let id = incarnation.id;
+    IncarnationReport {
+        incarnation: id.to_string(),
+        generation: incarnation.generation,
+        serial: incarnation.zone.as_ref().map(|zone| zone.soa().serial),
+        records: incarnation.zone.as_ref().map(|zone| zone.record_count()),
+        show: format!("grapevine zone show {origin} --incarnation {id}"),
+        drop: (!served).then(|| format!("grapevine zone drop {origin} {id}")),
+    }
+}
+
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct DropQuery {
+    /// Its id.
+    incarnation: String,
+}
+
+pub(crate) async fn drop_incarnation(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    Query(query): Query<DropQuery>,
+) -> Result<Json<Dropped>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let question = Inspection::Incarnation { zone: origin.clone(), id: query.incarnation };
+    let InspectionResult::Incarnation(Incarnation { id, .. }) = shared.inspect(question).await? else {
+        return Err(ApiError::stopping());
+    };
+    let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
+    let (reply, result) = oneshot::channel();
+    let command = Command::Drop { zone: origin.clone(), incarnation: id, source };
+    ask(shared.admin.commands.send((command, reply)), result).await??;
+    tracing::info!(zone = %origin, incarnation = %id, "incarnation dropped by command");
+    shared.record_irreversible(format!("an incarnation of {origin} dropped"), &caller).await?;
+    Ok(Json(Dropped { origin, incarnation: id.to_string() }))
+}

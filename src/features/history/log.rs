@@ -1,0 +1,291 @@
+//! The requests about a zone's past: its log, older versions, rollback, and the edits that its records come from.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use serde::Deserialize;
+use tokio::sync::oneshot;
+
+use crate::cluster::{EditIndex, by, change_id, edits_of, set_of};
+use crate::features::alias::alias_comments;
+
+use super::reports::{BlameReport, DiffReport, LogEntry, LogReport, RollbackReport, VersionReport};
+use super::undo::zone_undo::ZoneUndo;
+use crate::admin::{Admin, ApiError, Caller, Ctx, HandlerState, ask, parse_origin};
+use crate::cluster::{blocking, delta_lines, difference, versions};
+use crate::master::{record_to_text, render};
+use crate::node::{CommandError, Inspection, InspectionResult};
+use crate::replica::{HistoryEntry, HistoryPage, HistoryQuery, is_following, without_alias_addresses};
+use crate::zone::catalog_name;
+
+use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
+
+/// The most entries in one answer. A client continues from the number of the last one.
+const MAX_LOG: usize = 1000;
+/// The number of entries in a log if the request does not state one.
+const DEFAULT_LOG: usize = 20;
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct LogQuery {
+    /// The number of changes.
+    limit: Option<usize>,
+    /// Only changes with lower numbers.
+    older_than: Option<u64>,
+    /// The most records for each change.
+    changes: Option<usize>,
+}
+
+pub(crate) async fn log(
+    State(shared): Ctx,
+    Path(origin): Path<String>,
+    Query(query): Query<LogQuery>,
+) -> Result<Json<LogReport>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let limit = query.limit.unwrap_or(DEFAULT_LOG).min(MAX_LOG);
+    let page = shared.admin.read_changes(Some(&origin), query.older_than, limit).await?;
+    if page.entries.is_empty() && query.older_than.is_none() && shared.admin.zones.load().get(&origin).is_none() {
+        return Err(CommandError::NoSuchZone(origin).into());
+    }
+    let most = query.changes.unwrap_or(usize::MAX);
+    let entries = shared.admin.log_entries(&page.entries, most).await?;
+    Ok(Json(LogReport { origin, entries, more: page.more }))
+}
+
+/// An entry with at most this many records.
+pub(crate) fn log_entry(number: u64, entry: &HistoryEntry, most: usize) -> LogEntry {
+    let all = entry.removed + entry.added;
+    // Those of the catalog have hashes and sealed texts, and the note says what they mean.
+    let most = if entry.zone == catalog_name() { 0 } else { most };
+    let (changes, count) = match &entry.delta {
+        Some(delta) => delta_lines(&entry.zone, delta, most),
+        None => (Vec::new(), all),
+    };
+    LogEntry {
+        number,
+        id: change_id(entry),
+        what: entry.cause.to_string(),
+        serial_before: entry.before.map(served_serial),
+        serial: entry.after.map(served_serial),
+        version: data_encoding::HEXLOWER.encode(&entry.version),
+        incarnation: entry.incarnation.map(|id| id.to_string()),
+        at_ms: entry.at_ms,
+        by: entry.cause.made().map(by),
+        removed: entry.removed,
+        added: entry.added,
+        more_changes: count - changes.len() as u64,
+        changes,
+        kept: entry.delta.is_some() || all == 0,
+        set: entry.cause.made().and_then(|made| set_of(&made.source)).map(str::to_owned),
+    }
+}
+
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct DiffQuery {
+    /// The serial of the first version.
+    from: u32,
+    /// The serial of the second version; the present one without it.
+    to: Option<u32>,
+}
+
+pub(crate) async fn diff(
+    State(shared): Ctx,
+    Path(origin): Path<String>,
+    Query(query): Query<DiffQuery>,
+) -> Result<Json<DiffReport>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let found = versions(&shared.admin, &origin, &[Some(query.from), query.to]).await?;
+    let rows = shared.row_difference(&origin, found[0].soa().serial, found[1].soa().serial).await?;
+    blocking(move || {
+        let [from, to] = &found[..] else { unreachable!("two versions were requested") };
+        let changes = [difference(from, to), rows].concat();
+        Json(DiffReport { origin, from: from.soa().serial, to: to.soa().serial, changes })
+    })
+    .await
+}
+
+/// The records of a signed zone, a line each. Each signature has the TTL of what it covers.
+fn signed_lines(view: &Zone) -> Vec<String> {
+    let line = |entry: NameEntry<'_>, rtype, ttl, rdata: &[u8]| {
+        format!("{}\n", record_to_text(&Record { owner: entry.name(), rtype, ttl, rdata: Rdata::new(rdata) }))
+    };
+    let mut lines = Vec::new();
+    for entry in view.sorted() {
+        let mut rrsets: Vec<Rrset<'_>> = entry.rrsets().collect();
+        rrsets.sort_by_key(|rrset| rrset.rtype != RecordType::SOA);
+        for rrset in rrsets {
+            lines.extend(rrset.rdatas().map(|rdata| line(entry, rrset.rtype, rrset.ttl, rdata)));
+            let signatures = view.made_signatures(entry, rrset);
+            lines.extend(signatures.iter().map(|rdata| line(entry, RecordType::RRSIG, rrset.ttl, rdata)));
+        }
+    }
+    lines
+}
+
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct ShowQuery {
+    /// Its serial; the present one without it.
+    at: Option<u32>,
+    /// An incarnation that lost a conflict.
+    incarnation: Option<String>,
+    /// Whether to show the served version as clients get it, with the signatures that the cluster makes.
+    #[serde(default)]
+    signed: bool,
+}
+
+pub(crate) async fn show(
+    State(shared): Ctx,
+    Path(origin): Path<String>,
+    Query(query): Query<ShowQuery>,
+) -> Result<Json<VersionReport>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    if let Some(view) = shared.admin.signing.signed(&origin).filter(|_| query.signed) {
+        return blocking(move || {
+            let lines = signed_lines(&view);
+            Json(VersionReport { origin, serial: view.soa().serial, records: lines.len(), text: lines.concat() })
+        })
+        .await;
+    }
+    let zone = match query.incarnation {
+        Some(id) => incarnation(&shared, &origin, id).await?,
+        None => versions(&shared.admin, &origin, &[query.at]).await?.remove(0),
+    };
+    let zones = shared.admin.zones.load().zones().clone();
+    blocking(move || {
+        let comments = alias_comments(&zones, &zone);
+        let zone = without_alias_addresses(&zones, &Arc::new(zone));
+        let text = String::from_utf8_lossy(&render(&zone, None)).into_owned() + &comments;
+        Json(VersionReport { origin, serial: zone.soa().serial, records: zone.record_count(), text })
+    })
+    .await
+}
+
+async fn incarnation(shared: &HandlerState, origin: &Name, id: String) -> Result<Zone, ApiError> {
+    match shared.inspect(Inspection::Incarnation { zone: origin.clone(), id }).await? {
+        InspectionResult::Incarnation(found) => match found.zone {
+            Some(zone) => Ok((*zone).clone()),
+            None => {
+                let message = format!("incarnation {} of {origin} has not arrived on this node yet", found.id);
+                Err(ApiError::new(StatusCode::NOT_FOUND, message))
+            }
+        },
+        _ => Err(ApiError::stopping()),
+    }
+}
+
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct RollbackQuery {
+    /// The serial of that version.
+    serial: u32,
+    /// Only report the changes.
+    #[schemars(with = "Option<bool>")]
+    dry_run: Option<String>,
+}
+
+pub(crate) async fn rollback(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    Query(query): Query<RollbackQuery>,
+) -> Result<Json<RollbackReport>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    if shared.admin.zones.load().get(&origin).is_none() {
+        let message = format!(
+            "there is no zone {origin} to roll back; to create it from an older version: `grapevine zone show {origin} \
+             --at {} > {origin}zone`, and put that file into the zone directory",
+            query.serial
+        );
+        return Err(ApiError::new(StatusCode::NOT_FOUND, message));
+    }
+    let found = versions(&shared.admin, &origin, &[None, Some(query.serial)]).await?;
+    let (from, changes, lines) = blocking(move || {
+        let [now, then] = &found[..] else { unreachable!("two versions were requested") };
+        (now.soa().serial, now.diff(then), difference(now, then))
+    })
+    .await?;
+    let changes = shared.permitted(&caller, &origin, changes)?;
+    let mut undo = ZoneUndo::new(origin.clone(), changes, format!("rollback to serial {}", query.serial));
+    shared.roll_back_policy_rows(&mut undo, &caller, query.serial).await?;
+    let lines = lines.into_iter().filter(|line| undo.includes(line));
+    let (changes, warnings) = (lines.chain(undo.report.changes.clone()).collect(), undo.report.warnings.clone());
+    let mut report = RollbackReport { origin: origin.clone(), to: query.serial, from, changes, serial: None, warnings };
+    if query.dry_run.is_some_and(|value| value != "false") || undo.is_empty() {
+        return Ok(Json(report));
+    }
+    let serial = served_serial(shared.apply_zone_undo(undo, &caller, false).await?.serial);
+    tracing::info!(zone = %origin, to = query.serial, serial, "zone rolled back by command");
+    report.serial = Some(serial);
+    Ok(Json(report))
+}
+
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct BlameQuery {
+    /// Only the records of this name.
+    name: Option<String>,
+}
+
+pub(crate) async fn blame(
+    State(shared): Ctx,
+    Path(origin): Path<String>,
+    Query(query): Query<BlameQuery>,
+) -> Result<Json<BlameReport>, ApiError> {
+    let zone = parse_origin(&origin)?;
+    let owner = query.name.as_deref().map(parse_origin).transpose()?;
+    let InspectionResult::Standings(standings) =
+        shared.inspect(Inspection::Standings { zone: zone.clone(), owner }).await?
+    else {
+        return Err(ApiError::stopping());
+    };
+    let edits = EditIndex::find(&shared, &zone, edits_of(&standings)).await?;
+    let records = standings.iter().map(|standing| edits.blame(standing)).collect();
+    Ok(Json(BlameReport { origin: zone, records }))
+}
+
+impl Admin {
+    /// Reads the entries that people count as changes. New addresses of an alias are none.
+    pub(crate) async fn read_changes(
+        &self,
+        zone: Option<&Name>,
+        mut older_than: Option<u64>,
+        limit: usize,
+    ) -> Result<HistoryPage, ApiError> {
+        let mut found = HistoryPage::default();
+        loop {
+            let page = self.read_history(zone, older_than, limit.max(1)).await?;
+            older_than = page.entries.last().map(|(number, _)| *number);
+            let listed = self.listed_for_policy_zone(&page.entries).await?;
+            let is_change = |(number, entry): &(u64, HistoryEntry)| {
+                !listed.contains(number) && !entry.cause.made().is_some_and(|made| is_following(&made.source))
+            };
+            let (count, before) = (page.entries.len(), found.entries.len());
+            found.entries.extend(page.entries.into_iter().filter(is_change));
+            found.more = page.more || found.entries.len() > limit;
+            let is_whole = found.entries.len() == before + count;
+            if is_whole || found.entries.len() >= limit || !page.more {
+                found.entries.truncate(limit);
+                return Ok(found);
+            }
+        }
+    }
+
+    /// Reads entries of the history from the store.
+    pub(crate) async fn read_history(
+        &self,
+        zone: Option<&Name>,
+        older_than: Option<u64>,
+        limit: usize,
+    ) -> Result<HistoryPage, ApiError> {
+        let (reply, answer) = oneshot::channel();
+        let query = HistoryQuery { zone: zone.cloned(), older_than, limit };
+        let page = ask(self.history.send((query, reply)), answer).await?;
+        page.map_err(|message| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message))
+    }
+}
+
+impl HandlerState {
+    /// Sends a question to the node.
+    pub(crate) async fn inspect(&self, question: Inspection) -> Result<InspectionResult, ApiError> {
+        let (reply, answer) = oneshot::channel();
+        Ok(ask(self.admin.questions.send((question, reply)), answer).await??)
+    }
+}

@@ -1,0 +1,160 @@
+//! Reports the rows of the cluster's tables that need attention, and the progress of a rolling upgrade.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::reports::ConfigurationConflict;
+use crate::admin::{Caller, HandlerState, Needs};
+use crate::blocking::Subscription;
+use crate::dnssec::SigningKeys;
+use crate::encryption::without_secrets;
+use crate::node::{MemberView, PROTOCOL, View};
+use crate::secondary::MirroredZone;
+use crate::settings::{RivalSettings, Setting, SettingChange, SettingHead, SettingLog};
+use crate::tables::{Kind, Role, RowId, Tables, Trouble};
+use crate::users::User;
+
+impl HandlerState {
+    /// All conflicts in the tables.
+    pub(super) fn configuration_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
+        let decisions = self.admin.decisions();
+        let of_row = |(trouble, id): (Trouble, &RowId)| ConfigurationConflict {
+            kind: id.schema().noun.to_owned(),
+            name: caller.has(id.schema().read_by).then(|| id.key.clone()),
+            why: conflict_of(trouble, id, decisions.tables()),
+        };
+        let of_setting = |(key, why)| {
+            let hidden = || "changed concurrently; a token with the scope `read` shows the values".to_owned();
+            let why = if caller.may(Needs::PolicyReader, None) { why } else { hidden() };
+            ConfigurationConflict { kind: "setting".to_owned(), name: Some(key), why }
+        };
+        let rows = [Trouble::Conflict, Trouble::Invalid]
+            .into_iter()
+            .flat_map(|trouble| decisions.tables().with_trouble(trouble).map(move |id| (trouble, id)));
+        rows.map(of_row).chain(self.setting_conflicts(decisions.settings()).into_iter().map(of_setting)).collect()
+    }
+
+    /// The problems for the status. It is public, so rows are only counted.
+    pub(crate) fn table_problems(&self, view: &View) -> Vec<String> {
+        let decisions = self.admin.decisions();
+        let tables = decisions.tables();
+        let mut problems = Vec::from_iter(self.setting_conflicts(decisions.settings()).into_iter().map(|(_, why)| why));
+        problems.extend(counted(tables, &[Trouble::Conflict, Trouble::Invalid]).map(|(noun, count)| {
+            format!("concurrent changes conflict for {count} of the {noun}s; `grapevine conflicts` lists them")
+        }));
+        problems.extend(counted(tables, &[Trouble::Later]).map(|(noun, count)| {
+            format!("this node ignores {count} of the {noun}s, which a later release wrote; upgrade this node")
+        }));
+        problems.extend(tables.later_tables().map(|table| {
+            format!("this node ignores the configuration {table:?}, which a later release wrote; upgrade this node")
+        }));
+        problems.extend(locked(tables));
+        let active = old_members(view).filter(|member| member.state.is_active());
+        let active = Vec::from_iter(active.map(|member| member.name.as_str())).join(", ");
+        if !active.is_empty() && !tables.suits_old_nodes() {
+            // Credentials are not named here, because readers see the status.
+            let name =
+                |id: RowId| if id.schema().is::<Setting>() { id.key } else { format!("some {}s", id.schema().noun) };
+            let lacking = Vec::from_iter(BTreeSet::from_iter(tables.hidden_from_old_nodes().map(name))).join(", ");
+            problems.push(format!(
+                "members of an earlier release ({active}) lack a part of the cluster's configuration: {lacking}; if this \
+                 persists, it exceeds their limits, so shorten it or upgrade them"
+            ));
+        }
+        problems
+    }
+
+    /// The members for which the cluster still writes its configuration in the forms of the last release.
+    pub(crate) fn upgrade_waits_for(&self, view: &View) -> Vec<String> {
+        let decisions = self.admin.decisions();
+        let tables = decisions.tables();
+        // The release of a member that this node has not reached since its start is unknown.
+        let is_upgrading = || old_members(view).any(|member| member.state.is_active()) || tables.has_old_forms();
+        old_members(view)
+            .filter(|_| !tables.is_switched() && is_upgrading())
+            .map(|member| member.name.clone())
+            .collect()
+    }
+
+    /// The settings whose concurrent changes cannot all apply, each with an explanation.
+    fn setting_conflicts(&self, log: SettingLog<'_>) -> Vec<(String, String)> {
+        let shown = |change: &SettingHead| match change.value.as_deref().map(without_secrets) {
+            Some(value) if change.is_single() => format!("{} on {} set {value}", change.who, change.node),
+            Some(_) => format!("{} on {} set a list", change.who, change.node),
+            None => format!("{} on {} unset it", change.who, change.node),
+        };
+        let conflict = |key: &str| {
+            if let Some(RivalSettings { counts, overtaken }) = log.rival(key) {
+                return Some(format!(
+                    "{key} was changed twice at the same time: {}, and {}, which applies because it came later; `grapevine \
+                     settings set {key} VALUE` resolves it",
+                    shown(&overtaken),
+                    shown(&counts)
+                ));
+            }
+            let merged = log.last(key)?;
+            let reason = self.admin.settings.check(key, Some(&[merged.value?]), None).err()?;
+            Some(format!(
+                "{} changed {key} at the same time, and the later change applies, because both together are invalid: {reason}; \
+                 `grapevine settings log` lists them, and `grapevine settings set {key} VALUE…` resolves it",
+                merged.who
+            ))
+        };
+        log.keys().filter(|key| log.is_merged(key)).filter_map(|key| Some((key.to_owned(), conflict(key)?))).collect()
+    }
+}
+
+fn conflict_of(trouble: Trouble, id: &RowId, tables: &Tables) -> String {
+    let text = match trouble {
+        Trouble::Invalid if id.schema().is::<MirroredZone>() => {
+            "concurrent changes have removed all its primaries; `grapevine zone mirror ORIGIN PRIMARY` sets them again"
+        }
+        Trouble::Invalid if id.schema().is::<Subscription>() => {
+            "concurrent changes have removed all its groups, so it does not apply; `grapevine blocklist add` sets them again, and `blocklist remove` removes it"
+        }
+        Trouble::Invalid => "concurrent changes have merged into an invalid value, which does not apply; set it again",
+        _ if id.schema().is::<User>() => {
+            "changed concurrently, so the lower scope applies, or several passwords work; `grapevine person rights` or `person password` sets it again"
+        }
+        _ if id.schema().role == Role::Credential => "added twice at the same time; remove it, and add it again",
+        _ => {
+            let fields = Vec::from_iter(tables.conflicting_fields(id)).join(" and ");
+            return format!(
+                "changed concurrently, and the later value of {fields} applies; set it again to resolve the conflict"
+            );
+        }
+    };
+    text.to_owned()
+}
+
+/// The numbers of keys with these troubles, by the noun of their table.
+fn counted(tables: &Tables, troubles: &[Trouble]) -> impl Iterator<Item = (&'static str, usize)> + use<> {
+    let mut counts = BTreeMap::new();
+    for id in troubles.iter().flat_map(|trouble| tables.with_trouble(*trouble)) {
+        *counts.entry(id.schema().noun).or_default() += 1;
+    }
+    counts.into_iter()
+}
+
+/// Reports secrets that cannot be decrypted, as after a restore with another cluster key. Signed zones report their own.
+fn locked(tables: &Tables) -> Vec<String> {
+    let mut counts = BTreeMap::<&str, usize>::new();
+    for id in tables.with_trouble(Trouble::Locked) {
+        if !id.schema().is::<SigningKeys>() && !id.schema().is::<SettingChange>() {
+            *counts.entry(id.schema().noun).or_default() += tables.locked_rows(id);
+        }
+    }
+    let report = |(noun, count)| {
+        let remedy = if noun == Setting::NOUN { "set" } else { "add" };
+        format!(
+            "this node cannot decrypt {count} of the {noun}s, and does not use their secrets; restore the cluster name and the \
+             cluster key with which they were stored, or {remedy} them again"
+        )
+    };
+    counts.into_iter().map(report).collect()
+}
+
+/// The members that run the last release, or ran it when they were last seen.
+fn old_members(view: &View) -> impl Iterator<Item = &MemberView> {
+    let active = view.members.iter().filter(|member| member.state.is_active());
+    active.chain(view.missing()).filter(|member| !member.this_node && member.protocol <= PROTOCOL)
+}

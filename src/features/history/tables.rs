@@ -1,0 +1,25 @@
+//! Lists the tables of the cluster's configuration. A new kind needs no code here.
+
+use axum::Json;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+
+use crate::admin::{ApiError, Caller, Ctx};
+use crate::cluster::blocking;
+use crate::tables::{ListedRow, Schema};
+
+pub(crate) async fn rows(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(name): Path<String>,
+) -> Result<Json<Vec<ListedRow>>, ApiError> {
+    let Some(schema) = Schema::listed().find(|schema| schema.table == name) else {
+        let known = Vec::from_iter(Schema::listed().map(|schema| schema.table)).join(", ");
+        return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no table {name:?}; use one of {known}")));
+    };
+    if !caller.has(schema.read_by) {
+        return Err(shared.lacks(&caller, &format!("listing the table {name}"), "admin"));
+    }
+    let state = shared.admin.zones.load().state().clone();
+    blocking(move || Json(state.listing(schema))).await
+}

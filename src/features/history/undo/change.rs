@@ -1,0 +1,309 @@
+//! Finds the history entries of one change, and checks with other members that none is missing.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use axum::http::StatusCode;
+
+use super::fetch::FetchedVersions;
+use crate::admin::{Admin, ApiError, HandlerState};
+use crate::blocking::{list_of, policy_zone};
+use crate::cluster::{STRIDE, by, change_id, is_dnssec_command, set_of};
+use crate::inquiry::{ChangeName, ChangeOutline, Inquiry, Reply, WHOLE_CHANGES};
+use crate::node::MemberView;
+use crate::ports::PublishedZones;
+use crate::replica::{Authorship, Cause, EditOrigin, HistoryEntry};
+use crate::secondary::{CatalogZone, all_mirrored_zones};
+use crate::tables::is_policy_cell;
+use crate::zone::{Name, Record, catalog_name, served_serial};
+
+/// How long before its author's timestamp a change can appear in the history of a node, because clocks differ.
+pub(super) const CLOCK_OFFSET_MS: u64 = 24 * 3600 * 1000;
+
+/// How a request names a change.
+pub(super) enum Selector {
+    /// The newest change that a user made.
+    Newest,
+    /// By the number of one of its entries on this node.
+    Number(u64),
+    /// By its cluster-wide id.
+    Id(String),
+    /// The newest set with this id.
+    Set(String),
+    /// By an edit of the catalog: its actor in hexadecimal digits, and its sequence number.
+    CatalogEdit(String, u64),
+    /// The last deletion of a zone.
+    Deletion(Name),
+}
+
+/// Everything that one command changed, as far as this node's history has it.
+pub(super) struct RecordedChange {
+    pub(super) id: String,
+    /// The author of its newest entry.
+    pub(super) made: Authorship,
+    /// The oldest first.
+    pub(super) entries: Vec<HistoryEntry>,
+    /// Whether this node has received a zone in bulk since, which can hide more entries.
+    pub(super) is_followed_by_gap: bool,
+    /// If the entries are from another node, the versions for each of them.
+    pub(super) fetched: Option<Vec<Option<FetchedVersions>>>,
+}
+
+impl RecordedChange {
+    /// A description of the command.
+    pub(super) fn description(&self) -> String {
+        let describe = |entry: &HistoryEntry| match (&entry.cause, entry.cause.made().map(by), entry.after) {
+            (_, Some(by), _) if !by.note.is_empty() => by.note,
+            (Cause::Edit(_), _, Some(serial)) => format!("edit of {} (serial {})", entry.zone, served_serial(serial)),
+            (cause, ..) => format!("zone {} {cause}", entry.zone),
+        };
+        let mut parts: Vec<String> = self.entries.iter().map(describe).collect();
+        parts.dedup();
+        match parts.len() {
+            0..=3 => parts.join(", "),
+            count => format!("{}, and {} more", parts[..2].join(", "), count - 2),
+        }
+    }
+
+    /// Whether it has rows of the blocking configuration, but not their edit of the zone `rpz`.
+    fn lacks_policy_edit(&self) -> bool {
+        let is_policy = |record: &Record| is_policy_cell(record.owner.as_wire());
+        let mut deltas = self.entries.iter().filter_map(|entry| entry.delta.as_ref());
+        deltas.any(|delta| delta.removed.iter().chain(&delta.added).any(is_policy))
+            && self.entries.iter().all(|entry| entry.zone != policy_zone())
+    }
+
+    fn outline(&self) -> ChangeOutline {
+        let part = |entry: &HistoryEntry| {
+            // A zone can arrive with later edits, which an undo of its creation would delete unnoticed.
+            let version = matches!(entry.cause, Cause::Created(_)).then_some(entry.version);
+            format!("{} {:?} {version:?}\n", entry.zone, entry.cause.made().map(|made| made.dot))
+        };
+        let mut parts: Vec<String> = self.entries.iter().map(part).collect();
+        parts.sort_unstable();
+        let digest = *blake3::hash(parts.concat().as_bytes()).as_bytes().first_chunk().expect("32 bytes have 16");
+        ChangeOutline { id: self.id.clone(), made_ms: self.made.hlc.wall_ms(), digest }
+    }
+}
+
+/// Tells the changes of users from those that the nodes make themselves.
+struct UserChanges {
+    zones: Arc<PublishedZones>,
+    secondaries: HashSet<Name>,
+}
+
+impl UserChanges {
+    fn new(zones: Arc<PublishedZones>) -> Self {
+        let secondaries = all_mirrored_zones(&zones).iter().map(|mirror| mirror.origin.clone()).collect();
+        Self { zones, secondaries }
+    }
+
+    /// Whether an entry is, or can contain, a change that a user made.
+    fn may_include(&self, entry: &HistoryEntry) -> bool {
+        let (zone, state) = (&entry.zone, self.zones.state());
+        let is_generated = || {
+            list_of(zone).is_some() && state.is_private(zone)
+                || state.tables().get::<CatalogZone>(&zone.to_string()).is_some()
+                || self.secondaries.contains(zone)
+        };
+        match (&entry.cause, entry.cause.made().map(|made| &made.source)) {
+            (_, None) => !is_generated(),
+            (_, Some(source)) if source.origin == EditOrigin::Transfer => false,
+            (_, Some(source)) if source.origin != EditOrigin::System || is_dnssec_command(source) => true,
+            // The nodes create zones from the files that they find.
+            (Cause::Created(_), Some(source)) => source.who.is_empty() && !is_generated() && !state.is_private(zone),
+            _ => false,
+        }
+    }
+}
+
+fn not_found() -> ApiError {
+    let message = "there is no such change in the history of this node; `grapevine changes` lists what it has";
+    ApiError::new(StatusCode::NOT_FOUND, message.to_owned())
+}
+
+pub(crate) fn refused(message: impl std::fmt::Display) -> ApiError {
+    ApiError::new(StatusCode::CONFLICT, format!("nothing was undone: {message}"))
+}
+
+impl Admin {
+    /// Visits the entries of the history, the newest first, until `visit` returns a result.
+    pub(crate) async fn search_history<T>(
+        &self,
+        zone: Option<&Name>,
+        mut older_than: Option<u64>,
+        mut visit: impl FnMut(u64, HistoryEntry) -> Option<T>,
+    ) -> Result<Option<T>, ApiError> {
+        loop {
+            let page = self.read_history(zone, older_than, STRIDE).await?;
+            older_than = page.entries.last().map(|(number, _)| *number);
+            let found = page.entries.into_iter().find_map(|(number, entry)| visit(number, entry));
+            if found.is_some() || !page.more || older_than.is_none() {
+                return Ok(found);
+            }
+        }
+    }
+
+    /// One entry of the selected change.
+    async fn find_entry(&self, selector: &Selector) -> Result<HistoryEntry, ApiError> {
+        let (by_users, catalog) = (UserChanges::new(Arc::clone(&self.zones.load())), catalog_name());
+        let (zone, older_than) = match selector {
+            Selector::Number(number) => (None, number.checked_add(1)),
+            Selector::CatalogEdit(..) => (Some(&catalog), None),
+            Selector::Deletion(zone) => (Some(zone), None),
+            Selector::Newest | Selector::Id(_) | Selector::Set(_) => (None, None),
+        };
+        let found = self.search_history(zone, older_than, |number, entry| match selector {
+            Selector::Newest => by_users.may_include(&entry).then_some(Some(entry)),
+            Selector::Number(wanted) => Some((number == *wanted).then_some(entry)),
+            Selector::Id(id) => (change_id(&entry).as_ref() == Some(id)).then_some(Some(entry)),
+            Selector::Set(id) => (set_of(&entry.cause.made()?.source) == Some(id)).then_some(Some(entry)),
+            Selector::CatalogEdit(actor, count) => {
+                let by = entry.cause.made().map(by)?;
+                (by.actor == *actor && by.count == *count).then_some(Some(entry))
+            }
+            Selector::Deletion(_) => Some(matches!(entry.cause, Cause::Deleted(_)).then_some(entry)),
+        });
+        found.await?.flatten().ok_or_else(not_found)
+    }
+
+    /// The selected change with all its entries.
+    pub(super) async fn find_change(&self, selector: &Selector) -> Result<RecordedChange, ApiError> {
+        let entry = self.find_entry(selector).await?;
+        let (Some(id), Some(made)) = (change_id(&entry), entry.cause.made().cloned()) else {
+            return Err(refused(format_args!(
+                "this node got {} in bulk, so its history does not have the single changes; use `grapevine changes` on a node \
+                 that was up at the time, or `grapevine zone rollback`",
+                if entry.zone == catalog_name() {
+                    "the cluster's configuration".to_owned()
+                } else {
+                    format!("zone {}", entry.zone)
+                }
+            )));
+        };
+        let mut change = RecordedChange { id, made, entries: Vec::new(), is_followed_by_gap: false, fetched: None };
+        if set_of(&change.made.source).is_none() {
+            change.entries.push(entry);
+            return Ok(change);
+        }
+        let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.zones.load())), change.made.hlc.wall_ms());
+        let visit = |_, entry: HistoryEntry| {
+            let is_past = entry.at_ms.saturating_add(CLOCK_OFFSET_MS) <= made_ms && !change.entries.is_empty();
+            change.is_followed_by_gap |=
+                entry.cause.made().is_none() && entry.at_ms >= made_ms && by_users.may_include(&entry);
+            if change_id(&entry).as_ref() == Some(&change.id) {
+                change.entries.push(entry);
+            }
+            is_past.then_some(())
+        };
+        self.search_history(None, None, visit).await?;
+        change.entries.reverse();
+        Ok(change)
+    }
+
+    /// Answers [`Inquiry::Change`]. The other member treats an error like an unknown change.
+    pub(crate) async fn outline_of_change(&self, id: Option<String>) -> Option<ChangeOutline> {
+        if let Some(id) = id {
+            return Some(self.find_change(&Selector::Id(id)).await.ok()?.outline());
+        }
+        let mut newest = self.find_change(&Selector::Newest).await.ok()?;
+        while let Some(number) = self.made_after(&newest).await.ok()? {
+            newest = self
+                .find_change(&Selector::Number(number))
+                .await
+                .ok()
+                .filter(|later| later.made.hlc > newest.made.hlc)?;
+        }
+        Some(newest.outline())
+    }
+
+    /// The number of a change that a user made after this one. After a partition, changes arrive in another order.
+    async fn made_after(&self, change: &RecordedChange) -> Result<Option<u64>, ApiError> {
+        let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.zones.load())), change.made.hlc.wall_ms());
+        let found = self.search_history(None, None, |number, entry| {
+            let is_later = entry.cause.made().is_some_and(|made| made.hlc.wall_ms() > made_ms)
+                && change_id(&entry).as_ref() != Some(&change.id)
+                && by_users.may_include(&entry);
+            (is_later || entry.at_ms < made_ms).then_some(is_later.then_some(number))
+        });
+        Ok(found.await?.flatten())
+    }
+}
+
+impl HandlerState {
+    /// The outlines of a change, by the names of the live members that have it.
+    async fn outlines(&self, id: Option<String>) -> Vec<(String, ChangeOutline)> {
+        let replies = self.inquire_all(&*self.view().await, &Inquiry::Change(id)).await.replies.into_iter();
+        replies
+            .filter_map(|(node, reply)| if let Reply::Change(outline) = reply { Some((node, outline?)) } else { None })
+            .collect()
+    }
+
+    /// Refuses if this node or another member has a later change by a user. An undo without a number must not skip that one.
+    pub(super) async fn check_is_newest(&self, change: &RecordedChange) -> Result<(), ApiError> {
+        if let Some(number) = self.admin.made_after(change).await? {
+            return Err(refused(format_args!(
+                "change {number} was made after the one that arrived here last; give the command a number from `grapevine changes`"
+            )));
+        }
+        let is_later = |other: &ChangeOutline| other.id != change.id && other.made_ms > change.made.hlc.wall_ms();
+        match self.outlines(None).await.into_iter().find(|(_, other)| is_later(other)) {
+            None => Ok(()),
+            Some((node, ChangeOutline { id, .. })) => Err(refused(format_args!(
+                "the newest change on {node} is not the newest one here; give the command `--id {id}` for that one, or a number from \
+                 `grapevine changes`"
+            ))),
+        }
+    }
+
+    /// The selected change, from a member if this node's history has nothing of it.
+    pub(super) async fn find_or_fetch(&self, selector: &Selector) -> Result<RecordedChange, ApiError> {
+        let (error, name) = match (self.admin.find_change(selector).await, selector) {
+            (Err(error), Selector::Id(id)) => (error, ChangeName::Id(id.clone())),
+            (Err(error), Selector::Set(id)) => (error, ChangeName::Set(id.clone())),
+            (found, _) => return found,
+        };
+        self.fetch_change(name, None).await.ok_or(error)
+    }
+
+    /// Fetches the change if this node lacks a part of it, or refuses. Returns a warning if that cannot be verified.
+    pub(super) async fn complete(&self, change: &mut RecordedChange) -> Result<Option<String>, ApiError> {
+        let checked = if change.fetched.is_some() { Ok(None) } else { self.check_is_complete(change).await };
+        let Err(error) = checked else { return checked };
+        let whole = self.fetch_change(ChangeName::Id(change.id.clone()), Some(&change.made.source.node)).await;
+        *change = whole.ok_or(error)?;
+        Ok(None)
+    }
+
+    async fn check_is_complete(&self, change: &RecordedChange) -> Result<Option<String>, ApiError> {
+        let (author, view) = (&change.made.source.node, self.view().await);
+        let is_old = |member: &MemberView| {
+            !member.this_node && member.report.as_ref().is_some_and(|report| !report.has(WHOLE_CHANGES))
+        };
+        if view.members.iter().any(|member| member.name == *author && member.state.is_active() && is_old(member)) {
+            return Ok(Some(format!(
+                "{author} runs an earlier release, which records the steps of a command as separate changes; check \
+                 `grapevine changes` for others"
+            )));
+        }
+        let is_single_edit =
+            set_of(&change.made.source).is_none() && !matches!(change.entries[0].cause, Cause::Created(_));
+        if is_single_edit || *author == view.name && !change.is_followed_by_gap {
+            return Ok(None);
+        }
+        let (own, others) = (change.outline(), self.outlines(Some(change.id.clone())).await);
+        let incomplete = |node: &str| {
+            refused(format_args!("this node's history has only a part of the change; run the command on {node}"))
+        };
+        match others.iter().find(|(node, _)| node == author) {
+            Some((_, outline)) if outline.digest == own.digest => Ok(None),
+            Some(_) => Err(incomplete(author)),
+            None if change.is_followed_by_gap || change.lacks_policy_edit() => {
+                Err(incomplete("a node that was up at the time"))
+            }
+            None => {
+                Ok(Some(format!("{author}, which made the change, has not confirmed that this node has all of it")))
+            }
+        }
+    }
+}

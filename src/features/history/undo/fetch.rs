@@ -1,0 +1,125 @@
+//! Fetches the entries of a change from a member, if this node's history lacks them.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::change::{RecordedChange, Selector};
+use crate::admin::{Admin, HandlerState};
+use crate::cluster::{inquire, others, versions};
+use crate::codec;
+use crate::inquiry::{ChangeName, Inquiry, Reply, WHOLE_CHANGES};
+use crate::node::MemberView;
+use crate::replica::{Authorship, Cause, HistoryEntry};
+use crate::zone::{Name, Rdata, Record, RecordType, Zone, ZoneContent, catalog_name, served_serial};
+
+/// The most bytes of a change that is sent to a member. A larger one is undone on a node that has it.
+const MAX_BYTES: usize = 8 << 20;
+/// The most members that are asked.
+const MAX_ASKED: usize = 5;
+const FETCH_TIME: Duration = Duration::from_secs(3);
+
+/// A change as a member sends it.
+#[derive(Serialize, Deserialize)]
+struct SentChange {
+    id: String,
+    made: Authorship,
+    /// Each with the records that the names which it edits had afterwards.
+    entries: Vec<(HistoryEntry, Vec<Record>)>,
+}
+
+/// The names of a zone that an entry of another node's history concerns, before and after it.
+pub(super) struct FetchedVersions {
+    pub(super) before: Zone,
+    pub(super) after: Zone,
+}
+
+impl FetchedVersions {
+    fn of(entry: &HistoryEntry, records: Vec<Record>) -> Option<FetchedVersions> {
+        let delta = entry.delta.as_ref().filter(|_| entry.zone != catalog_name())?;
+        let mut content = ZoneContent::new(entry.zone.clone(), delta.after.clone());
+        for record in records {
+            content.add(record);
+        }
+        let after = Zone::from_content(&content);
+        let mut before = after.clone();
+        delta.undo(&mut before, entry.before?).ok()?;
+        Some(FetchedVersions { before, after })
+    }
+}
+
+impl Admin {
+    /// Answers [`Inquiry::WholeChange`]. `None` unless this node is sure to have all of the change.
+    pub(crate) async fn whole_change(&self, name: ChangeName) -> Option<Vec<u8>> {
+        let selector = match name {
+            ChangeName::Id(id) => Selector::Id(id),
+            ChangeName::Set(id) => Selector::Set(id),
+        };
+        let RecordedChange { id, made, entries, is_followed_by_gap, .. } = self.find_change(&selector).await.ok()?;
+        // On other nodes, a zone can have arrived with later edits in it.
+        let is_author = made.source.node == self.views.now().await.name;
+        if !is_author && (is_followed_by_gap || entries.iter().any(|entry| matches!(entry.cause, Cause::Created(_)))) {
+            return None;
+        }
+        let mut sent = SentChange { id, made, entries: Vec::new() };
+        for entry in entries {
+            let records = self.records_after(&entry).await?;
+            sent.entries.push((entry, records));
+        }
+        Some(codec::encode(&sent)).filter(|bytes| bytes.len() <= MAX_BYTES)
+    }
+
+    async fn records_after(&self, entry: &HistoryEntry) -> Option<Vec<Record>> {
+        let (Cause::Edit(_), Some(delta), Some(serial)) = (&entry.cause, &entry.delta, entry.after) else {
+            return Some(Vec::new());
+        };
+        let zone = versions(self, &entry.zone, &[Some(served_serial(serial))]).await.ok()?.pop()?;
+        let owners: BTreeSet<&Name> = delta.removed.iter().chain(&delta.added).map(|record| &record.owner).collect();
+        let mut records = Vec::new();
+        for owner in owners {
+            for rrset in zone.get(owner.as_wire()).into_iter().flat_map(|entry| entry.rrsets()) {
+                let record = |rdata| Record {
+                    owner: owner.clone(),
+                    rtype: rrset.rtype,
+                    ttl: rrset.ttl,
+                    rdata: Rdata::new(rdata),
+                };
+                records.extend(rrset.rdatas().map(record).filter(|record| record.rtype != RecordType::SOA));
+            }
+        }
+        Some(records)
+    }
+}
+
+impl HandlerState {
+    /// The whole change from a member that serves the same zones as this node. `author` is asked first.
+    pub(super) async fn fetch_change(&self, name: ChangeName, author: Option<&str>) -> Option<RecordedChange> {
+        // Right after another edit, the members are briefly behind.
+        let (mut view, deadline) = (self.view().await, Instant::now() + FETCH_TIME);
+        while others(&view).any(|member| !member.in_sync) && Instant::now() < deadline {
+            sleep(FETCH_TIME / 60).await;
+            view = self.view().await;
+        }
+        let can_send =
+            |member: &&MemberView| member.in_sync && member.report.as_ref().is_some_and(|it| it.has(WHOLE_CHANGES));
+        let mut members: Vec<&MemberView> = others(&view).filter(can_send).collect();
+        members.sort_by_key(|member| Some(member.name.as_str()) != author);
+        for member in members.into_iter().take(MAX_ASKED) {
+            let reply =
+                timeout(FETCH_TIME, inquire(&self.admin.members, member.gossip, Inquiry::WholeChange(name.clone())));
+            if let Ok(Ok(Reply::WholeChange(Some(bytes)))) = reply.await
+                && let Ok(SentChange { id, made, entries }) = codec::decode(&bytes)
+            {
+                let with_versions = |(entry, records)| {
+                    let versions = FetchedVersions::of(&entry, records);
+                    (entry, versions)
+                };
+                let (entries, fetched) = entries.into_iter().map(with_versions).unzip();
+                return Some(RecordedChange { id, made, entries, fetched: Some(fetched), is_followed_by_gap: false });
+            }
+        }
+        None
+    }
+}

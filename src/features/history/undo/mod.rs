@@ -1,0 +1,11 @@
+//! Undo. A change is everything that one command did, and is undone completely or not at all.
+//!
+//! `change` finds a change in the history, `plan` works out its inverse, and `routes` applies that as one atomic edit.
+
+pub(crate) mod change;
+mod fetch;
+mod plan;
+pub(crate) mod routes;
+mod rows;
+pub(crate) mod zone_edit;
+pub(crate) mod zone_undo;

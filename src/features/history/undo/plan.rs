@@ -1,0 +1,318 @@
+//! Works out the inverse of a change, or refuses. It changes nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
+use std::sync::Arc;
+
+use super::change::{RecordedChange, refused};
+use super::fetch::FetchedVersions;
+
+use crate::admin::{ApiError, Caller, HandlerState, Needs};
+use crate::blocking::{BlockingUndo, ClientGroup, is_generated, listed_names};
+use crate::cluster::{is_dnssec_command, versions};
+
+use crate::blocking::{Group, Subscription, group_origin, list_of, list_origin, policy_zone};
+use crate::encryption::KeySealer;
+use crate::node::{Part, ZoneView};
+use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry};
+use crate::settings::ClusterSetting;
+use crate::tables::{DeletedZone, Kind, Permission, PolicyRecord, RowDelta, Tables};
+use crate::zone::{Change, Name, RecordType, Zone, catalog_name, rdata, served_serial};
+
+/// The inverse of a change.
+#[derive(Default)]
+pub(super) struct Plan {
+    pub(super) parts: Vec<Part>,
+    /// The new values of settings.
+    pub(super) settings: Vec<ClusterSetting>,
+    /// The zones that it deletes, each with whether it was edited after the change.
+    pub(super) deleted: Vec<(Name, bool)>,
+    /// Why resolvers still expect signatures from those zones.
+    pub(super) still_signed: Vec<String>,
+    /// Whether the undo removes the user who requests it.
+    pub(super) removes_caller: bool,
+    pub(super) warnings: Vec<String>,
+}
+
+/// Plans one undo for one client.
+pub(super) struct Planner<'a> {
+    pub(super) shared: &'a HandlerState,
+    pub(super) caller: &'a Caller,
+    pub(super) accept_loss: bool,
+    pub(super) plan: Plan,
+    /// The effect of the change on the tables.
+    rows: &'a RowDelta,
+    /// The groups that the undo removes.
+    removed_groups: Vec<ClientGroup>,
+    /// If the present entry is from another node, its versions, unless that node's history lacks its records.
+    fetched: Option<Option<&'a FetchedVersions>>,
+}
+
+/// Refuses a client that may not undo every part of a change. This comes first, because other refusals describe the change.
+pub(super) fn check_rights(shared: &HandlerState, caller: &Caller, change: &RecordedChange) -> Result<(), ApiError> {
+    let zones = shared.admin.zones.load();
+    let tables = zones.state().tables();
+    let owned =
+        &zones_of::<Subscription>(change, tables, list_origin) | &zones_of::<Group>(change, tables, group_origin);
+    change.entries.iter().try_for_each(|entry| match entry.cause {
+        _ if entry.zone == catalog_name() => match rows_of(slice::from_ref(entry)).permission() {
+            Permission::EditPolicy => shared.check_right(caller, Needs::Editor, Some(&policy_zone())),
+            _ => shared.check_right(caller, Needs::Admin, None),
+        },
+        Cause::Edit(ref made) if is_dnssec_command(&made.source) => shared.check_right(caller, Needs::Admin, None),
+        Cause::Edit(_) => shared.check_right(caller, Needs::RecordEditor, Some(&entry.zone)),
+        // The commands that remove a list or a group delete its zone too.
+        _ if owned.contains(&entry.zone)
+            && zones.get(&entry.zone).is_none_or(|zone| is_generated(zone) || list_of(&entry.zone).is_some()) =>
+        {
+            Ok(())
+        }
+        _ => shared.check_right(caller, Needs::Editor, Some(&entry.zone)),
+    })
+}
+
+/// Whether a change adds a record with a URL that no cluster key decrypts.
+pub(super) fn has_locked_url(change: &Change, sealer: &KeySealer) -> bool {
+    let Change::Add(record) = change else { return false };
+    let text = rdata::joined_strings(record.rdata.as_wire()).filter(|_| record.rtype == RecordType::TXT);
+    text.is_some_and(|text| sealer.open_url(&text).is_none())
+}
+
+/// The net effect of history entries on the tables.
+pub(super) fn rows_of(entries: &[HistoryEntry]) -> RowDelta {
+    let (mut rows, catalog) = (RowDelta::default(), catalog_name());
+    let deltas = entries.iter().filter(|entry| entry.zone == catalog).filter_map(|entry| entry.delta.as_ref());
+    deltas.for_each(|delta| rows.append(delta));
+    rows
+}
+
+/// The zones of the lists or of the groups that a change concerns. It can have created or deleted them too.
+fn zones_of<K: Kind>(change: &RecordedChange, tables: &Tables, origin: fn(&str) -> Option<Name>) -> BTreeSet<Name> {
+    let of_zone =
+        change.entries.iter().filter(|entry| entry.zone == policy_zone()).filter_map(|entry| entry.delta.as_ref());
+    let records = of_zone.flat_map(|delta| delta.removed.iter().chain(&delta.added));
+    let recorded = records.filter_map(|record| PolicyRecord::at(record.owner.as_wire())).map(PolicyRecord::row);
+    let ids = recorded.chain(rows_of(&change.entries).ids(tables));
+    ids.filter(|id| id.schema().is::<K>()).filter_map(|id| origin(&id.key)).collect()
+}
+
+impl Planner<'_> {
+    pub(super) async fn plan(
+        shared: &HandlerState,
+        caller: &Caller,
+        change: &RecordedChange,
+        accept_loss: bool,
+    ) -> Result<Plan, ApiError> {
+        if change.entries.iter().any(|entry| entry.zone == catalog_name() && entry.delta.is_none()) {
+            return Err(refused("the history has only the size of this change, because the disk was full"));
+        }
+        let rows = rows_of(&change.entries);
+        let mut planner = Planner {
+            shared,
+            caller,
+            accept_loss,
+            plan: Plan::default(),
+            rows: &rows,
+            removed_groups: Vec::new(),
+            fetched: None,
+        };
+        let secondaries = planner.rows(rows.clone(), change.description()).await?;
+        let downloads = zones_of::<Subscription>(change, shared.admin.zones.load().state().tables(), list_origin);
+        for (index, entry) in change.entries.iter().enumerate().filter(|(_, entry)| entry.zone != catalog_name()) {
+            planner.fetched = change.fetched.as_ref().map(|versions| versions[index].as_ref());
+            if downloads.contains(&entry.zone) && !matches!(entry.cause, Cause::Edit(_)) {
+                planner.download(entry).await;
+            } else if !secondaries.contains(&entry.zone) {
+                planner.zone(entry).await?;
+            }
+        }
+        planner.check_removed_groups(change).await?;
+        Ok(planner.plan)
+    }
+
+    /// Refuses to remove a group whose rules would stay, unless they are older than the change.
+    async fn check_removed_groups(&self, change: &RecordedChange) -> Result<(), ApiError> {
+        /// The SOA and the NS record.
+        const EMPTY_ZONE: usize = 2;
+        let zones = self.shared.admin.zones.load();
+        let parts = BTreeMap::from_iter(self.plan.parts.iter().map(|part| (part.zone(), part)));
+        let keeps_rules = |zone: &Arc<Zone>| match parts.get(zone.origin()) {
+            Some(Part::Delete(_)) => false,
+            Some(Part::Records { changes, .. }) => {
+                zone.record_count()
+                    > EMPTY_ZONE + changes.iter().filter(|change| matches!(change, Change::Remove(_))).count()
+            }
+            _ => !listed_names(zone).is_empty(),
+        };
+        for ClientGroup { name, zone, .. } in &self.removed_groups {
+            let is_older =
+                |_, entry: HistoryEntry| Some(entry.cause.made().is_some_and(|made| made.hlc < change.made.hlc));
+            if zones.get(zone).is_some_and(keeps_rules)
+                && self.shared.admin.search_history(Some(zone), None, is_older).await? != Some(true)
+            {
+                return Err(refused(format_args!(
+                    "the group {name} has rules by now; `grapevine group remove {name}` removes both"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    async fn zone(&mut self, entry: &HistoryEntry) -> Result<(), ApiError> {
+        let zone = &entry.zone;
+        let serial_now = self.shared.admin.zones.load().get(zone).map(|zone| zone.serial());
+        match (&entry.cause, entry.before, entry.after) {
+            (Cause::Edit(_), ..) if serial_now.is_none() => {
+                Err(refused(format_args!("zone {zone} has been deleted since; undo its deletion first")))
+            }
+            (Cause::Edit(_), ..) if !self.is_same_zone(entry).await => Err(refused(format_args!(
+                "zone {zone} has been replaced by another zone with its name since; `grapevine zone log {zone}` shows the edit"
+            ))),
+            (Cause::Edit(made), Some(before), Some(after)) => {
+                if made.hlc.is_declaring() {
+                    self.plan.warnings.push(format!(
+                        "zone {zone} now differs from its last deployment; `grapevine apply` the earlier file, or later \
+                         deployments will not remove the restored records"
+                    ));
+                }
+                self.edit(zone, served_serial(before), served_serial(after)).await
+            }
+            (Cause::Created(Some(made)), ..) if made.source.origin == EditOrigin::Api => {
+                let view = self.shared.view().await;
+                let incarnation = entry.incarnation.map(|id| id.to_string());
+                let is_other = |it: &ZoneView| it.conflicts > 0 || Some(&it.incarnation) != incarnation.as_ref();
+                if view.zones.iter().any(|it| it.origin == *zone && is_other(it)) {
+                    return Err(refused(format_args!(
+                        "zone {zone} has also been created by another change; see `grapevine conflicts`, or use `grapevine zone delete`"
+                    )));
+                }
+                if serial_now.is_some() {
+                    let version = self.shared.admin.zones.load().get(zone).map(|zone| zone.version());
+                    self.plan.deleted.push((zone.clone(), version != Some(entry.version)));
+                    if self.shared.admin.has_signatures(zone) {
+                        self.plan.still_signed.extend(self.shared.reason_to_stay_signed(zone).await);
+                    }
+                    self.plan.parts.push(Part::Delete(zone.clone()));
+                }
+                Ok(())
+            }
+            (Cause::Created(_), ..) => Err(refused(format_args!(
+                "the change created zone {zone} from a file or a transfer; `grapevine zone delete {zone}` deletes it"
+            ))),
+            (Cause::Deleted(_), ..) if serial_now.is_some() => Err(refused(format_args!(
+                "zone {zone} exists again; `grapevine zone rollback` restores an earlier version of it"
+            ))),
+            (Cause::Deleted(_), Some(before), _) => self.deletion(entry, served_serial(before)).await,
+            _ => Err(refused(format_args!(
+                "the change replaced zone {zone} as a whole; `grapevine zone show {zone} --at SERIAL` prints an earlier version"
+            ))),
+        }
+    }
+
+    /// Whether the served zone is the one that an entry edited, or is restored from it.
+    async fn is_same_zone(&self, entry: &HistoryEntry) -> bool {
+        let (view, zones) = (self.shared.view().await, self.shared.admin.zones.load());
+        let Some(edited) = entry.incarnation.map(|id| id.to_string()) else { return false };
+        let deletions = zones.state().tables().with_prefix::<DeletedZone>(&format!("{} ", entry.zone));
+        let mut since = deletions.iter().skip_while(|deleted| deleted.incarnation != edited).peekable();
+        view.zones.iter().any(|zone| zone.origin == entry.zone && zone.incarnation == edited)
+            || since.peek().is_some() && since.all(|deleted| deleted.is_restored)
+    }
+
+    async fn edit(&mut self, zone: &Name, before: u32, after: u32) -> Result<(), ApiError> {
+        let [before, after_it] = self.versions(zone, [before, after]).await?;
+        let edit = (*zone == policy_zone()).then(|| before.diff(&after_it));
+        let (changes, edited_since) = self.shared.way_back(before, after_it, self.caller).await?;
+        if let Some(first) = edited_since.first() {
+            let others =
+                if edited_since.len() > 1 { format!(" and {} more", edited_since.len() - 1) } else { String::new() };
+            return Err(refused(format_args!(
+                "a later edit has changed {first}{others}; undo that edit first, or run `grapevine zone undo {zone} {after}` to \
+                 revert only the other records"
+            )));
+        }
+        if let Some(edit) = edit {
+            self.check_urls(&changes)?;
+            self.blocking(&edit, &changes, after)?;
+        }
+        self.plan.parts.push(Part::Records { zone: zone.clone(), changes, serial: None, terms: EditTerms::default() });
+        Ok(())
+    }
+
+    /// Refuses to restore the URL of a list that the cluster cannot decrypt.
+    fn check_urls(&self, changes: &[Change]) -> Result<(), ApiError> {
+        if changes.iter().any(|change| has_locked_url(change, &self.shared.admin.sealer)) {
+            return Err(refused(
+                "the URL of the list is encrypted with a cluster key that has since been rotated; use `grapevine blocklist add`",
+            ));
+        }
+        Ok(())
+    }
+
+    /// Refuses to break later changes of blocking, and deletes the rules of the lists that the undo removes. The change has led
+    /// to `serial` of the zone `rpz`.
+    fn blocking(&mut self, edit: &[Change], revert: &[Change], serial: u32) -> Result<(), ApiError> {
+        let zones = self.shared.admin.zones.load();
+        let Some(zone) = zones.get(&policy_zone()) else { return Ok(()) };
+        let (now, undo) = (zones.state().blocking(), BlockingUndo { rows: self.rows, edit, revert });
+        if let Some(row) = zones.state().moved_rows(zone, undo).first() {
+            return Err(refused(format_args!(
+                "{row} has moved between the zone rpz and the configuration since; undo the later change first, or make the opposite change"
+            )));
+        }
+        let reversals = self.rows.clone().of_policy().inverse(zones.state().tables()).map_err(refused)?;
+        let rows = Vec::from_iter(reversals.into_iter().map(|reversal| reversal.change));
+        let after = zones.state().blocking_after(&rows, revert).map_err(refused)?;
+        if let Some(problem) = after.broken_since(now).first().filter(|_| zone.soa().serial != serial) {
+            return Err(refused(format_args!(
+                "a later change depends on it, so undo that one first; the result would be {problem}"
+            )));
+        }
+        self.plan.warnings.extend(after.stale_since(now));
+        self.removed_groups.extend(now.groups.iter().filter(|group| after.group(&group.name).is_none()).cloned());
+        let removed = now.lists.iter().filter(|list| after.list(&list.name).is_none());
+        let downloaded = removed.filter(|list| zones.get(&list.zone).is_some_and(|zone| is_generated(zone)));
+        self.plan.parts.extend(downloaded.map(|list| Part::Delete(list.zone.clone())));
+        Ok(())
+    }
+
+    /// Restores the rules of a removed list if the history has them, because its source may be unreachable.
+    async fn download(&mut self, entry: &HistoryEntry) {
+        let (Cause::Deleted(_), Some(serial)) = (&entry.cause, entry.before) else { return };
+        if self.shared.admin.zones.load().get(&entry.zone).is_none()
+            && self.deletion(entry, served_serial(serial)).await.is_err()
+        {
+            self.plan.warnings.push(format!(
+                "the history lacks the rules of {}, so the list is empty until its next download",
+                entry.zone
+            ));
+        }
+    }
+
+    /// The zone before and after the present entry, which has these serials.
+    async fn versions(&self, zone: &Name, serials: [u32; 2]) -> Result<[Zone; 2], ApiError> {
+        match self.fetched {
+            Some(Some(FetchedVersions { before, after })) => Ok([before.clone(), after.clone()]),
+            Some(None) => Err(refused(format_args!("the history has only the size of the change of {zone}"))),
+            None => Ok(versions(&self.shared.admin, zone, &serials.map(Some))
+                .await?
+                .try_into()
+                .expect("two were requested")),
+        }
+    }
+
+    async fn deletion(&mut self, entry: &HistoryEntry, serial: u32) -> Result<(), ApiError> {
+        let zone = &entry.zone;
+        let [content, _] = self.versions(zone, [serial; 2]).await?;
+        if content.is_signed() {
+            return Err(refused(format_args!(
+                "zone {zone} was signed elsewhere; add it as a secondary zone again, or import it from there"
+            )));
+        }
+        let newest = self.shared.admin.search_history(Some(zone), None, |_, newest| Some(newest)).await?;
+        let is_last =
+            newest.is_none_or(|newest| newest.cause.made().is_none_or(|made| Some(made) == entry.cause.made()));
+        self.plan.parts.push(if is_last { Part::Restore } else { Part::Create }(Box::new(content)));
+        Ok(())
+    }
+}

@@ -1,0 +1,257 @@
+//! `POST /v1/undo`, and the older routes that call it.
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use super::change::{RecordedChange, Selector, refused};
+use super::plan::{Plan, Planner, check_rights, rows_of};
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, Needs, parse_origin};
+use crate::blocking::policy_zone;
+use crate::cluster::{TAKEN_OVER, is_atomic, is_dnssec_command, request_of};
+use crate::features::access::{Confirmation, read};
+use crate::features::history::change_set::ChangedSet;
+use crate::features::history::policy_log::has_only_policy_rows;
+use crate::replica::HistoryEntry;
+use crate::zone::served_serial;
+
+use crate::access::Revocations;
+use crate::node::Together;
+use crate::replica::{EditOrigin, EditSource};
+use crate::secondary::MirroredZone;
+use crate::tables::Tables;
+use crate::zone::{Name, catalog_name};
+
+/// The history's notes of an undo, and of the undo of an undo, begin with these.
+const UNDONE: &str = "taken back: ";
+const REDONE: &str = "made again: ";
+
+/// A request to undo a change. Without `number`, `id` and `set`, it means the newest change that a user made.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct UndoRequest {
+    /// The number of one of its entries in this node's `/v1/changes`.
+    pub number: Option<u64>,
+    /// Its cluster-wide id.
+    pub id: Option<String>,
+    /// The id of a set of changes.
+    pub set: Option<String>,
+    /// Only report what would change.
+    pub dry_run: bool,
+    /// Undo it even if that deletes a zone, or cuts off clients.
+    pub accept_loss: bool,
+}
+
+/// The result of an undo.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct UndoneChange {
+    /// The id of the change that was undone.
+    pub id: String,
+    /// That change in words.
+    pub description: String,
+    /// The note that the undo has in the history.
+    pub note: String,
+    /// The undo, which is a change itself.
+    #[serde(flatten)]
+    pub result: ChangedSet,
+}
+
+/// A request to undo a change of the cluster's configuration, by the author and the count of its entry in `/v1/changes`.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct UndoDecision {
+    /// The author's id, in hexadecimal digits.
+    pub actor: String,
+    /// The number of the change among those of its author.
+    pub count: u64,
+    /// Undo it even if that cuts off clients.
+    pub accept_loss: bool,
+}
+
+/// A zone that exists again.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RestoredZone {
+    /// The zone.
+    pub origin: Name,
+    /// Its serial now.
+    pub serial: u32,
+    /// The number of its records, including the SOA.
+    pub records: usize,
+}
+
+#[derive(Clone, Copy, Debug, Default, Deserialize, schemars::JsonSchema)]
+#[serde(default)]
+pub(crate) struct UndoOptions {
+    /// Only report what would change.
+    dry_run: bool,
+    /// Undo it even if that deletes a zone, or cuts off clients.
+    accept_loss: bool,
+}
+
+type Answer<T> = Result<(Confirmation, Json<T>), ApiError>;
+
+pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Answer<UndoneChange> {
+    let UndoRequest { number, id, set, dry_run, accept_loss } = read(&body)?;
+    let mut selectors =
+        [number.map(Selector::Number), id.map(Selector::Id), set.map(Selector::Set)].into_iter().flatten();
+    let selector = selectors.next().unwrap_or(Selector::Newest);
+    if selectors.next().is_some() {
+        return Err(ApiError::new(StatusCode::BAD_REQUEST, "give only one of number, id and set".to_owned()));
+    }
+    let (confirmation, undone) = shared.undo(&selector, UndoOptions { dry_run, accept_loss }, &caller).await?;
+    Ok((confirmation, Json(undone)))
+}
+
+pub(crate) async fn undo_set(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(id): Path<String>,
+    Query(options): Query<UndoOptions>,
+) -> Answer<ChangedSet> {
+    let (confirmation, UndoneChange { mut result, .. }) = shared.undo(&Selector::Set(id), options, &caller).await?;
+    result.warnings.extend(
+        confirmation.unconfirmed().map(|members| format!("the removal of rules is not confirmed by {members}")),
+    );
+    Ok((confirmation, Json(result)))
+}
+
+pub(crate) async fn undo_decision(State(shared): Ctx, caller: Caller, body: Bytes) -> Answer<String> {
+    let UndoDecision { actor, count, accept_loss } = read(&body)?;
+    let options = UndoOptions { dry_run: false, accept_loss };
+    let (confirmation, undone) = shared.undo(&Selector::CatalogEdit(actor, count), options, &caller).await?;
+    // The answer is a string, which released clients print.
+    Ok((confirmation, Json([vec![undone.description], undone.result.warnings].concat().join("; "))))
+}
+
+pub(crate) async fn restore(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+) -> Result<Json<RestoredZone>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let served = || shared.admin.zones.load().get(&origin).map(|zone| (zone.soa().serial, zone.record_count()));
+    if served().is_some() {
+        let message = format!("zone {origin} exists; `grapevine zone rollback` leads back to an earlier version");
+        return Err(ApiError::new(StatusCode::CONFLICT, message));
+    }
+    shared.undo(&Selector::Deletion(origin.clone()), UndoOptions::default(), &caller).await?;
+    let (serial, records) = served().unwrap_or_default();
+    Ok(Json(RestoredZone { origin, serial, records }))
+}
+
+impl HandlerState {
+    async fn undo(
+        &self,
+        selector: &Selector,
+        UndoOptions { dry_run, accept_loss }: UndoOptions,
+        caller: &Caller,
+    ) -> Result<(Confirmation, UndoneChange), ApiError> {
+        let mut change = self.find_or_fetch(selector).await?;
+        if let Selector::Deletion(zone) = selector {
+            self.check_right(caller, Needs::Editor, Some(zone))?;
+            keep_deletion(&mut change, zone, self.admin.zones.load().state().tables())?;
+        }
+        check_rights(self, caller, &change)?;
+        if matches!(selector, Selector::Newest) {
+            self.check_is_newest(&change).await?;
+        }
+        let unverified =
+            if matches!(selector, Selector::Deletion(_)) { None } else { self.complete(&mut change).await? };
+        // A fetched change can have further parts.
+        check_rights(self, caller, &change)?;
+        if let [HistoryEntry { zone, after: Some(serial), at_ms, .. }] = &change.entries[..]
+            && is_dnssec_command(&change.made.source)
+        {
+            if change.made.source.note.ends_with(TAKEN_OVER) {
+                return Err(refused(format_args!(
+                    "{zone} was a secondary zone or signed elsewhere, and cannot return to that; delete it, and add it again"
+                )));
+            }
+            self.undo_dnssec_command(zone, served_serial(*serial), *at_ms, dry_run, caller).await?;
+            let (description, result) =
+                (format!("DNSSEC step for {zone}"), ChangedSet { changed: true, dry_run, ..ChangedSet::default() });
+            return Ok((
+                Confirmation::default(),
+                UndoneChange { id: change.id, note: note_of(&description), description, result },
+            ));
+        }
+        let settings_guard = self.settings_lock.lock().await;
+        let mut plan = Planner::plan(self, caller, &change, accept_loss || dry_run).await?;
+        plan.warnings.extend(unverified);
+        match question(&plan, &change, selector) {
+            Some(warning) if dry_run || accept_loss => plan.warnings.push(warning),
+            Some(question) => return Err(ApiError::new(StatusCode::PRECONDITION_REQUIRED, question)),
+            None => {}
+        }
+        let Plan { parts, settings, warnings, .. } = plan;
+        let (id, description) = (change.id.clone(), change.description());
+        let note = note_of(&description);
+        if parts.is_empty() {
+            let result = ChangedSet { dry_run, warnings, ..ChangedSet::default() };
+            return Ok((Confirmation::default(), UndoneChange { id, description, note, result }));
+        }
+        let request = Some(request_of(None, id.as_bytes())?);
+        let source = EditSource {
+            who: caller.who().to_owned(),
+            note: note.clone(),
+            request,
+            ..EditSource::new(EditOrigin::Api)
+        };
+        let before = self.admin.zones.load().state().tables().clone();
+        let mut result =
+            self.make_together(caller, Together { parts, dry_run, source }, None, Some(settings_guard)).await?;
+        result.warnings.extend(warnings);
+        let revocations = self.admin.zones.load().get(&catalog_name()).map(|after| Revocations::until(&before, after));
+        let confirmation = self.confirm(revocations.unwrap_or_default()).await;
+        for setting in settings.into_iter().filter(|_| !dry_run) {
+            self.spread_of(setting).await;
+        }
+        Ok((confirmation, UndoneChange { id, description, note, result }))
+    }
+}
+
+/// Reduces a change to the deletion of one zone, which must have been a primary zone.
+fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> Result<(), ApiError> {
+    if rows_of(&change.entries).removed(tables).get::<MirroredZone>(&zone.to_string()).is_some() {
+        return Err(refused(format_args!(
+            "{zone} was a secondary zone; `grapevine undo --id {}` restores it as one",
+            change.id
+        )));
+    }
+    // The groups, devices, lists and pauses go and return with the zone `rpz`.
+    change.entries.retain(|entry| entry.zone == *zone || *zone == policy_zone() && has_only_policy_rows(entry));
+    Ok(())
+}
+
+/// The question to ask before an undo that the user may not intend.
+///
+/// The unedited zones of an atomic change, such as an import, are deleted without one, unless the change is an undo itself.
+fn question(plan: &Plan, change: &RecordedChange, selector: &Selector) -> Option<String> {
+    let (source, is_newest) = (&change.made.source, matches!(selector, Selector::Newest));
+    if let Some(reason) = plan.still_signed.first() {
+        return Some(format!("this undo deletes a signed zone: {reason}"));
+    }
+    if plan.removes_caller {
+        return Some("this undo removes your own user".to_owned());
+    }
+    if is_newest && source.origin == EditOrigin::Update {
+        return Some(format!("the newest change is a dynamic update by {}: {}", source.who, change.description()));
+    }
+    if let Some((zone, _)) = plan.deleted.iter().find(|(_, is_edited)| *is_edited) {
+        return Some(format!("this undo deletes zone {zone}, which was edited since"));
+    }
+    let is_redo =
+        !matches!(selector, Selector::Set(_)) && [UNDONE, REDONE].iter().any(|prefix| source.note.starts_with(prefix));
+    let (zone, _) = plan.deleted.first().filter(|_| is_redo || !is_atomic(source))?;
+    Some(format!("this undo reverts \"{}\", and deletes zone {zone}", change.description()))
+}
+
+/// The note of an undo in the history.
+fn note_of(description: &str) -> String {
+    match (description.strip_prefix(UNDONE), description.strip_prefix(REDONE)) {
+        (Some(what), _) => format!("{REDONE}{what}"),
+        (_, what) => format!("{UNDONE}{}", what.unwrap_or(description)),
+    }
+}

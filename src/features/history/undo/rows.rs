@@ -1,0 +1,109 @@
+//! Plans the undo of the part of a change that is in the cluster's tables.
+
+use std::collections::BTreeMap;
+
+use super::change::refused;
+use super::plan::Planner;
+use crate::admin::ApiError;
+use crate::cluster_state::EntryChange;
+use crate::node::Part;
+use crate::replica::{Cause, EditOrigin, HistoryEntry};
+use crate::secondary::{CatalogZone, MirroredZone};
+use crate::settings::SettingLog;
+use crate::tables::{Irreversible, Kind, Reversal, Role, RowDelta, Tables, Trouble};
+use crate::users::User;
+use crate::zone::Name;
+
+impl Planner<'_> {
+    /// Returns the deleted secondary zones that get their primaries back, and their content by a transfer.
+    pub(super) async fn rows(&mut self, rows: RowDelta, what: String) -> Result<Vec<Name>, ApiError> {
+        let tables = self.shared.admin.zones.load().state().tables().clone();
+        if rows.writes::<Irreversible>(&tables) {
+            return Err(refused("key rotations, forgotten members and dropped incarnations cannot be undone"));
+        }
+        let reversals = rows.inverse(&tables).map_err(refused)?;
+        let secondaries = self.restored_secondaries(&reversals)?;
+        self.settings(&rows.added(&tables)).await?;
+        for (present, _) in reversals.iter().filter_map(Reversal::rows::<CatalogZone>) {
+            if let Some(CatalogZone { origin }) = present
+                && self.is_generated_catalog(&origin).await?
+            {
+                self.plan.parts.push(Part::Delete(origin));
+            }
+        }
+        let caller = self.caller.login_ms().map(|_| User::key_of(self.caller.who()));
+        let removes_caller = |rows| matches!(rows, (Some(user), None) if Some(User::key(&user)) == caller);
+        self.plan.removes_caller = reversals.iter().filter_map(Reversal::rows::<User>).any(removes_caller);
+        let restored = Vec::from_iter(reversals.iter().filter_map(Reversal::restored_credential));
+        if !restored.is_empty() {
+            self.plan.warnings.push(format!("this undo restores the earlier access of {}", restored.join(", ")));
+        }
+        if !reversals.is_empty() {
+            self.plan.parts.push(Part::Decide(EntryChange::Undo { rows, what }.into()));
+        }
+        Ok(secondaries)
+    }
+
+    fn restored_secondaries(&self, reversals: &[Reversal]) -> Result<Vec<Name>, ApiError> {
+        let mut restored = Vec::new();
+        for rows in reversals.iter().filter_map(Reversal::rows::<MirroredZone>) {
+            match rows {
+                (Some(MirroredZone { origin, .. }), None) => {
+                    return Err(refused(format_args!(
+                        "the change added the secondary zone {origin}; `grapevine zone delete` deletes it, and `grapevine zone \
+                         adopt` makes it a primary zone"
+                    )));
+                }
+                (None, Some(MirroredZone { origin, .. })) if self.shared.admin.zones.load().get(&origin).is_some() => {
+                    return Err(refused(format_args!(
+                        "zone {origin} exists, and cannot become a secondary zone again; delete it, and use `grapevine zone mirror`"
+                    )));
+                }
+                (None, Some(zone)) => restored.push(zone.origin),
+                _ => {}
+            }
+        }
+        Ok(restored)
+    }
+
+    /// `added` has the entries that the change added to the log of settings.
+    async fn settings(&mut self, added: &Tables) -> Result<(), ApiError> {
+        if added.with_trouble(Trouble::Locked).any(|id| id.schema().role == Role::Managed) {
+            return Err(refused(
+                "the setting is encrypted with a cluster key that has since been rotated; use `grapevine settings set`",
+            ));
+        }
+        let mut values = BTreeMap::<&str, Option<String>>::new();
+        for entry in SettingLog::new(added).stored(None) {
+            let key = entry.change.key.as_str();
+            let value = values.entry(key).or_insert_with(|| self.shared.value_of_cluster(key));
+            *value = self.shared.undone(entry, value.as_ref()).ok_or_else(|| {
+                refused(format_args!(
+                    "{key} was changed again since, or concurrently; `grapevine settings log` lists the changes"
+                ))
+            })?;
+        }
+        for (key, value) in values {
+            let wanted = self.shared.setting_with(key, value.map(|value| vec![value]));
+            let checked = self.shared.check_setting(wanted, self.accept_loss, self.caller).await?;
+            self.plan.warnings.extend(checked.losses.into_iter().chain(checked.warning));
+            let Some(entry) = checked.entry else { continue };
+            self.plan.warnings.extend(self.shared.restored_access(&checked.change));
+            self.plan.parts.push(Part::Decide(entry.into()));
+            self.plan.settings.push(checked.change);
+        }
+        Ok(())
+    }
+
+    /// Whether the nodes have created this zone as a catalog zone. A zone that a user created stays.
+    async fn is_generated_catalog(&self, zone: &Name) -> Result<bool, ApiError> {
+        let creator = |_, entry: HistoryEntry| match entry.cause {
+            Cause::Created(made) => {
+                Some(made.is_some_and(|made| made.source.origin == EditOrigin::System && !made.source.who.is_empty()))
+            }
+            Cause::Deleted(_) => Some(false),
+            _ => None,
+        };
+        Ok(self.shared.admin.search_history(Some(zone), None, creator).await?.unwrap_or(false))
+    }
+}

@@ -1,0 +1,162 @@
+//! `zone undo`: reverts one edit of a zone, except for the RRsets that were edited since.
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use serde::Deserialize;
+
+use super::zone_undo::ZoneUndo;
+use crate::admin::{Admin, ApiError, Caller, Ctx, HandlerState, parse_origin};
+use crate::cluster::{blocking, by, id_of, versions};
+use crate::features::zones::{Edited, report};
+use crate::node::CommandError;
+use crate::replica::HistoryEntry;
+
+use crate::blocking::policy_zone;
+use crate::inquiry::{By, EditId, Inquiry, KnownEdit, Reply};
+use crate::zone::{Change, Name, TakenBack, Zone, served_serial};
+
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct UndoQuery {
+    /// The serial after that edit.
+    serial: u32,
+    /// The node whose log has the serial. Only needed if nodes were separated and gave it to different edits.
+    log_of: Option<String>,
+    /// Only report the changes.
+    #[schemars(with = "Option<bool>")]
+    dry_run: Option<String>,
+}
+
+/// Takes back one edit with a new one. Later edits stay.
+pub(crate) async fn undo(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    Query(query): Query<UndoQuery>,
+) -> Result<Json<Edited>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let (before, after) = shared.find_edit(&origin, query.serial, query.log_of.as_deref()).await?;
+    let mut found = versions(&shared.admin, &origin, &[Some(before), Some(after)]).await?;
+    let edit = if origin == policy_zone() { found[0].diff(&found[1]) } else { Vec::new() };
+    let (changes, stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
+    let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
+    shared.undo_policy_rows(&mut undo, &caller, after, &edit).await?;
+    let (dry_run, rows) = (query.dry_run.is_some_and(|value| value != "false"), undo.report.clone());
+    let mut edited = report(&origin, &shared.apply_zone_undo(undo, &caller, dry_run).await?, dry_run);
+    edited.changes.extend(rows.changes);
+    Ok(Json(Edited { stays: [stays, rows.stays].concat(), warnings: rows.warnings, ..edited }))
+}
+
+impl HandlerState {
+    /// The changes that revert the edit from one version of a zone to another, and the RRsets that stay because they were edited since.
+    pub(super) async fn way_back(
+        &self,
+        before: Zone,
+        after: Zone,
+        caller: &Caller,
+    ) -> Result<(Vec<Change>, Vec<String>), ApiError> {
+        let zone = &before.origin().clone();
+        let now = self.admin.zones.load().get(zone).cloned().ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?;
+        let TakenBack { changes, stays } = blocking(move || now.taken_back(&before, &after)).await?;
+        let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).collect();
+        Ok((self.permitted(caller, zone, changes)?, stays))
+    }
+}
+
+/// An entry of this node's history.
+struct PastEdit {
+    /// The edit, if the entry is about a single one.
+    made: Option<(EditId, By)>,
+    before: Option<u32>,
+    after: Option<u32>,
+}
+
+impl Admin {
+    /// The newest entry of a zone's history that fulfils a condition.
+    async fn past_edit(
+        &self,
+        zone: &Name,
+        is_wanted: impl Fn(&PastEdit) -> bool,
+    ) -> Result<Option<PastEdit>, ApiError> {
+        let visit = |_, entry: HistoryEntry| {
+            // A zone can arrive with later edits, so the serial of its creation says nothing about them.
+            let made = entry.cause.made().filter(|_| entry.before.is_some()).map(|made| (id_of(made.dot), by(made)));
+            let [before, after] = [entry.before, entry.after].map(|serial| serial.map(served_serial));
+            Some(PastEdit { made, before, after }).filter(&is_wanted)
+        };
+        self.search_history(Some(zone), None, visit).await
+    }
+
+    /// The edit that led to this serial on this node.
+    pub(crate) async fn edit_with_serial(&self, zone: &Name, serial: u32) -> Option<KnownEdit> {
+        // The other member treats an error like an unknown edit.
+        let found = self.past_edit(zone, |edit| edit.after == Some(serial)).await.ok()??;
+        found.made.map(|(id, by)| KnownEdit { id, by, serial })
+    }
+}
+
+impl HandlerState {
+    /// The serials on this node before and after an edit. The request names the edit by the serial that it led to.
+    async fn find_edit(&self, zone: &Name, serial: u32, log_of: Option<&str>) -> Result<(u32, u32), ApiError> {
+        let here = self.admin.past_edit(zone, |edit| edit.after == Some(serial)).await?;
+        let view = self.view().await;
+        let inquiry = Inquiry::EditWithSerial { zone: zone.clone(), serial };
+        let replies = self.inquire_all(&view, &inquiry).await.replies.into_iter();
+        let elsewhere: Vec<(String, KnownEdit)> = replies
+            .filter_map(
+                |(node, reply)| if let Reply::Edits(mut known) = reply { Some((node, known.pop()?)) } else { None },
+            )
+            .collect();
+        let refuse = |status, message: String| Err(ApiError::new(status, message));
+        let chosen = match log_of {
+            Some(node) if node != view.name => match elsewhere.iter().find(|(name, _)| name == node) {
+                Some((_, known)) => {
+                    let is_it = |edit: &PastEdit| edit.made.as_ref().is_some_and(|(id, _)| *id == known.id);
+                    self.admin.past_edit(zone, is_it).await?
+                }
+                None => None,
+            },
+            _ => here,
+        };
+        let Some(chosen) = chosen else {
+            let message = format!(
+                "no edit of {zone} led to serial {serial} in the history of {}; `grapevine zone log {zone}` lists them, \
+                 and nodes that joined earlier know more",
+                log_of.unwrap_or("this node")
+            );
+            return refuse(StatusCode::NOT_FOUND, message);
+        };
+        if let (None, Some((id, made))) = (log_of, &chosen.made)
+            && let Some((node, other)) = elsewhere.iter().find(|(_, other)| other.id != *id)
+        {
+            let message = format!(
+                "nodes that were separated gave serial {serial} to different edits: in the log of {here} it is the one {}, \
+                 and in the log of {node} the one {}; add `--log-of {here}` or `--log-of {node}`",
+                author(made),
+                author(&other.by),
+                here = view.name
+            );
+            return refuse(StatusCode::CONFLICT, message);
+        }
+        match (chosen.before, chosen.after) {
+            (Some(before), Some(after)) => Ok((before, after)),
+            (None, _) => {
+                let message = match elsewhere.first() {
+                    Some((node, _)) => {
+                        format!("this node received {zone} with that edit already in it; run the command on {node}")
+                    }
+                    None => {
+                        format!("the zone {zone} was created with serial {serial}; `grapevine zone delete` deletes it")
+                    }
+                };
+                refuse(StatusCode::CONFLICT, message)
+            }
+            (_, None) => refuse(StatusCode::CONFLICT, format!("the zone {zone} was deleted with this edit")),
+        }
+    }
+}
+
+/// `by ann on ns1`.
+fn author(By { who, node, .. }: &By) -> String {
+    if who.is_empty() { format!("made on {node}") } else { format!("by {who} on {node}") }
+}

@@ -1,0 +1,237 @@
+//! Reverts edits of one zone, for `zone undo` and `zone rollback`. An edit of `rpz` includes its groups, devices, lists and pauses.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::change::{CLOCK_OFFSET_MS, refused};
+use super::plan::{has_locked_url, rows_of};
+use crate::admin::{Admin, ApiError, Caller, HandlerState, Needs};
+use crate::blocking::{Blocking, BlockingUndo, Subscription, policy_zone, row_of};
+use crate::cluster::{change_id, set_id, source_of};
+use crate::cluster_state::EntryChange;
+use crate::encryption::KeySealer;
+use crate::node::{Applied, Command, DirectEdit, Edit, Part, Together};
+use crate::replica::{Cause, EditSource, EditTerms, HistoryEntry};
+use crate::tables::{Kind, PolicyRecord, RowChange, RowDelta, RowId, RowReversals, TableError};
+use crate::zone::{Change, Name, catalog_name, served_serial};
+
+const NOT_IN_HISTORY: &str = "the history of this node lacks a change of groups, devices, lists or pauses; run the command on \
+                              the node that accepted it";
+
+/// The changes that revert edits of a zone.
+pub(crate) struct ZoneUndo {
+    zone: Name,
+    records: Vec<Change>,
+    rows: Vec<RowChange>,
+    /// The rows that stay as they are, with their records.
+    left: BTreeSet<RowId>,
+    note: String,
+    pub(crate) report: RowReport,
+}
+
+/// The effect of a [`ZoneUndo`] on the tables.
+#[derive(Clone, Default)]
+pub(crate) struct RowReport {
+    /// A line for each row that changes, which begins with `~`.
+    pub(crate) changes: Vec<String>,
+    /// The rows that stay because they were changed later.
+    pub(crate) stays: Vec<String>,
+    pub(crate) warnings: Vec<String>,
+}
+
+impl ZoneUndo {
+    pub(crate) fn new(zone: Name, records: Vec<Change>, note: String) -> ZoneUndo {
+        ZoneUndo { zone, records, rows: Vec::new(), left: BTreeSet::new(), note, report: RowReport::default() }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.records.is_empty() && self.rows.is_empty()
+    }
+
+    /// Whether it makes the change in a line such as `+kids.rpz-group.rpz. 300 IN TXT …`.
+    pub(crate) fn includes(&self, line: &str) -> bool {
+        let owner = line.get(1..).and_then(|rest| rest.split(' ').next()?.parse::<Name>().ok());
+        owner.and_then(|owner| Some(PolicyRecord::at(owner.as_wire())?.row())).is_none_or(|id| !self.left.contains(&id))
+    }
+
+    /// Adds the rows that can be restored. The others stay as they are, with their records.
+    fn add(&mut self, mut reversals: RowReversals, sealer: &KeySealer) {
+        let locked = self.records.iter().filter(|change| has_locked_url(change, sealer)).filter_map(row_of);
+        reversals.extend(locked.map(|id| (id, Err(TableError::Rotated(Subscription::NOUN)))));
+
+        for (id, reversal) in reversals {
+            match reversal {
+                Ok(reversal) => {
+                    self.report.changes.extend(reversal.iter().map(|it| format!("~ {}", it.describe())));
+                    self.rows.extend(reversal.map(|it| it.change));
+                    continue;
+                }
+                Err(TableError::ChangedSince(_) | TableError::Ambiguous(_)) => self.report.stays.push(id.to_string()),
+                Err(error) => self.report.warnings.push(format!("{id} stays as it is, with its records: {error}")),
+            }
+            self.left.insert(id);
+        }
+        self.records.retain(|change| row_of(change).is_none_or(|id| !self.left.contains(&id)));
+    }
+}
+
+impl HandlerState {
+    /// Adds the rows that the edit of `rpz` with this serial has changed. `edit` has its changes of records.
+    pub(super) async fn undo_policy_rows(
+        &self,
+        undo: &mut ZoneUndo,
+        caller: &Caller,
+        serial: u32,
+        edit: &[Change],
+    ) -> Result<(), ApiError> {
+        let zones = self.admin.zones.load();
+        let Some(zone) = zones.get(&undo.zone).filter(|_| undo.zone == policy_zone()) else { return Ok(()) };
+        let rows = self.admin.rows_of_edit(serial).await?.ok_or_else(|| refused(NOT_IN_HISTORY))?;
+        let mut reversals = rows.inverse_by_row(zones.state().tables());
+        let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
+        reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
+        undo.add(reversals, &self.admin.sealer);
+        self.check_rows(undo, caller).await
+    }
+
+    /// Adds the rows that have changed since this serial of `rpz`.
+    pub(crate) async fn roll_back_policy_rows(
+        &self,
+        undo: &mut ZoneUndo,
+        caller: &Caller,
+        serial: u32,
+    ) -> Result<(), ApiError> {
+        if undo.zone != policy_zone() {
+            return Ok(());
+        }
+        let rows = self.admin.rows_since(serial).await?;
+        undo.add(
+            rows.ok_or_else(|| refused(NOT_IN_HISTORY))?.rollback(self.admin.zones.load().state().tables()),
+            &self.admin.sealer,
+        );
+        self.check_rows(undo, caller).await
+    }
+
+    /// The lines that a difference between two serials of a zone has for its rows.
+    pub(crate) async fn row_difference(&self, zone: &Name, from: u32, to: u32) -> Result<Vec<String>, ApiError> {
+        if *zone != policy_zone() {
+            return Ok(Vec::new());
+        }
+        Ok(match (self.admin.rows_since(from).await?, self.admin.rows_since(to).await?) {
+            (Some(from), Some(to)) => from.difference(&to, self.admin.zones.load().state().tables()),
+            _ => vec![format!("; {NOT_IN_HISTORY}")],
+        })
+    }
+
+    /// Checks the permission, and warns of the consequences outside the zone `rpz`.
+    async fn check_rows(&self, undo: &mut ZoneUndo, caller: &Caller) -> Result<(), ApiError> {
+        if !undo.rows.is_empty() {
+            self.check_right(caller, Needs::Editor, Some(&undo.zone))?;
+        }
+        let zones = self.admin.zones.load();
+        let now: &Blocking = zones.state().blocking();
+        let after = zones.state().blocking_after(&undo.rows, &undo.records).map_err(refused)?;
+        undo.report.warnings.extend([after.broken_since(now), after.stale_since(now)].concat());
+        for group in
+            after.groups.iter().filter(|group| now.group(&group.name).is_none() && zones.get(&group.zone).is_none())
+        {
+            let deletion =
+                |_, entry: HistoryEntry| Some(change_id(&entry).filter(|_| matches!(entry.cause, Cause::Deleted(_))));
+            if let Some(id) = self.admin.search_history(Some(&group.zone), None, deletion).await?.flatten() {
+                undo.report.warnings.push(format!(
+                    "the group {} returns without its rules, which are in another zone; `grapevine undo --id {id}` restores them",
+                    group.name
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the result for the zone.
+    pub(crate) async fn apply_zone_undo(
+        &self,
+        undo: ZoneUndo,
+        caller: &Caller,
+        dry_run: bool,
+    ) -> Result<Applied, ApiError> {
+        let ZoneUndo { zone, records: changes, note, rows, .. } = undo;
+        let terms = EditTerms::default();
+        if rows.is_empty() {
+            let edit = Edit { zone, changes, serial: None, source: EditSource { note, ..source_of(caller) } };
+            let command = Command::Direct(DirectEdit { edit, wait: None, dry_run, prerequisites: None, terms });
+            return Ok(self.submit(caller, command, Duration::ZERO).await??);
+        }
+        let parts =
+            vec![Part::Records { zone, changes, serial: None, terms }, Part::Decide(EntryChange::Rows(rows).into())];
+        let source = EditSource { note, ..source_of(&caller.in_one_change()) };
+        let applied =
+            self.submit(caller, Command::Together(Together { parts, dry_run, source }), Duration::ZERO).await??;
+        Ok(applied.detail.as_ref().and_then(|detail| detail.parts.first()).map_or(&applied, |(_, part)| part).clone())
+    }
+}
+
+impl Admin {
+    /// The effect on the blocking tables of the change that led to a serial of `rpz`. `None` if the history lacks it.
+    async fn rows_of_edit(&self, serial: u32) -> Result<Option<RowDelta>, ApiError> {
+        let has_serial =
+            |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after.map(served_serial) == Some(serial));
+        let edit = self.search_history(Some(&policy_zone()), None, has_serial).await?;
+        let Some((id, edit)) = edit.and_then(|edit| Some((set_id(&edit)?, edit))) else {
+            return Ok(Some(RowDelta::default()));
+        };
+        let entries = self.catalog_entries(edit.at_ms, |_, entry| set_id(entry).as_ref() == Some(&id)).await?;
+        Ok((!entries.is_empty() || has_records(&edit)).then(|| rows_of(&entries).of_policy()))
+    }
+
+    /// The net effect on the blocking tables of all changes since a serial of `rpz`. `None` if the history lacks one.
+    async fn rows_since(&self, serial: u32) -> Result<Option<RowDelta>, ApiError> {
+        // The edits of the catalog and of `rpz` that belong to one change can arrive in any order.
+        let (mut later, mut missing, mut start, mut from_ms, mut last_kept) =
+            (BTreeSet::new(), BTreeSet::new(), u64::MAX, u64::MAX, None);
+        let visit = |number, entry: HistoryEntry| {
+            (start, from_ms) = (number, entry.at_ms);
+            if entry.after.map(served_serial) == Some(serial) {
+                last_kept = set_id(&entry);
+                return Some(());
+            }
+            later.extend(set_id(&entry));
+            missing.extend(set_id(&entry).filter(|_| !has_records(&entry)));
+            None
+        };
+        self.search_history(Some(&policy_zone()), None, visit).await?;
+        let is_later = |number, entry: &HistoryEntry| match set_id(entry) {
+            Some(id) => later.contains(&id) || number > start && Some(id) != last_kept,
+            None => number > start,
+        };
+        let entries = self.catalog_entries(from_ms, is_later).await?;
+        for entry in entries.iter().filter(|entry| entry.delta.is_some()) {
+            match entry.cause.made() {
+                Some(_) => drop(set_id(entry).map(|id| missing.remove(&id))),
+                // The node has received the catalog in bulk.
+                None => missing.clear(),
+            }
+        }
+        Ok(missing.is_empty().then(|| rows_of(&entries).of_policy()))
+    }
+
+    /// The selected entries of the catalog from about this time on, the oldest first.
+    async fn catalog_entries(
+        &self,
+        from_ms: u64,
+        is_selected: impl Fn(u64, &HistoryEntry) -> bool,
+    ) -> Result<Vec<HistoryEntry>, ApiError> {
+        let mut entries = Vec::new();
+        let visit = |number, entry: HistoryEntry| {
+            let is_past = entry.at_ms.saturating_add(CLOCK_OFFSET_MS) < from_ms;
+            entries.extend(Some(entry).filter(|entry| is_selected(number, entry)));
+            is_past.then_some(())
+        };
+        self.search_history(Some(&catalog_name()), None, visit).await?;
+        entries.reverse();
+        Ok(entries)
+    }
+}
+
+fn has_records(entry: &HistoryEntry) -> bool {
+    entry.removed + entry.added > 0
+}

@@ -1,0 +1,5 @@
+//! Migration from other servers: resolver configurations, BIND's `named.conf`, and publishing zones to another cluster.
+
+pub(crate) mod named_conf;
+pub(crate) mod publish;
+pub(crate) mod resolvers;

@@ -1,0 +1,282 @@
+//! `grapevine zone import`: takes over the zones, keys and rights of a BIND server.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::admin::requests;
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ask, print};
+use crate::client::ControlClient;
+use crate::features::access::{AddKeys, SharedKey};
+use crate::features::history::commands::apply;
+use crate::features::secondary::MirrorRequest;
+use crate::features::zones::{DeclareRequest, read};
+use crate::master::ZoneFile;
+use crate::named_conf::{BindServer, BindZone, LeftOut, ZoneSource, expand, parse};
+use crate::text::{plural, text_of};
+use crate::zone::{Name, RecordType, Zone};
+
+/// Takes over the zones, keys and rights in a configuration of BIND
+///
+/// Zones are read from their files. With --from they are transferred from the running server and follow it, until
+/// `grapevine zone adopt` takes them over. Secondary zones follow their own primaries. The last lines name each statement
+/// that has no counterpart here, and what to do about it.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneImportArgs {
+    /// named.conf, or the output of `named-checkconf -p`
+    file: PathBuf,
+    /// The view to import, if there are several
+    #[arg(long, value_name = "NAME")]
+    view: Option<String>,
+    /// The address of the running server, to mirror its zones
+    #[arg(long, value_name = "ADDRESS")]
+    from: Option<String>,
+    /// The TSIG key for these transfers
+    #[arg(long, value_name = "NAME", requires = "from")]
+    key: Option<Name>,
+    /// Show what would be done, and do nothing
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+/// What is done with a zone.
+enum ImportStep {
+    Create(PathBuf),
+    Mirror(MirrorRequest),
+    Skip(String),
+}
+
+pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
+    let home = args.file.parent().map(PathBuf::from).unwrap_or_default();
+    let server = args.read(&home)?;
+    if server.zones.is_empty() && server.keys.keys.is_empty() && server.keys.unusable.is_empty() {
+        return Err(args.unusable("there is no zone and no key in it"));
+    }
+    let directory = server.directory.as_ref().map_or_else(|| home.clone(), |path| home.join(path));
+    // Whoever transfers the zones need not be told to.
+    let is_news = |left_out: &&LeftOut| args.from.is_none() || !left_out.advice.contains("--from ADDRESS");
+    let mut left_out: Vec<String> = server.left_out.iter().filter(is_news).map(ToString::to_string).collect();
+    left_out.extend(server.zones.iter().filter_map(|zone| args.unfinished(zone)));
+    let steps: Vec<(Name, ImportStep)> = server.zones.into_iter().map(|zone| args.step(zone, &directory)).collect();
+    let mut table = TextTable::new(&[("ZONE", Alignment::Left), ("ACTION", Alignment::Left)]);
+    for (origin, step) in &steps {
+        table.row([origin.to_string(), step.describe()]);
+    }
+    let (keys, rules) = (&server.keys.keys, &server.rules);
+    print(&format!("{}{} in the configuration\n", table.render(), plural(keys.len(), "key")))?;
+    rules.iter().try_for_each(|rule| print(&format!("rule: {rule}\n")))?;
+    left_out.extend(server.keys.unusable.iter().map(|(name, why)| format!("key {name}: {why}")));
+    let mut exit = Exit::Ok;
+    if args.dry_run {
+        left_out.extend(steps.iter().filter_map(|(origin, step)| step.problem(origin)));
+    } else {
+        let client = args.control.client()?.in_one_change();
+        let mut done = 0;
+        for key in keys {
+            let request = AddKeys { keys: vec![SharedKey::from(key)], ..AddKeys::default() };
+            note_refusal(
+                ask(client.send(requests::ADD_TSIG_KEYS.with(&request))),
+                &format!("key {}", key.name),
+                &mut exit,
+            )?;
+        }
+        for (origin, step) in steps {
+            let result = step.take(&client, &origin, &mut left_out);
+            left_out.extend(result.as_ref().err().map(|why| format!("zone {origin}: {why}")));
+            let taken = note_refusal(result, &origin.to_string(), &mut exit)?;
+            done += usize::from(taken == Some(true));
+        }
+        for rule in rules {
+            note_refusal(
+                ask(client.send(requests::ADD_RULE.with(&rule.to_string()))),
+                &format!("rule {rule}"),
+                &mut exit,
+            )?;
+        }
+        print(&format!("{} imported\n", plural(done, "zone")))?;
+    }
+    if !left_out.is_empty() {
+        print(&format!("\nnot taken over:\n  {}\n", left_out.join("\n  ")))?;
+    }
+    Ok(exit)
+}
+
+/// Reports a refusal and goes on, because the other parts are independent. Other failures end the import.
+fn note_refusal<T>(
+    result: Result<T, CommandFailure>,
+    what: &str,
+    exit: &mut Exit,
+) -> Result<Option<T>, CommandFailure> {
+    match result {
+        Ok(value) => Ok(Some(value)),
+        Err(failure) if matches!(failure.exit(), Exit::Refused | Exit::No) => {
+            *exit = Exit::Refused;
+            CommandFailure::say(*exit, format!("{what}: {failure}")).report();
+            Ok(None)
+        }
+        Err(failure) => Err(failure),
+    }
+}
+
+impl ZoneImportArgs {
+    fn unusable(&self, error: impl std::fmt::Display) -> CommandFailure {
+        CommandFailure::say(Exit::Usage, format!("{}: {error}", self.file.display()))
+    }
+
+    fn read(&self, home: &Path) -> Result<BindServer, CommandFailure> {
+        let wrong = |error: String| CommandFailure::say(Exit::Usage, error);
+        let text = read_words(&self.file).map_err(|error| self.unusable(error))?;
+        let statements = parse(&self.file.display().to_string(), &text).map_err(|error| wrong(error.to_string()))?;
+        let mut load = |name: &str, directory: Option<&str>| included(home, directory, name);
+        let statements = expand(statements, &mut load).map_err(|error| wrong(error.to_string()))?;
+        BindServer::read(&statements, self.view.as_deref()).map_err(|error| self.unusable(error))
+    }
+
+    /// What a person has to do about a secondary zone although it is imported.
+    fn unfinished(&self, zone: &BindZone) -> Option<String> {
+        let (origin, address) = (&zone.origin, self.from.as_ref()?);
+        match &zone.source {
+            ZoneSource::UnknownPrimaries(why) => Some(format!(
+                "the primary of {origin}, because {why}: it follows {address}, and expires once that server is off. Name its \
+                 primary before: `grapevine zone mirror {origin} ADDRESS`"
+            )),
+            ZoneSource::Primaries(primaries, key) if *key != self.key => Some(format!(
+                "{address} as a further primary of {origin}, because that needs another key: let {} transfer the zone to every node",
+                primaries.join(" and ")
+            )),
+            _ => None,
+        }
+    }
+
+    fn step(&self, zone: BindZone, directory: &Path) -> (Name, ImportStep) {
+        let mirror = |primaries, key| ImportStep::Mirror(MirrorRequest { primaries, key, catalog: false });
+        let step = match (zone.source, &self.from) {
+            (ZoneSource::Nothing(why), None) => ImportStep::Skip(why),
+            // A running server can transfer all zones that have content, whatever form its files have.
+            (ZoneSource::Nothing(why), Some(_)) if !why.contains("--from") => ImportStep::Skip(why),
+            (ZoneSource::UnknownPrimaries(why), None) => ImportStep::Skip(why.to_owned()),
+            (ZoneSource::Primaries(mut primaries, key), Some(address)) => {
+                // The running server goes away. Until then it helps if the primaries do not know the nodes yet.
+                let is_known = |known: &String| known == address || *known == format!("{address}:53");
+                if key == self.key && !primaries.iter().any(is_known) {
+                    primaries.push(address.clone());
+                }
+                mirror(primaries, key)
+            }
+            (_, Some(address)) => mirror(vec![address.clone()], self.key.clone()),
+            (ZoneSource::File(file), None) => ImportStep::Create(directory.join(file)),
+            (ZoneSource::Primaries(primaries, key), None) => mirror(primaries, key),
+        };
+        (zone.origin, step)
+    }
+}
+
+/// The text of a configuration file.
+fn read_words(path: &Path) -> io::Result<String> {
+    read(path).map(|bytes| text_of(&bytes))
+}
+
+/// The files that an `include` names, which can have wildcards.
+fn included(home: &Path, directory: Option<&str>, name: &str) -> Result<Vec<(String, String)>, String> {
+    // named resolves names in its directory. A copied configuration often lies beside the files that it includes.
+    let bases = [directory.map_or_else(|| home.to_owned(), |directory| home.join(directory)), home.to_owned()];
+    let mut files = Vec::new();
+    for base in bases {
+        let pattern = base.join(name);
+        let found = glob::glob(&pattern.to_string_lossy()).map_err(|error| error.to_string())?;
+        files = found.filter_map(Result::ok).collect();
+        if !files.is_empty() {
+            break;
+        }
+    }
+    if files.is_empty() && !name.contains(['*', '?', '[']) {
+        return Err("there is no such file".to_owned());
+    }
+    let read = |path: PathBuf| {
+        let text = read_words(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+        Ok((path.display().to_string(), text))
+    };
+    files.into_iter().map(read).collect()
+}
+
+impl ImportStep {
+    fn describe(&self) -> String {
+        match self {
+            ImportStep::Create(file) => format!("read {}", file.display()),
+            ImportStep::Mirror(request) => format!("follow {}", request.primaries.join(", ")),
+            ImportStep::Skip(why) => format!("skip, because {why}"),
+        }
+    }
+
+    /// The reason why this step would fail, if there is one.
+    fn problem(&self, origin: &Name) -> Option<String> {
+        let ImportStep::Create(file) = self else { return None };
+        apply::text_of(file, origin).err().map(|why| format!("zone {origin}: {why}"))
+    }
+
+    /// Carries it out. Returns whether the zone is taken over.
+    fn take(self, client: &ControlClient, origin: &Name, left_out: &mut Vec<String>) -> Result<bool, CommandFailure> {
+        match self {
+            ImportStep::Create(file) => {
+                let journal = file.with_added_extension("jnl");
+                if journal.exists() {
+                    left_out.push(format!(
+                        "{}: updates that named has not written into the zone file yet: run `rndc sync` before the import, or \
+                         import the zone with `--from ADDRESS`",
+                        journal.display()
+                    ));
+                }
+                let text = apply::text_of(&file, origin).map_err(|problem| CommandFailure::say(Exit::No, problem))?;
+                let (mut content, without_comments) = text;
+                if let Some(rest) = without_signing_state(&content, origin) {
+                    content = rest;
+                    let what = "its records of the type TYPE65534, in which named notes how far it has signed the zone";
+                    left_out.push(format!("{}: {what}", file.display()));
+                }
+                if let Some(why) = without_comments {
+                    left_out.push(format!(
+                        "{}: its comments and layout, because {why}; the records are complete",
+                        file.display()
+                    ));
+                }
+                let note = Some(format!("imported from {}", file.display()));
+                let request = DeclareRequest { content, only_create: true, note, ..DeclareRequest::default() };
+                match ask(client.send(requests::DECLARE_ZONE.with(&request).of(origin))) {
+                    Err(failure) if failure.exit() == Exit::Refused => is_here(client, origin, &request, failure),
+                    result => result.map(|_| true),
+                }
+            }
+            ImportStep::Mirror(request) => ask(client.send(requests::MIRROR.with(&request).of(origin))).map(|()| true),
+            ImportStep::Skip(_) => Ok(false),
+        }
+    }
+}
+
+/// The text of an unsigned zone without the notes of BIND about signing. `None` if it has none.
+fn without_signing_state(text: &str, origin: &Name) -> Option<String> {
+    let mut include = |_: &str| Err(String::new());
+    let file = ZoneFile::parse("zone", text.as_bytes(), origin, &mut include).ok()?;
+    let zone = file.zone();
+    if zone.is_signed() || zone.apex().get(RecordType::SIGNING_STATE).is_none() {
+        return None;
+    }
+    let mut content = zone.to_content();
+    content.rrsets.retain(|(_, rtype), _| *rtype != RecordType::SIGNING_STATE);
+    let (_, text) = file.patch(&Zone::from_content(&content), None).into_iter().next()?;
+    String::from_utf8(text).ok()
+}
+
+/// Whether the zone exists already with this content, as after an import that is repeated. If not, returns the failure.
+fn is_here(
+    client: &ControlClient,
+    origin: &Name,
+    request: &DeclareRequest,
+    failure: CommandFailure,
+) -> Result<bool, CommandFailure> {
+    let compared = DeclareRequest { only_create: false, dry_run: true, may_shrink: true, ..request.clone() };
+    match ask(client.send(requests::DECLARE_ZONE.with(&compared).of(origin))) {
+        Ok(edited) if edited.changes.is_empty() => Ok(true),
+        _ => Err(failure),
+    }
+}

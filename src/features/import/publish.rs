@@ -1,0 +1,200 @@
+//! `grapevine zone publish` and `zone follow`: another cluster answers for chosen zones, and has neither private keys nor the right
+//! to edit.
+
+use std::net::SocketAddr;
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, ask, print};
+use crate::client::ControlClient;
+use crate::features::access::{AddKeys, Confirmation, SharedKey, report_unconfirmed};
+use crate::features::secondary::MirrorRequest;
+use crate::features::secondary::commands::catalog;
+use crate::features::settings::{ChangeSetting, change_as};
+use crate::settings::strings;
+use crate::zone::Name;
+
+/// The setting with the servers that are notified of changes.
+const SECONDARIES: &str = "dns.also-notify";
+
+/// Lets another cluster answer for zones, without private keys or the right to edit
+///
+/// Prints the command that makes it do so. The other cluster gets the finished zones, with their signatures, and every later change. Run it
+/// again to add zones.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZonePublishArgs {
+    /// A name for the other cluster, such as edge
+    name: String,
+    /// The zones, or `all` for all that there are and will be; its key may then also read the settings
+    #[arg(value_name = "ZONE", required_unless_present = "remove")]
+    zones: Vec<String>,
+    /// An address of a node there, which is notified of changes; without any, it looks by itself from time to time
+    #[arg(long, value_name = "ADDRESS")]
+    notify: Vec<String>,
+    /// The address at which it reaches a node of this cluster, as often as there are some [default: those of all members]
+    #[arg(long, value_name = "ADDR:PORT")]
+    at: Vec<SocketAddr>,
+    /// Take back these zones, or without any the whole offer, with its key
+    #[arg(long, conflicts_with_all = ["at", "notify"])]
+    remove: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+/// Answers for the zones of another cluster that `grapevine zone publish` there offers
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneFollowArgs {
+    /// The words that `zone publish` has printed
+    offer: String,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+/// The address and the key with which the other cluster gets the zones: `edge.catalog.invalid:SECRET@192.0.2.1:53,192.0.2.2:53`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Offer {
+    /// The name of the catalog, and of the key for it.
+    name: Name,
+    secret: String,
+    primaries: Vec<SocketAddr>,
+}
+
+impl Offer {
+    fn parse(text: &str) -> Option<Offer> {
+        let (name, rest) = text.trim().split_once(':')?;
+        let (secret, primaries) = rest.split_once('@')?;
+        let primaries = primaries.split(',').map(|address| address.parse().ok()).collect::<Option<_>>()?;
+        Some(Offer { name: name.parse().ok()?, secret: secret.to_owned(), primaries })
+    }
+
+    fn show(&self) -> String {
+        let primaries: Vec<String> = self.primaries.iter().map(ToString::to_string).collect();
+        format!("{}:{}@{}", self.name, self.secret, primaries.join(","))
+    }
+}
+
+/// The algorithm of the key.
+const ALGORITHM: &str = "hmac-sha256";
+
+pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
+    // Nobody can ask the Internet for a name below `invalid` (RFC 9432 §5.1).
+    let name: Name = format!("{}.catalog.invalid", args.name).parse().map_err(|_| {
+        CommandFailure::say(Exit::Usage, format!("{:?} cannot be part of a name; take a word such as edge", args.name))
+    })?;
+    let client = args.control.client()?.in_one_change();
+    let rules = args.zones.iter().map(|zone| rule(&client, &name, zone)).collect::<Result<Vec<String>, _>>()?;
+    if args.remove && !rules.is_empty() {
+        let confirmation = remove_rules(&client, &rules)?;
+        print(&format!("{} gets no more changes of {}\n", args.name, args.zones.join(", ")))?;
+        return report_unconfirmed(&confirmation).map(|()| Exit::Ok);
+    }
+    if args.remove {
+        let confirmation = remove(&client, &name, &args.confirm)?;
+        print(&format!("{} gets no more changes\n", args.name))?;
+        return report_unconfirmed(&confirmation).map(|()| Exit::Ok);
+    }
+    let notified = args.notify.iter().map(|node| format!("{node}#{name}")).collect();
+    let notify = (!args.notify.is_empty()).then(|| ChangeSetting { add: notified, ..ChangeSetting::of(SECONDARIES) });
+    if let Some(change) = &notify {
+        // An invalid address must not leave a key and rules behind.
+        ask(client.send(requests::CHANGE_SETTING.with(&ChangeSetting { dry_run: true, ..change.clone() })))?;
+    }
+    let known = ask(client.send(requests::TSIG_KEYS))?.into_iter().find(|key| key.name == name);
+    let key = match known {
+        Some(key) => key,
+        None => {
+            let request =
+                AddKeys { new: Some(name.clone()), algorithm: Some(ALGORITHM.to_owned()), ..AddKeys::default() };
+            let added = ask(client.send(requests::ADD_TSIG_KEYS.with(&request)))?.into_iter().next();
+            added.ok_or_else(|| CommandFailure::say(Exit::No, "the node has made no key".to_owned()))?
+        }
+    };
+    for rule in rules.iter().chain([&transfer(&name, &name.to_string())]) {
+        ask(client.send(requests::ADD_RULE.with(rule)))?;
+    }
+    ask(client.send(requests::KEEP_CATALOG.with(&true).of(&name)))?;
+    if let Some(change) = &notify {
+        change_as(&client, &args.confirm, change)?;
+    }
+    let primaries = if args.at.is_empty() { own_addresses(&client)? } else { args.at.clone() };
+    let offer = Offer { name, secret: key.secret, primaries };
+    print(&format!("On a node of the other cluster:\n\n  grapevine zone follow '{}'\n", offer.show()))?;
+    Ok(Exit::Ok)
+}
+
+/// The rule that lets the key have a zone of this cluster.
+fn rule(client: &ControlClient, key: &Name, zone: &str) -> Result<String, CommandFailure> {
+    if zone != "all" {
+        let origin: Name =
+            zone.parse().map_err(|error| CommandFailure::say(Exit::Usage, format!("{zone:?}: {error}")))?;
+        ask(client.send(requests::ZONE.of(&origin)))?;
+    }
+    Ok(transfer(key, zone))
+}
+
+fn transfer(key: &Name, zone: &str) -> String {
+    format!("{key} transfer {zone}")
+}
+
+/// Where the members answer DNS, as far as this one knows: at the port of this node.
+fn own_addresses(client: &ControlClient) -> Result<Vec<SocketAddr>, CommandFailure> {
+    let status = ask(client.send(requests::STATUS))?;
+    let port = status.process.dns.first().map_or(53, SocketAddr::port);
+    let members = status.view.members.iter().filter(|member| member.this_node || member.state.is_active());
+    Ok(members.map(|member| SocketAddr::new(member.gossip.ip(), port)).collect())
+}
+
+fn remove(client: &ControlClient, name: &Name, confirm: &ConfirmArgs) -> Result<Confirmation, CommandFailure> {
+    let settings = ask(client.send(requests::SETTINGS))?.settings;
+    let value = settings.into_iter().find(|setting| setting.key == SECONDARIES).and_then(|setting| setting.value);
+
+    let suffix = format!("#{name}");
+    let told: Vec<String> = strings(value.as_deref()).filter(|it| it.ends_with(&suffix)).collect();
+    if !told.is_empty() {
+        change_as(client, confirm, &ChangeSetting { remove: told, ..ChangeSetting::of(SECONDARIES) })?;
+    }
+    let prefix = transfer(name, "");
+    let mut rules = ask(client.send(requests::RULES))?;
+    rules.retain(|rule| rule.starts_with(&prefix));
+    remove_rules(client, &rules)?;
+    let ((), confirmation) = ask(client.send_confirmed(requests::REMOVE_TSIG_KEY.with(name)))?;
+    catalog::end(client, name)?;
+    Ok(confirmation)
+}
+
+/// Removes rules. Returns the confirmation by the fewest nodes.
+fn remove_rules(client: &ControlClient, rules: &[String]) -> Result<Confirmation, CommandFailure> {
+    let remove = |rule| Ok(ask(client.send_confirmed(requests::REMOVE_RULE.with(rule)))?.1);
+    let confirmations: Vec<Confirmation> = rules.iter().map(remove).collect::<Result<_, CommandFailure>>()?;
+    Ok(confirmations.into_iter().min_by_key(|confirmation| confirmation.confirmed).unwrap_or_default())
+}
+
+pub(crate) fn follow(args: &ZoneFollowArgs) -> Result<Exit, CommandFailure> {
+    let offer = Offer::parse(&args.offer).ok_or_else(|| {
+        let message = "this is not what `grapevine zone publish` prints; copy all of it, with its quotes";
+        CommandFailure::say(Exit::Usage, message.to_owned())
+    })?;
+    let client = args.control.client()?.in_one_change();
+    let key = SharedKey { name: offer.name.clone(), algorithm: ALGORITHM.to_owned(), secret: offer.secret };
+    ask(client.send(requests::ADD_TSIG_KEYS.with(&AddKeys { keys: vec![key], ..AddKeys::default() })))?;
+    let primaries = offer.primaries.iter().map(ToString::to_string).collect();
+    let request = MirrorRequest { primaries, key: Some(offer.name.clone()), catalog: true };
+    ask(client.send(requests::MIRROR.with(&request).of(&offer.name)))?;
+    print("this cluster answers for the zones of the other one; `grapevine zone mirror` shows their state\n")?;
+    Ok(Exit::Ok)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_offer_is_read_as_it_is_printed() {
+        let text = "edge.catalog.invalid.:c2VjcmV0+/==@192.0.2.1:53,[2001:db8::1]:53";
+        assert_eq!(Offer::parse(text).map(|offer| offer.show()).as_deref(), Some(text));
+        for cut in ["", "edge", "edge.catalog.invalid.:c2VjcmV0", "edge.catalog.invalid.:c2VjcmV0@192.0.2.1"] {
+            assert_eq!(Offer::parse(cut), None, "{cut}");
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! `grapevine import`: takes over what people have set in another product, as one change.
+
+use std::net::{IpAddr, ToSocketAddrs};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, print, wrap};
+use crate::features::history::commands::change_set;
+use crate::features::history::{ChangeSet, DeclareOne};
+use crate::features::zones::{include, origin_by_name, read};
+use crate::master::{ZoneFile, render};
+use crate::node::WaitFor;
+use crate::text::{plural, text_of};
+
+use self::imported::Imported;
+
+mod adguard;
+mod archive;
+mod dnsmasq;
+mod imported;
+mod pihole;
+mod technitium;
+mod unbound;
+
+/// How long to wait for the other nodes.
+const SPREAD_TIME: Duration = Duration::from_secs(10);
+
+/// Takes over the configuration of Pi-hole, AdGuard Home, dnsmasq, Unbound or Technitium
+///
+/// All of it is one change, which `grapevine undo` takes back. What is set here already stays. The last lines name what has no
+/// counterpart, and the way out.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ImportArgs {
+    /// A backup of Pi-hole, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, the answer of Technitium's /api/settings/get, or a zone or
+    /// list of names that it has exported
+    file: PathBuf,
+    /// Show what would be done, and do nothing
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
+    let shown = args.file.display();
+    let wrong = |problem: String| CommandFailure::say(Exit::Usage, format_args!("{shown}: {problem}"));
+    let bytes = read(&args.file)
+        .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("cannot read {shown}: {error}")))?;
+    let imported = imported(&args.file, &bytes).map_err(wrong)?;
+    let left_out = imported.left_out.clone();
+    let request = ChangeSet {
+        changes: imported.changes(),
+        wait: WaitFor::All,
+        timeout: Some(format!("{}s", SPREAD_TIME.as_secs())),
+        dry_run: args.dry_run,
+        note: Some(format!("imported from {shown}")),
+        ..ChangeSet::default()
+    };
+    let exit = if request.changes.is_empty() {
+        print("there is nothing to take over\n")?;
+        Exit::Ok
+    } else {
+        let call = requests::CHANGE_TOGETHER.with(&request).longer_by(SPREAD_TIME);
+        change_set::show(&args.control.ask(call)?)?
+    };
+    if !left_out.is_empty() {
+        print(&format!("\n{} not taken over:\n", plural(left_out.len(), "thing")))?;
+        let line = |(what, why): (String, String)| wrap(&format!("{what}: {why}"), "  ");
+        print(&left_out.into_iter().map(line).collect::<String>())?;
+    }
+    Ok(exit)
+}
+
+/// Finds out which product a file is from, and reads it.
+fn imported(path: &Path, bytes: &[u8]) -> Result<Imported, String> {
+    let mut more = |line: &str| other_files(path, line);
+    match bytes {
+        [b'P', b'K', 3 | 5, ..] => return pihole::Backup::of_zip(bytes)?.imported(),
+        [0x1f, 0x8b, ..] => return pihole::Backup::of_tar(bytes)?.imported(),
+        _ => {}
+    }
+    let text = text_of(bytes);
+    let lines = || text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let first = lines().next().unwrap_or_default();
+    if first.starts_with(['{', '['])
+        && !first.starts_with("[/")
+        && serde_json::from_str::<serde_json::Value>(&text).is_ok()
+    {
+        return technitium::read(&text, &look_up);
+    }
+    if lines().any(|line| line.starts_with("schema_version:") || line == "dns:") {
+        return adguard::read(&text, &look_up);
+    }
+    if lines().any(|line| line == "server:") {
+        return unbound::read(&text, &look_up, &mut more);
+    }
+    if let Some(imported) = exported_zone(path, bytes) {
+        return Ok(imported);
+    }
+    let is_name = |line: &str| !line.contains(['=', ' ', ':', '/']) && line.parse::<crate::zone::Name>().is_ok();
+    let name = path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    let (is_allowed, is_blocked) =
+        (name.contains("allow") || name.contains("white"), name.contains("block") || name.contains("black"));
+    if !first.is_empty() && lines().all(is_name) && lines().any(|line| line.contains('.')) {
+        return match is_allowed || is_blocked {
+            true => Ok(technitium::names(&text, is_allowed)),
+            false => {
+                Err("it is a list of names: call the file allowed.txt or blocked.txt, so that it says what they are"
+                    .to_owned())
+            }
+        };
+    }
+    dnsmasq::read(&text, &mut more).map_err(|problem| {
+        format!("{problem}: give a backup of Pi-hole, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, or an export of Technitium")
+    })
+}
+
+/// A zone that another server has exported.
+fn exported_zone(path: &Path, bytes: &[u8]) -> Option<Imported> {
+    let zone = origin_by_name(path).ok()?;
+    let file = ZoneFile::parse(&path.to_string_lossy(), bytes, &zone, &mut include).ok()?;
+    let content = text_of(&render(file.zone(), None));
+    let declare = DeclareOne { zone, content, source: None, prune: false, may_shrink: true, expect: None };
+    Some(Imported { zones: vec![declare], ..Imported::default() })
+}
+
+/// The texts of the files that a line in the configuration of dnsmasq or Unbound names. Their places are those of the machine that
+/// they were written for, or beside the file.
+fn other_files(from: &Path, line: &str) -> Result<Vec<String>, String> {
+    let named =
+        line.split_once('=').map_or(line, |(_, named)| named).split(',').next().unwrap_or_default().trim_matches('"');
+    let beside = from.parent().unwrap_or(Path::new("")).join(Path::new(named).file_name().unwrap_or_default());
+    let place = if Path::new(named).exists() || named.contains('*') { PathBuf::from(named) } else { beside };
+    let missing = || format!("{named} is not here: copy it beside {}", from.display());
+    let mut paths: Vec<PathBuf> = if place.is_dir() {
+        let entries = std::fs::read_dir(&place).map_err(|error| format!("it cannot be read: {error}"))?;
+        entries.flatten().map(|entry| entry.path()).filter(|path| path.is_file()).collect()
+    } else {
+        glob::glob(&place.to_string_lossy()).map_err(|error| error.to_string())?.flatten().collect()
+    };
+    // Packages and editors leave these files behind.
+    paths.retain(|path| !path.to_string_lossy().ends_with(['~', '#']) && !path.to_string_lossy().contains(".dpkg-"));
+    paths.sort();
+    if paths.is_empty() && !place.is_dir() && !named.contains('*') {
+        return Err(missing());
+    }
+    let text = |path: &PathBuf| {
+        read(path).map(|bytes| text_of(&bytes)).map_err(|error| format!("{}: {error}", path.display()))
+    };
+    paths.iter().map(text).collect()
+}
+
+/// The address of an upstream that is named, as this machine knows it.
+fn look_up(name: &str) -> Option<IpAddr> {
+    (name, 0).to_socket_addrs().ok()?.next().map(|address| address.ip())
+}

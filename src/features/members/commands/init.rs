@@ -1,0 +1,502 @@
+//! `grapevine init`, `invite` and `join`: how a machine becomes a node.
+
+use std::io::{BufRead, IsTerminal, Write};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
+use std::os::unix::fs::{OpenOptionsExt, chown};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use ipnet::IpNet;
+
+use super::local_network::{free_address, private_networks};
+use super::suggestions::{Suggestion, confirm};
+use crate::account::ids_of;
+use crate::admin::{misnamed, requests};
+use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, print};
+use crate::config::{Config, FIRST_PERSON, FIRST_SETTINGS, GOSSIP_PORT, Overrides, query_age};
+use crate::features::service_address::{allow_service, has_service};
+use crate::features::users::{ask_new, hashed, page_url};
+use crate::features::zones::parse_timeout;
+use crate::gossip::{ClusterKey, Keyring, accept_invitation};
+
+/// The user of the package's service.
+const SERVICE_USER: &str = "grapevine";
+/// The system's configuration file.
+const SYSTEM_FILE: &str = "/etc/grapevine/grapevine.toml";
+/// The directory that the package's service may write.
+const SYSTEM_STATE: &str = "/var/lib/grapevine/";
+
+/// The port of the page for browsers.
+const PAGE_PORT: u16 = 8053;
+
+/// Any addresses outside: those for documentation (RFC 5737, RFC 3849).
+const OUTSIDE: &[&str] = &["192.0.2.1:53", "[2001:db8::1]:53"];
+
+/// Makes this machine the first node of a new cluster: writes its configuration and the cluster's key
+///
+/// On a terminal it suggests the values, and one Enter accepts them.
+#[derive(clap::Args, Debug)]
+pub(crate) struct InitArgs {
+    #[command(flatten)]
+    machine: MachineArgs,
+    /// The cluster's name [default: grapevine]
+    #[arg(long, value_name = "NAME")]
+    cluster: Option<String>,
+    /// An address that belongs to no machine, and that clients ask: one node at a time holds it
+    #[arg(long, value_name = "ADDRESS")]
+    service: Option<String>,
+}
+
+/// Makes this machine a node of an existing cluster, with an invitation from one of its nodes
+#[derive(clap::Args, Debug)]
+pub(crate) struct JoinArgs {
+    /// The node where `grapevine invite` was run, with its gossip port if that is not 7946
+    host: String,
+    /// The invitation
+    #[arg(long, value_name = "TOKEN", env = "GRAPEVINE_INVITATION", hide_env_values = true)]
+    token: Option<String>,
+    #[command(flatten)]
+    machine: MachineArgs,
+}
+
+/// Prints an invitation with which another machine can join the cluster
+///
+/// Earlier invitations stay valid until their time has passed.
+#[derive(clap::Args, Debug)]
+pub(crate) struct InviteArgs {
+    /// How long it is valid, at most a day; 0s withdraws all invitations of this node
+    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_timeout)]
+    valid: Duration,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+/// The options about this machine.
+#[derive(clap::Args, Debug)]
+struct MachineArgs {
+    /// The node's name, unique in the cluster [default: the machine's name]
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
+    /// The address by which clients and other nodes reach this machine
+    #[arg(long, value_name = "ADDR")]
+    address: Option<IpAddr>,
+    /// The configuration file to write [default: /etc/grapevine/grapevine.toml as root, else grapevine.toml]
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+}
+
+/// The content of a new configuration.
+struct NewNode {
+    name: String,
+    address: IpAddr,
+    cluster: String,
+    join: Option<String>,
+    file: PathBuf,
+    /// Whether it has a page for browsers.
+    has_page: bool,
+}
+
+/// What a person wants for the first node of a cluster.
+struct FirstNode {
+    name: String,
+    address: IpAddr,
+    cluster: String,
+    /// The address that clients ask.
+    service: Option<IpAddr>,
+    /// The resolvers for other names.
+    upstreams: Vec<String>,
+    /// The networks that may ask for other names.
+    networks: Vec<IpNet>,
+    /// How long the nodes keep who has asked what, if they do.
+    queries: Option<String>,
+    has_page: bool,
+    /// The name of the first person who logs in there.
+    person: Option<String>,
+}
+
+pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
+    let file = args.machine.file();
+    let is_asked = std::io::stdin().is_terminal();
+    let first = if is_asked { FirstNode::suggested(args, &file)? } else { FirstNode::of_flags(args)? };
+    let FirstNode { name, address, cluster, service, upstreams, networks, queries, has_page, person } = first;
+    let person = person.filter(|_| has_page);
+    let node = NewNode { name, address, cluster, join: None, file, has_page };
+    node.refuse_existing()?;
+    let password = match &person {
+        Some(name) => Some(hashed(&ask_new(name)?)?),
+        None => None,
+    };
+    node.make_directory()?;
+    let allow = if networks.is_empty() { Vec::new() } else { this_machine(address).chain(networks).collect() };
+    let list = |values: Vec<String>| (!values.is_empty()).then(|| format!("{values:?}"));
+    node.set_first(&[
+        ("dns.service", list(service.iter().map(ToString::to_string).collect())),
+        ("resolver.allow", list(allow.iter().map(ToString::to_string).collect())),
+        ("queries.disk", queries.as_ref().map(|_| "true".to_owned())),
+        ("queries.keep", queries.map(|time| format!("{time:?}"))),
+        (FIRST_PERSON, person.as_ref().zip(password).map(|(name, hash)| format!("{name} {hash}"))),
+        // Last, because the node tests new upstreams, and unreachable ones would delay every later setting.
+        ("resolver.upstreams", list(upstreams)),
+    ])?;
+    if service.is_some() {
+        node.permit_service()?;
+    }
+    let key = ClusterKey::generate().or_exit(Exit::Internal)?;
+    Keyring::save_new(&node.key_file(), &key).or_exit(Exit::No)?;
+    node.write()?;
+    let page = match &person {
+        Some(name) => format!(
+            "{name} can log in at {}; browsers warn about the certificate, which the cluster makes itself",
+            page_url(node.at(PAGE_PORT))
+        ),
+        None if has_page => format!("the page for browsers will be at http://{}/", node.at(PAGE_PORT)),
+        None => format!("for a page for browsers, enable [http] in {}", node.file.display()),
+    };
+    print(&format!(
+        "{} is ready for {} at {}; start the node with {}\nto add another machine, run `grapevine invite` here and `grapevine join {}` there\n{page}\n",
+        node.file.display(),
+        node.name,
+        node.address,
+        node.start(),
+        node.address
+    ))?;
+    Ok(Exit::Ok)
+}
+
+/// The addresses of clients on this machine, which may always ask.
+fn this_machine(address: IpAddr) -> impl Iterator<Item = IpNet> {
+    let loopback =
+        [IpNet::new_assert(Ipv4Addr::new(127, 0, 0, 0).into(), 8), IpNet::from(IpAddr::from(Ipv6Addr::LOCALHOST))];
+    loopback.into_iter().chain([IpNet::from(address)])
+}
+
+impl FirstNode {
+    /// What the flags say. The rest stays as it is without any setting.
+    fn of_flags(args: &InitArgs) -> Result<FirstNode, CommandFailure> {
+        let (name, address, _) = args.machine.complete(OUTSIDE)?;
+        let cluster = answer(args.cluster.clone(), "--cluster", "Name of the cluster", "grapevine")?;
+        let service = address_of(args.service.as_deref().unwrap_or_default());
+        let service = service.map_err(|problem| CommandFailure::say(Exit::Usage, problem))?;
+        let (upstreams, networks, queries) = Default::default();
+        Ok(FirstNode { name, address, cluster, service, upstreams, networks, queries, has_page: false, person: None })
+    }
+
+    /// What a person accepts, beginning with what suits this machine and its network.
+    fn suggested(args: &InitArgs, file: &Path) -> Result<FirstNode, CommandFailure> {
+        let machine = &args.machine;
+        let networks = private_networks();
+        // Without a way out, the machine still has an address in its own network.
+        let inside = || {
+            let hosts = networks.iter().filter_map(|network| network.hosts().next());
+            own_address(&hosts.map(|host| format!("{host}:53")).collect::<Vec<_>>())
+        };
+        let own = machine.address.or_else(|| own_address(OUTSIDE)).or_else(inside);
+        // Only the package's service may set addresses.
+        let free = || {
+            let network =
+                networks.iter().find(|network| own.is_some_and(|own| IpNet::from(**network).contains(&own)))?;
+            free_address(*network, own?).filter(|_| file == Path::new(SYSTEM_FILE)).map(|address| address.to_string())
+        };
+        let networks: Vec<String> = networks.iter().map(ToString::to_string).collect();
+        let line = |key, value: Option<String>, about| Suggestion { key, value: value.unwrap_or_default(), about };
+        let mut lines = [
+            line("name", machine.name.clone().or_else(|| Some(usual_name())), "of this node"),
+            line("address", own.map(|own| own.to_string()), "by which other machines reach it"),
+            line("cluster", args.cluster.clone().or_else(|| Some("grapevine".to_owned())), "the name of the cluster"),
+            line("clients", args.service.clone().or_else(free), "free address that clients ask, whichever node is up"),
+            line(
+                "upstreams",
+                Some("root".to_owned()),
+                "resolvers for all other names; root for none but the node itself",
+            ),
+            line("networks", Some(networks.join(" ")), "may ask for all other names"),
+            line("queries", Some("7d".to_owned()), "how long each node keeps who asked what; off for not at all"),
+            line("page", Some("yes".to_owned()), "for browsers; whoever reaches it can read the zones"),
+            line("person", Some("admin".to_owned()), "logs in there with a password, which comes next"),
+        ];
+        let title = "This machine becomes the first node of a new cluster.";
+        let check = |lines: &[Suggestion]| FirstNode::read(lines).map(drop);
+        confirm(title, &mut lines, &mut std::io::stdin().lock(), &mut std::io::stderr(), check).or_exit(Exit::Usage)?;
+        FirstNode::read(&lines).map_err(|problem| CommandFailure::say(Exit::Usage, problem))
+    }
+
+    fn read(lines: &[Suggestion]) -> Result<FirstNode, String> {
+        let value = |key: &str| lines.iter().find(|line| line.key == key).map_or("", |line| line.value.trim());
+        let words = |key: &str| value(key).split([' ', ',']).filter(|word| !word.is_empty()).map(str::to_owned);
+        let network = |text: String| {
+            let network = text.parse::<IpNet>().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
+            network.map_err(|_| format!("{text:?} is not a network, such as 192.168.1.0/24"))
+        };
+        for key in ["name", "cluster"] {
+            if value(key).is_empty() {
+                return Err(format!("{key} must not be empty"));
+            }
+        }
+        Ok(FirstNode {
+            name: value("name").to_owned(),
+            address: address_of(value("address"))?.ok_or("address must not be empty")?,
+            cluster: value("cluster").to_owned(),
+            service: address_of(value("clients"))?,
+            upstreams: words("upstreams").collect(),
+            networks: words("networks").map(network).collect::<Result<_, _>>()?,
+            queries: match value("queries") {
+                "" | "no" | "off" => None,
+                time if query_age(time).is_some() => Some(time.to_owned()),
+                time => return Err(format!("{time:?} is no time from an hour on, such as 7d")),
+            },
+            has_page: !matches!(value("page"), "" | "no"),
+            person: match value("person") {
+                "" | "no" => None,
+                name => match misnamed(name) {
+                    Some(problem) => return Err(problem),
+                    None => Some(name.to_owned()),
+                },
+            },
+        })
+    }
+}
+
+/// The address in a text, which can be empty.
+fn address_of(text: &str) -> Result<Option<IpAddr>, String> {
+    let text = text.trim();
+    let address =
+        (!text.is_empty()).then(|| text.parse::<IpAddr>().map_err(|_| format!("{text:?} is not an IP address")));
+    address.transpose()
+}
+
+pub(crate) fn invite(args: &InviteArgs) -> Result<Exit, CommandFailure> {
+    let token = args.control.ask(requests::INVITE.with(&args.valid.as_secs()))?;
+    print(&format!("{token}\n"))?;
+    Ok(Exit::Ok)
+}
+
+pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
+    let host = match args.host.rsplit_once(':') {
+        Some((_, port)) if port.parse::<u16>().is_ok() && args.host.parse::<IpAddr>().is_err() => args.host.clone(),
+        _ if args.host.contains(':') => format!("[{}]:{GOSSIP_PORT}", args.host.trim_matches(['[', ']'])),
+        _ => format!("{}:{GOSSIP_PORT}", args.host),
+    };
+    let (name, address, file) = args.machine.complete(&[&host])?;
+    let token = answer(args.token.clone(), "--token", "Invitation (`grapevine invite` prints it)", "")?;
+    let mut node = NewNode { name, address, cluster: String::new(), join: Some(host.clone()), file, has_page: false };
+    node.refuse_existing()?;
+    let invited = ask(async { accept_invitation(&host, &token).await.or_exit(Exit::Refused) })?;
+    if invited.names.contains(&node.name) {
+        let name = &node.name;
+        let message = format!(
+            "a node of the cluster is called {name} already; choose another name with --name. If this machine replaces it, \
+             run `grapevine members forget {name}` there first, and then `grapevine invite` again"
+        );
+        return Err(CommandFailure::say(Exit::Refused, message));
+    }
+    (node.cluster, node.has_page) = (invited.cluster, invited.has_page);
+    node.make_directory()?;
+    let mut options = std::fs::OpenOptions::new();
+    let mut key_file = options.write(true).create_new(true).mode(0o600).open(node.key_file()).or_exit(Exit::No)?;
+    key_file.write_all(invited.keys.as_bytes()).or_exit(Exit::No)?;
+    if !invited.service.is_empty() {
+        node.permit_service()?;
+    }
+    node.write()?;
+    let (start, NewNode { name, address, cluster, file, .. }) = (node.start(), &node);
+    let file = file.display();
+    let page = if node.has_page {
+        format!("it will have the page too, at {}\n", page_url(node.at(PAGE_PORT)))
+    } else {
+        String::new()
+    };
+    print(&format!(
+        "{file} is ready for {name} at {address}; it joins the cluster {cluster} when you start it with {start}\n{page}"
+    ))?;
+    Ok(Exit::Ok)
+}
+
+impl MachineArgs {
+    /// Name, address and configuration file. The default address is the one from which the machine reaches `others`.
+    fn complete(&self, others: &[&str]) -> Result<(String, IpAddr, PathBuf), CommandFailure> {
+        let name = answer(self.name.clone(), "--name", "Name of this node", &usual_name())?;
+        let address = self.address.map(|address| address.to_string());
+        let usual = own_address(others).map(|address| address.to_string()).unwrap_or_default();
+        let address = answer(address, "--address", "Address by which other machines reach it", &usual)?;
+        let address = address
+            .trim()
+            .parse()
+            .map_err(|_| CommandFailure::say(Exit::Usage, format_args!("{address:?} is not an IP address")))?;
+        Ok((name, address, self.file()))
+    }
+
+    /// The configuration file.
+    fn file(&self) -> PathBuf {
+        self.config.clone().unwrap_or_else(|| {
+            let is_root = rustix::process::geteuid().is_root();
+            PathBuf::from(if is_root { SYSTEM_FILE } else { "grapevine.toml" })
+        })
+    }
+}
+
+/// The machine's name without its domain.
+fn usual_name() -> String {
+    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    name.trim().split('.').next().filter(|name| !name.is_empty()).unwrap_or("ns1").to_owned()
+}
+
+impl NewNode {
+    /// Nothing is overwritten: the files may belong to a node of another cluster.
+    fn refuse_existing(&self) -> Result<(), CommandFailure> {
+        match [self.file.clone(), self.key_file()].iter().find(|path| path.exists()) {
+            None => Ok(()),
+            Some(path) => {
+                let message =
+                    format!("{} exists already; move it away, or choose another place with --config", path.display());
+                Err(CommandFailure::say(Exit::No, message))
+            }
+        }
+    }
+
+    fn directory(&self) -> &Path {
+        self.file.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."))
+    }
+
+    /// The service may write its own directory only, and `keys rotate` replaces the file.
+    fn key_file(&self) -> PathBuf {
+        if self.is_system() {
+            PathBuf::from(SYSTEM_STATE).join("cluster.key")
+        } else {
+            self.directory().join("cluster.key")
+        }
+    }
+
+    /// Sets these values in TOML for the whole cluster when the node starts for the first time.
+    fn set_first(&self, settings: &[(&str, Option<String>)]) -> Result<(), CommandFailure> {
+        let wanted = settings.iter().filter_map(|(key, value)| Some((key, value.as_ref()?)));
+        let lines: String = wanted.map(|(key, value)| format!("{key} = {value}\n")).collect();
+        if lines.is_empty() {
+            return Ok(());
+        }
+        let directory = if self.is_system() { Path::new(SYSTEM_STATE) } else { self.directory() };
+        let path = directory.join(FIRST_SETTINGS);
+        let mut options = std::fs::OpenOptions::new();
+        let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&path).or_exit(Exit::No)?;
+        file.write_all(lines.as_bytes()).or_exit(Exit::No)?;
+        match ids_of(SERVICE_USER).filter(|_| self.is_system()) {
+            Some((user, group)) => chown(path, Some(user), Some(group)).or_exit(Exit::No),
+            None => Ok(()),
+        }
+    }
+
+    fn at(&self, port: u16) -> SocketAddr {
+        SocketAddr::new(self.address, port)
+    }
+
+    /// Lets the package's service hold service addresses.
+    fn permit_service(&self) -> Result<(), CommandFailure> {
+        if self.is_system() && has_service() { allow_service().or_exit(Exit::No) } else { Ok(()) }
+    }
+
+    fn is_system(&self) -> bool {
+        self.file == Path::new(SYSTEM_FILE)
+    }
+
+    fn start(&self) -> String {
+        match self.is_system() && Path::new("/run/systemd/system").exists() {
+            true => "`systemctl enable --now grapevine`".to_owned(),
+            false => format!("`grapevine serve --config {}`", self.file.display()),
+        }
+    }
+
+    fn make_directory(&self) -> Result<(), CommandFailure> {
+        let state = self.is_system().then_some(Path::new(SYSTEM_STATE));
+        for directory in [self.directory()].into_iter().chain(state) {
+            std::fs::create_dir_all(directory).or_exit(Exit::No)?;
+        }
+        Ok(())
+    }
+
+    /// Writes the configuration, after a check that the node can read it.
+    fn write(&self) -> Result<(), CommandFailure> {
+        std::fs::write(&self.file, self.text()).or_exit(Exit::No)?;
+        if self.is_system()
+            && let Some((user, group)) = ids_of(SERVICE_USER)
+        {
+            // The service must read its key, and nobody else may.
+            chown(self.key_file(), Some(user), Some(group)).or_exit(Exit::No)?;
+        }
+        if let Err(errors) = Config::load(&Overrides::of_file(Some(self.file.clone()))) {
+            let list: String = errors.0.iter().map(|error| format!("\n  {error}")).collect();
+            let _ = std::fs::remove_file(&self.file);
+            let _ = std::fs::remove_file(self.key_file());
+            return Err(CommandFailure::say(Exit::Usage, format_args!("this would not work:{list}")));
+        }
+        Ok(())
+    }
+
+    fn text(&self) -> String {
+        let NewNode { name, cluster, join, .. } = self;
+        let state = if self.is_system() { SYSTEM_STATE } else { "" };
+        let join = match join {
+            Some(host) => format!("join = [{host:?}]"),
+            None => "# Members through which this node finds the cluster after a long absence.\n# join = [\"ns2.example.net\"]".to_owned(),
+        };
+        let (dns, gossip, http) = (self.at(53), self.at(GOSSIP_PORT), self.at(PAGE_PORT));
+        let off = if self.has_page { "" } else { "# " };
+        format!(
+            "\
+# This node of a Grapevine cluster. `grapevine config` shows all settings, and SIGHUP applies most changes.
+
+name = {name:?}
+cluster = {cluster:?}
+# Edit the zone files here, on any node.
+zones = \"{state}zones\"
+data = \"{state}data\"
+
+[dns]
+listen = [\"{dns}\"]
+
+# Resolve all other names through these servers, for clients in these networks.
+# [resolver]
+# upstreams = [\"system\"]
+# allow = [\"192.0.2.0/24\"]
+
+# A page for browsers, metrics, and an API. Changes need a token: `grapevine token add`.
+{off}[http]
+{off}listen = [\"{http}\"]
+
+[gossip]
+listen = \"{gossip}\"
+key-file = \"{state}cluster.key\"
+{join}
+"
+        )
+    }
+}
+
+/// The answer from a flag, from a person, or the default.
+fn answer(given: Option<String>, flag: &str, question: &str, usual: &str) -> Result<String, CommandFailure> {
+    if let Some(given) = given {
+        return Ok(given);
+    }
+    if !std::io::stdin().is_terminal() {
+        return match usual.is_empty() {
+            false => Ok(usual.to_owned()),
+            true => Err(CommandFailure::say(Exit::Usage, format_args!("{flag} is missing: {question}"))),
+        };
+    }
+    let hint = if usual.is_empty() { String::new() } else { format!(" [{usual}]") };
+    let mut line = String::new();
+    eprint!("{question}{hint}: ");
+    std::io::stdin().lock().read_line(&mut line).or_exit(Exit::Usage)?;
+    Ok(match line.trim() {
+        "" => usual.to_owned(),
+        given => given.to_owned(),
+    })
+}
+
+/// The address from which this machine reaches one of the others. Nothing is sent to them.
+fn own_address(others: &[impl AsRef<str>]) -> Option<IpAddr> {
+    let others = others.iter().filter_map(|host| host.as_ref().to_socket_addrs().ok()).flatten();
+    others.into_iter().find_map(|to| {
+        let socket = UdpSocket::bind(if to.is_ipv6() { "[::]:0" } else { "0.0.0.0:0" }).ok()?;
+        socket.connect(to).ok()?;
+        socket.local_addr().ok().map(|address| address.ip())
+    })
+}

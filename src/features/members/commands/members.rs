@@ -1,0 +1,206 @@
+//! `grapevine members`: lists the members of the cluster, as this node sees them.
+
+use std::collections::BTreeMap;
+
+use crate::admin::requests;
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, ask, now_ms, print, print_json,
+};
+use crate::cluster::HealthReport;
+use crate::membership::{MemberEvent, MemberState};
+use crate::node::MemberView;
+use crate::report::DEFAULT_SITE;
+
+/// Shows the members of the cluster and their events, or forgets one that is gone
+#[derive(clap::Args, Debug)]
+#[command(args_conflicts_with_subcommands = true)]
+pub(crate) struct MembersArgs {
+    #[command(subcommand)]
+    command: Option<MembersCommand>,
+    #[command(flatten)]
+    list: MemberListArgs,
+}
+
+#[derive(clap::Subcommand, Debug)]
+enum MembersCommand {
+    /// Shows joins, suspicions, failures, returns and moves of addresses since this node started, with reasons and witnesses
+    Events(EventsArgs),
+    /// Removes a member that is down or was stopped, and will not return
+    Forget(ForgetArgs),
+    /// Starts a new cluster from the zone files of a node that waits for its cluster
+    ///
+    /// Use it only if no node with the cluster's data is left. If such a node returns later, zones that were deleted after these
+    /// files were written come back.
+    NewCluster(NewClusterArgs),
+}
+
+#[derive(clap::Args, Debug)]
+struct MemberListArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+#[derive(clap::Args, Debug)]
+struct EventsArgs {
+    /// Only events about this member
+    name: Option<String>,
+    /// The number of events to show
+    #[arg(short, long, value_name = "N", default_value_t = 50)]
+    number: usize,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+#[derive(clap::Args, Debug)]
+struct ForgetArgs {
+    /// The member's name
+    name: String,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+#[derive(clap::Args, Debug)]
+struct NewClusterArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+pub(crate) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
+    if let Some(MembersCommand::Events(args)) = &args.command {
+        let request = requests::MEMBER_EVENTS.call().query("limit", args.number).maybe("member", args.name.as_ref());
+        let events = args.control.ask(request)?;
+        if args.json.json {
+            print_json(&events)?
+        } else {
+            print(&render_events(&events, now_ms()))?
+        }
+        return Ok(Exit::Ok);
+    }
+    if let Some(MembersCommand::Forget(args)) = &args.command {
+        args.control.ask(requests::FORGET_MEMBER.of(&args.name))?;
+        print(&format!(
+            "{} is forgotten on all nodes that this one reaches; if it starts again, it joins again\n",
+            args.name
+        ))?;
+        return Ok(Exit::Ok);
+    }
+    if let Some(MembersCommand::NewCluster(args)) = &args.command {
+        args.control.ask(requests::NEW_CLUSTER)?;
+        print("this node has started a new cluster and imports its zone files; `grapevine status` shows the result\n")?;
+        print(
+            "zone files have no users, tokens, TSIG keys, rules, settings, DNSSEC keys, secondary or catalog zones, or approvals of local \
+             blocklist files: create them again. Zones that were signed \
+             are now unsigned, so remove their DS records from the parent zones\n",
+        )?;
+        return Ok(Exit::Ok);
+    }
+    let client = args.list.control.client()?;
+    if args.list.json.json {
+        print_json(&ask(client.send(requests::MEMBERS))?)?
+    } else {
+        let status = ask(client.send(requests::STATUS))?;
+        print(&render(&status.view.members, &status.overview.health, now_ms()))?
+    }
+    Ok(Exit::Ok)
+}
+
+/// The table of members. Forgotten ones are not shown.
+pub(crate) fn render(members: &[MemberView], health: &BTreeMap<String, HealthReport>, now_ms: u64) -> String {
+    let has_sites = members.iter().any(|member| member.site != DEFAULT_SITE);
+    let mut table = TextTable::new(&[
+        ("MEMBER", Alignment::Left),
+        ("STATE", Alignment::Left),
+        ("SINCE", Alignment::Left),
+        ("GOSSIP", Alignment::Left),
+        ("DISTANCE", Alignment::Right),
+        ("VERSION", Alignment::Left),
+        ("ZONES", Alignment::Left),
+        (if has_sites { "SITE" } else { "" }, Alignment::Left),
+    ]);
+    for member in members.iter().filter(|member| !member.is_forgotten()) {
+        let report = health.get(&member.name);
+        let distance = report.and_then(|report| report.latency_us);
+        // Old versions do not tell their number.
+        let version = report
+            .map_or("-", |report| Some(&*report.health.version).filter(|text| !text.is_empty()).unwrap_or("other"));
+        table.row([
+            member.name.clone(),
+            word(member.state).to_owned(),
+            ago(member.since_ms, now_ms),
+            member.gossip.to_string(),
+            distance.map_or("-".to_owned(), |us| format!("{:.1} ms", us as f64 / 1000.0)),
+            version.to_owned(),
+            zones_of(member).to_owned(),
+            if has_sites { member.site.clone() } else { String::new() },
+        ]);
+    }
+    table.render()
+}
+
+/// The table of events, the oldest first.
+fn render_events(events: &[MemberEvent], now_ms: u64) -> String {
+    if events.is_empty() {
+        return "no events\n".to_owned();
+    }
+    let mut table = TextTable::new(&["WHEN", "MEMBER", "EVENT", "REASON"].map(|title| (title, Alignment::Left)));
+    for event in events {
+        table.row([ago(event.at_ms, now_ms), event.member.clone(), event.kind.to_string(), event.to_string()]);
+    }
+    table.render()
+}
+
+/// Whether a member serves the same zones as this node.
+pub(crate) fn zones_of(member: &MemberView) -> &'static str {
+    match (member.this_node, member.in_sync, member.state) {
+        (true, ..) => "this node",
+        (_, _, MemberState::Down | MemberState::Left) => "-",
+        (_, true, _) => "same",
+        (_, false, _) => "differ",
+    }
+}
+
+pub(crate) fn word(state: MemberState) -> &'static str {
+    match state {
+        MemberState::Alive => "alive",
+        MemberState::Suspect => "suspect",
+        MemberState::Down => "down",
+        MemberState::Left => "left",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::MemberHealth;
+
+    #[test]
+    fn each_member_has_its_state_and_since_when() {
+        let member = |name: &str, state, this_node, in_sync| MemberView {
+            this_node,
+            in_sync,
+            ..MemberView::new(name.to_owned(), ([127, 0, 0, 1], 7301).into(), state, 1_000)
+        };
+        let members = [
+            member("n1", MemberState::Alive, true, true),
+            member("n2", MemberState::Suspect, false, false),
+            member("n3", MemberState::Down, false, true),
+        ];
+        let health = HealthReport {
+            health: MemberHealth { version: "0.1.0".to_owned(), ..MemberHealth::default() },
+            latency_us: Some(240),
+            ..HealthReport::default()
+        };
+        let health = BTreeMap::from([("n2".to_owned(), health)]);
+        let expected = "\
+MEMBER  STATE    SINCE       GOSSIP          DISTANCE  VERSION  ZONES
+n1      alive    3m 12s ago  127.0.0.1:7301         -  -        this node
+n2      suspect  3m 12s ago  127.0.0.1:7301    0.2 ms  0.1.0    differ
+n3      down     3m 12s ago  127.0.0.1:7301         -  -        -
+";
+        assert_eq!(render(&members, &health, 193_000), expected);
+    }
+}

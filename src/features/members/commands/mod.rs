@@ -1,0 +1,6 @@
+//! The commands of this feature.
+
+pub(crate) mod init;
+mod local_network;
+pub(crate) mod members;
+mod suggestions;

@@ -1,0 +1,144 @@
+//! Comments about RRsets. NetBox' plugin, for one, only manages records that carry its comment.
+//!
+//! A comment stays when its RRset is edited by other means than this API. Once the RRset is gone, the comment is not shown,
+//! and is removed with the next change of comments in its zone.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use super::forms::{PowerComment, refusal};
+use crate::admin::ApiError;
+use crate::replica::{ZoneNote, rrset_notes};
+use crate::zone::{Name, RecordType, ZoneSet};
+
+/// The most comments in a zone. All nodes have them in memory.
+const MAX_COMMENTS: usize = 10_000;
+/// The most bytes of a comment's text.
+const MAX_CONTENT: usize = 1000;
+/// The most bytes of the name of an account.
+pub(super) const MAX_ACCOUNT: usize = 255;
+
+/// The comments of a zone. Each is a text as it is stored, so that one with fields of a later release can be removed.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct Comments(BTreeMap<(Name, RecordType), BTreeSet<String>>);
+
+impl Comments {
+    pub(super) fn read(zones: &ZoneSet, origin: &Name) -> Comments {
+        let mut comments = Comments::default();
+        for ZoneNote { rrset, text } in rrset_notes(zones, origin) {
+            if let Some(rrset) = rrset {
+                comments.0.entry(rrset).or_default().insert(text);
+            }
+        }
+        comments
+    }
+
+    /// The comments of an RRset.
+    pub(super) fn of(&self, owner: &Name, rtype: RecordType) -> Vec<PowerComment> {
+        let texts = self.0.get(&(owner.clone(), rtype)).into_iter().flatten();
+        texts.filter_map(|text| serde_json::from_str(text).ok()).collect()
+    }
+
+    /// Replaces the comments of an RRset, which must have records.
+    pub(super) fn set(
+        &mut self,
+        owner: &Name,
+        rtype: RecordType,
+        new: &[PowerComment],
+        has_records: bool,
+    ) -> Result<(), ApiError> {
+        let refuse = |why: String| Err(refusal(format!("Comment of RRset {owner} IN {rtype}: {why}")));
+        if !has_records && !new.is_empty() {
+            return refuse("the RRset has no records".to_owned());
+        }
+        let old = self.of(owner, rtype);
+        let mut texts = BTreeSet::new();
+        for comment in new {
+            if comment.content.len() > MAX_CONTENT {
+                return refuse(format!("it has more than {MAX_CONTENT} bytes"));
+            }
+            if comment.account.len() > MAX_ACCOUNT {
+                return refuse(format!("its account has more than {MAX_ACCOUNT} bytes"));
+            }
+            let is_same = |old: &&PowerComment| (&old.content, &old.account) == (&comment.content, &comment.account);
+            let since = comment.modified_at.or_else(|| old.iter().find(is_same)?.modified_at).unwrap_or_else(now);
+            let comment = PowerComment { modified_at: Some(since), ..comment.clone() };
+            texts.insert(serde_json::to_string(&comment).expect("strings and a number are JSON"));
+        }
+        self.0.remove(&(owner.clone(), rtype));
+        if !texts.is_empty() {
+            self.0.insert((owner.clone(), rtype), texts);
+        }
+        Ok(())
+    }
+
+    /// Refuses too many comments.
+    pub(super) fn limited(self) -> Result<Comments, ApiError> {
+        match self.0.values().map(BTreeSet::len).sum::<usize>() {
+            0..=MAX_COMMENTS => Ok(self),
+            count => Err(refusal(format!("the zone would have {count} comments; {MAX_COMMENTS} is the limit"))),
+        }
+    }
+
+    pub(super) fn remove(&mut self, owner: &Name, rtype: RecordType) {
+        self.0.remove(&(owner.clone(), rtype));
+    }
+
+    /// Keeps the comments of some RRsets, and removes all others.
+    pub(super) fn retain(&mut self, stays: impl Fn(&Name, RecordType) -> bool) {
+        self.0.retain(|(owner, rtype), _| stays(owner, *rtype));
+    }
+
+    pub(super) fn notes(&self) -> Vec<ZoneNote> {
+        let note = |(rrset, texts): (&(Name, RecordType), &BTreeSet<String>)| -> Vec<ZoneNote> {
+            texts.iter().map(|text| ZoneNote { rrset: Some(rrset.clone()), text: text.clone() }).collect()
+        };
+        self.0.iter().flat_map(note).collect()
+    }
+}
+
+fn now() -> u32 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs() as u32)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn comment(content: &str, modified_at: Option<u32>) -> PowerComment {
+        PowerComment { content: content.to_owned(), account: "tool".to_owned(), modified_at }
+    }
+
+    #[test]
+    fn a_comment_keeps_its_time_until_it_changes() {
+        let (owner, mut comments) = ("www.t.example.".parse().expect("a name"), Comments::default());
+        comments.set(&owner, RecordType::A, &[comment("mine", Some(7))], true).expect("it is short");
+        comments.set(&owner, RecordType::A, &[comment("mine", None)], true).expect("it is short");
+        assert_eq!(comments.of(&owner, RecordType::A), [comment("mine", Some(7))]);
+        comments.set(&owner, RecordType::A, &[comment("ours", None)], true).expect("it is short");
+        assert!(comments.of(&owner, RecordType::A)[0].modified_at > Some(7));
+        comments.set(&owner, RecordType::A, &[], true).expect("it is none");
+        assert_eq!(comments, Comments::default());
+    }
+
+    #[test]
+    fn comments_have_limits() {
+        let (owner, mut comments) = ("www.t.example.".parse().expect("a name"), Comments::default());
+        let long = comment(&"x".repeat(MAX_CONTENT + 1), None);
+        assert!(comments.set(&owner, RecordType::A, &[long], true).is_err());
+        let many: Vec<PowerComment> = (0..=MAX_COMMENTS as u32).map(|time| comment("x", Some(time))).collect();
+        comments.set(&owner, RecordType::A, &many, true).expect("they are short");
+        assert!(comments.clone().limited().is_err());
+        comments.set(&owner, RecordType::A, &many[1..], true).expect("they are short");
+        assert!(comments.limited().is_ok());
+    }
+
+    #[test]
+    fn the_golden_comment() {
+        let mut golden = crate::codec::golden::Golden::lasting("powerdns");
+        let text = serde_json::to_string(&comment("mine", Some(7))).expect("it is JSON");
+        golden.text("PowerComment", &text);
+        golden.text("KeptSettings", &crate::features::powerdns::settings::example());
+        golden.check();
+    }
+}

@@ -1,0 +1,179 @@
+//! Zones as PowerDNS describes them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::apex::is_shown;
+use super::comments::Comments;
+use super::content::content_text;
+use super::forms::{PowerRecord, PowerRrset, refusal};
+use super::settings::{KeptSettings, primaries};
+use crate::admin::{ApiError, Ctx, HandlerState, unescaped};
+use crate::cluster_state::ClusterSnapshot;
+use crate::replica::without_alias_addresses;
+use crate::secondary::{MirroredZone, all_mirrored_zones};
+use crate::zone::{Name, Zone, ZoneSet};
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct ListQuery {
+    zone: Option<String>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+pub(crate) struct ZoneQuery {
+    rrsets: Option<bool>,
+    rrset_name: Option<String>,
+    rrset_type: Option<String>,
+}
+
+pub(crate) async fn list(State(shared): Ctx, Query(query): Query<ListQuery>) -> Result<Json<Vec<Value>>, ApiError> {
+    let zones = shared.admin.zones.load();
+    let invalid = |name| refusal(format!("DNS Name '{name}' is not valid"));
+    let wanted = query.zone.map(|name| name.parse::<Name>().map_err(|_| invalid(name))).transpose()?;
+    let is_wanted = |zone: &Zone| !zone.is_hidden() && wanted.as_ref().is_none_or(|wanted| wanted == zone.origin());
+    let mirrors = mirrors(&zones);
+    let described = zones.iter().filter(|zone| is_wanted(zone)).map(|zone| {
+        let mut described = describe(zone, &zones, &mirrors);
+        described["dnssec"] = json!(shared.is_signed(zone.origin()));
+        described
+    });
+    Ok(Json(described.collect()))
+}
+
+pub(crate) async fn zone(
+    State(shared): Ctx,
+    Path(id): Path<String>,
+    Query(query): Query<ZoneQuery>,
+) -> Result<Json<Value>, ApiError> {
+    let zone = shared.power_zone(&id)?;
+    let mut described = with_rrsets(&zone, &shared.admin.zones.load(), &query);
+    described["dnssec"] = json!(shared.is_signed(zone.origin()));
+    Ok(Json(described))
+}
+
+/// The records as text.
+pub(crate) async fn export(State(shared): Ctx, Path(id): Path<String>) -> Result<String, ApiError> {
+    let zone = shared.power_zone(&id)?;
+    let mut text = String::new();
+    for node in zone.sorted() {
+        for rrset in node.rrsets() {
+            for rdata in rrset.rdatas().filter(|rdata| is_shown(&zone, node.owner(), rrset.rtype, rdata)) {
+                let data = content_text(rrset.rtype, rdata);
+                text.push_str(&format!("{}\t{}\tIN\t{}\t{data}\n", node.name(), rrset.ttl, rrset.rtype));
+            }
+        }
+    }
+    Ok(text)
+}
+
+/// The zones that follow a primary.
+pub(super) fn mirrors(zones: &ClusterSnapshot) -> BTreeMap<Name, MirroredZone> {
+    all_mirrored_zones(zones).into_iter().map(|mirror| (mirror.origin.clone(), mirror)).collect()
+}
+
+/// The description of a zone without its records.
+fn describe(zone: &Zone, zones: &ZoneSet, mirrors: &BTreeMap<Name, MirroredZone>) -> Value {
+    let name = zone.origin().to_string();
+    let (id, kept, mirror) = (id_of(&name), KeptSettings::read(zones, zone.origin()), mirrors.get(zone.origin()));
+    let kind = match mirror {
+        Some(_) => "Slave".to_owned(),
+        None => kept.kind.unwrap_or_else(|| "Native".to_owned()),
+    };
+    json!({
+        "id": id, "name": name, "url": format!("/api/v1/servers/localhost/zones/{id}"), "kind": kind,
+        "masters": mirror.map(primaries).unwrap_or_default(), "serial": zone.soa().serial,
+        "notified_serial": zone.soa().serial, "edited_serial": zone.soa().serial, "dnssec": zone.is_signed(),
+        "account": kept.account.unwrap_or_default(), "catalog": "", "last_check": 0,
+    })
+}
+
+/// The id of a zone: its name, with an equals sign and digits for special characters.
+pub(super) fn id_of(name: &str) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
+    name.bytes()
+        .map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("={byte:02X}") })
+        .collect()
+}
+
+/// The description of a zone with its records, unless the client does not want them.
+pub(super) fn with_rrsets(zone: &Zone, zones: &ClusterSnapshot, wanted: &ZoneQuery) -> Value {
+    let mut described = describe(zone, zones, &mirrors(zones));
+    let kept = KeptSettings::read(zones, zone.origin());
+    described["soa_edit"] = json!(kept.soa_edit.unwrap_or_default());
+    described["soa_edit_api"] = json!(kept.soa_edit_api.unwrap_or_else(|| "DEFAULT".to_owned()));
+    described["nsec3param"] = json!("");
+    described["nsec3narrow"] = json!(false);
+    described["api_rectify"] = json!(kept.api_rectify.unwrap_or_default());
+    if wanted.rrsets != Some(false) {
+        described["rrsets"] = json!(rrsets(zone, &Comments::read(zones, zone.origin()), wanted));
+    }
+    described
+}
+
+fn rrsets(zone: &Zone, comments: &Comments, wanted: &ZoneQuery) -> Vec<PowerRrset> {
+    let is_name = |name: &str| wanted.rrset_name.as_ref().is_none_or(|wanted| wanted.eq_ignore_ascii_case(name));
+    let is_type = |rtype: &str| wanted.rrset_type.as_ref().is_none_or(|wanted| wanted.eq_ignore_ascii_case(rtype));
+    let mut found = Vec::new();
+    for node in zone.sorted() {
+        let owner = node.name();
+        let name = owner.to_string();
+        if !is_name(&name) {
+            continue;
+        }
+        for rrset in node.rrsets().filter(|rrset| is_type(&rrset.rtype.to_string())) {
+            let shown = rrset.rdatas().filter(|rdata| is_shown(zone, node.owner(), rrset.rtype, rdata));
+            let contents = shown.map(|rdata| content_text(rrset.rtype, rdata));
+            let records: Vec<PowerRecord> = contents.map(|content| PowerRecord { content, disabled: false }).collect();
+            if !records.is_empty() {
+                found.push(PowerRrset {
+                    name: name.clone(),
+                    rtype: rrset.rtype.to_string(),
+                    ttl: Some(rrset.ttl),
+                    records: Some(records),
+                    changetype: None,
+                    comments: Some(comments.of(&owner, rrset.rtype)),
+                });
+            }
+        }
+    }
+    found
+}
+
+impl HandlerState {
+    /// A zone by the id that PowerDNS gives it.
+    pub(super) fn power_zone(&self, id: &str) -> Result<Arc<Zone>, ApiError> {
+        let name = name_of(id);
+        let zones = self.admin.zones.load();
+        let found = name.parse().ok().and_then(|origin| zones.get(&origin)).filter(|zone| !zone.is_hidden());
+        let missing = || ApiError::new(StatusCode::NOT_FOUND, format!("Could not find domain '{name}'"));
+        // Its clients deploy aliases, and not the addresses that these have.
+        found.map(|zone| without_alias_addresses(&zones, zone)).ok_or_else(missing)
+    }
+}
+
+/// The name in an id. It has an equals sign instead of the percent sign.
+fn name_of(id: &str) -> String {
+    unescaped(&id.replace('=', "%")).unwrap_or_default()
+}
+
+/// Whether an id, with or without the final dot, is that of a zone.
+pub(super) fn is_id_of(id: &str, origin: &Name) -> bool {
+    name_of(id).parse::<Name>().is_ok_and(|name| name == *origin)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_zone_has_an_id() {
+        assert_eq!(id_of("0/25.2.0.192.in-addr.arpa."), "0=2F25.2.0.192.in-addr.arpa.");
+        assert_eq!(id_of("a=b.example."), "a=3Db.example.");
+    }
+}

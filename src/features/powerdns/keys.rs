@@ -1,0 +1,43 @@
+//! The keys of signed zones, as PowerDNS lists them.
+
+use axum::Json;
+use axum::extract::{Path, State};
+use serde_json::{Value, json};
+
+use super::content::content_text;
+use crate::admin::{ApiError, Ctx, HandlerState};
+use crate::dnssec::{KeyUse, PlannedKey, SigningPlan};
+use crate::features::dnssec::ds_text;
+use crate::zone::{Name, RecordType};
+
+impl HandlerState {
+    /// Whether clients get signatures for the zone.
+    pub(super) fn is_signed(&self, origin: &Name) -> bool {
+        let is_signed_elsewhere = || self.admin.zones.load().get(origin).is_some_and(|zone| zone.is_signed());
+        self.admin.signing.signed(origin).is_some() || is_signed_elsewhere()
+    }
+}
+
+/// The public parts of the keys with which the cluster signs a zone.
+pub(crate) async fn keys(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
+    let zone = shared.power_zone(&id)?;
+    let plan = shared.admin.present_plan(zone.origin())?;
+    let is_first = plan.as_ref().is_some_and(SigningPlan::is_first);
+    let keys = plan.map(|plan| plan.keys).unwrap_or_default();
+    let is_shared = keys.iter().any(|planned| !planned.key.is_named());
+    let keys = (1..).zip(&keys).map(|(number, PlannedKey { is_for, key })| {
+        let kind = match (key.is_named(), is_shared) {
+            (true, false) => "csk",
+            (true, true) => "ksk",
+            (false, _) => "zsk",
+        };
+        let is_present = *is_for == KeyUse::Current || is_first && *is_for == KeyUse::Next;
+        let ds = (key.is_named() && is_present).then(|| ds_text(&key.ds(zone.origin())));
+        json!({
+            "type": "Cryptokey", "id": number, "active": true, "published": true, "keytype": kind,
+            "flags": if key.is_named() { 257 } else { 256 }, "algorithm": key.algorithm().to_string(),
+            "bits": key.bits(), "dnskey": content_text(RecordType::DNSKEY, key.dnskey()), "ds": ds.into_iter().collect::<Vec<_>>(),
+        })
+    });
+    Ok(Json(keys.collect()))
+}

@@ -1,0 +1,25 @@
+//! The part of PowerDNS's HTTP API that tools use to manage zones: lego, octoDNS, external-dns, dnscontrol, Terraform and
+//! NetBox. Names, fields and errors are those of PowerDNS Authoritative Server 4.9.
+//!
+//! A request becomes the same edit as one of the command line, on any node. What PowerDNS keeps beside the records, such as
+//! comments, is in notes about the zone ([`crate::replica::ZoneNote`]).
+
+mod apex;
+mod change;
+mod comments;
+mod content;
+mod deadline;
+mod describe;
+mod forms;
+mod keys;
+mod search;
+mod server_info;
+mod settings;
+mod zones;
+
+pub(crate) use change::patch;
+pub(crate) use describe::{export, list, zone};
+pub(crate) use keys::keys;
+pub(crate) use search::search;
+pub(crate) use server_info::{config, server, servers, statistics, versions};
+pub(crate) use zones::{configure, create, delete, nothing, notify, rectify};

@@ -1,0 +1,101 @@
+//! Searches in all zones.
+
+use axum::Json;
+use axum::extract::{Query, State};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::apex::is_shown;
+use super::content::content_text;
+use super::describe::id_of;
+use crate::admin::{Caller, Ctx};
+use crate::zone::RecordType;
+
+/// The most results of a search.
+const MAX_FOUND: usize = 1000;
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct SearchQuery {
+    q: String,
+    max: Option<usize>,
+    object_type: Option<String>,
+}
+
+pub(crate) async fn search(State(shared): Ctx, caller: Caller, Query(query): Query<SearchQuery>) -> Json<Vec<Value>> {
+    let (wanted, max) = (query.q.to_ascii_lowercase(), query.max.unwrap_or(100).min(MAX_FOUND));
+    let wants = |kind: &str| query.object_type.as_ref().is_none_or(|wanted| wanted == "all" || wanted == kind);
+    let mut found = Vec::new();
+    let zones = shared.admin.zones.load();
+    for zone in zones.iter().filter(|zone| !zone.is_hidden()) {
+        let zone_name = zone.origin().to_string();
+        let zone_id = id_of(&zone_name);
+        if wants("zone") && matches(&wanted, &zone_name) {
+            found.push(json!({ "object_type": "zone", "name": zone_name, "zone_id": zone_id }));
+        }
+        if !wants("record") || !caller.may_read(&zones, zone.origin()) {
+            continue;
+        }
+        for node in zone.iter() {
+            let name = node.name().to_string();
+            for rrset in node.rrsets().filter(|rrset| rrset.rtype != RecordType::SOA) {
+                for rdata in rrset.rdatas().filter(|rdata| is_shown(zone, node.owner(), rrset.rtype, rdata)) {
+                    let content = content_text(rrset.rtype, rdata);
+                    if matches(&wanted, &name) || matches(&wanted, &content) {
+                        found.push(json!({
+                            "object_type": "record", "name": name, "type": rrset.rtype.to_string(), "content": content,
+                            "ttl": rrset.ttl, "disabled": false, "zone": zone_name, "zone_id": zone_id,
+                        }));
+                    }
+                    if found.len() >= max {
+                        return Json(found);
+                    }
+                }
+            }
+        }
+    }
+    Json(found)
+}
+
+/// Whether a text fits a pattern, in which `*` stands for any characters and `?` for one.
+fn matches(pattern: &str, text: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    let (pattern, text) = (pattern.as_bytes(), text.trim_end_matches('.').as_bytes());
+    let (mut at, mut from, mut star) = (0, 0, None);
+    while from < text.len() {
+        match pattern.get(at) {
+            Some(b'*') => {
+                star = Some((at, from));
+                at += 1;
+            }
+            Some(byte) if *byte == b'?' || *byte == text[from] => (at, from) = (at + 1, from + 1),
+            _ => match star {
+                // The last star stands for one character more.
+                Some((star_at, star_from)) => {
+                    star = Some((star_at, star_from + 1));
+                    (at, from) = (star_at + 1, star_from + 1);
+                }
+                None => return false,
+            },
+        }
+    }
+    pattern[at..].iter().all(|byte| *byte == b'*')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_search_has_wildcards() {
+        for (pattern, text, fits) in [
+            ("www*", "www.example.org.", true),
+            ("*.example.org", "www.Example.org.", true),
+            ("*ex?mple*", "www.example.org.", true),
+            ("www", "www.example.org.", false),
+            ("*.org*x", "www.example.org.", false),
+            ("", "", true),
+        ] {
+            assert_eq!(matches(pattern, text), fits, "{pattern} {text}");
+        }
+    }
+}

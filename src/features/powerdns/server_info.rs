@@ -1,0 +1,49 @@
+//! What tools ask about the server itself.
+
+use std::collections::BTreeMap;
+
+use axum::Json;
+use axum::extract::State;
+use serde_json::{Value, json};
+
+use crate::admin::Ctx;
+
+/// The version whose API this is. Some tools choose their requests by it.
+const VERSION: &str = "4.9.0";
+
+pub(crate) async fn versions() -> Json<Value> {
+    Json(json!([{ "url": "/api/v1", "version": 1 }]))
+}
+
+pub(crate) async fn servers() -> Json<Value> {
+    Json(json!([describe_server()]))
+}
+
+pub(crate) async fn server() -> Json<Value> {
+    Json(describe_server())
+}
+
+fn describe_server() -> Value {
+    json!({
+        "type": "Server", "id": "localhost", "daemon_type": "authoritative", "version": VERSION,
+        "url": "/api/v1/servers/localhost", "config_url": "/api/v1/servers/localhost/config{/config_setting}",
+        "zones_url": "/api/v1/servers/localhost/zones{/zone}",
+    })
+}
+
+/// Settings of PowerDNS that tools look at. Grapevine has none of them.
+pub(crate) async fn config() -> Json<Value> {
+    Json(json!([]))
+}
+
+pub(crate) async fn statistics(State(shared): Ctx) -> Json<Vec<BTreeMap<&'static str, String>>> {
+    let metrics = shared.admin.metrics.read().into_iter();
+    let item = |(name, _, value): (&str, &str, u64)| {
+        BTreeMap::from([
+            ("name", name.replace('_', "-")),
+            ("type", "StatisticItem".to_owned()),
+            ("value", value.to_string()),
+        ])
+    };
+    Json(metrics.map(item).collect())
+}

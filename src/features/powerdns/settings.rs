@@ -1,0 +1,170 @@
+//! The settings of a zone that PowerDNS has and that tools send. Most mean nothing here. They come back as they were set,
+//! because Terraform would set them again, or replace the zone.
+
+use serde::{Deserialize, Serialize};
+
+use super::comments::MAX_ACCOUNT;
+use super::forms::{or_default, refusal};
+use crate::admin::ApiError;
+use crate::replica::{ZoneNote, zone_notes};
+use crate::secondary::MirroredZone;
+use crate::zone::{Name, ZoneSet};
+
+/// The most bytes of the other settings.
+const MAX_WORD: usize = 63;
+/// The refusal of a zone that would follow a primary.
+const NO_MIRROR: &str = "a zone follows other servers after `grapevine zone mirror`, not with this request";
+
+/// The settings that are kept. They are stored in this form.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct KeptSettings {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) kind: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) account: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) soa_edit_api: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) soa_edit: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) api_rectify: Option<bool>,
+}
+
+/// The settings in a request.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct PowerSettings {
+    kind: Option<String>,
+    account: Option<String>,
+    soa_edit_api: Option<String>,
+    soa_edit: Option<String>,
+    api_rectify: Option<bool>,
+    #[serde(deserialize_with = "or_default")]
+    masters: Vec<String>,
+    #[serde(deserialize_with = "or_default")]
+    pub(super) dnssec: bool,
+    #[serde(deserialize_with = "or_default")]
+    nsec3param: String,
+    #[serde(deserialize_with = "or_default")]
+    catalog: String,
+}
+
+impl KeptSettings {
+    pub(super) fn read(zones: &ZoneSet, origin: &Name) -> KeptSettings {
+        let notes = zone_notes(zones, origin).into_iter();
+        notes.filter_map(|note| serde_json::from_str(&note.text).ok()).next_back().unwrap_or_default()
+    }
+
+    pub(super) fn note(&self) -> ZoneNote {
+        ZoneNote { rrset: None, text: serde_json::to_string(self).expect("strings are JSON") }
+    }
+}
+
+impl PowerSettings {
+    /// The settings to keep after this request. Refuses what this server does not do, so that nobody relies on it.
+    pub(super) fn applied_to(
+        &self,
+        old: KeptSettings,
+        mirror: Option<&MirroredZone>,
+    ) -> Result<KeptSettings, ApiError> {
+        let kind = self.kind.as_deref().map(|kind| kind_of(kind, mirror.is_some())).transpose()?;
+        let follows = |master: &String| mirror.is_some_and(|mirror| primaries(mirror).contains(master));
+        if !self.masters.iter().all(follows) {
+            return Err(refusal(NO_MIRROR.to_owned()));
+        }
+        if self.dnssec || !self.nsec3param.is_empty() {
+            let message = "this interface does not sign zones; `grapevine dnssec sign` does";
+            return Err(refusal(message.to_owned()));
+        }
+        if !self.catalog.is_empty() {
+            let message = "`grapevine zone catalog` keeps a catalog of all zones; a single one cannot be put into it";
+            return Err(refusal(message.to_owned()));
+        }
+        let words = [("soa_edit_api", &self.soa_edit_api), ("soa_edit", &self.soa_edit)];
+        let limits = words.map(|(name, text)| (name, text, MAX_WORD));
+        for (name, text, limit) in limits.into_iter().chain([("account", &self.account, MAX_ACCOUNT)]) {
+            if text.as_ref().is_some_and(|text| text.len() > limit) {
+                return Err(refusal(format!("'{name}' has more than {limit} bytes")));
+            }
+        }
+        Ok(KeptSettings {
+            kind: kind.or(old.kind),
+            account: self.account.clone().or(old.account),
+            soa_edit_api: self.soa_edit_api.clone().or(old.soa_edit_api),
+            soa_edit: self.soa_edit.clone().or(old.soa_edit),
+            api_rectify: self.api_rectify.or(old.api_rectify),
+        })
+    }
+}
+
+/// A kind in the usual spelling. Words that PowerDNS does not know mean `Native` there too.
+fn kind_of(text: &str, is_mirrored: bool) -> Result<String, ApiError> {
+    let kind = match text.to_ascii_lowercase().as_str() {
+        "slave" | "secondary" if is_mirrored => return Ok("Slave".to_owned()),
+        "slave" | "secondary" | "consumer" => return Err(refusal(NO_MIRROR.to_owned())),
+        "producer" => return Err(refusal("`grapevine zone catalog` makes a catalog of all zones".to_owned())),
+        _ if is_mirrored => {
+            return Err(refusal("the zone follows a primary until `grapevine zone adopt` ends that".to_owned()));
+        }
+        "master" => "Master",
+        "primary" => "Primary",
+        _ => "Native",
+    };
+    Ok(kind.to_owned())
+}
+
+/// The primaries of a mirrored zone, with ports if they are not 53.
+pub(super) fn primaries(mirror: &MirroredZone) -> Vec<String> {
+    let text = |address: &std::net::SocketAddr| match address.port() {
+        53 => address.ip().to_string(),
+        _ => address.to_string(),
+    };
+    mirror.primaries.iter().map(text).collect()
+}
+
+/// Settings as they are stored.
+#[cfg(test)]
+pub(super) fn example() -> String {
+    let word = |text: &str| Some(text.to_owned());
+    let settings = KeptSettings {
+        kind: word("Master"),
+        account: word("admin"),
+        soa_edit_api: word(""),
+        soa_edit: word("INCEPTION-INCREMENT"),
+        api_rectify: Some(false),
+    };
+    settings.note().text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn apply(request: &str, old: &KeptSettings) -> Result<KeptSettings, ApiError> {
+        let settings: PowerSettings = serde_json::from_str(request).expect("it is JSON");
+        settings.applied_to(old.clone(), None)
+    }
+
+    #[test]
+    fn a_request_changes_the_settings_that_it_names() {
+        let first = apply(r#"{"kind": "master", "account": "a", "soa_edit_api": ""}"#, &KeptSettings::default());
+        let first = first.expect("it is kept");
+        assert_eq!((first.kind.as_deref(), first.soa_edit_api.as_deref()), (Some("Master"), Some("")));
+        let second = apply(r#"{"kind": "Native", "masters": null}"#, &first).expect("it is kept");
+        assert_eq!((second.kind.as_deref(), second.account.as_deref()), (Some("Native"), Some("a")));
+        for request in [
+            r#"{"kind": "Slave"}"#,
+            r#"{"kind": "Producer"}"#,
+            r#"{"masters": ["192.0.2.1"]}"#,
+            r#"{"dnssec": true}"#,
+            r#"{"catalog": "c.example."}"#,
+        ] {
+            assert!(apply(request, &first).is_err(), "{request}");
+        }
+        let mirror: MirroredZone = "t.example 192.0.2.1".parse().expect("a mirror");
+        let settings: PowerSettings =
+            serde_json::from_str(r#"{"kind": "Slave", "masters": ["192.0.2.1"], "account": "b"}"#).expect("it is JSON");
+        assert!(settings.applied_to(first, Some(&mirror)).is_ok(), "a tool may say what is so");
+    }
+}

@@ -1,0 +1,215 @@
+//! Creates, configures and deletes zones.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, StatusCode};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::apex::NO_SERVER_TTL;
+use super::change::{lines_of, owner_of, type_of, whole_name};
+use super::comments::Comments;
+use super::deadline::{Deadline, source};
+use super::describe::{ZoneQuery, id_of, is_id_of, mirrors, with_rrsets};
+use super::forms::{PowerRrset, or_default, refusal};
+use super::settings::{KeptSettings, PowerSettings};
+use crate::admin::{ApiError, Caller, Ctx};
+use crate::features::access::read;
+use crate::features::zones::handlers;
+use crate::master::ZoneFile;
+use crate::node::{Command, Edit};
+use crate::replica::{NO_SERVER, rrset_notes, zone_notes};
+use crate::secondary::all_mirrored_zones;
+use crate::zone::{Name, RecordType, Zone};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct NewPowerZone {
+    name: String,
+    #[serde(deserialize_with = "or_default")]
+    nameservers: Vec<String>,
+    #[serde(deserialize_with = "or_default")]
+    rrsets: Vec<PowerRrset>,
+    /// The text of a zone file, instead of RRsets.
+    zone: Option<String>,
+    #[serde(flatten)]
+    settings: PowerSettings,
+}
+
+/// New settings of a zone, and all its RRsets if they are replaced.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct ChangedPowerZone {
+    rrsets: Option<Vec<PowerRrset>>,
+    #[serde(flatten)]
+    settings: PowerSettings,
+}
+
+/// Creates a zone.
+pub(crate) async fn create(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(StatusCode, HeaderMap, Json<Value>), ApiError> {
+    let deadline = Deadline::start();
+    let request: NewPowerZone = read(&body)?;
+    let not_canonical = || refusal(format!("DNS Name '{}' is not canonical", request.name));
+    let origin = whole_name(&request.name).ok_or_else(not_canonical)?;
+    let kept = request.settings.applied_to(KeptSettings::default(), None)?;
+    let zones = shared.admin.zones.load().zones().clone();
+    if zones.get(&origin).is_some() {
+        return Err(ApiError::new(StatusCode::CONFLICT, format!("Domain '{origin}' already exists")));
+    }
+    let content = parse(&origin, &text_of(&origin, &request)?)?;
+    let mut notes = comments_of(&request.rrsets, Comments::default())?.notes();
+    notes.extend((kept != KeptSettings::default()).then(|| kept.note()));
+    // A node of an earlier release leaves the notes about a zone that it deletes.
+    let old = [zone_notes(&zones, &origin), rrset_notes(&zones, &origin)].concat();
+
+    let create = Command::Create { content: Box::new(content), source: source(&caller) };
+    let stored = async { Ok(shared.submit(&caller, create, Duration::ZERO).await??) };
+    deadline.meet("the zone is not stored", stored).await?;
+    tracing::info!(zone = %origin, "zone created over PowerDNS' API");
+    let edit = Edit { zone: origin.clone(), changes: Vec::new(), serial: None, source: source(&caller) };
+    let spread = shared.change_records(edit, (old, notes), &caller, deadline).await;
+    let headers = spread.map_err(|error| error.after("the zone is created"))?;
+    let zone = shared.power_zone(&id_of(&origin.to_string()))?;
+    let described = with_rrsets(&zone, &shared.admin.zones.load(), &ZoneQuery::default());
+    Ok((StatusCode::CREATED, headers, Json(described)))
+}
+
+fn parse(origin: &Name, text: &str) -> Result<Zone, ApiError> {
+    let file = ZoneFile::parse("zone", text.as_bytes(), origin, &mut |_| Err(String::new())).map_err(|found| {
+        let reasons: Vec<String> = found.iter().map(|diagnostic| diagnostic.message.clone()).collect();
+        refusal(reasons.join("; "))
+    })?;
+    Ok(file.zone().clone())
+}
+
+/// The text of a new zone. Without a SOA or name servers it gets usual ones.
+fn text_of(origin: &Name, request: &NewPowerZone) -> Result<String, ApiError> {
+    let mut servers = Vec::new();
+    for server in &request.nameservers {
+        let not_canonical = || refusal(format!("Nameserver is not canonical: '{server}'"));
+        servers.push(whole_name(server).ok_or_else(not_canonical)?.to_string());
+    }
+    let added: String = servers.iter().map(|server| format!("{origin} 3600 IN NS {server}\n")).collect();
+    if let Some(text) = request.zone.as_ref().filter(|text| !text.is_empty()) {
+        if !request.rrsets.is_empty() {
+            return Err(refusal("You cannot give rrsets AND zone data as text".to_owned()));
+        }
+        return Ok(format!("{text}\n{added}"));
+    }
+    let mut text = "$TTL 3600\n".to_owned();
+    if !has(origin, &request.rrsets, RecordType::SOA) {
+        let first = servers.first().map_or(NO_SERVER, String::as_str);
+        let below = if origin.is_root() { String::new() } else { origin.to_string() };
+        text.push_str(&format!("{origin} SOA {first} hostmaster.{below} 1 10800 3600 604800 3600\n"));
+    }
+    text.push_str(&added);
+    text.push_str(&records_text(origin, &request.rrsets, servers.is_empty())?);
+    Ok(text)
+}
+
+/// The records of all RRsets. A zone without name servers gets the invented one.
+fn records_text(origin: &Name, rrsets: &[PowerRrset], lacks_servers: bool) -> Result<String, ApiError> {
+    let mut text = String::new();
+    if lacks_servers && !has(origin, rrsets, RecordType::NS) {
+        text.push_str(&format!("{origin} {NO_SERVER_TTL} NS {NO_SERVER}\n"));
+    }
+    for rrset in rrsets.iter().filter(|rrset| rrset.records.is_some()) {
+        text.push_str(&lines_of(rrset)?);
+    }
+    Ok(text)
+}
+
+/// Whether RRsets have records of this type at the apex.
+fn has(origin: &Name, rrsets: &[PowerRrset], rtype: RecordType) -> bool {
+    let is_meant = |rrset: &PowerRrset| {
+        whole_name(&rrset.name).as_ref() == Some(origin)
+            && type_of(rrset).is_ok_and(|found| found == rtype)
+            && rrset.records.as_ref().is_some_and(|records| !records.is_empty())
+    };
+    rrsets.iter().any(is_meant)
+}
+
+/// The comments of all RRsets of a zone. Those that stay keep their times.
+fn comments_of(rrsets: &[PowerRrset], mut comments: Comments) -> Result<Comments, ApiError> {
+    for rrset in rrsets {
+        let has_records = rrset.records.as_ref().is_some_and(|records| !records.is_empty());
+        let new = rrset.comments.as_deref().unwrap_or_default();
+        comments.set(&owner_of(rrset)?, type_of(rrset)?, new, has_records)?;
+    }
+    comments.limited()
+}
+
+/// Changes the settings of a zone, and replaces all its RRsets if the request has any.
+pub(crate) async fn configure(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(id): Path<String>,
+    body: Bytes,
+) -> Result<(StatusCode, HeaderMap), ApiError> {
+    let deadline = Deadline::start();
+    let zone = shared.power_zone(&id)?;
+    let (origin, mut request): (&Name, ChangedPowerZone) = (zone.origin(), read(&body)?);
+    // Tools send back what they have read.
+    request.settings.dnssec &= !shared.is_signed(origin);
+    let zones = Arc::clone(&shared.admin.zones.load());
+    let old = KeptSettings::read(&zones, origin);
+    let kept = request.settings.applied_to(old.clone(), mirrors(&zones).get(origin))?;
+    let mut notes =
+        if kept == old { (Vec::new(), Vec::new()) } else { (zone_notes(&zones, origin), vec![kept.note()]) };
+    let mut edit = Edit { zone: origin.clone(), changes: Vec::new(), serial: None, source: source(&caller) };
+    if let Some(rrsets) = &request.rrsets {
+        if !has(origin, rrsets, RecordType::SOA) {
+            return Err(refusal("Must give SOA record for zone when replacing all RR sets".to_owned()));
+        }
+        let new = parse(origin, &records_text(origin, rrsets, true)?)?;
+        edit.changes = zone.diff(&new);
+        edit.serial = Some(new.soa().serial);
+        let before = Comments::read(&zones, origin);
+        let mut after = comments_of(rrsets, before.clone())?;
+        after.retain(|owner, rtype| new.get(owner.as_wire()).is_some_and(|entry| entry.get(rtype).is_some()));
+        notes.0.extend(before.notes());
+        notes.1.extend(after.notes());
+    }
+    let headers = shared.change_records(edit, notes, &caller, deadline).await?;
+    Ok((StatusCode::NO_CONTENT, headers))
+}
+
+pub(crate) async fn delete(State(shared): Ctx, caller: Caller, Path(id): Path<String>) -> Result<StatusCode, ApiError> {
+    let deadline = Deadline::start();
+    let origin = match shared.power_zone(&id) {
+        Ok(zone) => zone.origin().clone(),
+        // A mirrored zone can be deleted before its first transfer.
+        Err(missing) => {
+            let mirrored = all_mirrored_zones(&shared.admin.zones.load());
+            mirrored.into_iter().map(|mirror| mirror.origin).find(|origin| is_id_of(&id, origin)).ok_or(missing)?
+        }
+    };
+    let deletion = handlers::delete(State(shared), caller, Path(origin.to_string()));
+    deadline.meet("the deletion is not stored", deletion).await.map(|_deleted| StatusCode::NO_CONTENT)
+}
+
+/// Only PowerDNS itself has something to rectify.
+pub(crate) async fn rectify(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
+    shared.power_zone(&id)?;
+    Ok(Json(json!({ "result": "Rectified" })))
+}
+
+/// Secondaries are notified of every change without a request.
+pub(crate) async fn notify(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
+    shared.power_zone(&id)?;
+    Ok(Json(json!({ "result": "Notification queued" })))
+}
+
+/// The metadata of a zone. There is none.
+pub(crate) async fn nothing(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
+    shared.power_zone(&id)?;
+    Ok(Json(json!([])))
+}

@@ -1,0 +1,271 @@
+//! `grapevine queries`: who asked what, on all nodes.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use super::time_span::{ClockTimes, SpanArgs};
+use super::traffic;
+use crate::admin::{ApiCall, requests};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json, wrap};
+use crate::client::ControlClient;
+use crate::features::querylog::handlers::{QueriesReport, QueryLine};
+
+/// The most queries that one request asks for.
+const MAX_PAGE: usize = 1000;
+/// The most pages for a few queries. More queries may take more.
+const MIN_PAGES: usize = 12;
+/// How often new queries are asked for.
+const FOLLOW_EVERY: Duration = Duration::from_secs(1);
+/// The characters at the beginning of a cell that make spreadsheets calculate.
+const FORMULAS: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
+
+/// Shows who asked what, on all nodes, the newest last
+///
+/// The nodes keep queries once the setting `queries.keep` says for how long.
+#[derive(clap::Args, Debug)]
+pub(crate) struct QueriesArgs {
+    /// Only this name and those below it, or all names with this word in them
+    name: Option<String>,
+    /// Only this device, address or network
+    #[arg(long, value_name = "DEVICE")]
+    client: Option<String>,
+    #[command(flatten)]
+    span: SpanArgs,
+    #[command(flatten)]
+    answers: AnswerArgs,
+    /// Wait for new queries, and show them as they come
+    #[arg(long, short, conflicts_with_all = ["until", "json", "csv"])]
+    follow: bool,
+    /// Say below each query why it got its answer
+    #[arg(long, conflicts_with_all = ["json", "csv"])]
+    why: bool,
+    /// The number of queries
+    #[arg(long, short = 'n', value_name = "N", default_value_t = 50)]
+    limit: usize,
+    /// Print a table for spreadsheets (CSV)
+    #[arg(long, conflicts_with = "json")]
+    csv: bool,
+    #[command(flatten)]
+    json: JsonArgs,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+/// Which answers count.
+#[derive(clap::Args, Debug)]
+#[group(multiple = false)]
+struct AnswerArgs {
+    /// Only blocked names
+    #[arg(long)]
+    blocked: bool,
+    /// Only errors, such as SERVFAIL
+    #[arg(long)]
+    errors: bool,
+    /// Only answers that took a tenth of a second or longer
+    #[arg(long)]
+    slow: bool,
+}
+
+impl AnswerArgs {
+    fn word(&self) -> Option<&'static str> {
+        let words = [(self.blocked, "blocked"), (self.errors, "errors"), (self.slow, "slow")];
+        words.into_iter().find_map(|(is_wanted, word)| is_wanted.then_some(word))
+    }
+}
+
+impl QueriesArgs {
+    /// The request without its time.
+    fn request(&self, limit: usize) -> ApiCall<QueriesReport> {
+        let request = requests::QUERIES.call().maybe("name", self.name.as_deref());
+        let request = request.maybe("client", self.client.as_deref()).maybe("answers", self.answers.word());
+        request.query("limit", limit.min(MAX_PAGE))
+    }
+
+    /// The newest queries, from several pages if it takes them. One client that repeats itself could fill any number of pages with a
+    /// single line, so they have an end.
+    fn newest(&self, client: &ControlClient) -> Result<QueriesReport, CommandFailure> {
+        let (span, wanted) = (self.span.read()?, self.limit.max(1));
+        let mut whole = QueriesReport { older: span.until_ms, ..QueriesReport::default() };
+        let mut size = wanted;
+        for page in 0..MIN_PAGES + wanted / MAX_PAGE * 2 {
+            let request = self.request(size).maybe("from", span.from_ms).maybe("until", whole.older);
+            let mut next = ask(client.send(request))?;
+            if page > 0 {
+                next.newest = whole.newest;
+            }
+            whole.queries.append(&mut next.queries);
+            next.queries = whole.queries;
+            whole = next;
+            if whole.older.is_none() || whole.queries.len() >= wanted {
+                break;
+            }
+            size = (size * 4).min(MAX_PAGE);
+        }
+        Ok(whole)
+    }
+}
+
+pub(crate) fn run(args: &QueriesArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    let mut report = args.newest(&client)?;
+    if args.json.json {
+        print_json(&report)?;
+        return Ok(Exit::Ok);
+    }
+    report.queries.truncate(args.limit);
+    report.queries.reverse();
+    if args.csv {
+        print(&csv(&report.queries))?;
+    } else if report.queries.is_empty() && report.nodes.iter().any(|node| node.since_ms.is_some()) {
+        print("no query was found\n")?;
+    } else {
+        print(&render(&report.queries, args.why))?;
+    }
+    let mut notes = traffic::notes(&report.nodes);
+    if let Some(older) = report.older.filter(|_| report.queries.len() < args.limit) {
+        notes += &wrap(&format!("older ones: --until \"{}\"", ClockTimes::with_date().show(older)), "");
+    }
+    // They must not get into a file with the queries.
+    if args.csv {
+        eprint!("{notes}")
+    } else {
+        print(&notes)?
+    }
+    if !args.follow {
+        return Ok(Exit::Ok);
+    }
+    let mut newest = report.newest;
+    loop {
+        sleep(FOLLOW_EVERY);
+        let mut report = ask(client.send(args.request(MAX_PAGE).query("after", &newest)))?;
+        newest = report.newest;
+        report.queries.reverse();
+        let lines: String = report.queries.iter().map(|line| follow_line(line, args.why)).collect();
+        if !lines.is_empty() {
+            print(&lines)?;
+        }
+    }
+}
+
+/// The client as people know it.
+fn client(line: &QueryLine) -> String {
+    line.device.clone().or_else(|| Some(line.client?.to_string())).unwrap_or_else(|| "-".to_owned())
+}
+
+/// The answer in one word.
+fn answer(line: &QueryLine) -> &str {
+    if line.from == "blocked" { "blocked" } else { &line.rcode }
+}
+
+fn source(line: &QueryLine) -> String {
+    let count = if line.count > 1 { format!(", {} times", line.count) } else { String::new() };
+    format!("{}{count}", line.source)
+}
+
+fn render(lines: &[QueryLine], with_reasons: bool) -> String {
+    let Some(first) = lines.first() else { return String::new() };
+    let times = ClockTimes::since(first.at_ms);
+    let titles = ["TIME", "CLIENT", "NAME", "TYPE", "ANSWER", "FROM", "NODE"].map(|title| (title, Alignment::Left));
+    let mut table = TextTable::new(&titles);
+    for line in lines {
+        table.row([
+            times.show(line.at_ms),
+            client(line),
+            line.name.clone(),
+            line.rtype.clone(),
+            answer(line).to_owned(),
+            source(line),
+            line.node.clone(),
+        ]);
+    }
+    let text = table.render();
+    if !with_reasons {
+        return text;
+    }
+    let (head, rows) = text.split_once('\n').unwrap_or((&text, ""));
+    let rows = rows.lines().zip(lines).map(|(row, line)| format!("{row}\n{}", wrap(&line.why, "    ")));
+    format!("{head}\n{}", rows.collect::<String>())
+}
+
+/// A new query. Columns cannot fit those that come later.
+fn follow_line(line: &QueryLine, with_reason: bool) -> String {
+    let time = ClockTimes::since(line.at_ms).show(line.at_ms);
+    let (client, answer, source) = (client(line), answer(line), source(line));
+    let QueryLine { name, rtype, node, why, .. } = line;
+    let why = if with_reason { wrap(why, "    ") } else { String::new() };
+    format!("{time}  {client:<20}  {name:<32}  {rtype:<5}  {answer:<8}  {source}  {node}\n{why}")
+}
+
+/// A table for spreadsheets (RFC 4180), which must not take the names of strangers for formulas.
+fn csv(lines: &[QueryLine]) -> String {
+    let cell = |text: &str| {
+        let guard = if text.starts_with(FORMULAS) { "'" } else { "" };
+        format!("\"{guard}{}\"", text.replace('"', "\"\""))
+    };
+    let row = |cells: &[&str]| cells.iter().map(|text| cell(text)).collect::<Vec<_>>().join(",") + "\r\n";
+    let head =
+        ["time", "count", "client", "device", "name", "type", "answer", "from", "source", "microseconds", "node"];
+    let rows = lines.iter().map(|line| {
+        let time = humantime::format_rfc3339_millis(std::time::UNIX_EPOCH + Duration::from_millis(line.at_ms));
+        row(&[
+            &time.to_string(),
+            &line.count.to_string(),
+            &line.client.map(|client| client.to_string()).unwrap_or_default(),
+            line.device.as_deref().unwrap_or_default(),
+            &line.name,
+            &line.rtype,
+            &line.rcode,
+            &line.from,
+            &line.source,
+            &line.took_us.to_string(),
+            &line.node,
+        ])
+    });
+    row(&head) + &rows.collect::<String>()
+}
+
+/// `12 queries`.
+pub(super) fn count(queries: u64) -> String {
+    if queries == 1 { "1 query".to_owned() } else { format!("{queries} queries") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn line(name: &str, from: &str, source: &str) -> QueryLine {
+        QueryLine {
+            at_ms: 1_700_000_000_000,
+            count: 1,
+            client: "192.0.2.17".parse().ok(),
+            device: Some("kitchen-tablet".to_owned()),
+            name: name.to_owned(),
+            rtype: "A".to_owned(),
+            rcode: "NXDOMAIN".to_owned(),
+            from: from.to_owned(),
+            source: source.to_owned(),
+            why: "the blocklist ads blocks it".to_owned(),
+            took_us: 12,
+            node: "ns1".to_owned(),
+        }
+    }
+
+    #[test]
+    fn each_query_is_a_line_and_its_reason_another_one() {
+        let blocked = QueryLine { count: 6, ..line("ads.example", "blocked", "the list ads") };
+        let lines = [blocked, QueryLine { device: None, ..line("x.example", "own", "own zone") }];
+        let text = render(&lines, true);
+        let rows: Vec<Vec<&str>> =
+            text.lines().map(|line| line.split("  ").map(str::trim).filter(|it| !it.is_empty()).collect()).collect();
+        assert_eq!(rows[1][1..], ["kitchen-tablet", "ads.example", "A", "blocked", "the list ads, 6 times", "ns1"]);
+        assert_eq!(rows[2], ["the blocklist ads blocks it"]);
+        assert_eq!(rows[3][1..], ["192.0.2.17", "x.example", "A", "NXDOMAIN", "own zone", "ns1"]);
+    }
+
+    #[test]
+    fn no_name_becomes_a_formula_or_another_cell() {
+        let text = csv(&[line("=cmd|'x'!a1.example", "own", "a \"b\", c")]);
+        let row = text.lines().nth(1).expect("a row");
+        assert!(row.contains(",\"'=cmd|'x'!a1.example\",\"A\",") && row.contains(",\"a \"\"b\"\", c\","), "{row}");
+    }
+}

@@ -1,0 +1,536 @@
+//! Who asked what, and figures about it: the queries that all nodes have kept, as one.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use crate::admin::{Admin, ApiError, Ctx, HandlerState};
+use crate::cluster::{MemberReply, blocking};
+use crate::features::devices::DeviceNames;
+use crate::inquiry::{Inquiry, Reply};
+use crate::membership::MemberState;
+use crate::node::{MemberView, View};
+use crate::querylog::{
+    AnswerSource, AskingClient, DurationSketch, FoundQueries, GapCause, KeptQuery, KeptSpan, NodeFigures, QueryGap,
+    QuerySearch, WantedAnswers, WantedNames,
+};
+use crate::text::asked_name;
+use crate::wall_clock::wall_ms;
+use crate::zone::Name;
+
+/// How long a node may search. A large store on a slow disk takes a while.
+const SEARCH_TIME: Duration = Duration::from_secs(8);
+/// The number of queries in an answer.
+const USUAL_LIMIT: u32 = 100;
+const MAX_LIMIT: u32 = 1000;
+/// The number of names and clients in figures.
+const TOP: usize = 20;
+/// A difference between clocks that people notice in a list.
+const CLOCK_DIFFERENCE_MS: u64 = 2000;
+
+/// Which queries are meant.
+#[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
+pub(crate) struct FiguresQuery {
+    /// A name with those below it, or a part of names without a dot.
+    name: Option<String>,
+    /// A device, an address or a network.
+    client: Option<String>,
+    /// `blocked`, `errors` or `slow`.
+    answers: Option<String>,
+    /// Only queries at this time or later, in milliseconds since 1970. Figures begin an hour ago by default.
+    from: Option<u64>,
+    /// Only queries before this time.
+    until: Option<u64>,
+}
+
+/// The queries that are wanted.
+#[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
+pub(crate) struct QueriesQuery {
+    /// A name with those below it, or a part of names without a dot.
+    name: Option<String>,
+    /// A device, an address or a network.
+    client: Option<String>,
+    /// `blocked`, `errors` or `slow`.
+    answers: Option<String>,
+    /// Only queries at this time or later, in milliseconds since 1970.
+    from: Option<u64>,
+    /// Only queries before this time.
+    until: Option<u64>,
+    /// The number of queries, up to 1000.
+    limit: Option<u32>,
+    /// `newest` of an earlier answer: only queries after it.
+    after: Option<String>,
+}
+
+/// Queries of all nodes.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct QueriesReport {
+    /// The queries, the newest first.
+    pub queries: Vec<QueryLine>,
+    /// `until` for the queries before these. `null` if there are none.
+    pub older: Option<u64>,
+    /// `after` for the queries that come later.
+    pub newest: String,
+    /// What each node keeps.
+    pub nodes: Vec<KeptOnNode>,
+}
+
+/// One query, or several equal ones in a row.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct QueryLine {
+    /// The time, in milliseconds since 1970. Of several queries, that of the last one.
+    pub at_ms: u64,
+    /// The number of queries.
+    pub count: u64,
+    /// The client's address. `null` if it is not kept.
+    pub client: Option<IpAddr>,
+    /// The name of its device, if it has one.
+    pub device: Option<String>,
+    /// The name that it asked for.
+    pub name: String,
+    /// The type, such as A.
+    pub rtype: String,
+    /// The response code, such as NOERROR.
+    pub rcode: String,
+    /// Where the answer came from: `own`, `cache`, `upstream`, `blocked`, or `none` if there was none.
+    pub from: String,
+    /// The same in words: the upstream's address, the list that blocks the name, or what went wrong.
+    pub source: String,
+    /// The reason for the answer, as `explain` gives it now.
+    pub why: String,
+    /// How long the answer took, in microseconds.
+    pub took_us: u64,
+    /// The node that has answered.
+    pub node: String,
+}
+
+/// Which queries a node keeps.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct KeptOnNode {
+    /// The node.
+    pub node: String,
+    /// Since when it has all queries, in milliseconds since 1970. `null` if it keeps none.
+    pub since_ms: Option<u64>,
+    /// Why its queries are not in the answer, or what is wrong with them.
+    pub problem: Option<String>,
+    /// What is missing since then.
+    pub missing: Vec<MissingQueries>,
+}
+
+/// Queries that were not kept.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct MissingQueries {
+    /// The time of the first one, in milliseconds since 1970.
+    pub from_ms: u64,
+    /// The time of the last one.
+    pub until_ms: u64,
+    /// Their number.
+    pub queries: u64,
+    /// The reason.
+    pub reason: String,
+}
+
+/// Figures about the queries of all nodes.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FiguresReport {
+    /// The number of queries.
+    pub queries: u64,
+    /// Those about blocked names.
+    pub blocked: u64,
+    /// Those with an error, such as SERVFAIL. Missing names are none.
+    pub errors: u64,
+    /// Half of the answers took no longer, in microseconds.
+    pub half_us: Option<u64>,
+    /// 99 % of the answers took no longer.
+    pub most_us: Option<u64>,
+    /// The most frequent names.
+    pub names: Vec<NameCount>,
+    /// The most frequent names among those that were blocked.
+    pub blocked_names: Vec<NameCount>,
+    /// The types of the questions.
+    pub types: Vec<NameCount>,
+    /// The busiest clients.
+    pub clients: Vec<ClientCount>,
+    /// The upstreams.
+    pub upstreams: Vec<UpstreamCount>,
+    /// The number of queries in parts of the time, the oldest first.
+    pub traffic: Vec<TrafficPart>,
+    /// What each node keeps.
+    pub nodes: Vec<KeptOnNode>,
+}
+
+/// How often a name or a type was asked for.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct NameCount {
+    /// The name or the type.
+    pub name: String,
+    /// The number of queries.
+    pub queries: u64,
+}
+
+/// How much a client has asked.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ClientCount {
+    /// Its address. `null` if it is not kept.
+    pub client: Option<IpAddr>,
+    /// The name of its device, if it has one.
+    pub device: Option<String>,
+    /// The number of queries.
+    pub queries: u64,
+}
+
+/// The answers of one upstream.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct UpstreamCount {
+    /// Its address.
+    pub address: String,
+    /// The questions that it got.
+    pub asked: u64,
+    /// Those without a usable answer.
+    pub failed: u64,
+    /// Half of its answers took no longer, in microseconds.
+    pub half_us: Option<u64>,
+    /// 99 % of its answers took no longer.
+    pub most_us: Option<u64>,
+}
+
+/// The traffic in a part of the time.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct TrafficPart {
+    /// Where it begins, in milliseconds since 1970. It lasts a minute, an hour or a day.
+    pub from_ms: u64,
+    /// The number of queries.
+    pub queries: u64,
+    /// Those about blocked names.
+    pub blocked: u64,
+}
+
+pub(crate) async fn queries(
+    State(shared): Ctx,
+    Query(query): Query<QueriesQuery>,
+) -> Result<Json<QueriesReport>, ApiError> {
+    let wrong = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
+    let after: Option<BTreeMap<String, u64>> = match &query.after {
+        Some(after) => {
+            let after = serde_json::from_str(after);
+            Some(after.map_err(|_| wrong("`after` is not the `newest` of an earlier answer".to_owned()))?)
+        }
+        None => None,
+    };
+    let limit = query.limit.unwrap_or(USUAL_LIMIT).clamp(1, MAX_LIMIT);
+    let QueriesQuery { name, client, answers, from, until, .. } = query;
+    let wanted = shared.query_search(&FiguresQuery { name, client, answers, from, until })?;
+    let wanted = QuerySearch { limit, is_settled: after.is_some(), ..wanted };
+    let view = shared.view().await;
+    // A node that was away begins with what it has answered since the last one.
+    let latest = after.as_ref().and_then(|after| after.values().max().copied());
+    let search = |node: &str| {
+        let after = after.as_ref().and_then(|after| after.get(node).copied()).or(latest);
+        QuerySearch { from_ms: wanted.from_ms.max(after.unwrap_or_default()), ..wanted.clone() }
+    };
+    let (own, others) = tokio::join!(
+        shared.admin.search_queries(search(&view.name)),
+        shared.ask_each_its_own(&view, |node| Inquiry::Queries(search(node)), SEARCH_TIME)
+    );
+    let mut nodes = absent(&view);
+    let (mut found, mut newest) = (Vec::new(), BTreeMap::new());
+    let mut add = |node: String, answer: FoundQueries, took: Duration, nodes: &mut Vec<KeptOnNode>| {
+        newest.insert(node.clone(), answer.until_ms);
+        nodes.push(kept_on(&node, answer.kept, took));
+        found.extend(answer.queries.into_iter().map(|query| (query, node.clone())));
+    };
+    add(view.name.clone(), own?, Duration::ZERO, &mut nodes);
+    for MemberReply { node, reply, took } in others {
+        match reply {
+            Ok(Reply::Queries(answer)) => add(node, answer, took, &mut nodes),
+            Ok(_) => nodes.push(unheard(node, "it has answered something else".to_owned())),
+            Err(problem) => nodes.push(unheard(node, problem)),
+        }
+    }
+    found.sort_by(|(a, at_a), (b, at_b)| b.at_ms.cmp(&a.at_ms).then_with(|| at_a.cmp(at_b)));
+    let last = found.get(limit as usize - 1).map(|(query, _)| query.at_ms);
+    if let Some(last) = last {
+        found.retain(|(query, _)| query.at_ms >= last);
+    }
+    let names = shared.device_names();
+    let queries =
+        together(found).into_iter().map(|(query, count, node)| shared.line(query, count, node, &names)).collect();
+    let newest = serde_json::to_string(&newest).expect("its keys are texts");
+    nodes.sort_by(|a, b| a.node.cmp(&b.node));
+    Ok(Json(QueriesReport { queries, older: last, newest, nodes }))
+}
+
+pub(crate) async fn figures(
+    State(shared): Ctx,
+    Query(query): Query<FiguresQuery>,
+) -> Result<Json<FiguresReport>, ApiError> {
+    const HOUR_MS: u64 = 3_600_000;
+    let mut wanted = shared.query_search(&query)?;
+    if query.from.is_none() {
+        wanted.from_ms = wanted.until_ms.min(wall_ms()).saturating_sub(HOUR_MS);
+    }
+    let view = shared.view().await;
+    let inquiry = Inquiry::Figures(wanted.clone());
+    let (own, others) = tokio::join!(shared.admin.query_figures(wanted), shared.ask_each(&view, &inquiry, SEARCH_TIME));
+    let NodeFigures { mut sum, traffic, kept } = own?;
+    let mut parts = BTreeMap::<u64, (u64, u64)>::new();
+    let mut nodes = absent(&view);
+    let mut add_traffic = |traffic: Vec<crate::querylog::Traffic>| {
+        for part in traffic {
+            let sum = parts.entry(part.from_ms).or_default();
+            (sum.0, sum.1) = (sum.0 + part.queries, sum.1 + part.blocked);
+        }
+    };
+    add_traffic(traffic);
+    nodes.push(kept_on(&view.name, kept, Duration::ZERO));
+    for MemberReply { node, reply, took } in others {
+        let figures = match reply {
+            Ok(Reply::Figures(bytes)) => NodeFigures::decode(&bytes).map_err(|error| error.to_string()),
+            Ok(_) => Err("it has answered something else".to_owned()),
+            Err(problem) => Err(problem),
+        };
+        match figures {
+            Ok(NodeFigures { sum: other, traffic, kept }) => {
+                sum.merge(&other);
+                add_traffic(traffic);
+                nodes.push(kept_on(&node, kept, took));
+            }
+            Err(problem) => nodes.push(unheard(node, problem)),
+        }
+    }
+    nodes.sort_by(|a, b| a.node.cmp(&b.node));
+    let names = shared.device_names();
+    let name_count = |(name, queries): &(Name, u64)| NameCount { name: shown(name), queries: *queries };
+    let client_count = |(client, queries): &(AskingClient, u64)| ClientCount {
+        client: client.address,
+        device: names.of(client).map(str::to_owned),
+        queries: *queries,
+    };
+    let (half_us, most_us) = shares(&sum.took);
+    let mut upstreams: Vec<UpstreamCount> = sum
+        .upstreams
+        .iter()
+        .map(|(address, figures)| {
+            let (half_us, most_us) = shares(&figures.took);
+            UpstreamCount {
+                address: address.to_string(),
+                asked: figures.asked,
+                failed: figures.failed,
+                half_us,
+                most_us,
+            }
+        })
+        .collect();
+    upstreams.sort_by_key(|upstream| std::cmp::Reverse(upstream.asked));
+    Ok(Json(FiguresReport {
+        queries: sum.queries,
+        blocked: sum.blocked,
+        errors: sum.errors,
+        half_us,
+        most_us,
+        names: sum.names.iter().take(TOP).map(name_count).collect(),
+        blocked_names: sum.blocked_names.iter().take(TOP).map(name_count).collect(),
+        types: sum
+            .types
+            .iter()
+            .map(|(rtype, queries)| NameCount { name: rtype.to_string(), queries: *queries })
+            .collect(),
+        clients: together_by_device(sum.clients.iter().map(client_count)),
+        upstreams,
+        traffic: parts
+            .into_iter()
+            .map(|(from_ms, (queries, blocked))| TrafficPart { from_ms, queries, blocked })
+            .collect(),
+        nodes,
+    }))
+}
+
+fn shares(took: &DurationSketch) -> (Option<u64>, Option<u64>) {
+    (took.within(0.5), took.within(0.99))
+}
+
+/// The busiest clients. A device with several addresses is one.
+fn together_by_device(all: impl Iterator<Item = ClientCount>) -> Vec<ClientCount> {
+    let mut clients: Vec<ClientCount> = Vec::new();
+    for client in all {
+        let is_same = |other: &&mut ClientCount| client.device.is_some() && other.device == client.device;
+        match clients.iter_mut().find(is_same) {
+            Some(other) => other.queries += client.queries,
+            None => clients.push(client),
+        }
+    }
+    clients.sort_by_key(|client| std::cmp::Reverse(client.queries));
+    clients.truncate(TOP);
+    clients
+}
+
+fn wanted_answers(text: Option<&str>) -> Result<WantedAnswers, String> {
+    match text {
+        None | Some("all") => Ok(WantedAnswers::All),
+        Some("blocked") => Ok(WantedAnswers::Blocked),
+        Some("errors") => Ok(WantedAnswers::Errors),
+        Some("slow") => Ok(WantedAnswers::Slow),
+        Some(other) => Err(format!("{other:?} is not all, blocked, errors or slow")),
+    }
+}
+
+/// The names that a person means: a word is looked for in all names.
+fn wanted_names(text: &str) -> Result<WantedNames, String> {
+    let text = text.trim();
+    let is_word = !text.contains(['.', '/', ':', '\\']) && text.is_ascii();
+    if is_word {
+        return Ok(WantedNames::With(text.to_ascii_lowercase().into_bytes()));
+    }
+    asked_name(text).map(WantedNames::Below)
+}
+
+/// The members whose queries cannot be asked for.
+fn absent(view: &View) -> Vec<KeptOnNode> {
+    let others = view.members.iter().filter(|member| !member.is_forgotten());
+    let problem = |member: &MemberView| match member.state {
+        MemberState::Down => Some("it is down"),
+        MemberState::Left => Some("it was stopped"),
+        MemberState::Alive | MemberState::Suspect => None,
+    };
+    others.filter_map(|member| Some(unheard(member.name.clone(), problem(member)?.to_owned()))).collect()
+}
+
+fn unheard(node: String, problem: String) -> KeptOnNode {
+    KeptOnNode { node, problem: Some(problem), ..KeptOnNode::default() }
+}
+
+/// What a node keeps, in words. Its answer took some time, which is no difference between the clocks.
+fn kept_on(node: &str, kept: KeptSpan, took: Duration) -> KeptOnNode {
+    let now_ms = wall_ms();
+    let (before, after) = (now_ms.saturating_sub(took.as_millis() as u64), now_ms);
+    let clock = if kept.now_ms + CLOCK_DIFFERENCE_MS < before {
+        Some(format!("its clock is {} s behind, so its queries seem older", (before - kept.now_ms) / 1000))
+    } else if kept.now_ms > after + CLOCK_DIFFERENCE_MS {
+        Some(format!("its clock is {} s ahead, so its queries seem newer", (kept.now_ms - after) / 1000))
+    } else {
+        None
+    };
+    let disk = kept.problem.map(|problem| format!("it cannot write its queries to the disk: {problem}"));
+    let problems: Vec<String> = disk.into_iter().chain(clock).collect();
+    let missing = kept.gaps.into_iter().map(|QueryGap { from_ms, until_ms, queries, cause }| {
+        let reason = match cause {
+            GapCause::TooFast => "they came faster than the node could note them".to_owned(),
+            GapCause::Disk(problem) => format!("the disk did not take them: {problem}"),
+            GapCause::Flood(AskingClient { address: Some(address), .. }) => {
+                format!("{address} asked so much that there was no room for the queries of others")
+            }
+            GapCause::Flood(_) => {
+                "one client asked so much that there was no room for the queries of others".to_owned()
+            }
+        };
+        MissingQueries { from_ms, until_ms, queries, reason }
+    });
+    KeptOnNode {
+        node: node.to_owned(),
+        since_ms: kept.since_ms,
+        problem: (!problems.is_empty()).then(|| problems.join("; ")),
+        missing: missing.collect(),
+    }
+}
+
+/// Equal queries in a row become one line. Clients ask for several types of a name at once, so a few others may stand between them.
+fn together(found: Vec<(KeptQuery, String)>) -> Vec<(KeptQuery, u64, String)> {
+    const BETWEEN: usize = 4;
+    let mut lines: Vec<(KeptQuery, u64, String)> = Vec::new();
+    for (query, node) in found {
+        let begin = lines.len().saturating_sub(BETWEEN);
+        let is_equal = |(other, _, at): &&mut (KeptQuery, u64, String)| {
+            *at == node
+                && (&other.name, other.rtype, other.rcode) == (&query.name, query.rtype, query.rcode)
+                && (&other.client, &other.source) == (&query.client, &query.source)
+        };
+        match lines[begin..].iter_mut().find(is_equal) {
+            Some((other, count, _)) => {
+                *count += u64::from(query.count);
+                other.took_us = other.took_us.max(query.took_us);
+            }
+            None => lines.push((query.clone(), query.count.into(), node)),
+        }
+    }
+    lines
+}
+
+/// A name without the dot at its end.
+fn shown(name: &Name) -> String {
+    let text = name.to_string();
+    if text == "." { text } else { text.trim_end_matches('.').to_owned() }
+}
+
+impl HandlerState {
+    /// The search that a person means.
+    fn query_search(&self, query: &FiguresQuery) -> Result<QuerySearch, ApiError> {
+        let wrong = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
+        let name = query.name.as_deref().filter(|name| !name.trim().is_empty());
+        Ok(QuerySearch {
+            names: name.map(wanted_names).transpose().map_err(wrong)?,
+            clients: query.client.as_deref().map(|client| self.wanted_clients(client)).transpose()?,
+            answers: wanted_answers(query.answers.as_deref()).map_err(wrong)?,
+            from_ms: query.from.unwrap_or_default(),
+            until_ms: query.until.unwrap_or(u64::MAX),
+            ..QuerySearch::default()
+        })
+    }
+
+    fn line(&self, query: KeptQuery, count: u64, node: String, names: &DeviceNames) -> QueryLine {
+        let from = match &query.source {
+            AnswerSource::Own => "own",
+            AnswerSource::Cache => "cache",
+            AnswerSource::Upstream(_) => "upstream",
+            AnswerSource::Blocked(_) => "blocked",
+            AnswerSource::Nowhere(_) => "none",
+        };
+        QueryLine {
+            at_ms: query.at_ms,
+            count,
+            client: query.client.address,
+            device: names.of(&query.client).map(str::to_owned),
+            name: shown(&query.name),
+            rtype: query.rtype.to_string(),
+            rcode: domain::base::iana::Rcode::masked_from_int(query.rcode).to_string(),
+            from: from.to_owned(),
+            source: query.source.to_string(),
+            why: self.why(&query),
+            took_us: query.took_us,
+            node,
+        }
+    }
+
+    fn why(&self, query: &KeptQuery) -> String {
+        if let AnswerSource::Nowhere(reason) = &query.source {
+            return reason.to_string();
+        }
+        let (why, rule) = self.reason_now(&query.name, query.rtype, query.client.address);
+        match &query.source {
+            AnswerSource::Blocked(zone) if rule.as_ref().is_none_or(|rule| rule.zone.to_string() != **zone) => {
+                // The rule can also be about an alias behind the name.
+                format!(
+                    "{} blocked it, or an alias that it leads to; `grapevine explain` says what holds now",
+                    query.source
+                )
+            }
+            _ => why,
+        }
+    }
+}
+
+impl Admin {
+    pub(crate) async fn search_queries(&self, search: QuerySearch) -> Result<FoundQueries, ApiError> {
+        let store = self.queries.clone();
+        blocking(move || store.search(&search)).await
+    }
+
+    pub(crate) async fn query_figures(&self, search: QuerySearch) -> Result<NodeFigures, ApiError> {
+        let store = self.queries.clone();
+        blocking(move || store.figures(&search)).await
+    }
+}

@@ -1,0 +1,69 @@
+//! `grapevine cache`: shows and removes cached answers about names outside the cluster's zones.
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::resolution::{CachedAnswer, FlushReport};
+use crate::text::{asked_name, plural};
+use crate::zone::Name;
+
+/// Shows or removes cached answers about names outside the cluster's zones
+#[derive(clap::Subcommand, Debug)]
+pub(crate) enum CacheCommand {
+    /// Shows the cached answers about a name on this node
+    Show(CacheArgs),
+    /// Removes the answers about a name and all names below it, on every node
+    Flush(CacheArgs),
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct CacheArgs {
+    /// The name, or a URL or another text with it
+    #[arg(value_parser = asked_name)]
+    name: Name,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(command: &CacheCommand) -> Result<Exit, CommandFailure> {
+    match command {
+        CacheCommand::Show(args) => {
+            let answers = args.control.ask(requests::CACHED.of(&args.name))?;
+            if args.json.json { print_json(&answers)? } else { print(&show(&args.name, &answers))? }
+        }
+        CacheCommand::Flush(args) => {
+            let report = args.control.ask(requests::FLUSH.of(&args.name))?;
+            if args.json.json {
+                print_json(&report)?
+            } else {
+                print(&flushed(&report))?
+            }
+            if !report.silent.is_empty() {
+                return Ok(Exit::No);
+            }
+        }
+    }
+    Ok(Exit::Ok)
+}
+
+fn show(name: &Name, answers: &[CachedAnswer]) -> String {
+    if answers.is_empty() {
+        return format!("no answer about {name} is cached on this node\n");
+    }
+    let lines = answers.iter().flat_map(|answer| {
+        let CachedAnswer { name, rtype, rcode, remaining_s, records } = answer;
+        let head = format!("; {name} {rtype}: {rcode}, used for {remaining_s} s\n");
+        std::iter::once(head).chain(records.iter().map(|record| format!("{record}\n")))
+    });
+    lines.collect()
+}
+
+fn flushed(report: &FlushReport) -> String {
+    let (answers, members) = (plural(report.answers as usize, "answer"), plural(report.members.len(), "member"));
+    let mut text = format!("{answers} removed on {members}\n");
+    if !report.silent.is_empty() {
+        text += &format!("not answered by {}; repeat the command when they are back\n", report.silent.join(", "));
+    }
+    text
+}

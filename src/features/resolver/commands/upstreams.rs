@@ -1,0 +1,84 @@
+//! `grapevine upstreams`: lists the resolvers that the node asks about names outside its zones.
+
+use std::fmt::Write;
+
+use crate::admin::requests;
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, now_ms, print, print_json, span};
+use crate::resolution::{ResolverReport, UpstreamProblem};
+
+/// Shows the upstream resolvers with their latency and failures, and the size of the cache
+#[derive(clap::Args, Debug)]
+pub(crate) struct UpstreamsArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &UpstreamsArgs) -> Result<Exit, CommandFailure> {
+    let report = args.control.ask(requests::RESOLVER)?;
+    if args.json.json {
+        print_json(&report)?
+    } else {
+        print(&render(&report, now_ms()))?
+    }
+    Ok(Exit::Ok)
+}
+
+fn render(report: &ResolverReport, now_ms: u64) -> String {
+    let mut table = TextTable::new(&[
+        ("UPSTREAM", Alignment::Left),
+        ("DOMAIN", Alignment::Left),
+        ("LATENCY", Alignment::Right),
+        ("QUERIES", Alignment::Right),
+        ("FAILED", Alignment::Right),
+    ]);
+    for upstream in &report.upstreams {
+        table.row([
+            upstream.address.clone(),
+            upstream.domain.clone(),
+            upstream.latency_ms.map_or("-".to_owned(), |latency| format!("{latency} ms")),
+            upstream.asked.to_string(),
+            upstream.failed.to_string(),
+        ]);
+    }
+    let mut text = format!("{}\n", table.render());
+    for upstream in &report.upstreams {
+        if let Some(UpstreamProblem { reason, since_ms }) = &upstream.problem {
+            let time = span(now_ms.saturating_sub(*since_ms) / 1000);
+            writeln!(text, "{}: {reason}, for {time}", upstream.address).expect("a string takes all");
+        }
+    }
+    text + &format!("cache: {} answers, {} KiB\n", report.answers, report.bytes.div_ceil(1024))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::resolution::UpstreamReport;
+
+    #[test]
+    fn each_upstream_has_its_latency_and_failures_and_what_is_wrong_with_it() {
+        let upstream = |address: &str, domain: &str, latency_ms, asked| UpstreamReport {
+            address: address.to_owned(),
+            domain: domain.to_owned(),
+            latency_ms,
+            asked,
+            failed: 1,
+            problem: latency_ms
+                .is_none()
+                .then(|| UpstreamProblem { reason: "refuses the connection".to_owned(), since_ms: 1_700_000_000_000 }),
+        };
+        let upstreams =
+            vec![upstream("192.0.2.1:53", "corp.internal.", None, 0), upstream("192.0.2.53:53", ".", Some(12), 3456)];
+        let expected = "\
+UPSTREAM       DOMAIN          LATENCY  QUERIES  FAILED
+192.0.2.1:53   corp.internal.        -        0       1
+192.0.2.53:53  .                 12 ms     3456       1
+
+192.0.2.1:53: refuses the connection, for 3m 12s
+cache: 2 answers, 2 KiB
+";
+        assert_eq!(render(&ResolverReport { upstreams, answers: 2, bytes: 1025 }, 1_700_000_192_000), expected);
+    }
+}

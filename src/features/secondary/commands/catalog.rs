@@ -1,0 +1,39 @@
+//! `grapevine zone catalog`: lists the cluster's zones for other name servers.
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print};
+use crate::client::ControlClient;
+use crate::zone::Name;
+
+/// Keeps a catalog of all zones (RFC 9432), by which BIND, Knot, NSD and PowerDNS add and remove zones by themselves
+///
+/// The catalog is an ordinary zone. Add the properties `group` and `coo` to it as records.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneCatalogArgs {
+    /// The name of the catalog
+    origin: Name,
+    /// Stop to keep it, and delete it
+    #[arg(long)]
+    remove: bool,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+pub(crate) fn run(args: &ZoneCatalogArgs) -> Result<Exit, CommandFailure> {
+    let (client, origin) = (args.control.client()?.in_one_change(), &args.origin);
+    if args.remove {
+        end(&client, origin)?;
+        print(&format!("catalog {origin} removed\n"))?;
+    } else {
+        ask(client.send(requests::KEEP_CATALOG.with(&true).of(origin)))?;
+        print(&format!("catalog {origin} lists all zones from now on; let other name servers transfer it\n"))?;
+    }
+    Ok(Exit::Ok)
+}
+
+/// Stops to keep a catalog, and deletes it.
+pub(crate) fn end(client: &ControlClient, origin: &Name) -> Result<(), CommandFailure> {
+    ask(client.send(requests::KEEP_CATALOG.with(&false).of(origin)))?;
+    ask(client.send(requests::DELETE_ZONE.of(origin)))?;
+    Ok(())
+}

@@ -1,0 +1,66 @@
+//! `grapevine zone mirror`: serves a zone whose primary is outside the cluster.
+
+use crate::admin::requests;
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json};
+use crate::features::secondary::handlers::MirrorRequest;
+use crate::zone::Name;
+
+/// Follows a zone at another server; without arguments, lists such zones
+///
+/// All nodes serve the zone with the content and the serial of its primary. `grapevine zone adopt` makes it a zone of this
+/// cluster.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneMirrorArgs {
+    /// The zone
+    #[arg(requires = "primaries")]
+    origin: Option<Name>,
+    /// The addresses of its primaries
+    #[arg(value_name = "ADDRESS")]
+    primaries: Vec<String>,
+    /// The zone is a catalog (RFC 9432): mirror all zones in it as well
+    #[arg(long)]
+    catalog: bool,
+    /// The TSIG key for transfers
+    #[arg(long, value_name = "NAME")]
+    key: Option<Name>,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &ZoneMirrorArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    if let Some(origin) = &args.origin {
+        let request = MirrorRequest { primaries: args.primaries.clone(), key: args.key.clone(), catalog: args.catalog };
+        ask(client.send(requests::MIRROR.with(&request).of(origin)))?;
+        print(&format!("{origin} follows its primary; `grapevine zone mirror` shows its state\n"))?;
+        return Ok(Exit::Ok);
+    }
+    let mirrors = ask(client.send(requests::MIRRORS))?;
+    if args.json.json {
+        print_json(&mirrors)?;
+    } else if mirrors.is_empty() {
+        print("no mirrored zones; add one with `grapevine zone mirror ZONE ADDRESS`\n")?;
+    } else {
+        let titles = [
+            ("ZONE", Alignment::Left),
+            ("SERIAL", Alignment::Right),
+            ("PRIMARIES", Alignment::Left),
+            ("PROBLEM", Alignment::Left),
+        ];
+        let mut table = TextTable::new(&titles);
+        for mirror in mirrors {
+            let serial = mirror.serial.map_or("not yet".to_owned(), |serial| serial.to_string());
+            let primaries = mirror.primaries.join(" ");
+            table.row([
+                mirror.origin.to_string(),
+                serial,
+                primaries,
+                mirror.problem.or(mirror.remark).unwrap_or_default(),
+            ]);
+        }
+        print(&table.render())?;
+    }
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,117 @@
+//! Zones that follow a primary outside the cluster.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
+use crate::cluster_state::EntryChange;
+use crate::features::access::read;
+use crate::features::alias::foreign_aliases;
+use crate::replica::following_zones;
+use crate::secondary::{CatalogZone, MirroredZone, all_mirrored_zones, member_owner};
+use crate::tables::{Kind, RowChange, Trouble};
+use crate::zone::Name;
+
+/// The primaries of a zone.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct MirrorRequest {
+    /// Their addresses, with ports if they are not 53.
+    pub primaries: Vec<String>,
+    /// The name of the TSIG key for transfers.
+    pub key: Option<Name>,
+    /// Whether the zone is a catalog (RFC 9432), and the zones in it are mirrored too.
+    pub catalog: bool,
+}
+
+/// A mirrored zone.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct MirrorReport {
+    /// The zone.
+    pub origin: Name,
+    /// Its primaries.
+    pub primaries: Vec<String>,
+    /// The serial that this node serves. `None` before the first transfer.
+    pub serial: Option<u32>,
+    /// Why the last transfer failed.
+    pub problem: Option<String>,
+    /// Names without an address here, although the last transfer was complete.
+    #[serde(default)]
+    pub remark: Option<String>,
+}
+
+pub(crate) async fn mirror(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<Json<()>, ApiError> {
+    let (origin, request): (Name, MirrorRequest) = (parse_origin(&origin)?, read(&body)?);
+    let key = request.key.map(|key| format!(" key={key}")).unwrap_or_default();
+    let catalog = if request.catalog { " catalog" } else { "" };
+    let text = format!("{origin} {}{key}{catalog}", request.primaries.join(","));
+    let mirror: MirroredZone =
+        text.parse().map_err(|problem: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem))?;
+    shared.decide_for_all(EntryChange::Follow(mirror), &caller).await.map(Json)
+}
+
+/// Keeps a catalog of the cluster's zones, or stops to.
+pub(crate) async fn catalog(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<Json<()>, ApiError> {
+    let (origin, is_kept): (Name, bool) = (parse_origin(&origin)?, read(&body)?);
+    if is_kept && member_owner(&origin, &origin).is_none() {
+        let message = format!("{origin} is too long for a catalog: the names in it would have more than 255 bytes");
+        return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+    }
+    let zone = CatalogZone { origin };
+    let change = if is_kept { RowChange::put(&zone) } else { RowChange::discard::<CatalogZone>(&zone.key()) };
+    shared.decide_for_all(change.into(), &caller).await.map(Json)
+}
+
+/// The command that makes a zone follow its primaries.
+pub(crate) fn follow_command(mirror: &MirroredZone) -> String {
+    let primaries: String = mirror.primaries.iter().map(|primary| format!(" {primary}")).collect();
+    let key = mirror.key.as_ref().map(|key| format!(" --key {key}")).unwrap_or_default();
+    let catalog = if mirror.is_catalog { " --catalog" } else { "" };
+    format!("grapevine zone mirror {}{primaries}{key}{catalog}", mirror.origin)
+}
+
+pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
+    let states = shared.not_refreshed(&*shared.view().await).await;
+    let zones = shared.admin.zones.load();
+    let report = |mirror: MirroredZone| MirrorReport {
+        serial: zones.get(&mirror.origin).map(|zone| zone.soa().serial),
+        problem: states.iter().find(|state| state.origin == mirror.origin).and_then(|state| state.problem.clone()),
+        remark: zones.get(&mirror.origin).and_then(|zone| foreign_aliases(zone).next()),
+        primaries: mirror.primaries.iter().map(ToString::to_string).collect(),
+        origin: mirror.origin,
+    };
+    Json(all_mirrored_zones(&zones).into_iter().map(report).collect())
+}
+
+impl HandlerState {
+    /// Removes the settings by which a zone follows its primary. Returns whether it followed one.
+    pub(crate) async fn stop_following(&self, origin: &Name, caller: &Caller) -> Result<bool, ApiError> {
+        let zones = Arc::clone(&self.admin.zones.load());
+        let known = zones.state().decisions();
+        let is_noted = known.silent().contains_key(origin) || known.expired().contains(origin);
+        if is_noted
+            || known.mirror(origin).is_some()
+            || known.tables().has_trouble::<MirroredZone>(&origin.to_string(), Trouble::Invalid)
+        {
+            self.decide_for_all(EntryChange::StopFollowing(origin.clone()), caller).await?;
+        }
+        // A zone that has left its catalog follows no primary, but still has the form of one that does.
+        let is_listed = || all_mirrored_zones(&zones).iter().any(|mirror| mirror.origin == *origin);
+        Ok(following_zones(&zones).contains(origin) || is_listed())
+    }
+}

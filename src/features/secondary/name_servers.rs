@@ -1,0 +1,109 @@
+//! The secondaries that a zone names itself: the addresses of its name servers (RFC 1996 §2).
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use moka::sync::Cache;
+
+use crate::resolver::{ResolverSlot, by_system, resolved};
+use crate::zone::{Name, NameEntry, RecordType, Rrset, Zone, ZoneSet};
+
+/// How long an address from outside the node's zones is used.
+const ADDRESS_AGE: Duration = Duration::from_secs(60);
+/// The most names whose addresses are kept.
+const MAX_KEPT: u64 = 10_000;
+/// The most name servers of one zone that are notified.
+const MAX_NAMES: usize = 32;
+
+/// Finds the addresses of name servers.
+#[derive(Clone, Debug)]
+pub(super) struct NameServers {
+    resolver: Arc<ResolverSlot>,
+    kept: Cache<Name, Arc<[IpAddr]>>,
+}
+
+/// The names of a zone's name servers, except the one that the SOA calls the primary.
+pub(super) fn names(zone: &Zone) -> Vec<Name> {
+    let primary = Name::from_wire(zone.soa().mname.as_wire()).ok();
+    let servers = zone.apex().get(RecordType::NS).into_iter().flat_map(Rrset::rdatas);
+    servers
+        .filter_map(|name| Name::from_wire(name).ok())
+        .filter(|name| Some(name) != primary.as_ref())
+        .take(MAX_NAMES)
+        .collect()
+}
+
+/// The addresses of a name in the node's own zones, also below a delegation.
+pub(super) fn own_addresses(zones: &ZoneSet, name: &Name) -> Vec<IpAddr> {
+    let Some(node) = zones.find(name.as_wire()).and_then(|zone| zone.get(name.as_wire())) else { return Vec::new() };
+    let v4 =
+        rdatas(node, RecordType::A).filter_map(|rdata| Some(Ipv4Addr::from(<[u8; 4]>::try_from(rdata).ok()?).into()));
+    let v6 = rdatas(node, RecordType::AAAA)
+        .filter_map(|rdata| Some(Ipv6Addr::from(<[u8; 16]>::try_from(rdata).ok()?).into()));
+    v4.chain(v6).collect()
+}
+
+fn rdatas(node: NameEntry<'_>, rtype: RecordType) -> impl Iterator<Item = &[u8]> {
+    node.get(rtype).into_iter().flat_map(Rrset::rdatas)
+}
+
+impl NameServers {
+    /// Uses this node's resolver, or the system's if there is none.
+    pub(super) fn new(resolver: Arc<ResolverSlot>) -> NameServers {
+        NameServers { resolver, kept: Cache::builder().max_capacity(MAX_KEPT).time_to_live(ADDRESS_AGE).build() }
+    }
+
+    /// The addresses of a name outside the node's zones. There are none if it cannot be resolved now.
+    pub(super) async fn outside_addresses(&self, name: &Name) -> Arc<[IpAddr]> {
+        if let Some(known) = self.kept.get(name) {
+            return known;
+        }
+        let found: Arc<[IpAddr]> = match self.resolver.get() {
+            Some(resolver) => {
+                let (v4, v6) =
+                    tokio::join!(resolved(&resolver, name, RecordType::A), resolved(&resolver, name, RecordType::AAAA));
+                [v4, v6].into_iter().flatten().flat_map(|found| found.addresses).collect()
+            }
+            None => by_system(name).await.unwrap_or_default().into(),
+        };
+        self.kept.insert(name.clone(), found.clone());
+        found
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::zone::{Rdata, Record, Soa, ZoneContent};
+
+    #[test]
+    fn the_servers_of_a_zone_are_its_ns_set_without_the_primary() {
+        let name = |text: &str| text.parse::<Name>().expect("a name");
+        let rdata = |text: &str| Rdata::new(name(text).as_wire());
+        let mname = rdata("ns1.example.");
+        let soa =
+            Soa { ttl: 60, mname: mname.clone(), rname: mname, serial: 1, refresh: 1, retry: 1, expire: 1, minimum: 1 };
+        let mut content = ZoneContent::new(name("example."), soa);
+        for server in ["ns1.example.", "ns2.example.", "ns.sub.example.", "ns.other."] {
+            content.add(Record { owner: name("example."), rtype: RecordType::NS, ttl: 60, rdata: rdata(server) });
+        }
+        let v6 = Rdata::new(Ipv6Addr::LOCALHOST.octets().as_slice());
+        content.add(Record { owner: name("ns2.example."), rtype: RecordType::AAAA, ttl: 60, rdata: v6 });
+        content.add(Record {
+            owner: name("sub.example."),
+            rtype: RecordType::NS,
+            ttl: 60,
+            rdata: rdata("ns.sub.example."),
+        });
+        let v4 = Rdata::new([192, 0, 2, 7].as_slice());
+        content.add(Record { owner: name("ns.sub.example."), rtype: RecordType::A, ttl: 60, rdata: v4 });
+        let zone = Zone::from_content(&content);
+        let servers = names(&zone);
+        assert_eq!(servers, ["ns.sub.example.", "ns.other.", "ns2.example."].map(name));
+        let zones = ZoneSet::new([Arc::new(zone)]);
+        let addresses = servers.iter().map(|server| own_addresses(&zones, server));
+        let expected = [vec![IpAddr::from([192, 0, 2, 7])], vec![], vec![IpAddr::from(Ipv6Addr::LOCALHOST)]];
+        assert_eq!(addresses.collect::<Vec<_>>(), expected);
+    }
+}

@@ -1,0 +1,322 @@
+//! Notifies secondaries of changed zones. [`crate::secondary::notifications`] decides, and this task does the lookups and sends the
+//! messages.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+use tokio_util::sync::CancellationToken;
+
+use super::name_servers::{self, NameServers};
+use super::notify_message::{code_of, exchange, notify_message, serial_in, soa_query};
+use crate::access::CredentialKind;
+use crate::audit::AuditJournal;
+use crate::metrics::Metrics;
+use crate::node::View;
+use crate::pace::pause_after;
+use crate::ports::{Published, Views};
+use crate::resolver::ResolverSlot;
+use crate::secondary::{Notifications, NotifyMode, Recipient, SecondarySettings};
+use crate::zone::{Name, ZoneSet, serial_gt};
+
+/// The most zones whose name servers are looked up at once.
+const MAX_LOOKUPS: usize = 64;
+/// The most messages that wait for an answer. Further ones wait until a place is free.
+const MAX_EXCHANGES: usize = 256;
+/// How long the list of members is used. A dead member's secondaries are taken over that much later.
+const MEMBERS_AGE: Duration = Duration::from_secs(1);
+/// The most secondaries whose last problem is remembered, so that each is logged once.
+const MAX_TROUBLED: usize = 1000;
+
+/// The task that notifies secondaries.
+#[derive(Debug)]
+pub struct Notifier {
+    /// The served zones.
+    pub zones: watch::Receiver<Arc<ZoneSet>>,
+    /// The members.
+    pub views: Views,
+    /// Resolves the names of name servers.
+    pub resolver: Arc<ResolverSlot>,
+    /// The settings, which may change.
+    pub settings: watch::Receiver<SecondarySettings>,
+    /// The keys for messages.
+    pub decided: Arc<Published>,
+    /// Counts messages.
+    pub metrics: Arc<Metrics>,
+    /// Notes the use of keys.
+    pub audit: Arc<AuditJournal>,
+}
+
+/// The addresses of a zone's name servers.
+type FoundServers = (Name, Vec<IpAddr>);
+
+/// The result of one message.
+struct Exchanged {
+    recipient: Recipient,
+    sent: Duration,
+    /// Whether it was asked for its serial.
+    is_check: bool,
+    answer: std::io::Result<Vec<u8>>,
+}
+
+/// The task's state.
+struct Work {
+    began: Instant,
+    notifier: Notifier,
+    name_servers: NameServers,
+    notifications: Notifications,
+    /// The serials by the hashes of the origins.
+    serials: HashMap<u64, u64>,
+    /// Changed zones whose name servers are not looked up yet.
+    unresolved: BTreeSet<Name>,
+    lookups: JoinSet<FoundServers>,
+    exchanges: JoinSet<Exchanged>,
+    view: Arc<View>,
+    next_view: Instant,
+    /// The last problem with each secondary.
+    troubled: BTreeMap<SocketAddr, String>,
+}
+
+impl Notifier {
+    /// Runs until `stop`. All zones count as changed when the node has joined its cluster: if it was in charge of a secondary
+    /// before a short stop, nobody else has told that of the last changes.
+    pub async fn run(self, stop: CancellationToken) {
+        if stop.run_until_cancelled(self.views.wait_for(|view| view.initialised)).await.is_none() {
+            return;
+        }
+        let mut work = Work {
+            began: Instant::now(),
+            name_servers: NameServers::new(self.resolver.clone()),
+            notifications: Notifications::default(),
+            serials: HashMap::new(),
+            unresolved: BTreeSet::new(),
+            lookups: JoinSet::new(),
+            exchanges: JoinSet::new(),
+            view: self.views.last(),
+            next_view: Instant::now(),
+            troubled: BTreeMap::new(),
+            notifier: self,
+        };
+        work.note_changes();
+        stop.run_until_cancelled(work.run()).await;
+    }
+}
+
+impl Work {
+    async fn run(&mut self) {
+        let mut next_scan = Instant::now();
+        loop {
+            let due = self.next_action();
+            tokio::select! {
+                Some(found) = self.lookups.join_next() => {
+                    if let Ok((zone, servers)) = found {
+                        self.note_servers(&zone, &servers);
+                    }
+                }
+                Some(exchanged) = self.exchanges.join_next() => {
+                    if let Ok(exchanged) = exchanged {
+                        self.note_result(exchanged);
+                    }
+                }
+                changed = changed_after(&mut self.notifier.zones, next_scan) => {
+                    if changed.is_err() {
+                        // The node has ended.
+                        return;
+                    }
+                    let began = Instant::now();
+                    self.note_changes();
+                    next_scan = Instant::now() + pause_after(began.elapsed(), Duration::ZERO);
+                }
+                () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {}
+            }
+            self.look_up();
+            self.look_at_members().await;
+            self.send();
+        }
+    }
+
+    fn now(&self) -> Duration {
+        self.began.elapsed()
+    }
+
+    /// When to look at the members or the list of messages again.
+    fn next_action(&self) -> Option<Instant> {
+        let due = self.began + self.notifications.next_due()?;
+        let due = if self.exchanges.len() < MAX_EXCHANGES { due } else { self.next_view };
+        Some(due.min(self.next_view))
+    }
+
+    /// The zones whose serials have changed since the last call.
+    fn changed_zones(&mut self) -> Vec<Name> {
+        let zones = self.notifier.zones.borrow_and_update().clone();
+        let mut changed = Vec::new();
+        for zone in zones.iter().filter(|zone| !zone.is_hidden()) {
+            if self.serials.insert(zone.origin_hash().bits(), zone.serial()) != Some(zone.serial()) {
+                changed.push(zone.origin().clone());
+            }
+        }
+        if self.serials.len() > 2 * zones.len() {
+            // Most of them belong to deleted zones.
+            self.serials = zones.iter().map(|zone| (zone.origin_hash().bits(), zone.serial())).collect();
+        }
+        changed
+    }
+
+    fn note_changes(&mut self) {
+        let settings = self.notifier.settings.borrow().clone();
+        for zone in self.changed_zones() {
+            if settings.notify != NotifyMode::No {
+                settings.also_notify.iter().for_each(|secondary| self.note(&zone, secondary.address));
+            }
+            if settings.notify == NotifyMode::Yes {
+                self.unresolved.insert(zone);
+            }
+        }
+    }
+
+    fn note(&mut self, zone: &Name, secondary: SocketAddr) {
+        let now = self.now();
+        if !self.notifications.note(Recipient { zone: zone.clone(), secondary }, now) {
+            self.notifier.metrics.notifies_unanswered.inc();
+        }
+    }
+
+    /// Looks up the name servers of changed zones.
+    fn look_up(&mut self) {
+        while self.lookups.len() < MAX_LOOKUPS
+            && let Some(origin) = self.unresolved.pop_first()
+        {
+            let zones = self.notifier.zones.borrow().clone();
+            let Some(names) = zones.get(&origin).map(|zone| name_servers::names(zone)) else { continue };
+            let (mut found, mut outside) = (Vec::new(), Vec::new());
+            for name in names {
+                match name_servers::own_addresses(&zones, &name) {
+                    own if own.is_empty() => outside.push(name),
+                    own => found.extend(own),
+                }
+            }
+            if outside.is_empty() || !self.notifier.settings.borrow().is_reachable() {
+                self.note_servers(&origin, &found);
+                continue;
+            }
+            let servers = self.name_servers.clone();
+            self.lookups.spawn(async move {
+                for name in outside {
+                    found.extend(servers.outside_addresses(&name).await.iter());
+                }
+                (origin, found)
+            });
+        }
+    }
+
+    /// Notes a change for the name servers of a zone that are no nodes of this cluster.
+    fn note_servers(&mut self, zone: &Name, servers: &[IpAddr]) {
+        let settings = self.notifier.settings.borrow().clone();
+        let view = self.notifier.views.last();
+        for &server in servers {
+            let members = view.members.iter().map(|member| member.gossip.ip());
+            if settings.source_for(server).is_some() && !settings.is_own(server, members) {
+                self.note(zone, SocketAddr::new(server, crate::secondary::DNS_PORT));
+            }
+        }
+    }
+
+    /// Reads the list of members while there are changes to tell.
+    async fn look_at_members(&mut self) {
+        if self.notifications.is_idle() || Instant::now() < self.next_view {
+            return;
+        }
+        let began = Instant::now();
+        self.view = self.notifier.views.now().await;
+        self.next_view = Instant::now() + pause_after(began.elapsed(), MEMBERS_AGE);
+        let live = self.view.members.iter().filter(|member| member.this_node || member.state.is_active());
+        let live = live.map(|member| member.name.clone()).collect();
+        let now = self.now();
+        self.notifications.set_members(&self.view.name, live, now);
+    }
+
+    fn send(&mut self) {
+        if self.exchanges.len() >= MAX_EXCHANGES {
+            return;
+        }
+        let now = self.now();
+        let due = self.notifications.take_due(now);
+        let zones = self.notifier.zones.borrow().clone();
+        for recipient in due.notify {
+            if let Some(zone) = zones.get(&recipient.zone) {
+                let message = notify_message(rand::random(), zone);
+                self.notifier.metrics.notifies_sent.inc();
+                self.exchange(recipient, message, now, false);
+            }
+        }
+        for recipient in due.check {
+            let message = soa_query(rand::random(), &recipient.zone);
+            self.exchange(recipient, message, now, true);
+        }
+        for Recipient { zone, secondary } in due.given_up {
+            self.notifier.metrics.notifies_unanswered.inc();
+            tracing::info!(%zone, %secondary, "the secondary does not have the zone's changes; it will refresh by itself");
+        }
+    }
+
+    fn exchange(&mut self, recipient: Recipient, message: Vec<u8>, sent: Duration, is_check: bool) {
+        let settings = self.notifier.settings.borrow().clone();
+        let Some(source) = settings.source_for(recipient.secondary.ip()) else { return };
+        let message = match settings.key_for(recipient.secondary) {
+            // Without the key the secondary refuses the message, and the log says so.
+            Some(key) => {
+                let signed = self.notifier.decided.load().state().decisions().access().sign(key, &message);
+                if signed.is_some() {
+                    self.notifier.audit.used(CredentialKind::Key, &key.to_string(), recipient.secondary.ip());
+                }
+                signed.unwrap_or(message)
+            }
+            None => message,
+        };
+        self.exchanges.spawn(async move {
+            let answer = exchange(source, recipient.secondary, &message).await;
+            Exchanged { recipient, sent, is_check, answer }
+        });
+    }
+
+    fn note_result(&mut self, Exchanged { recipient, sent, is_check, answer }: Exchanged) {
+        if is_check {
+            let served = self.notifier.zones.borrow().get(&recipient.zone).map(|zone| zone.soa().serial);
+            let has = answer.ok().and_then(|answer| serial_in(&answer));
+            // A secondary that does not answer queries of this node was notified, and that has to be enough.
+            let is_behind = served.zip(has).is_some_and(|(served, has)| serial_gt(served, has));
+            return self.notifications.note_check(recipient, sent, !is_behind);
+        }
+        let (zone, secondary) = (recipient.zone.clone(), recipient.secondary);
+        let problem = match answer {
+            Ok(answer) => {
+                self.notifier.metrics.notifies_answered.inc();
+                self.notifications.note_answer(recipient, sent);
+                let code = code_of(&answer);
+                (code != 0).then(|| format!("RCODE {code}: does it know this node as a primary of the zone?"))
+            }
+            Err(error) => Some(error.to_string()),
+        };
+        let Some(problem) = problem else {
+            self.troubled.remove(&secondary);
+            return;
+        };
+        if self.troubled.get(&secondary) != Some(&problem) && self.troubled.len() < MAX_TROUBLED {
+            tracing::info!(%zone, %secondary, problem, "the secondary does not accept notifications");
+            self.troubled.insert(secondary, problem);
+        }
+    }
+}
+
+/// Waits until the zones have changed, and at least until a moment.
+async fn changed_after(
+    zones: &mut watch::Receiver<Arc<ZoneSet>>,
+    moment: Instant,
+) -> Result<(), watch::error::RecvError> {
+    sleep_until(moment).await;
+    zones.changed().await
+}

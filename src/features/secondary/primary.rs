@@ -1,0 +1,234 @@
+//! Transfers a zone from one of its primaries, in each way that the primary may know.
+//!
+//! That is the difference to the served version (IXFR), and then the whole zone (AXFR). If it gives neither, its serial over UDP
+//! shows whether the served version is the newest all the same.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::time::Duration;
+
+use domain::base::iana::{Class, Opcode, Rcode, Rtype};
+use domain::base::{Message, MessageBuilder, Name as WireName, ParsedRecord, ToName, Ttl};
+use domain::rdata::Soa as WireSoa;
+use domain::rdata::tsig::Time48;
+use domain::tsig::{ClientSequence, Key, ValidationError};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::incoming_zone::{IncomingError, IncomingZone, Received};
+use super::notify_message::{exchange, serial_in};
+use crate::access::TsigKey;
+use crate::update::read_record;
+use crate::zone::{Name, RecordType, Zone, serial_gt};
+
+/// How long the primary may take for a connection, and for each message.
+const STEP_TIME: Duration = Duration::from_secs(15);
+/// How long it may take after a newer SOA alone. PowerDNS sends the zone after it, other servers mean that they know no
+/// difference.
+const LONE_SOA_TIME: Duration = Duration::from_secs(3);
+/// How long a transfer may take in all.
+const TOTAL_TIME: Duration = Duration::from_secs(3600);
+
+/// A server that the zone is transferred from.
+#[derive(Clone, Debug)]
+pub(super) struct Primary {
+    pub(super) address: SocketAddr,
+    pub(super) key: Option<TsigKey>,
+}
+
+/// Why there was no transfer.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum TransferError {
+    #[error("no connection over TCP: {0}")]
+    Unreachable(io::Error),
+    #[error("{0}")]
+    Io(io::Error),
+    #[error("unexpected end of file: the server closed the connection before the transfer was complete")]
+    Closed,
+    #[error("no answer within {} s", STEP_TIME.as_secs())]
+    Silent,
+    #[error("the response is malformed")]
+    Malformed,
+    #[error("the response is empty: does this server have the zone?")]
+    Empty,
+    #[error("the response has code {0}{hint}", hint = hint(*.0))]
+    Refused(Rcode),
+    #[error("the response is not signed with the key: {0}")]
+    Signature(ValidationError),
+    #[error(transparent)]
+    Zone(#[from] IncomingError),
+}
+
+/// What to do about a response code.
+fn hint(code: Rcode) -> &'static str {
+    match code {
+        Rcode::REFUSED => ": let this server transfer the zone to every node",
+        Rcode::NOTAUTH => ": this server does not have the zone, or does not know the key",
+        Rcode::SERVFAIL => ": this server has a problem with the zone itself, see its log",
+        _ => "",
+    }
+}
+
+impl From<io::Error> for TransferError {
+    fn from(error: io::Error) -> TransferError {
+        if error.kind() == io::ErrorKind::UnexpectedEof { TransferError::Closed } else { TransferError::Io(error) }
+    }
+}
+
+impl TransferError {
+    /// Whether the whole zone may come although the difference did not.
+    fn allows_another_way(&self) -> bool {
+        !matches!(
+            self,
+            TransferError::Unreachable(_)
+                | TransferError::Zone(
+                    IncomingError::Older { .. } | IncomingError::Endless(_) | IncomingError::NoServer
+                )
+        )
+    }
+}
+
+impl Primary {
+    /// Gets the present version of a zone, as a difference to the version that is served here if possible. `None` if there
+    /// is nothing newer.
+    pub(super) async fn transfer(
+        &self,
+        origin: &Name,
+        served: Option<&Zone>,
+    ) -> Result<Option<Received>, TransferError> {
+        let attempt = |rtype| async move {
+            timeout(TOTAL_TIME, self.attempt(origin, served, rtype)).await.unwrap_or(Err(TransferError::Silent))
+        };
+        let Some(known) = served else { return attempt(Rtype::AXFR).await };
+        let mut result = attempt(Rtype::IXFR).await;
+        if let Err(error) = &result
+            && error.allows_another_way()
+        {
+            tracing::debug!(zone = %origin, primary = %self.address, %error, "no difference; asking for the whole zone");
+            result = attempt(Rtype::AXFR).await;
+        }
+        match result {
+            Err(TransferError::Zone(error)) => Err(error.into()),
+            Err(_) if self.serial(origin).await == Some(known.soa().serial) => Ok(None),
+            result => result,
+        }
+    }
+
+    /// Whether this primary has a newer version than the known one.
+    pub(super) async fn has_newer(&self, origin: &Name, known: &Zone) -> bool {
+        self.serial(origin).await.is_some_and(|serial| serial_gt(serial, known.soa().serial))
+    }
+
+    /// The serial that the primary tells over UDP.
+    async fn serial(&self, origin: &Name) -> Option<u32> {
+        let (query, signature) = self.query(origin, None, Rtype::SOA).ok()?;
+        let any: IpAddr =
+            if self.address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+        let answer = exchange(any, self.address, &query).await.ok()?;
+        let mut answer = Message::from_octets(answer).ok()?;
+        if let Some(mut signature) = signature {
+            signature.answer(&mut answer, Time48::now()).ok()?;
+        }
+        serial_in(answer.as_slice())
+    }
+
+    async fn attempt(
+        &self,
+        origin: &Name,
+        served: Option<&Zone>,
+        rtype: Rtype,
+    ) -> Result<Option<Received>, TransferError> {
+        let (query, mut signature) = self.query(origin, served, rtype)?;
+        let connection = timeout(STEP_TIME, TcpStream::connect(self.address)).await;
+        let connection = connection.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        let mut stream = connection.map_err(TransferError::Unreachable)?;
+        let length = u16::try_from(query.len()).map_err(|_| TransferError::Malformed)?;
+        stream.write_all(&[&length.to_be_bytes()[..], &query].concat()).await?;
+        let mut zone = IncomingZone::new(origin.clone(), served);
+        let mut is_first = true;
+        while !zone.is_complete() {
+            let wait = if rtype == Rtype::IXFR && zone.has_only_soa() { LONE_SOA_TIME } else { STEP_TIME };
+            let message = timeout(wait, read_message(&mut stream)).await.map_err(|_| TransferError::Silent)??;
+            let mut message = Message::from_octets(message).map_err(|_| TransferError::Malformed)?;
+            let code = message.header().rcode();
+            match signature.as_mut().map(|signature| signature.answer(&mut message, Time48::now())) {
+                // A server that does not know the key cannot sign its refusal.
+                Some(Err(ValidationError::ServerUnsigned)) if code != Rcode::NOERROR => {}
+                Some(Err(error)) => return Err(TransferError::Signature(error)),
+                _ => {}
+            }
+            // Some servers change the ID in later messages.
+            let is_answer = !is_first || message.header().id() == u16::from_be_bytes([query[0], query[1]]);
+            if !is_answer || !message.header().qr() {
+                return Err(TransferError::Malformed);
+            }
+            if code != Rcode::NOERROR {
+                return Err(TransferError::Refused(code));
+            }
+            if is_first && message.header_counts().ancount() == 0 {
+                return Err(TransferError::Empty);
+            }
+            take_records(&mut zone, message.for_slice())?;
+            if std::mem::take(&mut is_first) {
+                zone.end_of_first_message();
+            }
+        }
+        if let Some(signature) = signature {
+            // The last message must be signed (RFC 8945 §5.3.1).
+            signature.done().map_err(TransferError::Signature)?;
+        }
+        Ok(zone.finish()?)
+    }
+
+    /// The query, signed if there is a key.
+    fn query(
+        &self,
+        origin: &Name,
+        served: Option<&Zone>,
+        rtype: Rtype,
+    ) -> Result<(Vec<u8>, Option<ClientSequence<Key>>), TransferError> {
+        let malformed = |_| TransferError::Malformed;
+        let name = WireName::from_octets(origin.as_wire()).map_err(|_| TransferError::Malformed)?;
+        let mut query = MessageBuilder::new_vec();
+        query.header_mut().set_random_id();
+        query.header_mut().set_opcode(Opcode::QUERY);
+        let mut query = query.question();
+        query.push((&name, rtype)).map_err(malformed)?;
+        let mut query = query.authority();
+        if let Some(served) = served.filter(|_| rtype == Rtype::IXFR) {
+            // Only the serial counts (RFC 1995 §3).
+            let zero = Ttl::ZERO;
+            let soa = WireSoa::new(&name, &name, served.soa().serial.into(), zero, zero, zero, zero);
+            query.push((&name, Class::IN, zero, soa)).map_err(malformed)?;
+        }
+        let mut query = query.additional();
+        let signature = match self.key.as_ref().and_then(TsigKey::to_key) {
+            Some(key) => Some(ClientSequence::request(key, &mut query, Time48::now()).map_err(malformed)?),
+            None => None,
+        };
+        Ok((query.finish(), signature))
+    }
+}
+
+/// Takes the records of one message. Those that are of another class or do not fit their type are left out.
+fn take_records(zone: &mut IncomingZone<'_>, message: &Message<[u8]>) -> Result<(), TransferError> {
+    for record in message.answer().map_err(|_| TransferError::Malformed)? {
+        let record: ParsedRecord<'_, [u8]> = record.map_err(|_| TransferError::Malformed)?;
+        match read_record(&record).filter(|_| record.class() == Class::IN) {
+            Some(record) => zone.take(record)?,
+            None => {
+                let owner =
+                    Name::from_wire(record.owner().to_vec().as_slice()).map_err(|_| TransferError::Malformed)?;
+                zone.leave_out(&owner, RecordType(record.rtype().to_int()))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn read_message(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
+    let mut message = vec![0; stream.read_u16().await?.into()];
+    stream.read_exact(&mut message).await?;
+    Ok(message)
+}

@@ -1,0 +1,179 @@
+//! One look at the primaries of a mirrored zone, and at what a new version of a followed catalog means for its zones.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use tokio::sync::{mpsc, oneshot};
+
+use super::incoming_zone::{Received, SkippedRecords};
+use super::primary::Primary;
+use crate::access::{CredentialKind, TsigKey};
+use crate::audit::AuditJournal;
+use crate::metrics::Metrics;
+use crate::node::{Command, Configure};
+use crate::ports::{CommandRequest, Published};
+use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation, WholeSource};
+use crate::secondary::{CatalogUpdate, MirroredZone, is_catalog, lists};
+use crate::zone::{Name, Zone};
+
+/// The way to the primaries and to this node.
+#[derive(Clone)]
+pub(super) struct Refresher {
+    pub(super) zones: Arc<Published>,
+    pub(super) commands: mpsc::Sender<CommandRequest>,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) audit: Arc<AuditJournal>,
+}
+
+/// The result of a successful look.
+#[derive(Default)]
+pub(super) struct Refreshed {
+    /// The records that the new version has at the primary, and not here.
+    pub(super) left_out: Option<SkippedRecords>,
+    /// Zones to look at now, and whether their content begins anew.
+    pub(super) look_at: Vec<(Name, bool)>,
+    /// The zones that left the catalog and do not stay, each with what the history says about that.
+    pub(super) gone: Vec<(Name, EditSource)>,
+}
+
+impl Refresher {
+    /// Looks for a new version, and lets the node serve it. If its content begins anew, it may have any serial.
+    pub(super) async fn refresh(self, mirror: MirroredZone, begins_anew: bool) -> Result<Refreshed, String> {
+        // Like BIND, the cluster takes any version of a zone that has expired.
+        let is_expired = self.zones.load().state().decisions().expired().contains(&mirror.origin);
+        let begins_anew = begins_anew || is_expired;
+        let Some((Received { zone, left_out }, from)) = self.newest(&mirror, begins_anew).await? else {
+            return Ok(Refreshed::default());
+        };
+        self.metrics.transfers_received.inc();
+        let members = if mirror.is_catalog { self.update_members(&zone, from).await } else { Refreshed::default() };
+        let source = if begins_anew { WholeSource::PrimaryAnew } else { WholeSource::Primary };
+        self.replace(zone, source, from).await?;
+        Ok(Refreshed { left_out, ..members })
+    }
+
+    /// The newest version that a primary has, with its address. `None` if that is served already.
+    async fn newest(&self, mirror: &MirroredZone, begins_anew: bool) -> Result<Option<(Received, SocketAddr)>, String> {
+        let (origin, key) = (&mirror.origin, self.key(mirror)?);
+        let served = self.zones.load().get(origin).filter(|_| !begins_anew).cloned();
+        let (mut newest, mut has_answer, mut problems) = (None::<(Received, SocketAddr)>, false, Vec::new());
+        for &address in &mirror.primaries {
+            let primary = Primary { address, key: key.clone() };
+            let known = newest.as_ref().map(|(received, _)| &received.zone).or(served.as_deref());
+            // One primary may have a change before the others.
+            if let Some(known) = known.filter(|_| has_answer)
+                && !primary.has_newer(origin, known).await
+            {
+                continue;
+            }
+            match primary.transfer(origin, known).await {
+                Ok(Some(received)) if mirror.is_catalog && !is_catalog(&received.zone) => {
+                    problems.push(format!("{address}: this zone is not a catalog of version 2"));
+                }
+                Ok(received) => {
+                    has_answer = true;
+                    if let Some(key) = &primary.key {
+                        self.audit.used(CredentialKind::Key, &key.name.to_string(), address.ip());
+                    }
+                    newest = received.map(|received| (received, address)).or(newest);
+                }
+                Err(error) => problems.push(format!("{address}: {error}")),
+            }
+        }
+        if has_answer { Ok(newest) } else { Err(problems.join("; ")) }
+    }
+
+    fn key(&self, mirror: &MirroredZone) -> Result<Option<TsigKey>, String> {
+        let Some(name) = &mirror.key else { return Ok(None) };
+        let key = self.zones.load().state().decisions().key(name).cloned();
+        key.map(Some).ok_or_else(|| format!("its key {name} does not exist; see `grapevine tsig list`"))
+    }
+
+    /// Deletes the zones that have left the followed catalogs (RFC 9432 §5.4). This comes before the new version of the catalog
+    /// is served: after a crash in between, the next attempt deletes the rest.
+    async fn update_members(&self, catalog: &Zone, from: SocketAddr) -> Refreshed {
+        let mut update = CatalogUpdate::of(&self.zones.load(), catalog);
+        let mut look_at: Vec<(Name, bool)> = update.renewed.drain(..).map(|zone| (zone, true)).collect();
+        for (zone, successor) in update.awaited.drain(..) {
+            tracing::info!(%zone, %successor, "a zone left its catalog, and stays until the next catalog lists it");
+            look_at.push((successor, false));
+        }
+        if !update.gone.is_empty() {
+            self.find_elsewhere(&mut update, catalog.origin(), &mut look_at).await;
+        }
+        for taken in &update.taken {
+            tracing::warn!(catalog = %catalog.origin(), taken, "another catalog lists the zone already, and keeps it");
+        }
+        if !(update.taken.is_empty() && update.outdated.is_empty()) {
+            let source = EditSource::new(EditOrigin::System);
+            let configure = Configure {
+                edit: EntryEdit { kind: Observation::Member, remove: update.outdated, add: update.taken },
+                source,
+            };
+            if let Err(error) = self.carry_out(Command::Configure(configure)).await {
+                tracing::warn!(catalog = %catalog.origin(), error, "the owner of zones in several catalogs was not noted");
+            }
+        }
+        let source = EditSource {
+            who: from.to_string(),
+            note: format!("it left the catalog {}", catalog.origin()),
+            ..EditSource::new(EditOrigin::Transfer)
+        };
+        for zone in &update.gone {
+            self.delete(zone, &source).await;
+        }
+        let gone = update.gone.into_iter().chain(update.gone_before).map(|zone| (zone, source.clone())).collect();
+        Refreshed { look_at, gone, left_out: None }
+    }
+
+    /// Keeps the zones that another followed catalog lists by now. The order in which catalogs arrive does not matter.
+    async fn find_elsewhere(&self, update: &mut CatalogUpdate, left: &Name, look_at: &mut Vec<(Name, bool)>) {
+        let decisions = Arc::clone(self.zones.load().state().decisions());
+        for other in decisions.mirrors().filter(|other| other.is_catalog && other.origin != *left) {
+            match self.newest(other, false).await {
+                Ok(Some((Received { zone, .. }, _))) => {
+                    update.gone.retain(|gone| !lists(&zone, gone));
+                    look_at.push((other.origin.clone(), false));
+                }
+                Ok(None) => {}
+                Err(problem) => {
+                    let zones: Vec<String> = std::mem::take(&mut update.gone).iter().map(Name::to_string).collect();
+                    let zones = zones.join(" ");
+                    tracing::warn!(zones, catalog = %other.origin, problem, "zones left their catalog, and stay, because \
+                        another catalog may list them");
+                }
+            }
+        }
+    }
+
+    async fn delete(&self, zone: &Name, source: &EditSource) {
+        match self.carry_out(Command::Delete { zone: zone.clone(), source: source.clone() }).await {
+            Err(error) => tracing::error!(%zone, error, "a zone left the mirrored catalog, and cannot be deleted"),
+            Ok(_) => tracing::info!(%zone, reason = source.note, "a mirrored zone was deleted"),
+        }
+    }
+
+    /// Lets the cluster serve a new version.
+    async fn replace(&self, zone: Zone, source: WholeSource, from: SocketAddr) -> Result<(), String> {
+        let (origin, serial) = (zone.origin().clone(), zone.soa().serial);
+        let command = Command::Replace {
+            content: Box::new(zone),
+            from: source,
+            dry_run: false,
+            wait: None,
+            source: EditSource { who: from.to_string(), ..EditSource::new(EditOrigin::Transfer) },
+        };
+        if self.carry_out(command).await? {
+            tracing::info!(zone = %origin, serial, %from, "a new version was transferred");
+        }
+        Ok(())
+    }
+
+    /// Returns whether the command has changed anything.
+    async fn carry_out(&self, command: Command) -> Result<bool, String> {
+        let (reply, result) = oneshot::channel();
+        self.commands.send((command, reply)).await.map_err(|_| "the node is stopping")?;
+        let applied = result.await.map_err(|_| "the node is stopping")?.map_err(|error| error.to_string())?;
+        Ok(applied.changed)
+    }
+}

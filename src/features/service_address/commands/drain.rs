@@ -1,0 +1,92 @@
+//! `grapevine drain`: moves the service addresses away from a node for maintenance.
+
+use std::time::{Duration, Instant};
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print};
+use crate::client::ControlClient;
+use crate::service_address::{Drain, ServiceAddress};
+
+/// How long the handover of a virtual IP may take.
+const HANDOVER_TIME: Duration = Duration::from_secs(5);
+/// The same for a route: the node's promise to stay, a low preference, and the probes.
+const WITHDRAWAL_TIME: Duration = Duration::from_secs(16);
+const LOOK_AGAIN: Duration = Duration::from_millis(200);
+
+/// Moves the service addresses of this node to other nodes, before maintenance
+///
+/// Returns when the node serves none. It stays drained even if it loses the cluster, or the other nodes fail.
+#[derive(clap::Args, Debug)]
+pub(crate) struct DrainArgs {
+    /// Lets the node take addresses again
+    #[arg(long, conflicts_with_all = ["persist", "force"])]
+    end: bool,
+    /// Stays drained after a restart, until --end
+    #[arg(long)]
+    persist: bool,
+    /// Also gives up the addresses that no other node serves; their clients get no answers
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+pub(crate) fn run(args: &DrainArgs) -> Result<Exit, CommandFailure> {
+    let (client, drain) = (args.control.client()?, Drain { persist: args.persist, force: args.force });
+    // Nodes of protocol 5 know no options.
+    let has_options = drain != Drain::default();
+    ask(client.send(if has_options { requests::DRAIN_WITH.with(&drain) } else { requests::DRAIN.with(&!args.end) }))?;
+    if args.end {
+        print(
+            "the drain has ended: this node announces its routes at once, and gets its virtual IPs back after a minute\n",
+        )?;
+        return Ok(Exit::Ok);
+    }
+    let own = ask(client.send(requests::STATUS))?.view.name;
+    let addresses = await_handover(&client, &own)?;
+    let problem =
+        |address: &ServiceAddress| address.absent.iter().find(|it| it.node == own).map(|it| it.problem.clone());
+    let kept: Vec<&ServiceAddress> = addresses.iter().filter(|address| holds(address, &own)).collect();
+    if let Some(first) = kept.first() {
+        // The node's problem begins with its drain, and ends with the obstacle.
+        let problem = problem(first).unwrap_or_default();
+        let obstacle = problem.rsplit_once("; ").map(|(_, last)| last).filter(|last| !last.starts_with('`'));
+        let message = format!(
+            "no other node takes {}, so this one keeps answering there{}. This node stays drained, and leaves once another one \
+             takes over; `grapevine drain --force` leaves now",
+            shown(kept.iter().copied()),
+            obstacle.map(|obstacle| format!(": {obstacle}")).unwrap_or_default()
+        );
+        return Err(CommandFailure::say(Exit::No, message));
+    }
+    let is_persistent = args.persist || addresses.iter().filter_map(problem).any(|it| it.contains("across restarts"));
+    let end = if is_persistent { "" } else { ", or a restart," };
+    print(&format!("this node holds no service address; `grapevine drain --end`{end} lets it take some again\n"))?;
+    let unserved = shown(addresses.iter().filter(|address| address.holders.is_empty()));
+    if !unserved.is_empty() {
+        print(&format!("no node serves {unserved} now\n"))?;
+    }
+    Ok(Exit::Ok)
+}
+
+/// The service addresses, once the node holds none or the time is up.
+fn await_handover(client: &ControlClient, own: &str) -> Result<Vec<ServiceAddress>, CommandFailure> {
+    let began = Instant::now();
+    loop {
+        let addresses = ask(client.send(requests::SERVICE_ADDRESSES))?;
+        let announces = addresses.iter().flat_map(|address| &address.routers).any(|router| router.node == own);
+        let time = if announces { WITHDRAWAL_TIME } else { HANDOVER_TIME };
+        if began.elapsed() >= time || !addresses.iter().any(|address| holds(address, own)) {
+            return Ok(addresses);
+        }
+        std::thread::sleep(LOOK_AGAIN);
+    }
+}
+
+fn holds(address: &ServiceAddress, node: &str) -> bool {
+    address.holders.iter().any(|holder| holder.node == node)
+}
+
+fn shown<'a>(addresses: impl Iterator<Item = &'a ServiceAddress>) -> String {
+    Vec::from_iter(addresses.map(|address| address.address.to_string())).join(", ")
+}

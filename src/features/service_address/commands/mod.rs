@@ -1,0 +1,4 @@
+//! The commands of this feature.
+
+pub(crate) mod drain;
+pub(crate) mod service;

@@ -1,0 +1,192 @@
+//! Carries out the decisions about anycast routes: it asks members for promises, sends probes, and feeds the sessions.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use ipnet::IpNet;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout};
+
+use super::members::Members;
+use super::part::ServicePart;
+use crate::address_holder::{AnycastHandle, AnycastOrders, HolderState, RouteProbe};
+use crate::bgp::{AnnouncerEffect, COVER_MS, Candidate, RouteOffer, Situation};
+use crate::cluster::inquire;
+use crate::inquiry::{Inquiry, Reply};
+use crate::netlink::route_to;
+use crate::ports::{OutgoingInquiry, publish};
+use crate::route_announcer::{AnnouncerPorts, Offers, RouteAnnouncer, RouteState, RouterLinks};
+use crate::service_address::Role;
+use crate::wall_clock::wall_ms;
+
+/// How long routers may take to remove a withdrawn route. Until then the node counts as serving it.
+const AFTERGLOW: Duration = Duration::from_millis(300);
+/// How long a node that stops waits for another one's promise, after its own promises have ended.
+const STOPPING_TIME: Duration = Duration::from_secs(3);
+/// The most open requests for a promise: four members for each service address.
+const MAX_ASKED: usize = 128;
+
+/// A request for a promise: the member, and the addresses.
+type Request = (SocketAddr, Vec<IpAddr>);
+
+pub(super) struct Anycast {
+    handle: HolderState,
+    routes: RouteState,
+    machine: AnycastHandle,
+    to_sessions: watch::Sender<Option<Offers>>,
+    links: watch::Receiver<RouterLinks>,
+    inquiries: mpsc::Sender<OutgoingInquiry>,
+    /// The node's own DNS addresses that other nodes have too.
+    static_anycast: Vec<IpAddr>,
+    dns_port: u16,
+    offers: BTreeMap<IpNet, RouteOffer>,
+    asked: BTreeSet<Request>,
+    replies: JoinSet<Request>,
+    /// The addresses that the node serves: since when on the wall clock, and when it last did.
+    served: BTreeMap<IpAddr, (u64, Instant)>,
+    /// The end of the wait for promises, while the node stops.
+    stop_at: Option<Instant>,
+}
+
+impl Anycast {
+    pub(super) fn start(part: &ServicePart, machine: AnycastHandle) -> io::Result<Anycast> {
+        let ((to_sessions, offers), (links_in, links)) =
+            (watch::channel(Some(Offers::default())), watch::channel(RouterLinks::default()));
+        let (settings, sessions) = (part.routes.settings.subscribe(), part.routes.sessions.clone());
+        let thread =
+            RouteAnnouncer::new(part.name.clone(), AnnouncerPorts { settings, offers, sessions, links: links_in });
+        std::thread::Builder::new().name("routes".to_owned()).spawn(move || thread.run())?;
+        Ok(Anycast {
+            handle: part.handle.clone(),
+            routes: part.routes.clone(),
+            machine,
+            to_sessions,
+            links,
+            inquiries: part.members.clone(),
+            static_anycast: part.static_anycast.clone(),
+            dns_port: part.dns_port,
+            offers: BTreeMap::new(),
+            asked: BTreeSet::new(),
+            replies: JoinSet::new(),
+            served: BTreeMap::new(),
+            stop_at: None,
+        })
+    }
+
+    /// Makes the decisions, and carries them out. The virtual IPs `on_trial` are put on the loopback interface too.
+    pub(super) fn update(&mut self, roles: &BTreeMap<IpAddr, Role>, members: &Members, on_trial: &[IpAddr]) {
+        while let Some(reply) = self.replies.try_join_next() {
+            if let Ok(request) = reply {
+                self.asked.remove(&request);
+            }
+        }
+        while let Ok((address, reached)) = self.machine.reached.try_recv() {
+            self.routes.with(|announcer, now_ms| announcer.note_probe(address, reached, now_ms));
+        }
+        let (condition, links) = (self.handle.condition.borrow().clone(), self.links.borrow().clone());
+        let sent = self.routes.announced();
+        let situation = Situation {
+            roles,
+            condition: &condition,
+            sent: &sent,
+            members: &members.live,
+            can_probe: !links.probed.is_empty(),
+        };
+        let (effects, offers, is_bound) = self.routes.with(|announcer, now_ms| {
+            (announcer.update(situation, now_ms), announcer.offers(now_ms), announcer.is_bound(now_ms))
+        });
+        self.offers = offers;
+        for effect in effects {
+            match effect {
+                AnnouncerEffect::Ask(member, addresses, impairment) => {
+                    // Members of protocol 5 have no report, and announce no covering prefix.
+                    if members.live.iter().any(|it| it.gossip == member && it.offers.is_some()) {
+                        self.ask((member, addresses.clone()), Inquiry::StayFor(addresses, impairment));
+                    } else if self.offers.contains_key(&addresses[0].into()) {
+                        self.ask((member, addresses.clone()), Inquiry::Stay(addresses));
+                    }
+                }
+                AnnouncerEffect::Probe(address) => self.probe(address, members, &links),
+            }
+        }
+        self.note_served(&sent);
+        // Withdrawn addresses stay on the machine: packets can be on their way, and the self-check needs them.
+        let anycast = roles.iter().filter(|(_, role)| matches!(role, Role::Anycast(_))).map(|(address, _)| *address);
+        let addresses =
+            anycast.chain(self.served.keys().chain(on_trial).copied()).collect::<BTreeSet<_>>().into_iter().collect();
+        publish(&self.machine.orders, AnycastOrders { addresses, unnumbered: links.unnumbered });
+        let offers = self.for_sessions(roles);
+        let has_left = condition.is_stopping && self.may_stop(is_bound, members);
+        let has_ended = has_left || self.to_sessions.borrow().is_none();
+        publish(&self.to_sessions, (!has_ended).then_some(offers));
+    }
+
+    /// The routes that have an address on the machine.
+    fn for_sessions(&self, roles: &BTreeMap<IpAddr, Role>) -> Offers {
+        let (loopback, mut routes) = (self.machine.loopback.borrow(), self.offers.clone());
+        routes.retain(|_, offer| offer.addresses.iter().any(|address| loopback.set.contains(address)));
+        Offers { routes, shared: roles.keys().chain(&self.static_anycast).copied().collect() }
+    }
+
+    fn may_stop(&mut self, is_bound: bool, members: &Members) -> bool {
+        let stop_at = self.stop_at.filter(|_| !is_bound).unwrap_or_else(|| Instant::now() + STOPPING_TIME);
+        self.stop_at = Some(stop_at);
+        self.served.is_empty() || members.live.is_empty() || Instant::now() >= stop_at
+    }
+
+    fn note_served(&mut self, sent: &BTreeSet<IpAddr>) {
+        let verified = self.offers.values().filter(|offer| offer.is_verifying).flat_map(|offer| &offer.addresses);
+        let verified: Vec<IpAddr> = verified.copied().filter(|address| self.served.contains_key(address)).collect();
+        for address in sent.iter().chain(&verified) {
+            self.served.entry(*address).or_insert_with(|| (wall_ms(), Instant::now())).1 = Instant::now();
+        }
+        self.served.retain(|_, (_, last)| last.elapsed() < AFTERGLOW);
+    }
+
+    fn ask(&mut self, request: Request, inquiry: Inquiry) {
+        if self.asked.len() >= MAX_ASKED || !self.asked.insert(request.clone()) {
+            return;
+        }
+        let (inquiries, routes, asked_ms) = (self.inquiries.clone(), self.routes.clone(), self.routes.now_ms());
+        self.replies.spawn(async move {
+            let (member, addresses) = &request;
+            let reply = inquire(&inquiries, *member, inquiry);
+            if let Ok(Ok(Reply::Stays(true))) = timeout(Duration::from_millis(COVER_MS), reply).await {
+                routes.with(|announcer, _| announcer.note_promise(*member, addresses, asked_ms));
+            }
+            request
+        });
+    }
+
+    /// A missing answer proves something only on a path that is known to work: that of gossip.
+    fn probe(&self, address: IpAddr, members: &Members, links: &RouterLinks) {
+        let Some(source) = members.own_address.filter(|own| own.is_ipv4() == address.is_ipv4()) else { return };
+        let announces = |it: &&Candidate| it.offers.as_ref().is_none_or(|offers| offers.contains(&address));
+        let member = members.live.iter().find(announces).or(members.live.first());
+        let egress = member.and_then(|member| route_to(member.gossip.ip()));
+        if let Some(egress) = egress.filter(|egress| links.probed.contains(&egress.link)) {
+            let to = SocketAddr::new(address, self.dns_port);
+            let _ = self.machine.probes.try_send(RouteProbe { to, source, link: egress.link });
+        }
+    }
+
+    /// The Unix time in milliseconds at which the node began to serve an address.
+    pub(super) fn since_ms(&self, address: IpAddr) -> Option<u64> {
+        self.served.get(&address).map(|(since_ms, _)| *since_ms)
+    }
+
+    /// Why the node does not serve an address, or would rather not.
+    pub(super) fn problem(&self, address: IpAddr, prefix: IpNet) -> Option<String> {
+        let failure = self.machine.loopback.borrow().failures.get(&address).cloned();
+        let offer = self.offers.get(&prefix);
+        let unsent = || {
+            offer
+                .filter(|_| !self.served.contains_key(&address))
+                .map(|_| "no router takes it from this node".to_owned())
+        };
+        failure.or_else(|| offer?.problem.clone()).or_else(unsent)
+    }
+}

@@ -1,0 +1,216 @@
+//! Gathers what the decisions about service addresses need to know about the other members.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::part::ServicePart;
+use crate::address_holder::{HolderState, NO_PERMISSION};
+use crate::bgp::{Candidate, HOLD_DOWN};
+use crate::cluster::inquire;
+use crate::daemon::CATCH_UP_TIME;
+use crate::inquiry::{Inquiry, Reply};
+use crate::membership::MemberState;
+use crate::node::{MemberView, PROTOCOL, View};
+use crate::ports::{OutgoingInquiry, RecentView, Views, publish};
+use crate::service_address::{Freshness, MemberLans, ServiceReport, ServiceState, SyncFacts};
+
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// For this long after the first address, members are asked at every look. Nodes that begin together spread the addresses.
+const FIRST_TIME: Duration = Duration::from_secs(2);
+/// How often a member without details in its report is asked: while its last reply is incomplete, and otherwise.
+const ASK_SOON: Duration = Duration::from_secs(1);
+const ASK_AGAIN: Duration = Duration::from_secs(30);
+/// How long members may take to answer from memory.
+const ANSWER_TIME: Duration = Duration::from_secs(1);
+
+/// The heartbeat addresses of each member.
+type Peers = BTreeMap<String, Vec<SocketAddr>>;
+
+/// The facts about the other members.
+#[derive(Debug, Default)]
+pub(super) struct Members {
+    /// The address at which they reach this node.
+    pub(super) own_address: Option<IpAddr>,
+    /// The live ones, with the routes that they announce.
+    pub(super) live: Vec<Candidate>,
+    pub(super) lans: Vec<MemberLans>,
+    /// The live ones whose upstreams are not known to fail, each with whether it has those of this node.
+    pub(super) resolvers: Vec<(SocketAddr, bool)>,
+    /// Whether a member may resolve that cannot be asked: it is down, or of protocol 5.
+    pub(super) has_untested_resolver: bool,
+    /// Whether the heartbeat addresses of all live ones are known.
+    pub(super) has_all_peers: bool,
+}
+
+pub(super) struct MemberWatch {
+    views: Views,
+    inquiries: mpsc::Sender<OutgoingInquiry>,
+    handle: HolderState,
+    freshness: Freshness,
+    started: Instant,
+    peers: watch::Sender<Arc<Peers>>,
+    /// The members that were asked, with the time and their last reply.
+    replies: BTreeMap<String, (Instant, ServiceReport)>,
+}
+
+impl MemberWatch {
+    pub(super) fn new(
+        part: &ServicePart,
+        freshness: Freshness,
+        started: Instant,
+        peers: watch::Sender<Arc<Peers>>,
+    ) -> MemberWatch {
+        let (views, inquiries, handle) = (part.views.clone(), part.members.clone(), part.handle.clone());
+        MemberWatch { views, inquiries, handle, freshness, started, peers, replies: BTreeMap::new() }
+    }
+
+    /// Gives the node some seconds to catch up with the cluster. Then follows the members in the background.
+    pub(super) async fn start(mut self, tasks: &mut JoinSet<()>) -> watch::Receiver<Arc<Members>> {
+        let views = self.views.clone();
+        let _ = timeout(CATCH_UP_TIME, views.wait_for(|view| !self.is_outdated(view))).await;
+        let mut recent = RecentView::new(views);
+        let (sender, members) = watch::channel(Arc::new(self.read(&*recent.get().await)));
+        tasks.spawn(async move {
+            let (mut last, began) = (None, Instant::now());
+            loop {
+                let view = recent.get().await;
+                let soon = if began.elapsed() < FIRST_TIME { Duration::ZERO } else { ASK_SOON };
+                if self.ask(&view, soon).await || last.as_ref().is_none_or(|last| !Arc::ptr_eq(last, &view)) {
+                    sender.send_replace(Arc::new(self.read(&view)));
+                }
+                last = Some(view);
+                sleep(LOOK_EVERY).await;
+            }
+        });
+        members
+    }
+
+    /// Whether the zones may be stale. The node's condition gets the reason.
+    fn is_outdated(&mut self, view: &View) -> bool {
+        let facts = SyncFacts {
+            problem: view.problems.first().map(String::as_str),
+            has_members: live(view).next().is_some(),
+            misses_members: view.missing().any(|member| member.state == MemberState::Down),
+            has_compared: view.synced,
+            has_equal: live(view).any(|member| member.in_sync),
+        };
+        let reason = self.freshness.outdated(facts, self.started.elapsed().as_millis() as u64);
+        let is_outdated = reason.is_some();
+        self.handle.condition.send_if_modified(|it| std::mem::replace(&mut it.outdated, reason) != it.outdated);
+        is_outdated
+    }
+
+    /// Asks the members whose reports lack their state. Returns whether any was asked.
+    async fn ask(&mut self, view: &View, soon: Duration) -> bool {
+        self.replies.retain(|name, _| view.members.iter().any(|it| it.name == *name && !it.is_forgotten()));
+        let addresses = self.handle.plan.borrow().addresses.clone();
+        let is_due = |member: &&MemberView| {
+            let is_complete = |reply: &ServiceReport| addresses.iter().all(|it| known(reply).contains(it));
+            let last = self.replies.get(&member.name);
+            gossiped(member).is_none_or(|report| report.addresses.is_empty())
+                && last.is_none_or(|(at, reply)| at.elapsed() >= if is_complete(reply) { ASK_AGAIN } else { soon })
+        };
+        let inquiries = &self.inquiries;
+        let ask = async |member: &MemberView| {
+            (member.name.clone(), timeout(ANSWER_TIME, inquire(inquiries, member.gossip, Inquiry::Service)).await)
+        };
+        let mut asked = Vec::new();
+        for member in live(view).filter(is_due).filter(|_| !addresses.is_empty()) {
+            asked.push(ask(member));
+        }
+        let replies = join_all(asked).await;
+        let has_asked = !replies.is_empty();
+        for (name, reply) in replies {
+            let last = self.replies.remove(&name).map(|(_, last)| last).unwrap_or_default();
+            let report = if let Ok(Ok(Reply::Service(report))) = reply { report } else { last };
+            self.replies.insert(name, (Instant::now(), report));
+        }
+        has_asked
+    }
+
+    fn read(&mut self, view: &View) -> Members {
+        self.is_outdated(view);
+        let others = || view.members.iter().filter(|member| !member.this_node);
+        // Members that are down or restart may return at any moment.
+        let mut peers = Peers::clone(&self.peers.borrow());
+        peers.retain(|name, _| others().any(|it| it.name == *name && it.state != MemberState::Left));
+        for member in live(view) {
+            let reports = gossiped(member).into_iter().chain(self.reply_of(member));
+            let heartbeats = reports.map(|report| &report.heartbeats).find(|all| !all.is_empty());
+            peers.extend(heartbeats.map(|all| (member.name.clone(), all.clone())));
+        }
+        let has_all_peers = live(view).all(|member| peers.contains_key(&member.name));
+        publish(&self.peers, Arc::new(peers));
+        let own = view.members.iter().find(|member| member.this_node).and_then(|own| own.report.as_deref());
+        let resolver = |member: &MemberView| {
+            let report = member.report.as_deref().filter(|it| it.upstreams.is_some_and(|it| !it.is_failing))?;
+            Some((member.gossip, own?.shares_upstreams_with(report)))
+        };
+        Members {
+            own_address: Some(view.gossip.ip()),
+            live: live(view).map(candidate).collect(),
+            lans: others().map(|member| self.lans_of(member)).collect(),
+            resolvers: live(view).filter_map(resolver).collect(),
+            has_untested_resolver: others().any(|member| match member.report {
+                Some(_) => member.state == MemberState::Down && resolver(member).is_some(),
+                None => member.state != MemberState::Left,
+            }),
+            has_all_peers,
+        }
+    }
+
+    fn reply_of(&self, member: &MemberView) -> Option<&ServiceReport> {
+        self.replies.get(&member.name).map(|(_, reply)| reply)
+    }
+
+    fn lans_of(&self, member: &MemberView) -> MemberLans {
+        let (known, in_lan) = match (&member.report, self.reply_of(member)) {
+            (Some(report), _) => (gossiped(member).map(known), report.in_lan.clone()),
+            // Among nodes of protocol 5, only those without BGP send heartbeats. One without permission claims every address.
+            (None, Some(reply)) if member.protocol <= PROTOCOL && !reply.heartbeats.is_empty() => {
+                let is_in_lan = |it: &&ServiceState| it.is_near && it.problem.as_deref() != Some(NO_PERMISSION);
+                (Some(known(reply)), reply.addresses.iter().filter(is_in_lan).map(|it| it.address).collect())
+            }
+            (None, _) => (None, Vec::new()),
+        };
+        let (is_live, is_forgotten) = (member.state.is_active(), member.is_forgotten());
+        let announced = member.report.as_ref().map(|report| report.announced.clone()).unwrap_or_default();
+        MemberLans {
+            announced,
+            name: member.name.clone(),
+            is_live,
+            is_forgotten,
+            known: known.unwrap_or_default(),
+            in_lan,
+        }
+    }
+}
+
+fn live(view: &View) -> impl Iterator<Item = &MemberView> {
+    view.members.iter().filter(|member| !member.this_node && member.state.is_active())
+}
+
+fn gossiped(member: &MemberView) -> Option<&ServiceReport> {
+    member.report.as_ref()?.details.as_ref().map(|details| &details.service)
+}
+
+fn known(report: &ServiceReport) -> Vec<IpAddr> {
+    report.addresses.iter().map(|state| state.address).collect()
+}
+
+fn candidate(member: &MemberView) -> Candidate {
+    let offers = member.report.as_ref().map(|report| {
+        report.announced.iter().copied().filter(|address| report.address_problem(*address).is_none()).collect()
+    });
+    let states = gossiped(member).into_iter().flat_map(|report| &report.addresses);
+    let held_down = states.filter(|state| state.problem.as_deref() == Some(HOLD_DOWN)).map(|state| state.address);
+    let announced = member.report.as_ref().map(|report| report.announced.clone()).unwrap_or_default();
+    Candidate { gossip: member.gossip, offers, announced, held_down: held_down.collect() }
+}

@@ -1,0 +1,105 @@
+//! Queries the node's own DNS server at the virtual IPs that it holds, and at all its anycast addresses.
+//!
+//! A virtual IP that has failed is tried on the loopback interface, where it gets no queries of other machines, until it passes.
+
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout_at};
+
+use super::part::ServicePart;
+use crate::address_holder::{AnycastHandle, HolderState, LoopbackAddresses, ask_itself};
+use crate::metrics::Metrics;
+use crate::ports::{Published, publish};
+use crate::service_address::ServiceState;
+use crate::zone::{Name, Zone};
+
+const ASK_EVERY: Duration = Duration::from_millis(500);
+/// How often a failed virtual IP is tried, and for how long. Programs on this machine reach only this node there meanwhile.
+const TRIAL_EVERY_MS: u128 = 10_000;
+const TRIAL_MS: u128 = 1500;
+
+pub(super) struct SelfChecks {
+    /// The node's own address, which stands in for the virtual IPs that it does not hold.
+    own: Option<SocketAddr>,
+    port: u16,
+    virtual_ips: watch::Receiver<Vec<ServiceState>>,
+    loopback: watch::Receiver<LoopbackAddresses>,
+    on_trial: watch::Sender<Vec<IpAddr>>,
+    began: Instant,
+    zones: Arc<Published>,
+    handle: HolderState,
+    metrics: Arc<Metrics>,
+}
+
+impl SelfChecks {
+    /// Also returns the virtual IPs to put on the loopback interface.
+    pub(super) fn new(
+        part: &ServicePart,
+        machine: &AnycastHandle,
+        virtual_ips: watch::Receiver<Vec<ServiceState>>,
+    ) -> (SelfChecks, watch::Receiver<Vec<IpAddr>>) {
+        let (on_trial, wanted) = watch::channel(Vec::new());
+        let checks = SelfChecks {
+            on_trial,
+            began: Instant::now(),
+            own: part.dns.first().copied(),
+            port: part.dns_port,
+            virtual_ips,
+            loopback: machine.loopback.clone(),
+            zones: part.zones.clone(),
+            handle: part.handle.clone(),
+            metrics: part.metrics.clone(),
+        };
+        (checks, wanted)
+    }
+
+    pub(super) async fn run(mut self) {
+        loop {
+            let next = Instant::now() + ASK_EVERY;
+            self.check().await;
+            if let Ok(Err(_)) = timeout_at(next, self.loopback.changed()).await {
+                return;
+            }
+        }
+    }
+
+    async fn check(&mut self) {
+        let LoopbackAddresses { set, failures } = self.loopback.borrow_and_update().clone();
+        let (port, states) = (self.port, self.virtual_ips.borrow().clone());
+        let (at, own) = (|ip: &IpAddr| SocketAddr::new(*ip, port), self.own.filter(|_| !states.is_empty()));
+        let held = states.iter().filter(|state| state.held_since_ms.is_some()).map(|state| state.address);
+        let here: BTreeSet<IpAddr> = held.chain(set).filter(|address| !failures.contains_key(address)).collect();
+        let servers = here.iter().map(at).chain(own).collect();
+        let results =
+            ask_itself(&servers, self.zone().as_ref(), |from| self.metrics.own_questions.come_from(from)).await;
+        let is_virtual_ip = |address: &IpAddr| states.iter().any(|state| state.address == *address);
+        self.handle.condition.send_if_modified(|condition| {
+            let before = (condition.own_check.clone(), condition.checks.clone());
+            condition.own_check.note(own.map_or(Ok(()), |own| results[&own].clone()));
+            // A virtual IP that cannot be tried gets another chance.
+            condition.checks.retain(|it, _| here.contains(it) || is_virtual_ip(it) != failures.contains_key(it));
+            let unset =
+                failures.iter().filter(|(it, _)| !is_virtual_ip(it)).map(|(it, reason)| (it, Err(reason.clone())));
+            for (address, result) in here.iter().map(|it| (it, results[&at(it)].clone())).chain(unset) {
+                condition.checks.entry(*address).or_default().note(result);
+            }
+            (&condition.own_check, &condition.checks) != (&before.0, &before.1)
+        });
+        let (condition, is_due) =
+            (self.handle.condition.borrow(), self.began.elapsed().as_millis() % TRIAL_EVERY_MS < TRIAL_MS);
+        let failed =
+            states.iter().map(|state| state.address).filter(|it| is_due && condition.answers_at(*it) == Some(false));
+        publish(&self.on_trial, failed.collect());
+    }
+
+    /// A zone that every client may query.
+    fn zone(&self) -> Option<Name> {
+        let zones = self.zones.load();
+        let answers_all = |zone: &&Arc<Zone>| !zone.is_hidden() && !zones.state().is_restricted(zone);
+        zones.iter().find(answers_all).map(|zone| zone.origin().clone())
+    }
+}

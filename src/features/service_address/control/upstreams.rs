@@ -1,0 +1,54 @@
+//! While the node's upstreams fail, finds out whether other members can resolve.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{sleep, timeout};
+
+use super::members::Members;
+use crate::address_holder::HolderState;
+use crate::cluster::inquire;
+use crate::inquiry::{Inquiry, Reply};
+use crate::ports::OutgoingInquiry;
+use crate::resolver::ResolverSlot;
+use crate::service_address::{UpstreamTest, unresolved};
+
+/// How often the upstreams' state is read, and the pause between two rounds of tests.
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+const TEST_EVERY: Duration = Duration::from_secs(1);
+/// How long a member may take. It waits three seconds for its upstreams.
+const TEST_TIME: Duration = Duration::from_secs(4);
+/// The members that are asked in a round: this many with the same upstreams, and as many with others.
+const TESTED: usize = 2;
+
+pub(super) async fn watch(
+    resolver: Arc<ResolverSlot>,
+    handle: HolderState,
+    members: watch::Receiver<Arc<Members>>,
+    inquiries: mpsc::Sender<OutgoingInquiry>,
+) {
+    let is_failing = || resolver.get().is_some_and(|resolver| resolver.is_failing());
+    for round in 0.. {
+        let mut tests = Vec::new();
+        if is_failing() {
+            let (members, inquiries) = (members.borrow().clone(), &inquiries);
+            let chosen = [true, false].into_iter().flat_map(|is_relay| {
+                let all = Vec::from_iter(members.resolvers.iter().filter(|(_, shares)| *shares == is_relay));
+                Vec::from_iter((0..TESTED.min(all.len())).map(|at| *all[(round + at) % all.len()]))
+            });
+            let test = |(member, is_relay)| async move {
+                let reply = timeout(TEST_TIME, inquire(inquiries, member, Inquiry::TestUpstreams)).await;
+                let has_passed =
+                    if let Ok(Ok(Reply::UpstreamsTested(has_passed))) = reply { Some(has_passed) } else { None };
+                UpstreamTest { is_relay, has_passed }
+            };
+            tests = join_all(chosen.map(test)).await;
+            tests.extend(members.has_untested_resolver.then_some(UpstreamTest { is_relay: false, has_passed: None }));
+        }
+        let reason = unresolved(&tests).filter(|_| is_failing());
+        handle.condition.send_if_modified(|it| std::mem::replace(&mut it.unresolved, reason) != it.unresolved);
+        sleep(if tests.is_empty() { LOOK_EVERY } else { TEST_EVERY }).await;
+    }
+}

@@ -1,0 +1,280 @@
+//! Who holds the service addresses, and who would take them next.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use futures_util::future::join_all;
+
+use crate::address_holder::refusal;
+use crate::admin::{Admin, ApiError, Ctx, HandlerState};
+use crate::cluster::{ClusterFacts, MemberReply, Refresh, inquire, others};
+use crate::features::access::read;
+use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
+use crate::node::View;
+use crate::service_address::{
+    Absence, AbsentNode, AddressHolder, Drain, NodeSession, OtherMachine, RouterState, ServiceAddress, ServicePlan,
+    ServiceReport, absences,
+};
+
+/// How long a member may take to check new addresses, and the most that it checks.
+const TRIAL_TIME: Duration = Duration::from_secs(3);
+const MAX_TRIED: usize = 32;
+
+pub(crate) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAddress>> {
+    let view = shared.view().await;
+    // Commands wait on this for a handover.
+    let refresh =
+        if shared.admin.service.report.borrow().addresses.is_empty() { Refresh::Nobody } else { Refresh::Everybody };
+    let facts = shared.admin.cluster_facts(&view, refresh).await;
+    Json(addresses(&view, &facts, &shared.admin.service.plan.borrow()))
+}
+
+/// Drains this node, or ends its drain.
+pub(crate) async fn drain(State(shared): Ctx, body: Bytes) -> Result<Json<()>, ApiError> {
+    shared.drain(None, read::<bool>(&body)?.then(Drain::default)).await
+}
+
+pub(crate) async fn drain_with(State(shared): Ctx, body: Bytes) -> Result<Json<()>, ApiError> {
+    shared.drain(None, Some(read(&body)?)).await
+}
+
+/// The same for a member with this name.
+pub(crate) async fn drain_member(
+    State(shared): Ctx,
+    Path(name): Path<String>,
+    body: Bytes,
+) -> Result<Json<()>, ApiError> {
+    shared.drain(Some(name), read::<bool>(&body)?.then(Drain::default)).await
+}
+
+pub(crate) async fn drain_member_with(
+    State(shared): Ctx,
+    Path(name): Path<String>,
+    body: Bytes,
+) -> Result<Json<()>, ApiError> {
+    shared.drain(Some(name), Some(read(&body)?)).await
+}
+
+/// The state of each address, from the reports of all live nodes.
+pub(crate) fn addresses(view: &View, facts: &ClusterFacts, plan: &ServicePlan) -> Vec<ServiceAddress> {
+    let (own, others): (Vec<_>, Vec<_>) = facts.details().partition(|(node, _)| **node == view.name);
+    if own.iter().all(|(_, details)| details.service.addresses.is_empty()) {
+        return Vec::new();
+    }
+    let nodes = own.iter().chain(&others);
+    let reports = nodes.clone().map(|(node, details)| ((*node).clone(), details.service.clone()));
+    let mut addresses = joined(reports, nodes.flat_map(|(_, details)| details.other_machines.iter().cloned()));
+    let sessions = facts.details().flat_map(|(node, details)| details.routers.iter().map(move |state| (node, state)));
+    let mut sessions: Vec<(&String, &RouterState)> = sessions.collect();
+    sessions.sort_by_key(|(node, state)| (*node, state.session.router, &state.interface));
+    for address in &mut addresses {
+        let of_address = |&(node, state): &(&String, &RouterState)| NodeSession {
+            node: node.clone(),
+            is_announced: state.session.announced.contains(&address.address),
+            interface: state.interface.clone(),
+            prefixes: state.prefixes.iter().map(ToString::to_string).collect(),
+            session: state.session.clone(),
+        };
+        address.routers = sessions.iter().map(of_address).collect();
+        address.holders.sort_by(|a, b| a.node.cmp(&b.node));
+        address.sites = plan.sites(address.address).into_iter().map(str::to_owned).collect();
+        address.prefix = plan.prefix(address.address).map(|prefix| prefix.to_string());
+        let mut reports = view.members.iter().filter(|it| !it.is_forgotten()).filter_map(|it| it.report.as_ref());
+        address.is_virtual_ip = reports.any(|report| report.in_lan.contains(&address.address));
+    }
+    addresses
+}
+
+impl HandlerState {
+    /// Drains a member or this node. `None` ends the drain.
+    async fn drain(&self, member: Option<String>, drain: Option<Drain>) -> Result<Json<()>, ApiError> {
+        let view = self.view().await;
+        let Some(name) = member.filter(|name| *name != view.name) else {
+            let drained = self.admin.service.drain(drain).await;
+            return drained.map(Json).map_err(|reason| ApiError::new(StatusCode::CONFLICT, reason));
+        };
+        let Some(member) = others(&view).find(|member| member.name == name) else {
+            let message = format!("no member that runs is named {name:?}");
+            return Err(ApiError::new(StatusCode::NOT_FOUND, message));
+        };
+        let options = drain.filter(|drain| *drain != Drain::default());
+        let inquiry = options.map_or(Inquiry::Drain(drain.is_some()), Inquiry::DrainWith);
+        let (status, reason) = match inquire(&self.admin.members, member.gossip, inquiry).await {
+            Ok(Reply::Drained(Ok(()))) => return Ok(Json(())),
+            Ok(Reply::Drained(Err(reason))) => (StatusCode::CONFLICT, reason),
+            Ok(_) => (StatusCode::BAD_GATEWAY, OTHER_VERSION.to_owned()),
+            Err(reason) => (StatusCode::BAD_GATEWAY, reason),
+        };
+        Err(ApiError::new(status, format!("{name}: {reason}")))
+    }
+
+    /// Checks new service addresses. An error says why one of them cannot be used.
+    pub(crate) async fn try_service_addresses(&self, new: Vec<IpAddr>) -> Result<(), String> {
+        let view = self.view().await;
+        let members = view.members.iter().map(|member| (member.name.clone(), member.gossip.ip()));
+        let members: Vec<(String, IpAddr)> = members.collect();
+        let (announces, plan) = (self.admin.routes.has_routers(), self.admin.service.plan.borrow().clone());
+        let checks = new.iter().map(|address| (*address, announces || plan.prefix(*address).is_some()));
+        try_here(checks, &members).await?;
+        if new.is_empty() {
+            return Ok(());
+        }
+        // An address can be in the LAN of another site.
+        for MemberReply { node, reply, .. } in self.ask_each(&view, &Inquiry::TryAddresses(new), TRIAL_TIME).await {
+            if let Ok(Reply::AddressesTried(Err(reason))) = reply {
+                return Err(format!("on {node}: {reason}"));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Admin {
+    /// Checks the addresses that another member wants to add, as far as this node would hold them as virtual IPs.
+    pub(crate) async fn try_for_member(&self, mut addresses: Vec<IpAddr>) -> Result<(), String> {
+        let plan = self.service.plan.borrow().clone();
+        addresses.retain(|address| !plan.addresses.contains(address) && plan.prefix(*address).is_none());
+        try_here(addresses.into_iter().take(MAX_TRIED).map(|address| (address, true)), &[]).await
+    }
+}
+
+/// Checks addresses on this machine, each with whether it may be outside the machine's LANs.
+async fn try_here(addresses: impl Iterator<Item = (IpAddr, bool)>, members: &[(String, IpAddr)]) -> Result<(), String> {
+    // Each check of a LAN address waits a second for another machine to answer.
+    let checks = addresses.map(|(address, may_be_routed)| {
+        let members = members.to_vec();
+        tokio::task::spawn_blocking(move || refusal(address, &members, may_be_routed))
+    });
+    let mut refusals = join_all(checks).await.into_iter();
+    refusals.find_map(|refused| refused.unwrap_or_else(|error| Some(error.to_string()))).map_or(Ok(()), Err)
+}
+
+/// One state for each address, from the reports of the nodes, and the other machines that they have noticed.
+fn joined(
+    reports: impl Iterator<Item = (String, ServiceReport)>,
+    machines: impl Iterator<Item = OtherMachine>,
+) -> Vec<ServiceAddress> {
+    let mut found: BTreeMap<IpAddr, ServiceAddress> = BTreeMap::new();
+    for (node, report) in reports {
+        for state in report.addresses {
+            let new = || ServiceAddress::new(state.address);
+            let address = found.entry(state.address).or_insert_with(new);
+            if let Some(since_ms) = state.held_since_ms {
+                address.holders.push(AddressHolder { node: node.clone(), since_ms });
+                address.next.clone_from(&state.next);
+            } else if address.holders.is_empty() && address.next.is_none() {
+                address.next.clone_from(&state.next);
+            }
+            if let Some(problem) = state.problem {
+                address.absent.push(AbsentNode { node: node.clone(), is_near: state.is_near, problem });
+            }
+        }
+    }
+    for machine in machines {
+        // If the network has just been cut, two nodes can hold the address and see the same machine.
+        if let Some(address) = found.get_mut(&machine.address)
+            && address.others.iter().all(|known| known.hardware != machine.hardware)
+        {
+            address.others.push(machine);
+        }
+    }
+    found.into_values().collect()
+}
+
+/// What a person should do about the service addresses.
+pub(crate) fn notices(addresses: &[ServiceAddress]) -> Vec<String> {
+    let mut notices = Vec::new();
+    for address in addresses.iter().filter(|address| address.holders.is_empty()) {
+        notices.push(format!("no node holds the service address {}", address.address));
+    }
+    notices.extend(addresses.iter().flat_map(ServiceAddress::about_others));
+    for address in addresses.iter().filter(|address| address.is_virtual_ip) {
+        notices.extend(address.routers.iter().filter(|it| it.is_announced).map(|NodeSession { node, .. }| {
+            format!(
+                "{node} announces the virtual IP {} by BGP; upgrade it, or compare its bgp.prefixes",
+                address.address
+            )
+        }));
+    }
+    let describe = |absence: Absence<'_>| {
+        let which = absence.addresses.unwrap_or_else(|| "service addresses".to_owned());
+        let what = if absence.holds {
+            format!("holds {which} only because no other can")
+        } else {
+            format!("does not hold {which}")
+        };
+        format!("{} {what}: {}", absence.node, absence.problem)
+    };
+    let mut problems: Vec<String> = absences(addresses).into_iter().filter(|it| it.is_near).map(describe).collect();
+    problems.extend(addresses.iter().flat_map(|address| &address.routers).filter_map(NodeSession::trouble));
+    problems.sort();
+    problems.dedup();
+    notices.extend(problems);
+    notices
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::service_address::ServiceState;
+
+    #[test]
+    fn the_reports_of_all_nodes_say_who_holds_an_address_and_who_cannot() {
+        let address = IpAddr::from([192, 0, 2, 53]);
+        let report = |held_since_ms, next: Option<&str>, problem: Option<&str>| ServiceReport {
+            heartbeats: Vec::new(),
+            addresses: vec![ServiceState {
+                address,
+                held_since_ms,
+                next: next.map(str::to_owned),
+                is_near: true,
+                problem: problem.map(str::to_owned),
+            }],
+        };
+        let reports = [
+            ("ns1", report(None, Some("ns3"), None)),
+            ("ns2", report(Some(5_000), Some("ns1"), None)),
+            ("ns3", report(None, None, Some("it was drained"))),
+        ];
+        let found = joined(reports.into_iter().map(|(node, report)| (node.to_owned(), report)), std::iter::empty());
+        let [only] = &found[..] else { panic!("{found:?}") };
+        assert_eq!((only.holders[0].node.as_str(), only.next.as_deref()), ("ns2", Some("ns1")));
+        assert_eq!(notices(&found), ["ns3 does not hold service addresses: it was drained"]);
+        let none = joined([("ns1".to_owned(), report(None, None, None))].into_iter(), std::iter::empty());
+        assert_eq!(notices(&none), ["no node holds the service address 192.0.2.53"]);
+    }
+
+    #[test]
+    fn each_kind_of_machine_with_a_service_address_has_its_way_out() {
+        let address = IpAddr::from([192, 0, 2, 53]);
+        let machine = |node: Option<&str>, is_copy| OtherMachine {
+            address,
+            hardware: "00:00:5e:00:53:01".to_owned(),
+            since_ms: 0,
+            node: node.map(str::to_owned),
+            cluster: node.map(|_| "lab".to_owned()),
+            is_copy,
+        };
+        let held = |node: &str| {
+            let state = ServiceState { address, held_since_ms: Some(0), next: None, is_near: true, problem: None };
+            (node.to_owned(), ServiceReport { heartbeats: Vec::new(), addresses: vec![state] })
+        };
+        for (holders, node, is_copy, advice) in [
+            (&["ns1"][..], None, false, "give it another address"),
+            (&["ns1"], Some("far"), false, "far of cluster lab (00:00:5e:00:53:01); stop it, or take the address"),
+            (&["ns1"], Some("ns1"), false, "a node outside this cluster"),
+            (&["ns1", "ns2"], Some("ns2"), false, "let UDP through"),
+            (&["ns1"], Some("ns1"), true, "stop the copy"),
+        ] {
+            // Two nodes have noticed the same machine.
+            let seen = [machine(node, is_copy), machine(node, is_copy)];
+            let found = notices(&joined(holders.iter().map(|name| held(name)), seen.into_iter()));
+            assert!(found.len() == 1 && found[0].contains(advice), "{advice}: {found:?}");
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! Finds the service addresses that a change of their site limits or covering prefixes takes from clients.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
+use crate::admin::HandlerState;
+use crate::cluster::Refresh;
+use crate::report::NodeReport;
+use crate::service_address::{RouterState, ServicePlan, SiteLimit};
+use crate::settings::strings;
+
+const SITES: &str = "dns.service-sites";
+const PREFIXES: &str = "bgp.prefixes";
+
+impl HandlerState {
+    /// The losses by a new value of any setting.
+    pub(crate) async fn service_losses(&self, key: &str, value: &str) -> Vec<String> {
+        let old = self.admin.service.plan.borrow().clone();
+        let texts = strings(Some(value));
+        let new = match key {
+            SITES => ServicePlan { limits: texts.filter_map(|it| SiteLimit::parse(&it)).collect(), ..old.clone() },
+            PREFIXES => ServicePlan { prefixes: texts.filter_map(|it| it.parse().ok()).collect(), ..old.clone() },
+            _ => return Vec::new(),
+        };
+        let view = self.view().await;
+        let facts = self.admin.cluster_facts(&view, Refresh::Differing).await;
+        let reports: Vec<&NodeReport> = facts.reports.values().map(|report| &**report).collect();
+        let sites: BTreeSet<&str> = view.members.iter().map(|member| member.site.as_str()).collect();
+        let named = new.limits.iter().filter(|limit| !old.limits.contains(limit)).flat_map(|limit| &limit.sites);
+        let unknown: BTreeSet<&String> =
+            named.filter(|site| !sites.iter().any(|it| it.eq_ignore_ascii_case(site))).collect();
+        let shown = Vec::from_iter(sites.iter().copied()).join(", ");
+        let unknown = unknown.into_iter().map(|site| format!("no node is at the site {site} (sites: {shown})"));
+        let carried: BTreeSet<IpNet> =
+            reports.iter().flat_map(|it| routers(it)).flat_map(|it| it.prefixes.clone()).collect();
+        let removed = old.prefixes.iter().filter(|prefix| !new.prefixes.contains(prefix) && carried.contains(prefix));
+        let removed =
+            removed.map(|prefix| format!("routers that accept only {prefix} lose the route to its addresses"));
+        unknown.chain(removed).chain(old.addresses.iter().filter_map(|it| loss_of(*it, &old, &new, &reports))).collect()
+    }
+}
+
+fn loss_of(address: IpAddr, old: &ServicePlan, new: &ServicePlan, reports: &[&NodeReport]) -> Option<String> {
+    let is_held = reports.iter().any(|report| report.held.contains(&address));
+    if let Some(prefix) = new.prefix(address).filter(|_| is_held) {
+        return Some(format!("{address} stops being a virtual IP in its LAN, because {prefix} is announced by BGP"));
+    }
+    let is_announced = reports.iter().any(|report| report.announced.contains(&address));
+    if let Some(prefix) =
+        new.prefix(address).filter(|new| is_announced && *new != old.prefix(address).unwrap_or(address.into()))
+    {
+        return Some(format!("routers that do not accept {prefix} lose the route to {address}"));
+    }
+    let can_serve = |report: &&NodeReport| match is_held {
+        _ if report.is_drained || !new.allows(address, &report.site) => false,
+        true => report.in_lan.contains(&address),
+        false => routers(report).iter().any(|router| router.session.since_ms.is_some()),
+    };
+    let is_served = is_held || is_announced;
+    (is_served && old.sites(address) != new.sites(address) && !reports.iter().any(can_serve))
+        .then(|| format!("no node of the new sites can serve {address} now"))
+}
+
+fn routers(report: &NodeReport) -> &[RouterState] {
+    report.details.as_ref().map_or(&[], |details| &details.routers)
+}

@@ -1,0 +1,11 @@
+//! Service addresses: virtual IP failover, anycast and draining.
+//!
+//! `control` gathers the inputs for the decisions in [`crate::service_address`].
+
+pub(crate) mod commands;
+pub(crate) mod control;
+pub(crate) mod handlers;
+mod losses;
+
+pub(crate) use commands::service::{allow_service, has_service};
+pub(crate) use control::part::ServicePart;

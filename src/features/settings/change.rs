@@ -1,0 +1,354 @@
+//! Changes of the settings that all nodes share: each is checked here, stored, and watched until the nodes use it.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep};
+
+use super::report::{SettingOnNode, SettingsOfNodes, addresses, on_node};
+use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use crate::cluster_state::EntryChange;
+use crate::encryption::HIDDEN;
+use crate::features::access::read;
+use crate::settings::{ClusterSetting, RivalSettings, Setting, SettingChange, ValueSource, elements, list};
+use crate::wall_clock::wall_ms;
+
+/// The status of a refusal to make a change that takes something from clients, until the person has confirmed it.
+pub const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
+/// The setting whose new values are tried before they are stored.
+pub(crate) const SERVICE: &str = "dns.service";
+/// The most bytes of a value. Members send their values to each other in one message.
+const MAX_VALUE: usize = 4 << 20;
+/// The settings whose elements give clients access.
+const ACCESS_LISTS: [&str; 2] = ["dns.allow-transfer", "resolver.allow"];
+/// How long to wait until all live nodes use a new value. New upstreams are tried for two seconds.
+const SPREAD_TIME: Duration = Duration::from_secs(5);
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+
+/// A request to change a setting on all nodes.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ChangeSetting {
+    /// Its key.
+    pub key: String,
+    /// The new value: one for each element of a list, or a whole value in TOML. `null` takes the setting away, unless elements are
+    /// added or removed.
+    pub value: Option<Vec<String>>,
+    /// Elements that a list gets. The others stay.
+    // Nodes of the last release refuse fields that they do not know.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub add: Vec<String>,
+    /// Elements that go from a list.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub remove: Vec<String>,
+    /// Change it even if clients lose something.
+    pub accept_loss: bool,
+    /// Only say what would change: `warnings` has what clients would lose.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
+}
+
+impl ChangeSetting {
+    /// A request to take this setting away. Further fields say what else to do with it.
+    pub fn of(key: &str) -> ChangeSetting {
+        ChangeSetting { key: key.to_owned(), ..ChangeSetting::default() }
+    }
+}
+
+/// A request to take back the last change.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct UndoSetting {
+    /// Of this setting; without it, of whichever was changed last.
+    pub key: Option<String>,
+    /// Take it back even if clients lose something.
+    pub accept_loss: bool,
+}
+
+/// A change that is stored on this node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ChangedSetting {
+    /// The change.
+    pub change: ClusterSetting,
+    /// The nodes that use the new value.
+    pub used_by: Vec<String>,
+    /// The nodes that use another one.
+    pub others: Vec<SettingOnNode>,
+    /// The live members that have not said yet what they use.
+    pub late: Vec<String>,
+    /// What the client should know besides.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+}
+
+/// A value that somebody wants a setting to have, with the values that it was made from. What others change in the meantime is
+/// then neither undone nor taken for a loss.
+pub(crate) struct WantedSetting {
+    key: String,
+    /// `None` takes the setting away.
+    words: Option<Vec<String>>,
+    /// The cluster's value.
+    before: Option<String>,
+    /// The value that clients notice now.
+    used: Option<String>,
+    /// The value that applies if the cluster has none.
+    default: Option<String>,
+}
+
+/// A change that can be made.
+pub(crate) struct CheckedSetting {
+    /// The change. If nothing is new, the last one.
+    pub(crate) change: ClusterSetting,
+    /// The entry to write. There is none if nothing is new.
+    pub(crate) entry: Option<EntryChange>,
+    /// Why a secret in it stays readable for others.
+    pub(crate) warning: Option<String>,
+    /// What clients lose by it.
+    pub(crate) losses: Vec<String>,
+}
+
+pub(crate) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ChangedSetting>, ApiError> {
+    let request: ChangeSetting = read(&body)?;
+    if request.dry_run {
+        let CheckedSetting { change, losses, warning, .. } =
+            shared.check_setting(shared.wanted_setting(&request)?, true, &caller).await?;
+        let warnings = losses.into_iter().chain(warning).collect();
+        return Ok(Json(ChangedSetting {
+            change,
+            used_by: Vec::new(),
+            others: Vec::new(),
+            late: Vec::new(),
+            warnings,
+        }));
+    }
+    shared.change_setting(|| shared.wanted_setting(&request), request.accept_loss, &caller).await.map(Json)
+}
+
+pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ChangedSetting>, ApiError> {
+    let UndoSetting { key, accept_loss } = read(&body)?;
+    let decisions = shared.admin.decisions();
+    // Earlier releases also noted commands that changed nothing.
+    let changes_something = |entry: &&SettingChange| entry.is_difference() || entry.change.value != entry.change.before;
+    let last = decisions.settings().stored(key.as_deref()).find(changes_something).ok_or_else(|| {
+        let what = key.as_deref().unwrap_or("a setting");
+        ApiError::new(StatusCode::NOT_FOUND, format!("nobody has changed {what} for the cluster"))
+    })?;
+    let wanted = || {
+        let (key, present) = (&last.change.key, shared.value_of_cluster(&last.change.key));
+        let before = shared.undone(last, present.as_ref()).ok_or_else(|| {
+            let message =
+                format!("nothing was undone: {key} was also changed concurrently; use `grapevine settings set {key}`");
+            ApiError::new(StatusCode::CONFLICT, message)
+        })?;
+        Ok(shared.setting_with(key, before.map(|value| vec![value])))
+    };
+    let mut changed = shared.change_setting(wanted, accept_loss, &caller).await?;
+    changed.warnings.extend(shared.restored_access(&changed.change));
+    Ok(Json(changed))
+}
+
+impl HandlerState {
+    /// The setting with the value that a request asks for.
+    pub(crate) fn wanted_setting(&self, request: &ChangeSetting) -> Result<WantedSetting, ApiError> {
+        let ChangeSetting { key, value, add, remove, .. } = request;
+        let wanted = self.setting_with(key, value.clone());
+        if add.is_empty() && remove.is_empty() {
+            return Ok(wanted);
+        }
+        let refuse = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
+        if value.is_some() {
+            return Err(refuse("a request has a whole value, or elements to add and to remove".to_owned()));
+        }
+        let parsed = |words: &[String]| {
+            if words.is_empty() {
+                return Ok(Vec::new());
+            }
+            let checked = self.admin.settings.check(key, Some(words), None).map_err(refuse)?;
+            let single =
+                || refuse(format!("{key} has a single value: `grapevine settings set {key} VALUE` changes it"));
+            elements(Some(&checked.value)).ok_or_else(single)
+        };
+        let (added, removed) = (parsed(add)?, parsed(remove)?);
+        // Without a value of the cluster, the one in use is changed.
+        let own = || self.admin.settings.own().iter().find(|own| own.key == *key).and_then(|own| own.value.clone());
+        let base = wanted.before.clone().or_else(own);
+        let mut present = elements(base.as_deref()).unwrap_or_default();
+        let (known, removed) = (HashSet::<&String>::from_iter(&present), HashSet::<&String>::from_iter(&removed));
+        if let Some(unknown) = removed.difference(&known).min() {
+            let message = format!("{unknown} is not in {key}; `grapevine settings` shows its value");
+            return Err(ApiError::new(StatusCode::NOT_FOUND, message));
+        }
+        present.retain(|element| !removed.contains(element));
+        present.extend(added);
+        Ok(WantedSetting { words: Some(vec![distinct(present)]), used: base, ..wanted })
+    }
+
+    /// A setting with another value, or without one.
+    pub(crate) fn setting_with(&self, key: &str, words: Option<Vec<String>>) -> WantedSetting {
+        let before = self.value_of_cluster(key);
+        // Clients lose what this node gives them now. That can be an earlier value, or none.
+        let own = self.admin.settings.own().iter().find(|own| own.key == key).cloned();
+        let default = self.default_of(key);
+        let used = own.filter(|own| own.source != ValueSource::Node);
+        let used = used.map_or(before.clone(), |own| own.value.filter(|_| own.source == ValueSource::Cluster));
+        WantedSetting { key: key.to_owned(), words, before, used, default }
+    }
+
+    /// The value of a setting if neither the cluster nor this node sets it.
+    pub(super) fn default_of(&self, key: &str) -> Option<String> {
+        self.admin.settings.check(key, None, None).ok().map(|checked| checked.value).filter(|value| !value.is_empty())
+    }
+
+    /// The value that undoes a change, given the present one. `None` if another change stands in the way.
+    pub(crate) fn undone(&self, entry: &SettingChange, present: Option<&String>) -> Option<Option<String>> {
+        let ClusterSetting { key, changed_ms, node, .. } = &entry.change;
+        // The value that this change has overtaken was not undone.
+        if let Some(RivalSettings { counts, overtaken }) = self.admin.decisions().settings().rival(key)
+            && (counts.changed_ms, &counts.node) == (*changed_ms, node)
+            && (overtaken.is_single() || overtaken.value.is_none())
+        {
+            return Some(overtaken.value);
+        }
+        let from_default = || entry.starting_from(self.default_of(key).unwrap_or_else(|| list(&[])));
+        let value = entry.undone(present).or_else(|| from_default()?.undone(present))?;
+        // Another user has removed these too, and has not undone that.
+        let removed = self.admin.decisions().tables().removed_twice::<Setting>(key);
+        let mut restored = elements(value.as_deref()).into_iter().flatten();
+        (!restored.any(|element| removed.contains(&serde_json::Value::String(element).to_string()))).then_some(value)
+    }
+
+    /// The warning for an undo that permits networks again.
+    pub(crate) fn restored_access(&self, change: &ClusterSetting) -> Option<String> {
+        let key = ACCESS_LISTS.iter().find(|key| **key == change.key)?;
+        let [now, then] = [&change.before, &change.value].map(|value| {
+            let value = value.clone().or_else(|| self.default_of(key));
+            HashSet::<String>::from_iter(elements(value.as_deref()).unwrap_or_default())
+        });
+        (!then.is_subset(&now)).then(|| format!("this undo restores the access of networks in {key}"))
+    }
+
+    /// The cluster's value of a setting, as the nodes use it.
+    pub(crate) fn value_of_cluster(&self, key: &str) -> Option<String> {
+        let is_valid = |value: &str| self.admin.settings.check(key, Some(&[value.to_owned()]), None).is_ok();
+        self.admin.decisions().settings().usable_value(key, is_valid)
+    }
+
+    /// Changes a setting, and waits until the nodes use it. `wanted` sees the result of every earlier change on this node.
+    async fn change_setting(
+        &self,
+        wanted: impl FnOnce() -> Result<WantedSetting, ApiError>,
+        accept_loss: bool,
+        caller: &Caller,
+    ) -> Result<ChangedSetting, ApiError> {
+        let guard = self.settings_lock.lock().await;
+        let CheckedSetting { change, entry, warning, .. } = self.check_setting(wanted()?, accept_loss, caller).await?;
+        if let Some(entry) = entry {
+            self.decide_for_all(entry, caller).await?;
+        }
+        drop(guard);
+        Ok(ChangedSetting { warnings: warning.into_iter().collect(), ..self.spread_of(change).await })
+    }
+
+    /// Checks a change of a setting, which may be one of several.
+    pub(crate) async fn check_setting(
+        &self,
+        WantedSetting { key, words, before, used, default }: WantedSetting,
+        accept_loss: bool,
+        caller: &Caller,
+    ) -> Result<CheckedSetting, ApiError> {
+        let (key, words) = (&key[..], words.as_deref());
+        if words.into_iter().flatten().any(|word| word.contains(HIDDEN)) {
+            let message = format!("{HIDDEN} stands for a secret that is not shown: write the whole value of {key}");
+            return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+        }
+        if words.into_iter().flatten().map(|word| word.len() + 4).sum::<usize>() > MAX_VALUE {
+            let message = format!("the value of {key} is longer than {MAX_VALUE} bytes; set it in the nodes' files");
+            return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+        }
+        let decisions = self.admin.decisions();
+        let log = decisions.settings();
+        let last = log.last(key);
+        let is_known = self.admin.settings.known().iter().any(|(known, _)| *known == key);
+        let (mut value, mut losses) = (None, Vec::new());
+        // A setting of a later release can only be taken away.
+        if is_known || words.is_some() || last.is_none() {
+            let checked = self.admin.settings.check(key, words, used.as_deref());
+            let mut checked = checked.map_err(|reason| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, reason))?;
+            checked.losses.extend(self.service_losses(key, &checked.value).await);
+            if !accept_loss && !checked.losses.is_empty() {
+                let message = format!("nothing was changed, because {}", checked.losses.join("; "));
+                let status = StatusCode::from_u16(WOULD_LOSE).expect("a valid status");
+                return Err(ApiError::new(status, message));
+            }
+            losses = checked.losses;
+            value = words.is_some().then(|| elements(Some(&checked.value)).map_or(checked.value, distinct));
+        }
+        let view = self.view().await;
+        let (who, node) = (caller.who().to_owned(), view.name.clone());
+        let changed_ms = decisions.tables().next_change_ms(wall_ms());
+        let change = ClusterSetting { key: key.to_owned(), value, before, changed_ms, who, node, unites: true };
+        if change.value == change.before && log.rival(key).is_none() && log.value(key) == change.before {
+            // A note about nothing would be taken back instead of the last change.
+            return Ok(CheckedSetting { change: last.unwrap_or(change), entry: None, warning: None, losses });
+        }
+        if key == SERVICE {
+            let old = addresses(change.before.as_deref());
+            let new = addresses(change.value.as_deref()).into_iter().filter(|address| !old.contains(address)).collect();
+            let tried = self.try_service_addresses(new).await;
+            tried.map_err(|reason| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, reason))?;
+        }
+        let warning = self.readable_secret(&change).await;
+        let entry = Some(EntryChange::Set { change: change.clone(), default, seals: warning.is_none() });
+        Ok(CheckedSetting { change, entry, warning, losses })
+    }
+
+    /// Waits until all live nodes use a change, or say why not.
+    pub(crate) async fn spread_of(&self, change: ClusterSetting) -> ChangedSetting {
+        let deadline = Instant::now() + SPREAD_TIME;
+        loop {
+            let view = self.view().await;
+            let SettingsOfNodes { nodes, older, silent } = self.settings_of_nodes(&view).await;
+            let old = |node| {
+                let problem = "it runs an earlier release, which has no settings of the cluster".to_owned();
+                SettingOnNode { node, value: None, place: String::new(), problem: Some(problem) }
+            };
+            let others = older.into_iter().map(old).collect();
+            let (used_by, warnings) = (Vec::new(), Vec::new());
+            let mut spread = ChangedSetting { change: change.clone(), used_by, others, late: silent, warnings };
+            // A problem can still be that of the previous value, so it is final only at the deadline.
+            let (mut has_problem, newest) = (false, self.value_of_cluster(&change.key));
+            for (node, settings) in &nodes {
+                let here = settings.iter().find(|setting| setting.key == change.key);
+                // A node can already use the merge with a later or a concurrent change.
+                let is_used = [&change.value, &newest].into_iter().any(|value| match here {
+                    Some(setting) => setting.source == ValueSource::Cluster && setting.value == *value,
+                    None => value.is_none(),
+                });
+                match here.filter(|setting| setting.source == ValueSource::Node || setting.problem.is_some()) {
+                    _ if is_used => spread.used_by.push(node.clone()),
+                    Some(setting) => {
+                        has_problem |= setting.source != ValueSource::Node;
+                        spread.others.push(on_node(node, setting));
+                    }
+                    None => spread.late.push(node.clone()),
+                }
+            }
+            if (spread.late.is_empty() && !has_problem) || Instant::now() >= deadline {
+                return spread;
+            }
+            sleep(LOOK_EVERY).await;
+        }
+    }
+}
+
+/// The list of these elements without repetitions.
+fn distinct(mut elements: Vec<String>) -> String {
+    let mut seen = HashSet::new();
+    elements.retain(|element| seen.insert(element.clone()));
+    list(&elements)
+}

@@ -1,0 +1,315 @@
+//! `grapevine settings`: the settings that all nodes share.
+
+use std::fmt::Write;
+
+use super::change::{ChangeSetting, ChangedSetting, UndoSetting, WOULD_LOSE};
+use super::report::{SettingOnNode, SettingReport, SettingsReport};
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ago, ask, now_ms, print, print_json};
+use crate::client::{ClientError, ControlClient};
+use crate::encryption::without_secrets;
+use crate::settings::ClusterSetting;
+
+/// Shows the settings that all nodes share, who set them, and which nodes use other values; or changes them
+#[derive(clap::Args, Debug)]
+#[command(args_conflicts_with_subcommands = true, after_help = EXAMPLES)]
+pub(crate) struct SettingsArgs {
+    #[command(subcommand)]
+    change: Option<SettingsCommand>,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+const EXAMPLES: &str = "\
+The names and values are those of the configuration file (docs/reference/configuration.md). What a node's own file or flags set
+counts on that node.
+
+Examples:
+  grapevine settings set resolver.upstreams 192.0.2.53 198.51.100.53
+  grapevine settings add resolver.upstreams 203.0.113.53
+  grapevine settings set dns.minimal-responses true
+  grapevine settings undo";
+
+#[derive(clap::Subcommand, Debug)]
+pub(super) enum SettingsCommand {
+    /// Sets a value on all nodes, and says which ones use it
+    Set(SetArgs),
+    /// Adds elements to a list, whose others stay
+    Add(ElementArgs),
+    /// Removes elements from a list
+    Remove(ElementArgs),
+    /// Takes a value away, so that the default counts again
+    Unset(UnsetArgs),
+    /// Lists the changes, the newest first
+    Log(LogArgs),
+    /// Takes back the last change, or the last one of a setting
+    Undo(UndoArgs),
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct SetArgs {
+    /// The setting, such as resolver.upstreams
+    key: String,
+    /// Its value; several for a list
+    #[arg(required = true, value_name = "VALUE")]
+    value: Vec<String>,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct ElementArgs {
+    /// The setting, such as resolver.upstreams
+    key: String,
+    /// The elements
+    #[arg(required = true, value_name = "VALUE")]
+    elements: Vec<String>,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct UnsetArgs {
+    /// The setting
+    key: String,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct LogArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct UndoArgs {
+    /// The setting
+    key: Option<String>,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+/// The options of every change.
+#[derive(clap::Args, Debug)]
+struct ChangeArgs {
+    /// End with 5 unless every live member has answered that it has the change
+    #[arg(long, value_name = "LEVEL", value_parser = ["all"])]
+    wait: Option<String>,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
+    match &args.change {
+        None => {
+            let report = args.control.ask(requests::SETTINGS)?;
+            if args.json.json {
+                print_json(&report)?
+            } else {
+                print(&list(&report, now_ms()))?
+            }
+            Ok(Exit::Ok)
+        }
+        Some(SettingsCommand::Set(set)) => {
+            set.change.request(&ChangeSetting { value: Some(set.value.clone()), ..ChangeSetting::of(&set.key) })
+        }
+        Some(SettingsCommand::Add(list)) => {
+            list.change.request(&ChangeSetting { add: list.elements.clone(), ..ChangeSetting::of(&list.key) })
+        }
+        Some(SettingsCommand::Remove(list)) => {
+            list.change.request(&ChangeSetting { remove: list.elements.clone(), ..ChangeSetting::of(&list.key) })
+        }
+        Some(SettingsCommand::Unset(unset)) => unset.change.request(&ChangeSetting::of(&unset.key)),
+        Some(SettingsCommand::Undo(undo)) => undo.change.make(async |client, accept_loss| {
+            client.send(requests::UNDO_SETTING.with(&UndoSetting { key: undo.key.clone(), accept_loss })).await
+        }),
+        Some(SettingsCommand::Log(log)) => {
+            let changes = log.control.ask(requests::SETTINGS_LOG)?;
+            match (&changes[..], log.json.json) {
+                (changes, true) => print_json(&changes)?,
+                ([], false) => print("nobody has changed a setting of the cluster\n")?,
+                (changes, false) => {
+                    let lines = changes.iter().map(|change| format!("{}  {}\n", told(change), by(change, now_ms())));
+                    print(&lines.collect::<String>())?
+                }
+            }
+            Ok(Exit::Ok)
+        }
+    }
+}
+
+impl ChangeArgs {
+    fn request(&self, request: &ChangeSetting) -> Result<Exit, CommandFailure> {
+        self.make(async |client, accept_loss| send(client, request, accept_loss).await)
+    }
+
+    /// Makes a change, and tells which nodes use it.
+    fn make(
+        &self,
+        change: impl AsyncFn(&ControlClient, bool) -> Result<ChangedSetting, ClientError>,
+    ) -> Result<Exit, CommandFailure> {
+        let made = self::change(&self.control.client()?, &self.confirm, change)?;
+        if self.json.json {
+            print_json(&made)?
+        } else {
+            print(&spread(&made))?
+        }
+        Ok(if self.wait.is_some() && !made.late.is_empty() { Exit::Pending } else { Exit::Ok })
+    }
+}
+
+/// Changes a setting, and prints what else a person should know.
+fn change(
+    client: &ControlClient,
+    confirm: &ConfirmArgs,
+    change: impl AsyncFn(&ControlClient, bool) -> Result<ChangedSetting, ClientError>,
+) -> Result<ChangedSetting, CommandFailure> {
+    let made = confirmed(client, confirm, change)?;
+    made.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    Ok(made)
+}
+
+/// Changes a setting as this request says, and prints what else a person should know.
+pub(crate) fn change_as(
+    client: &ControlClient,
+    confirm: &ConfirmArgs,
+    request: &ChangeSetting,
+) -> Result<ChangedSetting, CommandFailure> {
+    change(client, confirm, async |client, accept_loss| send(client, request, accept_loss).await)
+}
+
+async fn send(
+    client: &ControlClient,
+    request: &ChangeSetting,
+    accept_loss: bool,
+) -> Result<ChangedSetting, ClientError> {
+    client.send(requests::CHANGE_SETTING.with(&ChangeSetting { accept_loss, ..request.clone() })).await
+}
+
+/// Makes a change. If clients would lose something, a person has to accept that first.
+pub(crate) fn confirmed<T>(
+    client: &ControlClient,
+    confirm: &ConfirmArgs,
+    change: impl AsyncFn(&ControlClient, bool) -> Result<T, ClientError>,
+) -> Result<T, CommandFailure> {
+    let send = |accept_loss| ask(async { Ok::<_, ClientError>(change(client, accept_loss).await) });
+    let made = match send(confirm.is_given())? {
+        Err(ClientError::Refused { status: WOULD_LOSE, message }) => {
+            if !confirm.asks() {
+                return Err(CommandFailure::say(Exit::Usage, format_args!("{message}; confirm it with --yes")));
+            }
+            confirm.ask(&format!("{message}.\nChange it all the same?"), "nothing was changed")?;
+            send(true)?
+        }
+        made => made,
+    };
+    Ok(made?)
+}
+
+fn told(change: &ClusterSetting) -> String {
+    let ClusterSetting { key, value, .. } = change;
+    value.as_ref().map_or_else(|| format!("{key} is not set"), |value| format!("{key} = {}", without_secrets(value)))
+}
+
+fn by(change: &ClusterSetting, now_ms: u64) -> String {
+    let who = if change.who.is_empty() { "somebody" } else { &change.who };
+    format!("({who} on {}, {})", change.node, ago(change.changed_ms, now_ms))
+}
+
+/// A node that uses another value.
+fn exception(other: &SettingOnNode) -> String {
+    let SettingOnNode { node, value, place, problem } = other;
+    let value = without_secrets(value.as_deref().unwrap_or("no value"));
+    match problem {
+        Some(problem) => format!("  {node} uses {value}: {problem}\n"),
+        None => format!("  {node} uses {value}, from {place}\n"),
+    }
+}
+
+fn spread(made: &ChangedSetting) -> String {
+    let nodes = made.used_by.len() + made.others.len() + made.late.len();
+    let mut text = format!("{}: used by {} of {nodes} nodes\n", told(&made.change), made.used_by.len());
+    made.others.iter().for_each(|other| text.push_str(&exception(other)));
+    if !made.late.is_empty() {
+        let _ = writeln!(text, "  {} will follow", made.late.join(", "));
+    }
+    text
+}
+
+/// All settings, those that somebody has set first.
+fn list(report: &SettingsReport, now_ms: u64) -> String {
+    let mut text = String::new();
+    let is_set = |setting: &&SettingReport| setting.change.is_some() || !setting.others.is_empty();
+    let (set, others): (Vec<_>, Vec<_>) = report.settings.iter().partition(is_set);
+    for setting in set.into_iter().chain(others) {
+        let value = without_secrets(setting.value.as_deref().unwrap_or("not set"));
+        let source = match &setting.change {
+            Some(change) => by(change, now_ms),
+            None if setting.others.is_empty() => "(default)".to_owned(),
+            None => "(here; the cluster has no value)".to_owned(),
+        };
+        let _ = writeln!(text, "{} = {value}  {source}", setting.key);
+        setting.others.iter().for_each(|other| text.push_str(&exception(other)));
+    }
+    if !report.silent.is_empty() {
+        let _ = writeln!(text, "{} did not say what they use", report.silent.join(", "));
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_setting_has_its_author_and_the_nodes_that_differ() {
+        let change = ClusterSetting {
+            key: "resolver.upstreams".to_owned(),
+            value: Some("[\"192.0.2.53\"]".to_owned()),
+            before: None,
+            changed_ms: 1_000,
+            who: "ada".to_owned(),
+            node: "ns1".to_owned(),
+            unites: true,
+        };
+        let other = SettingOnNode {
+            node: "ns2".to_owned(),
+            value: Some("[\"192.0.2.9\"]".to_owned()),
+            place: "/etc/grapevine/grapevine.toml:7".to_owned(),
+            problem: None,
+        };
+        let setting = |change: Option<ClusterSetting>, others: Vec<SettingOnNode>| SettingReport {
+            key: change.as_ref().map_or("dns.rotate", |change| &change.key).to_owned(),
+            help: String::new(),
+            value: change.as_ref().map_or(Some("false".to_owned()), |change| change.value.clone()),
+            change,
+            others,
+        };
+        let settings = vec![setting(None, Vec::new()), setting(Some(change.clone()), vec![other.clone()])];
+        let report = SettingsReport { settings, silent: vec!["ns3".to_owned()] };
+        let expected = "\
+resolver.upstreams = [\"192.0.2.53\"]  (ada on ns1, 1m ago)
+  ns2 uses [\"192.0.2.9\"], from /etc/grapevine/grapevine.toml:7
+dns.rotate = false  (default)
+ns3 did not say what they use
+";
+        assert_eq!(list(&report, 61_000), expected);
+        let made = ChangedSetting {
+            change,
+            used_by: vec!["ns1".to_owned()],
+            others: vec![other],
+            late: Vec::new(),
+            warnings: Vec::new(),
+        };
+        assert!(spread(&made).starts_with("resolver.upstreams = [\"192.0.2.53\"]: used by 1 of 2 nodes\n  ns2 uses"));
+    }
+}

@@ -1,0 +1,232 @@
+//! The settings that all nodes share: what they are, and which nodes use other values.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use serde::{Deserialize, Serialize};
+
+use super::change::SERVICE;
+use crate::admin::{Admin, Caller, Ctx, HandlerState};
+use crate::cluster::{ANSWER_TIME, ClusterFacts, MemberReply};
+use crate::cluster_state::Decisions;
+use crate::encryption::without_secrets;
+use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
+use crate::node::View;
+use crate::settings::{ClusterSetting, NodeSetting, ValueSource, strings};
+
+/// The settings of the cluster.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct SettingsReport {
+    /// Every setting that the cluster can have.
+    pub settings: Vec<SettingReport>,
+    /// The members that did not say what they use.
+    pub silent: Vec<String>,
+}
+
+/// One setting.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct SettingReport {
+    /// Its key in the configuration file.
+    pub key: String,
+    /// Its purpose. Empty if only a later release knows it.
+    pub help: String,
+    /// The value in TOML: the cluster's, or else the one that this node uses.
+    pub value: Option<String>,
+    /// The change that gave the cluster its value. `None` if it has none.
+    pub change: Option<ClusterSetting>,
+    /// The nodes that use another value.
+    pub others: Vec<SettingOnNode>,
+}
+
+/// The value that one node uses, and why.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct SettingOnNode {
+    /// The node.
+    pub node: String,
+    /// Its value in TOML, if it has one.
+    pub value: Option<String>,
+    /// The file with the line, or the flag, that sets it there.
+    pub place: String,
+    /// Why the node does not use the cluster's value, although nothing sets another one there.
+    pub problem: Option<String>,
+}
+
+/// The settings of each node that are not defaults.
+type ByNode = BTreeMap<String, Vec<NodeSetting>>;
+
+/// The answers of all live nodes.
+pub(super) struct SettingsOfNodes {
+    pub(super) nodes: ByNode,
+    /// The members of an earlier release, which know no settings of the cluster.
+    pub(super) older: Vec<String>,
+    /// The members that did not answer.
+    pub(super) silent: Vec<String>,
+}
+
+pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<SettingsReport> {
+    let view = shared.view().await;
+    let SettingsOfNodes { nodes, older, silent } = shared.settings_of_nodes(&view).await;
+    let decisions = shared.admin.decisions();
+    let log = decisions.settings();
+    let own = shared.admin.settings.own();
+    let known = shared.admin.settings.known();
+    let keys: BTreeSet<&str> = known.iter().map(|(key, _)| *key).collect();
+    let later = log.keys().filter(|key| !keys.contains(key)).map(|key| (key, ""));
+    let report = |(key, help): (&str, &str)| {
+        let change = log.last(key).filter(|change| change.value.is_some());
+        let change = change.map(|change| ClusterSetting { value: shared.value_of_cluster(key), ..change });
+        let here = own.iter().find(|setting| setting.key == key).and_then(|setting| setting.value.clone());
+        let value = change.as_ref().and_then(|change| change.value.clone());
+        let mut others = differing(&nodes, key, value.as_ref());
+        others.iter_mut().for_each(|other| other.value = shown(&caller, other.value.take()));
+        let change = change.map(|change| shown_change(&caller, change));
+        let value = shown(&caller, value.or(here));
+        SettingReport { key: key.to_owned(), help: help.to_owned(), value, change, others }
+    };
+    Json(SettingsReport {
+        settings: known.into_iter().chain(later).map(report).collect(),
+        silent: [older, silent].concat(),
+    })
+}
+
+pub(crate) async fn log(State(shared): Ctx, caller: Caller) -> Json<Vec<ClusterSetting>> {
+    let decisions = shared.admin.decisions();
+    Json(decisions.settings().changes().into_iter().map(|change| shown_change(&caller, change)).collect())
+}
+
+/// A value as a client may see it. Only administrators get the secrets in URLs.
+fn shown(caller: &Caller, value: Option<String>) -> Option<String> {
+    value.map(|value| if caller.sees_secrets() { value } else { without_secrets(&value) })
+}
+
+fn shown_change(caller: &Caller, change: ClusterSetting) -> ClusterSetting {
+    if caller.sees_secrets() { change } else { change.without_secrets() }
+}
+
+impl Admin {
+    /// What people decided for all nodes, besides blocking.
+    pub(crate) fn decisions(&self) -> Arc<Decisions> {
+        Arc::clone(self.zones.load().state().decisions())
+    }
+
+    /// The settings that this node does not use with their default values.
+    pub(crate) fn chosen_settings(&self) -> Vec<NodeSetting> {
+        let is_chosen = |setting: &&NodeSetting| setting.source != ValueSource::Default || setting.problem.is_some();
+        self.settings.own().iter().filter(is_chosen).cloned().collect()
+    }
+}
+
+impl HandlerState {
+    /// The service addresses that the cluster wants, whether a node holds them yet or not.
+    pub(crate) fn service_addresses_wanted(&self) -> Vec<IpAddr> {
+        let decisions = self.admin.decisions();
+        addresses(decisions.settings().value(SERVICE).as_deref())
+    }
+
+    /// Asks all live nodes for their settings.
+    pub(super) async fn settings_of_nodes(&self, view: &View) -> SettingsOfNodes {
+        let nodes = ByNode::from([(view.name.clone(), self.admin.chosen_settings())]);
+        let mut found = SettingsOfNodes { nodes, older: Vec::new(), silent: Vec::new() };
+        for MemberReply { node, reply, .. } in self.ask_each(view, &Inquiry::Settings, ANSWER_TIME).await {
+            match reply {
+                Ok(Reply::Settings(settings)) => drop(found.nodes.insert(node, settings)),
+                Err(reason) if reason == OTHER_VERSION => found.older.push(node),
+                _ => found.silent.push(node),
+            }
+        }
+        found
+    }
+
+    /// The nodes that use other settings than the cluster, for people: first what somebody should look at, then what is
+    /// probably meant.
+    pub(crate) fn other_settings(&self, view: &View, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
+        let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
+        let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();
+        let (mut problems, mut meant) = (self.table_problems(view), Vec::new());
+        for key in keys {
+            let value = self.value_of_cluster(key);
+            let value = value.as_ref();
+            for other in differing(&nodes, key, value) {
+                let is_problem = other.problem.is_some();
+                let text = describe(key, value, &other);
+                if is_problem { &mut problems } else { &mut meant }.push(text);
+            }
+        }
+        (problems, meant)
+    }
+}
+
+/// The addresses in the value of a setting.
+pub(super) fn addresses(value: Option<&str>) -> Vec<IpAddr> {
+    strings(value).filter_map(|text| text.parse().ok()).collect()
+}
+
+pub(super) fn on_node(node: &str, setting: &NodeSetting) -> SettingOnNode {
+    let NodeSetting { value, place, problem, .. } = setting.clone();
+    SettingOnNode { node: node.to_owned(), value, place, problem }
+}
+
+/// The nodes that use another value than the cluster's. If the cluster has none, those that set a value of their own, unless
+/// all have the same.
+fn differing(nodes: &ByNode, key: &str, cluster: Option<&String>) -> Vec<SettingOnNode> {
+    let here = |settings: &Vec<NodeSetting>| settings.iter().find(|setting| setting.key == key).cloned();
+    let values: Vec<(&String, Option<NodeSetting>)> =
+        nodes.iter().map(|(node, settings)| (node, here(settings))).collect();
+    let own = |setting: &Option<NodeSetting>| setting.as_ref().and_then(|setting| setting.value.clone());
+    let is_same = values.iter().all(|(_, setting)| own(setting) == own(&values[0].1));
+    let differs = |setting: &NodeSetting| match setting.source {
+        ValueSource::Node => cluster.map_or(!is_same, |value| setting.value.as_ref() != Some(value)),
+        ValueSource::Cluster | ValueSource::Default => setting.problem.is_some(),
+    };
+    let found = values.iter().filter_map(|(node, setting)| Some((node, setting.as_ref().filter(|own| differs(own))?)));
+    found.map(|(node, setting)| on_node(node, setting)).collect()
+}
+
+/// A difference in a sentence.
+fn describe(key: &str, cluster: Option<&String>, other: &SettingOnNode) -> String {
+    let SettingOnNode { node, value, place, problem } = other;
+    let value = without_secrets(value.as_deref().unwrap_or("no value"));
+    match (problem, cluster) {
+        (Some(problem), _) => format!("{node} does not use the cluster's value of {key}: {problem}"),
+        (None, Some(_)) => format!("{node} uses {value} for {key}, from {place}, instead of the cluster's value"),
+        (None, None) => {
+            format!("{node} uses {value} for {key}, from {place}; `grapevine settings set {key}` sets it for all nodes")
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn node(value: &str, source: ValueSource, problem: Option<&str>) -> Vec<NodeSetting> {
+        let (key, place) = ("dns.rotate".to_owned(), "g.toml:3".to_owned());
+        vec![NodeSetting { key, value: Some(value.to_owned()), source, place, problem: problem.map(str::to_owned) }]
+    }
+
+    #[test]
+    fn a_node_with_another_value_is_named_and_equal_ones_are_not() {
+        use ValueSource::{Cluster, Default, Node};
+        let told = |nodes: &[(&str, Vec<NodeSetting>)], cluster: Option<&str>| {
+            let nodes: ByNode = nodes.iter().map(|(name, settings)| ((*name).to_owned(), settings.clone())).collect();
+            let cluster = cluster.map(str::to_owned);
+            let found = differing(&nodes, "dns.rotate", cluster.as_ref());
+            found.iter().map(|other| describe("dns.rotate", cluster.as_ref(), other)).collect::<Vec<_>>()
+        };
+        let own = |value| node(value, Node, None);
+        assert_eq!(told(&[("a", own("true")), ("b", own("true"))], None), [""; 0], "all files say the same");
+        let alone =
+            "a uses true for dns.rotate, from g.toml:3; `grapevine settings set dns.rotate` sets it for all nodes";
+        assert_eq!(told(&[("a", own("true")), ("b", Vec::new())], None), [alone]);
+        let nodes = [("a", own("false")), ("b", node("true", Cluster, None)), ("c", own("true"))];
+        assert_eq!(
+            told(&nodes, Some("true")),
+            ["a uses false for dns.rotate, from g.toml:3, instead of the cluster's value"]
+        );
+        let failed = [("a", node("false", Default, Some("none answers"))), ("b", node("true", Cluster, None))];
+        assert_eq!(told(&failed, Some("true")), ["a does not use the cluster's value of dns.rotate: none answers"]);
+    }
+}

@@ -1,0 +1,6 @@
+//! The commands of this feature.
+
+pub(crate) mod held;
+pub(crate) mod metrics;
+pub(crate) mod status;
+pub(crate) mod top;

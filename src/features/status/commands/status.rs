@@ -1,0 +1,171 @@
+//! `grapevine status`: shows the state of the cluster at a glance.
+
+use std::fmt::Write;
+
+use super::held;
+use crate::admin::requests;
+use crate::cli::{
+    Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, now_ms, paint, print, print_json, span, wrap,
+};
+use crate::cluster::Status;
+use crate::features::members::commands::members;
+use crate::features::zones::commands::list;
+use crate::service_address::ServiceAddress;
+use crate::working_copy::HeldOn;
+
+/// The most nodes that are named as announcing an address.
+const MAX_NAMES: usize = 8;
+/// The most notices and held files without `--all`, so that the output fits a terminal of 24 lines.
+const MAX_NOTICES: usize = 6;
+const MAX_HELD: usize = 4;
+const MAX_REMARKS: usize = 3;
+const MAX_SETTINGS: usize = 3;
+
+/// Shows in one sentence whether all nodes serve the same, and then what needs attention on any node
+#[derive(clap::Args, Debug)]
+pub(crate) struct StatusArgs {
+    /// Also show this node, its members and its zones
+    #[arg(long, short)]
+    all: bool,
+    /// Exit with 1 if anything needs attention, and with 3 if the node does not answer, for cron and monitoring systems
+    #[arg(long)]
+    check: bool,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &StatusArgs) -> Result<Exit, CommandFailure> {
+    let status = match args.control.client().and_then(|client| ask(client.send(requests::STATUS))) {
+        // Monitoring systems show what is on standard output.
+        Err(failure) if args.check && failure.exit() == Exit::Unreachable => {
+            print(&format!("{failure}\n"))?;
+            return Ok(failure.exit());
+        }
+        status => status?,
+    };
+    if args.json.json {
+        print_json(&status)?
+    } else if args.check {
+        print(&format!("{}{}", headline(&status), attention(&status, now_ms(), args.all)))?;
+    } else {
+        print(&glance(&status, now_ms(), args.all))?;
+    }
+    if args.all && !args.json.json {
+        print(&details(&status, now_ms()))?;
+    }
+    Ok(if args.check && !status.overview.is_well { Exit::No } else { Exit::Ok })
+}
+
+/// One line for monitoring systems, which may show no other.
+fn headline(status: &Status) -> String {
+    let Status { overview, held, held_elsewhere, .. } = status;
+    match overview.notices.len() + held.len() + held_elsewhere.len() {
+        0 => format!("{}\n", overview.summary),
+        1 => format!("{}; 1 thing needs attention\n", overview.summary),
+        count => format!("{}; {count} things need attention\n", overview.summary),
+    }
+}
+
+/// The state in one sentence, and what needs attention.
+pub(super) fn glance(status: &Status, now_ms: u64, all: bool) -> String {
+    let overview = &status.overview;
+    let colour = if overview.is_well { Colour::Green } else { Colour::Yellow };
+    let summary = paint(colour, wrap(&overview.summary, "").trim_end());
+    let service: String =
+        overview.service.iter().map(|address| format!("{}\n", service_holder(address, now_ms))).collect();
+    format!("{summary}\n{service}{}", attention(status, now_ms, all))
+}
+
+/// `192.0.2.53 is held by ns1, for 3h 2m`, or `192.0.2.53 is announced by ns1, ns2`.
+fn service_holder(address: &ServiceAddress, now_ms: u64) -> String {
+    match &address.holders[..] {
+        [] => format!("{} is held by nobody", address.address),
+        holders if address.routers.iter().any(|router| router.is_announced) => {
+            let mut names: Vec<String> = holders.iter().take(MAX_NAMES).map(|holder| holder.node.clone()).collect();
+            if holders.len() > MAX_NAMES {
+                names.push(format!("{} more", holders.len() - MAX_NAMES));
+            }
+            format!("{} is announced by {}", address.address, names.join(", "))
+        }
+        [holder, ..] => {
+            let time = span(now_ms.saturating_sub(holder.since_ms) / 1000);
+            format!("{} is held by {}, for {time}", address.address, holder.node)
+        }
+    }
+}
+
+/// What needs attention.
+fn attention(status: &Status, now_ms: u64, all: bool) -> String {
+    let (overview, mut text) = (&status.overview, String::new());
+    let shown = if all { usize::MAX } else { MAX_NOTICES };
+    if !overview.notices.is_empty() {
+        text.push('\n');
+    }
+    for notice in overview.notices.iter().take(shown) {
+        text.push_str(&wrap(notice, "  ").replacen("  ", "- ", 1));
+    }
+    let files: Vec<HeldOn> = status.held.iter().chain(&status.held_elsewhere).cloned().collect();
+    let files_shown = if all { files.len() } else { files.len().min(MAX_HELD) };
+    text.push_str(&held::render(&files[..files_shown], now_ms));
+    let remarks_shown = if all { overview.remarks.len() } else { overview.remarks.len().min(MAX_REMARKS) };
+    if remarks_shown > 0 {
+        text.push_str("\nserved, though probably not meant:\n");
+    }
+    for remark in &overview.remarks[..remarks_shown] {
+        text.push_str(&wrap(remark, "  "));
+    }
+    let settings_shown = if all { overview.settings.len() } else { overview.settings.len().min(MAX_SETTINGS) };
+    if settings_shown > 0 {
+        text.push_str("\nsettings that are not the same on all nodes:\n");
+    }
+    for setting in &overview.settings[..settings_shown] {
+        text.push_str(&wrap(setting, "  "));
+    }
+    if !overview.upgrade_waits_for.is_empty() {
+        let members = overview.upgrade_waits_for.join(", ");
+        text.push_str(&format!("\nthe upgrade of the configuration waits for {members};\n"));
+        text.push_str(&wrap(
+            "until they are upgraded or forgotten, the limits and merge rules of the earlier release apply",
+            "  ",
+        ));
+    }
+    let hidden = overview.notices.len().saturating_sub(shown) + files.len() - files_shown + overview.remarks.len()
+        - remarks_shown
+        + overview.settings.len()
+        - settings_shown;
+    if hidden > 0 {
+        writeln!(text, "\n{hidden} more: `grapevine status --all` shows everything").expect("a string takes all");
+    }
+    text
+}
+
+/// This node, its members and its zones.
+fn details(status: &Status, now_ms: u64) -> String {
+    let (view, process) = (&status.view, &status.process);
+    let addresses = |list: &[std::net::SocketAddr]| list.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    let mut lines = vec![
+        ("node", format!("{} in cluster {}", view.name, view.cluster)),
+        ("process", format!("{}, version {}, up {}", process.pid, process.version, span(status.uptime_ms / 1000))),
+        ("dns", addresses(&process.dns)),
+        ("gossip", view.gossip.to_string()),
+        ("zone files", process.zones_dir.display().to_string()),
+        ("data", process.data_dir.display().to_string()),
+    ];
+    if !process.service.is_empty() {
+        lines.insert(3, ("service", format!("{} (shared)", addresses(&process.service))));
+    }
+    let mut text = String::from("\n");
+    for (label, value) in lines {
+        writeln!(text, "{label:<11} {value}").expect("a string takes all");
+    }
+    text.push_str(&format!("\n{}", members::render(&view.members, &status.overview.health, now_ms)));
+    if view.zones.is_empty() {
+        let place = process.zones_dir.display();
+        text.push_str(&format!("\nno zones yet: save one as {place}/<origin>.zone, or use `grapevine zone create`\n"));
+    } else {
+        text.push_str(&format!("\n{}", list::render(&view.zones)));
+    }
+    text
+}

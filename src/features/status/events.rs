@@ -1,0 +1,211 @@
+//! The state of the cluster for pages that stay open, as server-sent events. They share the snapshots.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::Json;
+use axum::body::Body;
+use axum::extract::{Query, State};
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use futures_util::stream;
+use serde::{Deserialize, Serialize};
+use tokio::time::sleep;
+
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, SharedPulse};
+use crate::cluster::{Overview, Refresh};
+use crate::features::history::LogEntry;
+use crate::node::{MemberView, ZoneView};
+use crate::working_copy::HeldOn;
+use crate::zone::{Name, catalog_name};
+
+/// The least time between two snapshots.
+const PERIOD: Duration = Duration::from_secs(1);
+/// A snapshot lists every member, so large clusters have fewer: after this time for each member.
+const PERIOD_PER_MEMBER: Duration = Duration::from_millis(20);
+/// After this time without news, a comment shows the client that the connection is alive.
+const KEEP_ALIVE: Duration = Duration::from_secs(15);
+/// The most zones in a snapshot. Those that differ between nodes or have conflicts come first.
+const MAX_ZONES: usize = 200;
+/// The number of changes in a snapshot.
+const CHANGES: usize = 30;
+/// The most changes in one answer.
+const MAX_CHANGES: usize = 500;
+/// The most records that are listed for each change.
+const RECORDS: usize = 8;
+
+/// What an open page shows.
+#[derive(Serialize)]
+struct PageState<'s> {
+    node: &'s str,
+    cluster: &'s str,
+    at_ms: u64,
+    overview: &'s Overview,
+    members: &'s [MemberView],
+    zones: &'s [&'s ZoneView],
+    zone_count: usize,
+    held: Vec<HeldOn>,
+    changes: &'s [ZoneChange],
+}
+
+/// One change in the history of any zone. The catalog stands for decisions about the whole cluster, and has no serials.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ZoneChange {
+    /// The zone.
+    pub origin: Name,
+    /// The change.
+    #[serde(flatten)]
+    pub entry: LogEntry,
+}
+
+impl ZoneChange {
+    /// Whether it is a decision about the whole cluster, such as a setting.
+    pub fn is_about_cluster(&self) -> bool {
+        self.origin == catalog_name()
+    }
+}
+
+/// The states as they come, until the client goes or the node stops.
+pub(crate) async fn events(State(shared): Ctx, caller: Caller) -> Response {
+    let events = stream::unfold(None::<Arc<str>>, move |last| {
+        let (shared, caller) = (Arc::clone(&shared), caller.clone());
+        async move {
+            let next = tokio::select! {
+                () = shared.stopping() => return None,
+                next = next_event(&shared, &caller, last.clone()) => next,
+            };
+            let event = match &next {
+                Some(text) => format!("data: {text}\n\n"),
+                None => ": no news\n\n".to_owned(),
+            };
+            Some((Ok::<_, Infallible>(event), next.or(last)))
+        }
+    });
+    let headers = [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-store")];
+    (headers, Body::from_stream(events)).into_response()
+}
+
+/// The next state that differs from `last`; `None` if there is none for some time.
+async fn next_event(shared: &HandlerState, caller: &Caller, last: Option<Arc<str>>) -> Option<Arc<str>> {
+    let began = Instant::now();
+    while began.elapsed() < KEEP_ALIVE {
+        let now = shared.pulse(caller).await;
+        if last.as_ref() != Some(&now) {
+            return Some(now);
+        }
+        sleep(PERIOD).await;
+    }
+    None
+}
+
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct ChangesQuery {
+    /// The number of changes.
+    limit: Option<usize>,
+    /// Only changes before the one with this number.
+    before: Option<u64>,
+    /// Only changes by this person, token or program.
+    who: Option<String>,
+    /// Only changes of zones with this text in their names, or with it in their notes or records.
+    text: Option<String>,
+    /// Only changes before this time, in milliseconds since 1970.
+    until: Option<u64>,
+}
+
+impl ChangesQuery {
+    fn is_wanted(&self, change: &ZoneChange) -> bool {
+        let (by, text) = (change.entry.by.as_ref(), self.text.as_deref().unwrap_or_default().trim().to_lowercase());
+        let has_text = |found: &str| found.to_lowercase().contains(&text);
+        let says_text =
+            || by.is_some_and(|by| has_text(&by.note)) || change.entry.changes.iter().any(|line| has_text(line));
+        let who = self.who.as_deref().filter(|who| !who.is_empty());
+        self.until.is_none_or(|until| change.entry.at_ms < until)
+            && who.is_none_or(|who| by.is_some_and(|by| by.who.eq_ignore_ascii_case(who)))
+            && (text.is_empty() || has_text(&change.origin.to_string()) || says_text())
+    }
+
+    fn is_any(&self) -> bool {
+        self.who.is_none() && self.text.is_none() && self.until.is_none()
+    }
+}
+
+/// The changes of all zones, the newest first.
+pub(crate) async fn changes(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(query): Query<ChangesQuery>,
+) -> Result<Json<Vec<ZoneChange>>, ApiError> {
+    let limit = query.limit.unwrap_or(CHANGES).min(MAX_CHANGES);
+    let (mut found, mut before) = (Vec::new(), query.before);
+    loop {
+        let count = if query.is_any() { limit } else { MAX_CHANGES };
+        let page = shared.changes(count, before).await?;
+        before = page.last().map(|change| change.entry.number);
+        let is_last = page.len() < count;
+        // Nobody finds out by a search what is hidden.
+        found.extend(shared.shown_changes(&caller, page).into_iter().filter(|change| query.is_wanted(change)));
+        if is_last || found.len() >= limit || query.is_any() {
+            found.truncate(limit);
+            return Ok(Json(found));
+        }
+    }
+}
+
+impl HandlerState {
+    /// The state of the cluster in JSON, which is at most as old as the time between two snapshots.
+    pub(crate) async fn pulse(&self, caller: &Caller) -> Arc<str> {
+        let mut last = self.pulse.0.lock().await;
+        if let Some(snapshot) = last.as_ref().filter(|snapshot| Instant::now() < snapshot.until) {
+            return snapshot.text_for(caller);
+        }
+        let (status, public) = self.whole_status(Refresh::Differing).await;
+        let changes = self.changes(CHANGES, None).await.unwrap_or_default();
+        let mut zones: Vec<&ZoneView> = status.view.zones.iter().collect();
+        zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);
+        zones.truncate(MAX_ZONES);
+        let text_for = |caller: &Caller| {
+            let held = status.held.iter().chain(&status.held_elsewhere).cloned();
+            let state = PageState {
+                node: &status.view.name,
+                cluster: &status.view.cluster,
+                at_ms: status.view.at_ms,
+                overview: if caller.is_stranger() { &public } else { &status.overview },
+                members: &status.view.members,
+                zones: &zones,
+                zone_count: status.view.zones.len(),
+                held: held.map(|held| self.shown_held(caller, held)).collect(),
+                changes: &self.shown_changes(caller, changes.clone()),
+            };
+            Arc::from(serde_json::to_string(&state).unwrap_or_default())
+        };
+        let period = PERIOD.max(PERIOD_PER_MEMBER * status.view.members.len() as u32);
+        let snapshot = SharedPulse {
+            until: Instant::now() + period,
+            text: text_for(&Caller::default()),
+            for_strangers: text_for(&Caller::stranger()),
+        };
+        let text = snapshot.text_for(caller);
+        *last = Some(snapshot);
+        text
+    }
+
+    /// Changes as a client may see them.
+    fn shown_changes(&self, caller: &Caller, changes: Vec<ZoneChange>) -> Vec<ZoneChange> {
+        let zones = self.admin.zones.load();
+        let shown = |ZoneChange { origin, entry }| ZoneChange { entry: caller.shown(&zones, &origin, entry), origin };
+        changes.into_iter().map(shown).collect()
+    }
+
+    /// The newest changes before the one with this number.
+    async fn changes(&self, limit: usize, before: Option<u64>) -> Result<Vec<ZoneChange>, ApiError> {
+        let page = self.admin.read_changes(None, before, limit).await?;
+        let logged = self.admin.log_entries(&page.entries, RECORDS).await?;
+        Ok(page
+            .entries
+            .into_iter()
+            .zip(logged)
+            .map(|((_, stored), entry)| ZoneChange { origin: stored.zone, entry })
+            .collect())
+    }
+}

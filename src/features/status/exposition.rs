@@ -1,0 +1,271 @@
+//! The page for Prometheus: the counters, and gauges from the node's present view.
+
+use std::fmt::{Display, Write};
+
+use crate::cluster::{LagReport, Status};
+use crate::dnssec::SigningPlan;
+use crate::membership::MemberState;
+use crate::metrics::{AnswerCounts, Metrics};
+use crate::node::ZoneView;
+use crate::resolution::{ResolverReport, UpstreamReport};
+use crate::service_address::NodeSession;
+
+/// One number of each zone: name, help and value.
+type ZoneGauge = (&'static str, &'static str, fn(&ZoneView) -> u64);
+
+const ZONE_GAUGES: &[ZoneGauge] = &[
+    ("zone_serial", "The SOA serial as served.", |zone| zone.serial.into()),
+    ("zone_records", "Records served, the SOA counted.", |zone| zone.records as u64),
+    ("zone_same_on", "Live members that serve the same content, including this node.", |zone| zone.same_on as u64),
+    ("zone_live_members", "Live members, including this node.", |zone| zone.live as u64),
+    ("zone_shadowed", "Records that are not served because others exclude them.", |zone| zone.shadowed as u64),
+    ("zone_contested", "Names and types that clients stated differently at the same time.", |zone| {
+        zone.contested as u64
+    }),
+    ("zone_drift", "Declared records that were removed by hand since the last deployment.", |zone| zone.drift as u64),
+    ("zone_conflicts", "Other incarnations of the zone that are kept but not served.", |zone| zone.conflicts as u64),
+    ("zone_quarantined", "Edits of other nodes that this node cannot apply.", |zone| zone.quarantined as u64),
+    ("zone_ambiguous_serials", "Serials that were served with two contents, since the start.", |zone| zone.ambiguous),
+    ("zone_provisional", "1 while the zone is served from this node's file alone.", |zone| zone.provisional.into()),
+    ("zone_stale", "1 if no member was reachable for longer than the SOA's EXPIRE.", |zone| zone.stale.into()),
+];
+
+/// Renders the page in the text exposition format, version 0.0.4.
+pub(crate) fn render(
+    metrics: &Metrics,
+    status: &Status,
+    signed: &[SigningPlan],
+    resolver: Option<&ResolverReport>,
+) -> String {
+    let mut page = String::new();
+    counters(&mut page, metrics);
+    answers(&mut page, &metrics.answers);
+    let blocked = metrics.blocked.by_zone();
+    if !blocked.is_empty() {
+        head(&mut page, "blocked_total", "Answers that a policy zone or a blocklist blocks, by its zone.", "counter");
+        for (zone, count) in blocked {
+            write(&mut page, format_args!("grapevine_blocked_total{{zone={}}} {count}\n", label(&zone)));
+        }
+    }
+    let version = label(&status.process.version);
+    gauge(
+        &mut page,
+        "build_info",
+        "Always 1. The label contains the \
+        version.",
+        [(format!("{{version={version}}}"), 1)],
+    );
+    gauge(&mut page, "uptime_seconds", "How long the process has run.", [(String::new(), status.uptime_ms / 1000)]);
+    let initialised = u64::from(status.view.initialised);
+    gauge(&mut page, "initialised", "1 once the node has a cluster's zones.", [(String::new(), initialised)]);
+    let states = [
+        ("alive", MemberState::Alive),
+        ("suspect", MemberState::Suspect),
+        ("down", MemberState::Down),
+        ("left", MemberState::Left),
+    ];
+    let members = states.map(|(word, state)| {
+        let count = status.view.members.iter().filter(|member| member.state == state).count();
+        (format!("{{state=\"{word}\"}}"), count as u64)
+    });
+    gauge(&mut page, "members", "Known members by state, including this node.", members);
+    let live = status.view.members.iter().filter(|member| member.state.is_active());
+    let up = live
+        .chain(status.view.missing())
+        .map(|member| (format!("{{member={}}}", label(&member.name)), u64::from(member.state.is_active())));
+    gauge(&mut page, "member_up", "1 if this node finds the member alive, 0 if it is down or stopped.", up);
+    let help = "Lifeguard's local health score, from 0 to 8. Above 0 this node has missed answers of members.";
+    gauge(&mut page, "local_health_score", help, [(String::new(), status.view.health_score)]);
+    let offsets = status.overview.health.iter().filter_map(|(node, report)| {
+        Some((format!("{{member={}}}", label(node)), report.clock_offset_ms? as f64 / 1000.0))
+    });
+    gauge(&mut page, "member_clock_offset_seconds", "How far the member's clock is ahead of this node's.", offsets);
+    gauge(&mut page, "files_held_now", "Zone files held at the moment.", [(String::new(), status.held.len() as u64)]);
+    for (name, help, value) in ZONE_GAUGES {
+        let zones = status.view.zones.iter();
+        gauge(
+            &mut page,
+            name,
+            help,
+            zones.map(|zone| (format!("{{zone={}}}", label(&zone.origin.to_string())), value(zone))),
+        );
+    }
+    let signed =
+        signed.iter().map(|plan| (format!("{{zone={}}}", label(&plan.origin.to_string())), plan.expiration_s()));
+    let help = "When the first signatures of a zone expire that the cluster signs, in seconds since 1970.";
+    gauge(&mut page, "zone_signatures_expire_timestamp_seconds", help, signed);
+    lags(&mut page, status);
+    let held = status.overview.service.iter().map(|address| {
+        let is_here = address.holders.iter().any(|holder| holder.node == status.view.name);
+        (format!("{{address=\"{}\"}}", address.address), u64::from(is_here))
+    });
+    gauge(&mut page, "service_address_held", "1 if this node holds the service address.", held);
+    let others = status.overview.service.iter();
+    let others = others.map(|it| (format!("{{address=\"{}\"}}", it.address), it.others.len() as u64));
+    let help = "Machines outside the cluster that have the service address too.";
+    gauge(&mut page, "service_address_other_machines", help, others);
+    // The sessions are the same for each address.
+    let sessions = status.overview.service.first().into_iter().flat_map(|address| &address.routers);
+    let own = sessions.filter(|it| it.node == status.view.name);
+    let of = |it: &NodeSession| format!("{{router={}}}", label(&it.router()));
+    let established = own.clone().map(|it| (of(it), u64::from(it.session.since_ms.is_some())));
+    gauge(&mut page, "router_session_established", "1 if the BGP session with the router is established.", established);
+    let announced = own.clone().map(|it| (of(it), it.session.announced.len() as u64));
+    gauge(&mut page, "router_session_announced", "Service addresses that the router has been told.", announced);
+    gauge(
+        &mut page,
+        "router_bfd_up",
+        "1 if the BFD session with the router is up.",
+        own.map(|it| (of(it), u64::from(it.session.has_bfd))),
+    );
+    if let Some(resolver) = resolver {
+        resolver_gauges(&mut page, resolver);
+    }
+    page
+}
+
+/// Counters that had their plain names as metrics before those ended in `_total`. Queries and alerts may still use them.
+const FORMER_NAMES: [&str; 26] = [
+    "ambiguous_serials",
+    "answers_panicked",
+    "batches_remote",
+    "edits_local",
+    "edits_refused",
+    "files_held",
+    "files_written",
+    "gossip_datagrams",
+    "gossip_malformed",
+    "gossip_replayed",
+    "gossip_streams",
+    "gossip_streams_unauthentic",
+    "gossip_unauthentic",
+    "queries_dropped",
+    "queries_quic",
+    "queries_tcp",
+    "queries_tls",
+    "queries_udp",
+    "responses_slipped",
+    "responses_truncated",
+    "responses_unsent",
+    "responses_withheld",
+    "tcp_limited",
+    "tls_refused",
+    "transfers",
+    "transfers_refused",
+];
+
+/// Counters that are one metric with a label: the beginning of their names, the metric, the label, and the help text.
+const GROUPS: [(&str, &str, &str, &str); 2] = [
+    ("queries_", "queries_total", "transport", "DNS queries received, by transport."),
+    ("resolved_", "resolved_total", "by", "Questions about other zones, by the way in which they were answered."),
+];
+/// A counter that begins like those of a group and is not one of them.
+const UNGROUPED: &str = "queries_dropped";
+
+fn counters(page: &mut String, metrics: &Metrics) {
+    let (mut last_group, mut former) = (String::new(), String::new());
+    for (name, help, value) in metrics.read() {
+        let group = GROUPS.iter().find(|(begin, ..)| name != UNGROUPED && name.starts_with(begin));
+        let (metric, help, sample) = match group {
+            Some((begin, metric, label, help)) => {
+                let kind = name[begin.len()..].trim_start_matches("from_").trim_start_matches("by_");
+                ((*metric).to_owned(), *help, format!("{metric}{{{label}=\"{kind}\"}}"))
+            }
+            None => (format!("{name}_total"), help, format!("{name}_total")),
+        };
+        if last_group != metric {
+            head(page, &metric, help, "counter");
+        }
+        write(page, format_args!("grapevine_{sample} {value}\n"));
+        if FORMER_NAMES.contains(&name) {
+            // The name of a counter has to end in `_total`, so this one has no type.
+            head(&mut former, name, &format!("Former name of grapevine_{sample}."), "untyped");
+            write(&mut former, format_args!("grapevine_{name} {value}\n"));
+        }
+        last_group = metric;
+    }
+    page.push_str(&former);
+}
+
+/// The counts of `metrics.answers`. While that is off, there are none.
+fn answers(page: &mut String, counts: &AnswerCounts) {
+    let by_type = counts.by_type();
+    if by_type.is_empty() {
+        return;
+    }
+    head(page, "answers_total", "Answers by type and response code.", "counter");
+    for (rtype, rcode, count) in by_type {
+        write(page, format_args!("grapevine_answers_total{{type=\"{rtype}\",rcode=\"{rcode}\"}} {count}\n"));
+    }
+    head(page, "zone_answers_total", "Answers by zone, estimated from one in 64.", "counter");
+    for (zone, count) in counts.by_zone() {
+        write(page, format_args!("grapevine_zone_answers_total{{zone={}}} {count}\n", label(&zone)));
+    }
+    let times = counts.times();
+    let name = "answer_seconds";
+    head(page, name, "The time from the receipt of a query over UDP to its answer, of one in 64.", "histogram");
+    for (end, count) in &times.buckets {
+        let end = if end.is_finite() { end.to_string() } else { "+Inf".to_owned() };
+        write(page, format_args!("grapevine_{name}_bucket{{le=\"{end}\"}} {count}\n"));
+    }
+    let count = times.buckets.last().map_or(0, |(_, count)| *count);
+    write(page, format_args!("grapevine_{name}_sum {}\ngrapevine_{name}_count {count}\n", times.sum));
+}
+
+/// How far each live member is behind in the zone where it lacks most.
+fn lags(page: &mut String, status: &Status) {
+    let overview = &status.overview;
+    let most = |node: &String, value: fn(&LagReport) -> u64| {
+        overview.lags.iter().filter(|lag| lag.node == *node).map(value).max().unwrap_or(0)
+    };
+    let each = |value: fn(&LagReport) -> u64| {
+        overview.health.keys().map(move |node| (format!("{{member={}}}", label(node)), most(node, value)))
+    };
+    gauge(page, "member_lag_edits", "Edits of one zone that a live member lacks.", each(|lag| lag.edits.into()));
+    gauge(page, "member_lag_seconds", "The age of the first edit that a live member lacks.", each(|lag| lag.seconds));
+}
+
+fn resolver_gauges(page: &mut String, resolver: &ResolverReport) {
+    gauge(page, "cache_answers", "Cached answers about other zones.", [(String::new(), resolver.answers)]);
+    gauge(page, "cache_bytes", "Their size in memory.", [(String::new(), resolver.bytes)]);
+    let each = |value: fn(&UpstreamReport) -> f64| {
+        resolver.upstreams.iter().map(move |upstream| {
+            let (address, domain) = (label(&upstream.address), label(&upstream.domain));
+            (format!("{{upstream={address},domain={domain}}}"), value(upstream))
+        })
+    };
+    let latency = each(|upstream| f64::from(upstream.latency_ms.unwrap_or(0)) / 1000.0);
+    gauge(page, "upstream_latency_seconds", "The moving average for each upstream resolver.", latency);
+    gauge(page, "upstream_asked", "Queries to each upstream resolver since the start.", each(|up| up.asked as f64));
+    gauge(page, "upstream_failed", "Those of them without a usable answer.", each(|up| up.failed as f64));
+}
+
+fn gauge<T: Display>(page: &mut String, name: &str, help: &str, samples: impl IntoIterator<Item = (String, T)>) {
+    head(page, name, help, "gauge");
+    for (labels, value) in samples {
+        write(page, format_args!("grapevine_{name}{labels} {value}\n"));
+    }
+}
+
+fn head(page: &mut String, name: &str, help: &str, kind: &str) {
+    write(page, format_args!("# HELP grapevine_{name} {help}\n# TYPE grapevine_{name} {kind}\n"));
+}
+
+fn write(page: &mut String, line: std::fmt::Arguments<'_>) {
+    page.write_fmt(line).expect("writing to a string does not fail");
+}
+
+/// A label's value in quotes.
+fn label(value: &str) -> String {
+    format!("\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn label_values_are_escaped() {
+        assert_eq!(label(r#"a\.b"c."#), r#""a\\.b\"c.""#);
+    }
+}

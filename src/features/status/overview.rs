@@ -1,0 +1,346 @@
+//! The state of the whole cluster in one sentence, and what needs a person's attention.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, UNIX_EPOCH};
+
+use crate::admin::{Caller, HandlerState};
+use crate::blocking::{group_of, list_of};
+use crate::cluster::{ClusterFacts, HealthReport, Lag, Overview, Status, differing, others};
+use crate::features::alias::all_foreign_aliases;
+use crate::features::secondary::mirror_notices;
+use crate::features::service_address::handlers;
+use crate::membership::MemberState;
+use crate::node::{MemberView, View, ZoneView};
+use crate::replica::no_server;
+use crate::text::{plural, span};
+use crate::wall_clock::wall_ms;
+use crate::zone::RecordType;
+
+/// A signature that is valid for less time than this is reported. Signers renew them days before.
+const SIGNATURE_TIME: Duration = Duration::from_secs(3 * 86_400);
+
+impl HandlerState {
+    /// The overview of a status that has everything else, and the same for callers without the scope `read`.
+    pub(crate) fn overview(&self, status: &Status, facts: ClusterFacts) -> (Overview, Overview) {
+        let view = &status.view;
+        let ((unused, settings), lists) = (self.other_settings(view, &facts), self.failing_lists(&facts));
+        let (service, clocks) = (handlers::addresses(view, &facts, &self.admin.service.plan.borrow()), facts.clocks());
+        let ClusterFacts { health, lags, unreachable, .. } = facts;
+        let reserved: BTreeSet<String> = unused.iter().chain(&lists).cloned().collect();
+        let mut notices = Vec::new();
+        for (node, report) in &health {
+            notices.extend(report.health.problems.iter().map(|problem| format!("{node}: {problem}")));
+        }
+        notices.extend(lags.iter().skip(1).map(Lag::describe));
+        notices.extend(handlers::notices(&service));
+        notices.extend(unreachable.iter().map(|node| {
+            format!("{node} is alive, but does not answer over TCP within a second: it is busy or distant, or a firewall blocks its gossip port")
+        }));
+        notices.extend(members_away(view));
+        notices.extend(view.zones.iter().flat_map(of_zone));
+        let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+        notices.extend(mirror_notices(&status.not_refreshed, &self.admin.zones.load(), now));
+        notices.extend(self.alias_notices());
+        notices.extend(unused);
+        notices.extend(self.without_servers());
+        notices.extend(self.expiring_signatures());
+        notices.extend(self.admin.late_renewals());
+        notices.extend(lists);
+        notices.extend(differing(&clocks));
+        for (node, report) in &health {
+            notices.extend(report.health.warnings.iter().map(|warning| format!("{node}: {warning}")));
+        }
+        notices.extend(versions(&health));
+        let held = status.held.len() + status.held_elsewhere.len();
+        let is_silent = others(view).any(|member| !health.contains_key(&member.name));
+        let is_well = notices.is_empty() && lags.is_empty() && held == 0 && view.initialised && !is_silent;
+        let (summary, lags) = (summary(view, &health, lags.first()), lags.iter().map(Lag::report).collect());
+        let upgrade_waits_for = self.upgrade_waits_for(view);
+        let whole = Overview {
+            upgrade_waits_for,
+            summary,
+            is_well,
+            notices,
+            remarks: Vec::new(),
+            settings,
+            health,
+            lags,
+            service,
+        };
+        let mut public = Overview { settings: Vec::new(), ..whole.clone() };
+        public.notices.retain(|notice| !reserved.contains(notice));
+        if !reserved.is_empty() {
+            let count = plural(reserved.len(), "problem");
+            public
+                .notices
+                .push(format!("{count} with settings or blocklists: a token with the scope `read` shows more"));
+        }
+        (self.with_blocking(whole, &Caller::default()), self.with_blocking(public, &Caller::stranger()))
+    }
+
+    /// Adds the pauses and the remarks that a caller may read.
+    fn with_blocking(&self, mut overview: Overview, caller: &Caller) -> Overview {
+        let zones = self.admin.zones.load();
+        let pauses = zones.state().blocking().pauses(wall_ms() / 1000);
+        let pauses = pauses.filter(|(_, group)| group.is_none() || !caller.is_stranger());
+        overview.summary.extend(pauses.map(|(pause, _)| format!("; {pause}")));
+        let files = self.admin.files.remarks.borrow().clone();
+        let readable = files.iter().filter(|file| caller.may_read(&zones, &file.origin));
+        let remarks = &mut overview.remarks;
+        remarks.extend(readable.flat_map(|file| file.warnings.clone()));
+        let mut without_address = all_foreign_aliases(&zones);
+        without_address.retain(|what| !remarks.iter().any(|known| known.contains(what)));
+        remarks.append(&mut without_address);
+        // The records have the addresses of clients, so only their number is shown.
+        let ignored = zones.state().ignored().len();
+        let have = if ignored == 1 { "has" } else { "have" };
+        remarks.extend((ignored > 0).then(|| {
+            format!(
+                "{} about blocking {have} no effect; `grapevine blocklist list` says why",
+                plural(ignored, "record")
+            )
+        }));
+        overview
+    }
+
+    /// Zones with the invented name server, which have lost their last one or never had one.
+    fn without_servers(&self) -> Vec<String> {
+        let (zones, invented) = (self.admin.zones.load(), no_server());
+        let is_invented = |zone: &crate::zone::Zone| {
+            let servers = zone.apex().get(RecordType::NS);
+            servers.is_some_and(|servers| servers.rdatas().any(|rdata| rdata == invented.as_wire()))
+        };
+        let without = zones.iter().filter(|zone| is_invented(zone)).map(|zone| {
+            let origin = zone.origin();
+            format!(
+                "{origin} has no name server, and is served with an invented one: \
+                    `grapevine record add {origin} '@ NS ns1.example.net.'` with the right name"
+            )
+        });
+        without.collect()
+    }
+
+    /// Signed zones whose signatures expire soon. Their SOA is signed with every new version.
+    fn expiring_signatures(&self) -> Vec<String> {
+        let zones = self.admin.zones.load();
+        let now = std::time::SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let soonest = |zone: &crate::zone::Zone| {
+            let expirations = zone.apex().signatures(RecordType::SOA).filter_map(|rdata| {
+                let expiration = rdata.get(8..12)?.first_chunk().map(|bytes| u32::from_be_bytes(*bytes))?;
+                // Serial arithmetic (RFC 4034 §3.1.5).
+                Some(i64::from(expiration.wrapping_sub(now.as_secs() as u32) as i32))
+            });
+            expirations.max()
+        };
+        let mut notices = Vec::new();
+        for zone in zones.iter().filter(|zone| zone.is_signed()) {
+            match soonest(zone) {
+                Some(left) if left <= 0 => notices.push(format!("the signatures of {} have expired", zone.origin())),
+                Some(left) if left < SIGNATURE_TIME.as_secs() as i64 => {
+                    let left = span(Duration::from_secs(left as u64));
+                    notices.push(format!("the signatures of {} expire in {left}: sign it again", zone.origin()));
+                }
+                _ => {}
+            }
+        }
+        notices
+    }
+}
+
+/// The sentence about the whole cluster.
+fn summary(view: &View, health: &BTreeMap<String, HealthReport>, lag: Option<&Lag>) -> String {
+    if !view.initialised {
+        return format!(
+            "{} is not in its cluster yet: it answers from its own files, and accepts no edits until it reaches a member",
+            view.name
+        );
+    }
+    let live = view.members.iter().filter(|member| member.state.is_active());
+    let (here, silent): (Vec<_>, Vec<_>) = live.partition(|member| health.contains_key(&member.name));
+    let away: Vec<&MemberView> = silent.into_iter().chain(view.missing()).collect();
+    let what = |member: &MemberView| match member.state {
+        MemberState::Down => "is down",
+        MemberState::Left => "was stopped",
+        MemberState::Alive | MemberState::Suspect => "does not answer",
+    };
+    let missing = match &away[..] {
+        [] => String::new(),
+        [only] => format!("; {} {}", only.name, what(only)),
+        [first, rest @ ..] => format!("; {} and {} more are down or do not answer", first.name, rest.len()),
+    };
+    if let Some(lag) = lag {
+        return lag.describe() + &missing;
+    }
+    // Blocklists and groups of clients are zones too, but people do not know them as such.
+    let is_own = |zone: &&ZoneView| list_of(&zone.origin).is_none() && group_of(&zone.origin).is_none();
+    let zones = view.zones.iter().filter(is_own).count();
+    let counted = match zones {
+        0 => return format!("there are no zones yet{missing}"),
+        1 => "zone".to_owned(),
+        count => format!("{count} zones"),
+    };
+    match (here.len(), away.len()) {
+        (1, 0) if zones == 1 => "1 node serves 1 zone".to_owned(),
+        (1, 0) => format!("1 node serves {counted}"),
+        (live, away) => format!("{live} of {} nodes serve the same {counted}{missing}", live + away),
+    }
+}
+
+/// What to do about members that are down or were stopped.
+fn members_away(view: &View) -> impl Iterator<Item = String> {
+    view.missing().map(|member| {
+        let (name, since) = (&member.name, span(Duration::from_millis(view.at_ms.saturating_sub(member.since_ms))));
+        let what = if member.state == MemberState::Left { "was stopped" } else { "has been down for" };
+        let since = if member.state == MemberState::Left { format!("{since} ago") } else { since };
+        format!("{name} {what} {since}; if it will not return: `grapevine members forget {name}`")
+    })
+}
+
+/// What a person should do about a zone.
+fn of_zone(zone: &ZoneView) -> Vec<String> {
+    let origin = &zone.origin;
+    let mut notices = Vec::new();
+    if zone.conflicts + zone.shadowed > 0 {
+        notices.push(format!("{origin} has edits that exclude each other: `grapevine conflicts` shows both sides"));
+    }
+    if zone.contested > 0 {
+        let names = match zone.contested {
+            1 => "a name".to_owned(),
+            count => format!("{count} names"),
+        };
+        notices.push(format!(
+            "{origin} has {names} for which two edits stated different records at the same time, and both are served: \
+             `grapevine conflicts` shows them"
+        ));
+    }
+    if zone.drift > 0 {
+        let records =
+            if zone.drift == 1 { "a declared record".to_owned() } else { format!("{} declared records", zone.drift) };
+        notices.push(format!(
+            "{origin} lacks {records} that somebody removed by hand; to restore them, deploy the same file again: \
+                `grapevine apply FILE`"
+        ));
+    }
+    if zone.quarantined > 0 {
+        let count = zone.quarantined;
+        notices
+            .push(format!("{origin} is out of date here: {count} edits of other nodes cannot be applied, see the log"));
+    }
+    if zone.stale {
+        notices.push(format!("{origin} may be out of date: no member was reachable for longer than its EXPIRE"));
+    }
+    notices
+}
+
+/// The members with another version of the program than most.
+fn versions(health: &BTreeMap<String, HealthReport>) -> Option<String> {
+    let mut by_version = BTreeMap::<&str, Vec<&str>>::new();
+    for (node, report) in health {
+        by_version.entry(&report.health.version).or_default().push(node);
+    }
+    let (newest, _) = by_version.pop_last()?;
+    let (old, nodes) = by_version.pop_first()?;
+    // An old version does not tell its number.
+    let old = if old.is_empty() { "another version" } else { old };
+    Some(format!("{newest} does not run everywhere yet: {} on {}", old, nodes.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn view(states: &[MemberState], zones: usize) -> View {
+        let member = |(index, &state): (usize, &MemberState)| MemberView {
+            this_node: index == 0,
+            in_sync: true,
+            ..MemberView::new(format!("ns{}", index + 1), ([127, 0, 0, 1], 7946).into(), state, 0)
+        };
+        let zone = |index: usize| ZoneView {
+            origin: format!("z{index}.example.").parse().expect("a name"),
+            serial: 1,
+            records: 2,
+            digest: String::new(),
+            version: String::new(),
+            incarnation: String::new(),
+            same_on: 1,
+            live: 1,
+            shadowed: 0,
+            contested: 0,
+            drift: 0,
+            conflicts: 0,
+            quarantined: 0,
+            ambiguous: 0,
+            signed: false,
+            mirrored: false,
+            provisional: false,
+            stale: false,
+        };
+        View {
+            name: "ns1".to_owned(),
+            cluster: "home".to_owned(),
+            gossip: ([127, 0, 0, 1], 7946).into(),
+            generation: 1,
+            actor: None,
+            initialised: true,
+            synced: true,
+            rejoining: false,
+            problems: Vec::new(),
+            warnings: Vec::new(),
+            health_score: 0,
+            at_ms: 65_000,
+            members: states.iter().enumerate().map(member).collect(),
+            zones: (0..zones).map(zone).collect(),
+        }
+    }
+
+    fn health(names: &[&str]) -> BTreeMap<String, HealthReport> {
+        names.iter().map(|name| ((*name).to_owned(), HealthReport::default())).collect()
+    }
+
+    #[test]
+    fn one_sentence_tells_how_the_cluster_is() {
+        use MemberState::{Alive, Down, Left, Suspect};
+        let all = health(&["ns1", "ns2", "ns3"]);
+        let say =
+            |states: &[MemberState], zones, health: &_, lag: Option<&Lag>| summary(&view(states, zones), health, lag);
+        assert_eq!(say(&[Alive], 1, &all, None), "1 node serves 1 zone");
+        assert_eq!(say(&[Alive, Alive, Alive], 312, &all, None), "3 of 3 nodes serve the same 312 zones");
+        assert_eq!(say(&[Alive, Alive, Left], 2, &all, None), "2 of 2 nodes serve the same 2 zones");
+        assert_eq!(say(&[Alive, Alive, Down], 2, &all, None), "2 of 3 nodes serve the same 2 zones; ns3 is down");
+        let mut with_lists = view(&[Alive], 2);
+        with_lists.zones[0].origin = "ads.list.".parse().expect("a name");
+        assert_eq!(summary(&with_lists, &health(&["ns1"]), None), "1 node serves 1 zone");
+        let some = health(&["ns1"]);
+        let silent = "1 of 3 nodes serve the same 2 zones; ns2 and 1 more are down or do not answer";
+        assert_eq!(say(&[Alive, Suspect, Alive], 2, &some, None), silent);
+        let lag = Lag {
+            node: "ns2".to_owned(),
+            zone: "corp.example.".parse().expect("a name"),
+            edits: 2,
+            age: Some(Duration::from_secs(8)),
+            measured: tokio::time::Instant::now(),
+            cause: Some("its disk is full"),
+        };
+        let late = "ns2 lacks 2 edits of corp.example., for 8s: its disk is full; ns3 is down";
+        assert_eq!(say(&[Alive, Alive, Down], 2, &all, Some(&lag)), late);
+    }
+
+    #[test]
+    fn a_member_that_is_down_can_be_forgotten() {
+        let away: Vec<String> = members_away(&view(&[MemberState::Alive, MemberState::Down], 1)).collect();
+        assert_eq!(away, ["ns2 has been down for 1m 5s; if it will not return: `grapevine members forget ns2`"]);
+    }
+
+    #[test]
+    fn a_member_that_was_stopped_is_missed_until_it_returns_or_is_forgotten() {
+        let mut view = view(&[MemberState::Alive, MemberState::Left], 1);
+        let notices = |view: &View| members_away(view).collect::<Vec<_>>();
+        assert_eq!(notices(&view), [""; 0], "forgotten");
+        view.members[1].since_ms = 5_000;
+        assert_eq!(notices(&view), ["ns2 was stopped 1m ago; if it will not return: `grapevine members forget ns2`"]);
+        assert_eq!(summary(&view, &health(&["ns1"]), None), "1 of 2 nodes serve the same zone; ns2 was stopped");
+        let elsewhere = MemberView { state: MemberState::Alive, ..view.members[1].clone() };
+        view.members.push(elsewhere);
+        assert_eq!(notices(&view), [""; 0], "it returned at another address");
+    }
+}

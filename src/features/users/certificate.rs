@@ -1,0 +1,62 @@
+//! Exports the console's certificate authority, constrained to the names and addresses of all members.
+
+use std::net::IpAddr;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+
+use crate::admin::{Admin, ApiError, Ctx};
+use crate::features::settings::SERVICE;
+use crate::inquiry::{Inquiry, Reply};
+use crate::netlink;
+
+/// The authority that signs the certificates of nodes without their own.
+pub(crate) async fn authority(State(shared): Ctx) -> Result<Json<String>, ApiError> {
+    let view = shared.view().await;
+    let (mut hosts, mut answered) = (shared.admin.console_hosts(), Vec::new());
+    for (node, reply) in shared.inquire_all(&view, &Inquiry::ConsoleHosts).await.replies {
+        if let Reply::ConsoleHosts(theirs) = reply {
+            hosts.extend(theirs);
+            answered.push(node);
+        }
+    }
+    // These members are down or run an earlier release. Most consoles are at the gossip address.
+    let others = view.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
+    for member in others.filter(|member| !answered.contains(&member.name)) {
+        hosts.extend([member.name.clone(), member.gossip.ip().to_string()]);
+    }
+    let none = || ApiError::new(StatusCode::NOT_FOUND, "the cluster has no key; `grapevine keygen` makes one");
+    shared.admin.certificates.authority(hosts.iter().map(String::as_str)).map(Json).ok_or_else(none)
+}
+
+impl Admin {
+    /// The host names and addresses of this node's console.
+    pub(crate) fn console_hosts(&self) -> Vec<String> {
+        let mut addresses: Vec<IpAddr> = self.process.http.iter().map(|socket| socket.ip()).collect();
+        if addresses.iter().any(IpAddr::is_unspecified) {
+            // A socket on `::` accepts IPv4 too.
+            let has_ipv6 = addresses.iter().any(|address| address.is_unspecified() && address.is_ipv6());
+            let links = netlink::links().inspect_err(|error| {
+                tracing::warn!(%error, "cannot list this machine's addresses for the certificate authority; add them to http.hosts");
+            });
+            let own = links.into_iter().flatten().flat_map(|link| link.networks).map(|network| network.addr());
+            let shared = self.process.dns.iter().chain(&self.process.service).map(|socket| socket.ip());
+            addresses.extend(own.chain(shared).filter(|address| address.is_ipv4() || has_ipv6));
+        }
+        addresses.extend(self.service_addresses_in_use());
+        // URLs cannot have link-local IPv6 addresses.
+        let is_link_local =
+            |address: &IpAddr| matches!(address, IpAddr::V6(address) if address.is_unicast_link_local());
+        addresses.retain(|address| !address.is_unspecified() && !is_link_local(address));
+        self.certificates.hosts().iter().cloned().chain(addresses.iter().map(ToString::to_string)).collect()
+    }
+
+    /// The service addresses in this node's settings, also those that no node holds yet.
+    fn service_addresses_in_use(&self) -> Vec<IpAddr> {
+        let settings = self.settings.own();
+        let value = settings.iter().find(|setting| setting.key == SERVICE).and_then(|setting| setting.value.as_deref());
+        let list = value.and_then(|value| value.parse::<toml::Value>().ok()?.try_into().ok());
+        list.unwrap_or_default()
+    }
+}

@@ -1,0 +1,5 @@
+//! The commands of this feature.
+
+pub(crate) mod password;
+pub(crate) mod token;
+pub(crate) mod user;

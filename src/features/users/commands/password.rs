@@ -1,0 +1,32 @@
+//! Reads a new password: twice from a terminal, which does not show it, or a line of standard input.
+
+use std::io::{BufRead, IsTerminal};
+
+use crate::cli::{CommandFailure, Exit, OrExit};
+use crate::features::users::password::hash_password;
+
+/// The new password of a person.
+pub(crate) fn ask_new(name: &str) -> Result<String, CommandFailure> {
+    if !std::io::stdin().is_terminal() {
+        let mut line = String::new();
+        std::io::stdin().lock().read_line(&mut line).or_exit(Exit::Usage)?;
+        return Ok(line.trim_end_matches(['\r', '\n']).to_owned());
+    }
+    loop {
+        let ask = |question: String| rpassword::prompt_password(question).or_exit(Exit::Usage);
+        let password = ask(format!("Password for {name}: "))?;
+        if let Err(problem) = hash_password(&password) {
+            eprintln!("{problem}");
+            continue;
+        }
+        if ask("The same again: ".to_owned())? == password {
+            return Ok(password);
+        }
+        eprintln!("these were not the same");
+    }
+}
+
+/// Its hash. Only that leaves this process.
+pub(crate) fn hashed(password: &str) -> Result<String, CommandFailure> {
+    hash_password(password).map_err(|problem| CommandFailure::say(Exit::Usage, problem))
+}

@@ -1,0 +1,95 @@
+//! `grapevine token`: tokens for the HTTP interface.
+
+use crate::access::CredentialKind;
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::features::access::commands::credentials;
+use crate::features::access::revoke;
+use crate::features::users::token::AddToken;
+use crate::users::TokenScope;
+
+/// Manages the tokens for the HTTP interface; every node accepts all of them
+#[derive(clap::Subcommand, Debug)]
+pub(crate) enum TokenCommand {
+    /// Makes a token and prints it once
+    #[command(after_help = EXAMPLES)]
+    Add(TokenAddArgs),
+    /// Lists the tokens without their secrets: who made each, and when it was last used
+    List(TokenListArgs),
+    /// Removes a token on all nodes
+    Remove(TokenNameArgs),
+}
+
+const EXAMPLES: &str = "\
+SCOPE is `read`, `records:ZONE,ZONE:NAMES:TYPES`, `edit`, `edit:ZONE,ZONE` or `admin`.
+`edit` also deletes zones; `records` changes records of zones that exist. ZONE can be `all`.
+NAMES is a name, `*.NAME` for all names below it, `LABEL.*` for all names that begin with a label,
+`self` for the name of the token, or `all`.
+
+Without TYPES, the records at the zone's own name that speak for all of it stay as they are:
+SOA, NS, CSYNC and those for signing. Name such types, or `all`.
+
+Examples:
+  grapevine token add certbot --scope 'records:corp.example:_acme-challenge.*:TXT'
+  grapevine token add web --scope records:corp.example
+  grapevine token add host7.corp.example --scope records:corp.example:self:A,AAAA";
+
+#[derive(clap::Args, Debug)]
+pub(super) struct TokenAddArgs {
+    /// Its name, which appears in the history of zones
+    name: String,
+    /// What it permits: read, records:ZONE, edit:ZONE, admin, …
+    #[arg(long, default_value = "read")]
+    scope: TokenScope,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct TokenListArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct TokenNameArgs {
+    /// Its name
+    name: String,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
+    match command {
+        TokenCommand::Add(args) => {
+            let request = AddToken { name: args.name.clone(), scope: args.scope.to_string() };
+            let token = args.control.ask(requests::ADD_TOKEN.with(&request))?;
+            if args.json.json {
+                print_json(&token)?;
+            } else {
+                print(&format!("{}\n", token.token.unwrap_or_default()))?;
+            }
+        }
+        TokenCommand::List(args) => {
+            let tokens = args.control.ask(requests::TOKENS)?;
+            if args.json.json {
+                print_json(&tokens)?;
+            } else if tokens.is_empty() {
+                print("no tokens; make one with `grapevine token add NAME`\n")?;
+            } else {
+                let known = credentials::find(&args.control, CredentialKind::Token)?;
+                let rows = tokens.into_iter().map(|token| [token.name, token.scope.to_string()]).collect();
+                credentials::print_table(["TOKEN", "SCOPE"], rows, known.as_ref())?;
+            }
+        }
+        TokenCommand::Remove(args) => {
+            let done = |(), nodes: &str| format!("token {} removed on {nodes}", args.name);
+            return revoke(&args.control, requests::REMOVE_TOKEN.with(&args.name), done);
+        }
+    }
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,125 @@
+//! The requests about people who log in with a password.
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use super::password::{hash_password, hash_within_limits};
+use crate::access::{CredentialKind, Removal};
+use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use crate::cluster_state::EntryChange;
+use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
+use crate::tables::{Kind, Row, RowChange, Trouble};
+use crate::users::{PersonRights, User};
+
+/// A person who may log in.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct PersonReport {
+    /// The name.
+    pub name: String,
+    /// What the person may do, such as `edit+queries`.
+    pub rights: PersonRights,
+    /// Who set the password or the rights last.
+    pub made: Option<MadeBy>,
+    /// The last time the person logged in.
+    pub last_use: Option<LastUse>,
+    /// The members that did not say when the person last logged in.
+    pub unknown_on: Vec<SilentMember>,
+    /// Whether the scope or the password was set differently at the same time.
+    #[serde(default)]
+    pub has_conflict: bool,
+}
+
+/// A new person, or other rights or another password for one.
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct SetPerson {
+    /// The name.
+    pub name: String,
+    /// The password. A person who exists keeps the present one without it.
+    pub password: Option<String>,
+    /// The hash of the password (Argon2id, as a PHC string), in place of it.
+    pub hash: Option<String>,
+    /// What the person may do: a scope as for tokens, also with `+queries`. A new person may do everything without it, and one who exists
+    /// keeps the present rights.
+    pub rights: Option<String>,
+}
+
+pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<PersonReport>> {
+    let uses = shared.credential_uses().await;
+    let decisions = shared.admin.decisions();
+    let report = |person: Row<'_, User>| {
+        let made = MadeBy::of(&person);
+        // Another password does not make another person.
+        let last_use = uses.last(CredentialKind::Person, &person.name, None);
+        let (name, rights) = (person.name.clone(), person.rights.clone());
+        let has_conflict = decisions.tables().has_trouble::<User>(&person.key(), Trouble::Conflict);
+        PersonReport { name, rights, made, last_use, unknown_on: uses.unknown_on(), has_conflict }
+    };
+    let mut people: Vec<PersonReport> = decisions.tables().all().map(report).collect();
+    people.sort_by(|a, b| a.name.cmp(&b.name));
+    people.dedup_by(|a, b| (&a.name, &a.rights) == (&b.name, &b.rights));
+    Json(people)
+}
+
+pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<()>, ApiError> {
+    shared.set_person(read(&body)?, true, &caller).await.map(|_| Json(()))
+}
+
+pub(crate) async fn change(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(Confirmation, Json<()>), ApiError> {
+    Ok((shared.set_person(read(&body)?, false, &caller).await?, Json(())))
+}
+
+pub(crate) async fn remove(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(Confirmation, Json<()>), ApiError> {
+    Ok((
+        shared.revoke(RowChange::remove::<User>(&User::key_of(&read::<String>(&body)?)).into(), &caller).await?,
+        Json(()),
+    ))
+}
+
+impl HandlerState {
+    async fn set_person(&self, request: SetPerson, is_new: bool, caller: &Caller) -> Result<Confirmation, ApiError> {
+        let refuse = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
+        let SetPerson { name, password, hash, rights } = request;
+        if let Some(problem) = User::misnamed(&name) {
+            return Err(refuse(problem));
+        }
+        let rights: Option<PersonRights> = rights.map(|rights| rights.parse()).transpose().map_err(refuse)?;
+        let hash = match (password, hash) {
+            (Some(password), None) => {
+                let hashed = tokio::task::spawn_blocking(move || hash_password(&password)).await;
+                Some(hashed.map_err(|_| ApiError::stopping())?.map_err(refuse)?)
+            }
+            (None, Some(hash)) => Some(
+                hash_within_limits(&hash)
+                    .ok_or_else(|| refuse("this is no hash of Argon2id with up to 64 MiB and 4 passes".to_owned()))?,
+            ),
+            (None, None) if !is_new => None,
+            _ => return Err(refuse("a new person needs a password, or its hash".to_owned())),
+        };
+        if is_new {
+            let rights = rights.map_or_else(|| "admin".parse(), Ok).map_err(refuse)?;
+            let user = User { name, rights, hash: hash.unwrap_or_default() };
+            return self
+                .decide_for_all(RowChange::insert(&user).into(), caller)
+                .await
+                .map(|()| Confirmation::default());
+        }
+        if self.admin.decisions().user(&name).is_none() {
+            let unknown = ApiError::new(StatusCode::NOT_FOUND, format!("there is no user {name}"));
+            let removal = Removal::UserEntry { name, rights: rights.map(|rights| rights.to_string()), hash };
+            return self.revoke_elsewhere(removal, caller).await.ok_or(unknown);
+        }
+        self.revoke(EntryChange::ChangePerson { name, rights, hash }, caller).await
+    }
+}

@@ -1,0 +1,64 @@
+//! Hashes of passwords: Argon2id (RFC 9106) with the library's parameters, 19 MiB and two passes, which OWASP recommends for servers.
+
+use argon2::password_hash::SaltString;
+use argon2::{Argon2, PasswordHash, PasswordHasher, PasswordVerifier};
+use rand::TryRng;
+use rand::rngs::SysRng;
+
+/// The shortest password, as NIST SP 800-63B recommends.
+const SHORTEST: usize = 8;
+/// The longest password in bytes. It takes a moment to read more, and nobody types as much.
+const LONGEST: usize = 1024;
+/// The hash of no password. Checking it takes as long as any other, so nobody learns which names exist.
+const OF_NOBODY: &str =
+    "$argon2id$v=19$m=19456,t=2,p=1$Z3JhcGV2aW5lIG5vYm9keQ$Qm9ndXNCb2d1c0JvZ3VzQm9ndXNCb2d1c0JvZ3VzQm8";
+
+/// The hash of a new password, or what is wrong with it.
+pub fn hash_password(password: &str) -> Result<String, String> {
+    if password.chars().count() < SHORTEST || password.len() > LONGEST {
+        return Err(format!("a password has at least {SHORTEST} characters, and at most {LONGEST} bytes"));
+    }
+    let mut random = [0; 16];
+    SysRng.try_fill_bytes(&mut random).map_err(|error| format!("the system has no random numbers: {error}"))?;
+    let salt = SaltString::encode_b64(&random).map_err(|error| error.to_string())?;
+    Ok(Argon2::default().hash_password(password.as_bytes(), &salt).map_err(|error| error.to_string())?.to_string())
+}
+
+/// A hash that somebody brings, if its check takes no more than that of our own.
+pub(crate) fn hash_within_limits(hash: &str) -> Option<String> {
+    let parsed = PasswordHash::new(hash).ok()?;
+    let cost = |name| parsed.params.get_decimal(name).unwrap_or(u32::MAX);
+    let is_bounded =
+        parsed.algorithm.as_str() == "argon2id" && cost("m") <= 1 << 16 && cost("t") <= 4 && cost("p") <= 4;
+    (is_bounded && parsed.hash.is_some() && !hash.contains(char::is_whitespace)).then(|| hash.to_owned())
+}
+
+/// Whether a password has this hash. Without one, the answer is no after the same time.
+pub(crate) fn is_right(password: &str, hash: Option<&str>) -> bool {
+    if password.len() > LONGEST {
+        return false;
+    }
+    let parsed = PasswordHash::new(hash.unwrap_or(OF_NOBODY));
+    let is_equal = parsed.is_ok_and(|hash| Argon2::default().verify_password(password.as_bytes(), &hash).is_ok());
+    is_equal && hash.is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_password_fits_its_hash() {
+        let hash = hash_password("correct horse").expect("it is long enough");
+        assert!(is_right("correct horse", Some(&hash)) && !is_right("correct horsf", Some(&hash)));
+        assert!(!is_right("correct horse", None) && !is_right("correct horse", Some("$argon2id$later")));
+        assert_ne!(hash_password("correct horse"), Ok(hash.clone()), "each hash has a salt of its own");
+        assert!(PasswordHash::new(OF_NOBODY).is_ok_and(|hash| hash.hash.is_some()));
+        for wrong in ["", "seven77", &"x".repeat(1025)] {
+            assert!(hash_password(wrong).is_err());
+        }
+        assert_eq!(hash_within_limits(&hash), Some(hash.clone()));
+        assert_eq!(hash_within_limits(&hash.replace("m=19456", "m=4000000")), None);
+        assert_eq!(hash_within_limits("secret"), None);
+    }
+}

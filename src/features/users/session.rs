@@ -1,0 +1,210 @@
+//! Logging in and out, and what the client of a request may do.
+
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use serde::{Deserialize, Serialize};
+
+use super::password::{hash_password, is_right};
+use crate::access::{CredentialKind, RefusalReason};
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, Needs, Sessions};
+use crate::audit::RefusedClient;
+use crate::cluster::MemberReply;
+use crate::cluster_state::EntryChange;
+use crate::features::access::{Confirmation, read};
+use crate::features::console::RELEASE;
+use crate::inquiry::{Inquiry, Reply};
+use crate::users::{FailedLogins, User};
+use crate::wall_clock::wall_ms;
+
+/// How long other members may take to say how many wrong passwords they have seen. A member that is silent must not stop people.
+const ASK_TIME: Duration = Duration::from_millis(500);
+
+/// A person who logs in.
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct LogIn {
+    /// The name.
+    pub name: String,
+    /// The password.
+    pub password: String,
+}
+
+/// Another password for the person who has logged in.
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct NewPassword {
+    /// The present password.
+    pub old: String,
+    /// The next one.
+    pub new: String,
+}
+
+/// What the client of this request may do.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct SessionReport {
+    /// The name of the person, or `token NAME`. `null` if the client has not said who it is.
+    pub who: Option<String>,
+    /// Whether it may read the state of the cluster.
+    pub reads: bool,
+    /// Whether it may edit all zones, and what is blocked.
+    pub edits: bool,
+    /// Whether it may see devices, and who asked what.
+    pub sees_queries: bool,
+    /// Whether it may do everything.
+    pub is_admin: bool,
+    /// Whether anybody has a password.
+    pub has_people: bool,
+    /// Whether passwords are accepted on this connection: they need TLS, or the machine itself.
+    pub takes_passwords: bool,
+    /// Identifies the release of the page.
+    pub page: String,
+}
+
+impl HandlerState {
+    /// What a client may do.
+    pub(crate) fn session_of(&self, caller: &Caller) -> SessionReport {
+        let may = |needs| caller.may(needs, None);
+        SessionReport {
+            who: Some(caller.who().to_owned()).filter(|who| !who.is_empty()),
+            reads: caller.reads() || may(Needs::Reader),
+            edits: may(Needs::PolicyEditor),
+            sees_queries: may(Needs::QueryReader),
+            is_admin: may(Needs::Admin),
+            has_people: self.admin.decisions().tables().all::<User>().next().is_some(),
+            takes_passwords: caller.is_protected(),
+            page: RELEASE.clone(),
+        }
+    }
+
+    /// Wrong passwords on all nodes.
+    async fn failed_logins(&self, caller: &Caller, name: &str) -> FailedLogins {
+        let Some(client) = caller.address() else { return FailedLogins::default() };
+        let own = self.admin.logins.failed(wall_ms(), client, name);
+        let view = self.view().await;
+        let inquiry = Inquiry::FailedLogins { client, name: name.to_owned() };
+        let elsewhere = self.ask_each(&view, &inquiry, ASK_TIME).await.into_iter();
+        let counted = elsewhere.filter_map(|MemberReply { reply, .. }| match reply {
+            Ok(Reply::FailedLogins(failed)) => Some(failed),
+            _ => None,
+        });
+        counted.fold(own, FailedLogins::and)
+    }
+
+    /// The person with this name and this password.
+    async fn check_password(&self, caller: &Caller, name: &str, password: String) -> Result<User, Response> {
+        if !caller.is_protected() {
+            let message =
+                "passwords need an encrypted connection: open this page with https:// in front of its address";
+            return Err(ApiError::new(StatusCode::FORBIDDEN, message).into_response());
+        }
+        let _turn = self.admin.logins.checks.acquire().await;
+        let wait = self.failed_logins(caller, name).await.wait();
+        if !wait.is_zero() {
+            let seconds = wait.as_secs() + 1;
+            let message = format!("too many wrong passwords: try again in {seconds} s");
+            let mut refusal = ApiError::new(StatusCode::TOO_MANY_REQUESTS, message).into_response();
+            refusal.headers_mut().insert(header::RETRY_AFTER, seconds.into());
+            return Err(refusal);
+        }
+        let people: Vec<User> = self.admin.decisions().users_named(name).cloned().collect();
+        let check = move || match people.is_empty() {
+            true => is_right(&password, None).then_some(None)?,
+            false => people.into_iter().find(|person| is_right(&password, Some(&person.hash))),
+        };
+        if let Ok(Some(person)) = tokio::task::spawn_blocking(check).await {
+            return Ok(person);
+        }
+        if let Some(client) = caller.address() {
+            self.admin.logins.note(wall_ms(), client, name);
+            self.admin.audit.refused(RefusedClient {
+                reason: RefusalReason::WrongPassword,
+                client,
+                credential: None,
+                wanted: "to log in".to_owned(),
+                advice: None,
+            });
+        }
+        let message =
+            "the name or the password is wrong; `grapevine person password NAME` on any node sets another one";
+        Err(ApiError::new(StatusCode::UNAUTHORIZED, message).into_response())
+    }
+
+    /// Begins a session in the client's browser, or renews the one with this login time.
+    fn begin_session(&self, person: &User, caller: &Caller, login_ms: Option<u64>) -> Response {
+        let now_ms = wall_ms();
+        let login_ms = login_ms.unwrap_or_else(|| self.admin.decisions().next_login_ms(&person.name, now_ms));
+        let session = self.admin.logins.sessions.begin(person, login_ms, now_ms / 1000, self.admin.keys.is_secret());
+        let Some(session) = session else { return ApiError::stopping().into_response() };
+        with_cookie(&session, Json(self.session_of(&caller.with_person(person))))
+    }
+}
+
+fn with_cookie(cookie: &str, answer: impl IntoResponse) -> Response {
+    let value = HeaderValue::try_from(cookie).expect("a cookie has no control characters");
+    ([(header::SET_COOKIE, value), (header::CACHE_CONTROL, HeaderValue::from_static("no-store"))], answer)
+        .into_response()
+}
+
+/// Says what the client may do. A session that is in use goes on.
+pub(crate) async fn session(State(shared): Ctx, caller: Caller) -> Response {
+    match shared.admin.decisions().user(caller.who()).filter(|_| caller.has_old_session()) {
+        Some(person) => shared.begin_session(person, &caller, caller.login_ms()),
+        None => ([(header::CACHE_CONTROL, "no-store")], Json(shared.session_of(&caller))).into_response(),
+    }
+}
+
+pub(crate) async fn log_in(State(shared): Ctx, caller: Caller, body: Bytes) -> Response {
+    let LogIn { name, password } = match read(&body) {
+        Ok(request) => request,
+        Err(refusal) => return refusal.into_response(),
+    };
+    match shared.check_password(&caller, name.trim(), password).await {
+        Ok(person) => {
+            if let Some(client) = caller.address() {
+                shared.admin.audit.used(CredentialKind::Person, &person.name, client);
+            }
+            shared.begin_session(&person, &caller, None)
+        }
+        Err(refusal) => refusal,
+    }
+}
+
+pub(crate) async fn log_out(State(shared): Ctx, caller: Caller) -> Response {
+    let mut confirmation = Confirmation::default();
+    if let Some(login_ms) = caller.login_ms() {
+        let now_s = wall_ms() / 1000;
+        let ended = Sessions::ended(caller.who(), login_ms, now_s);
+        // The browser drops its cookie in any case, and reachable nodes refuse it.
+        match shared.revoke(EntryChange::EndSessions { ended, now_s }, &caller).await {
+            Ok(confirmed) => confirmation = confirmed,
+            Err(error) => {
+                tracing::warn!(user = caller.who(), error = error.message(), "a logout is not stored yet");
+                return with_cookie(&Sessions::end(), error);
+            }
+        }
+    }
+    (confirmation, with_cookie(&Sessions::end(), Json(shared.session_of(&caller.anonymous())))).into_response()
+}
+
+/// Changes the password of the person who has logged in. Its other sessions end.
+pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Response, ApiError> {
+    let NewPassword { old, new } = read(&body)?;
+    let is_person = shared.admin.decisions().user(caller.who()).is_some();
+    if !is_person || caller.address().is_none() {
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "log in with your present password first"));
+    }
+    let person = match shared.check_password(&caller, caller.who(), old).await {
+        Ok(person) => person,
+        Err(refusal) => return Ok(refusal),
+    };
+    let hashed = tokio::task::spawn_blocking(move || hash_password(&new)).await;
+    let hash = hashed.map_err(|_| ApiError::stopping())?;
+    let hash = hash.map_err(|problem| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem))?;
+    let change = EntryChange::ChangePerson { name: person.name.clone(), rights: None, hash: Some(hash.clone()) };
+    let confirmation = shared.revoke(change, &caller).await?;
+    let person = User { hash, ..person };
+    Ok((confirmation, shared.begin_session(&person, &caller, None)).into_response())
+}

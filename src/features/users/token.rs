@@ -1,0 +1,97 @@
+//! The requests about tokens for the HTTP interface: random texts that stand for a name and a scope.
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::StatusCode;
+use data_encoding::BASE64URL_NOPAD;
+use rand::TryRng;
+use rand::rngs::SysRng;
+use serde::{Deserialize, Serialize};
+
+use crate::access::CredentialKind;
+use crate::admin::{ApiError, Caller, Ctx};
+use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
+use crate::tables::{Row, RowChange};
+use crate::users::{Token, TokenScope};
+
+/// Every token begins with this, so that scanners find tokens that were published by mistake.
+const PREFIX: &str = "grapevine_";
+
+/// A token without its secret.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct TokenReport {
+    /// Its name, which appears in the history of zones.
+    pub name: String,
+    /// What it permits.
+    pub scope: TokenScope,
+    /// The token itself, only in the answer to the request that made it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<String>,
+    /// Who made it. Tokens from releases that did not note that have no author.
+    #[serde(default)]
+    pub made: Option<MadeBy>,
+    /// When a node last accepted it.
+    #[serde(default)]
+    pub last_use: Option<LastUse>,
+    /// The members that did not say when they last accepted it.
+    #[serde(default)]
+    pub unknown_on: Vec<SilentMember>,
+}
+
+/// A request for a new token.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct AddToken {
+    /// Its name.
+    pub name: String,
+    /// What it permits: `read`, `records:ZONE,ZONE:NAMES:TYPES`, `edit`, `edit:ZONE,ZONE` or `admin`.
+    pub scope: String,
+}
+
+pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<TokenReport>, ApiError> {
+    let AddToken { name, scope } = read(&body)?;
+    let refuse = |status, message: String| Err(ApiError::new(status, message));
+    let scope: TokenScope = match scope.parse() {
+        Ok(scope) => scope,
+        Err(message) => return refuse(StatusCode::UNPROCESSABLE_ENTITY, message),
+    };
+    if name.is_empty()
+        || name.len() > 63
+        || !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
+    {
+        let message = format!("{name:?} is not a token's name: it has letters, digits, dots, hyphens and underscores");
+        return refuse(StatusCode::UNPROCESSABLE_ENTITY, message);
+    }
+    if let Some(message) = scope.misfit(&name) {
+        return refuse(StatusCode::UNPROCESSABLE_ENTITY, message);
+    }
+    let mut random = [0; 32];
+    if SysRng.try_fill_bytes(&mut random).is_err() {
+        return refuse(StatusCode::INTERNAL_SERVER_ERROR, "the system has no random numbers".to_owned());
+    }
+    let secret = PREFIX.to_owned() + &BASE64URL_NOPAD.encode(&random);
+    let token = Token::new(name, scope, &secret);
+    shared.decide_for_all(RowChange::insert(&token).into(), &caller).await?;
+    let made = shared.admin.decisions().tables().find::<Token>(&token.hash).and_then(|row| MadeBy::of(&row));
+    let Token { name, scope, .. } = token;
+    Ok(Json(TokenReport { name, scope, token: Some(secret), made, last_use: None, unknown_on: Vec::new() }))
+}
+
+pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<TokenReport>> {
+    let uses = shared.credential_uses().await;
+    let report = |stored: Row<'_, Token>| {
+        let made = MadeBy::of(&stored);
+        let last_use = uses.last(CredentialKind::Token, &stored.name, made.as_ref());
+        let (name, scope) = (stored.name.clone(), stored.scope.clone());
+        TokenReport { name, scope, token: None, made, last_use, unknown_on: uses.unknown_on() }
+    };
+    Json(shared.admin.decisions().tables().all().map(report).collect())
+}
+
+pub(crate) async fn remove(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(Confirmation, Json<()>), ApiError> {
+    Ok((shared.revoke(RowChange::remove::<Token>(&read::<String>(&body)?).into(), &caller).await?, Json(())))
+}

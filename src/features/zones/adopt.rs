@@ -1,0 +1,92 @@
+//! The request that removes the signatures of a zone that was signed elsewhere.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
+use crate::features::access::read;
+use crate::node::Command;
+use crate::replica::{EditOrigin, EditSource};
+use crate::zone::{Change, Name, served_serial};
+
+/// How to take over a zone.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default)]
+pub struct AdoptZone {
+    /// Change nothing unless the signatures of the zone can leave now without harm.
+    pub only_if_safe: bool,
+}
+
+/// The zone is not signed any more, so its records can be edited on any node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Adopted {
+    /// The zone.
+    pub origin: Name,
+    /// Its serial.
+    pub serial: u32,
+    /// Whether the zone was signed before, or followed a primary.
+    pub changed: bool,
+    /// The number of removed records of each type.
+    pub removed: BTreeMap<String, usize>,
+    /// Why clients that validate can refuse its answers now.
+    #[serde(default)]
+    pub warning: Option<String>,
+}
+
+pub(crate) async fn adopt(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<Json<Adopted>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let request = read::<Option<AdoptZone>>(&body)?.unwrap_or_default();
+    let is_signed = shared.admin.zones.load().get(&origin).is_some_and(|zone| zone.is_signed());
+    let warning = if is_signed { shared.reason_to_stay_signed(&origin).await } else { None };
+    if let Some(reason) = warning.as_ref().filter(|_| request.only_if_safe) {
+        let message = format!(
+            "{origin} stays as it is, because its signatures would be removed: {reason}. `grapevine dnssec sign {origin} --key \
+             FILE` takes the zone over with its keys, and needs no waiting. `grapevine zone adopt {origin} --yes` removes the \
+             signatures all the same"
+        );
+        return Err(ApiError::new(StatusCode::CONFLICT, message));
+    }
+    Ok(Json(Adopted { warning, ..shared.take_over(origin, &caller).await? }))
+}
+
+impl HandlerState {
+    /// Ends the following of a primary, and removes all records of signing.
+    pub(crate) async fn take_over(&self, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
+        let zones = self.admin.zones.load();
+        if zones.get(&origin).is_none() && zones.state().decisions().mirror(&origin).is_some() {
+            let message = format!("zone {origin} was not transferred yet; `grapevine zone mirror` shows why");
+            return Err(ApiError::new(StatusCode::CONFLICT, message));
+        }
+        drop(zones);
+        let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
+        let was_mirrored = self.stop_following(&origin, caller).await?;
+        if was_mirrored {
+            let command = Command::Unmirror { zone: origin.clone(), source: source.clone() };
+            self.carry_out(command, Duration::ZERO).await?;
+        }
+        let command = Command::Adopt { zone: origin.clone(), source };
+        let applied = self.carry_out(command, Duration::ZERO).await?;
+        let mut removed = BTreeMap::new();
+        for change in applied.detail.iter().flat_map(|detail| &detail.changes) {
+            if let Change::Remove(key) = change {
+                *removed.entry(key.rtype.to_string()).or_default() += 1;
+            }
+        }
+        let serial = served_serial(applied.serial);
+        if applied.changed {
+            tracing::info!(zone = %origin, serial, "the zone is edited here from now on");
+        }
+        Ok(Adopted { origin, serial, changed: applied.changed || was_mirrored, removed, warning: None })
+    }
+}

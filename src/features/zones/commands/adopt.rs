@@ -1,0 +1,65 @@
+//! `grapevine zone adopt`: turns a zone that was made elsewhere into one that is edited here.
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, print, print_json, wrap};
+use crate::features::zones::adopt::{AdoptZone, Adopted};
+use crate::zone::Name;
+
+/// Takes over a zone that was mirrored or signed elsewhere, so that its records can be edited here
+///
+/// Its serial goes on, and its signatures are removed. Clients that validate refuse answers without signatures while the parent
+/// zone has a DS record, and until caches have forgotten it. So long the command refuses, says until when to wait, and needs
+/// --yes. `grapevine dnssec sign ORIGIN --key FILE` takes a zone over with its signatures.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneAdoptArgs {
+    /// The zone
+    origin: Name,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &ZoneAdoptArgs) -> Result<Exit, CommandFailure> {
+    let request = AdoptZone { only_if_safe: !args.confirm.is_given() };
+    let adopted = args.control.ask(requests::ADOPT_ZONE.with(&Some(request)).of(&args.origin))?;
+    if args.json.json {
+        print_json(&adopted)?
+    } else {
+        print(&render(&adopted))?
+    }
+    Ok(Exit::Ok)
+}
+
+fn render(adopted: &Adopted) -> String {
+    let Adopted { origin, serial, changed, removed, warning } = adopted;
+    if !changed {
+        return format!("no change needed: {origin} is edited here already\n");
+    }
+    let removed: Vec<String> = removed.iter().map(|(rtype, count)| format!("{count} {rtype}")).collect();
+    if removed.is_empty() {
+        return format!("{origin} can be edited on any node from serial {serial} on\n");
+    }
+    let warning = warning.as_ref().map(|warning| wrap(&format!("warning: {warning}"), "")).unwrap_or_default();
+    let removed = removed.join(", ");
+    format!("{origin} can be edited on any node from serial {serial} on; removed: {removed}\n{warning}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_answer_says_what_was_removed() {
+        let removed = [("DNSKEY".to_owned(), 2), ("RRSIG".to_owned(), 9)].into();
+        let adopted =
+            Adopted { origin: "a.org.".parse().expect("a name"), serial: 8, changed: true, removed, warning: None };
+        let expected = "a.org. can be edited on any node from serial 8 on; removed: 2 DNSKEY, 9 RRSIG\n";
+        assert_eq!(render(&adopted), expected);
+        let warned = Adopted { warning: Some("the parent zone has a DS record".to_owned()), ..adopted.clone() };
+        assert_eq!(render(&warned), format!("{expected}warning: the parent zone has a DS record\n"));
+        assert_eq!(render(&Adopted { changed: false, ..adopted }), "no change needed: a.org. is edited here already\n");
+    }
+}

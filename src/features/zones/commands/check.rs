@@ -1,0 +1,96 @@
+//! `grapevine zone check`: reads master files as a daemon would and reports all errors in them.
+
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+
+use super::files::{ZoneFileArgs, include, origin_by_name, read};
+use crate::cli::{CommandFailure, Exit, JsonArgs, print, print_json};
+use crate::master::{Diagnostic, Level, ZoneFile};
+use crate::text::plural;
+use crate::zone::Name;
+
+/// Checks zone files without a daemon, and shows all errors in them
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneCheckArgs {
+    #[command(flatten)]
+    files: ZoneFileArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// The result for one file.
+#[derive(Serialize)]
+struct Checked {
+    path: PathBuf,
+    ok: bool,
+    origin: Option<Name>,
+    serial: Option<u32>,
+    records: Option<usize>,
+    /// The reason why the file could not be read at all.
+    unreadable: Option<String>,
+    diagnostics: Vec<Diagnostic>,
+}
+
+pub(crate) fn run(args: &ZoneCheckArgs) -> Result<Exit, CommandFailure> {
+    let (origin, files) = args.files.expand()?;
+    let checked: Vec<Checked> = files.iter().map(|path| check(path, origin.as_ref())).collect();
+    if args.json.json {
+        print_json(&checked)?;
+    } else {
+        print(&checked.iter().map(render).collect::<String>())?;
+    }
+    Ok(if checked.iter().all(|file| file.ok) { Exit::Ok } else { Exit::No })
+}
+
+fn check(path: &Path, origin: Option<&Name>) -> Checked {
+    let mut checked = Checked {
+        path: path.to_owned(),
+        ok: false,
+        origin: origin.cloned(),
+        serial: None,
+        records: None,
+        unreadable: None,
+        diagnostics: Vec::new(),
+    };
+    let origin = match origin.map_or_else(|| origin_by_name(path), |origin| Ok(origin.clone())) {
+        Ok(origin) => origin,
+        Err(reason) => return Checked { unreadable: Some(reason), ..checked },
+    };
+    checked.origin = Some(origin.clone());
+    let text = match read(path) {
+        Ok(text) => text,
+        Err(error) => return Checked { unreadable: Some(format!("cannot read it: {error}")), ..checked },
+    };
+    match ZoneFile::parse(&path.to_string_lossy(), &text, &origin, &mut include) {
+        Ok(file) => {
+            checked.ok = file.warnings().iter().all(|found| found.level != Level::Fault);
+            if checked.ok {
+                checked.serial = Some(file.zone().soa().serial);
+                checked.records = Some(file.zone().record_count());
+            }
+            checked.diagnostics = file.warnings().to_vec();
+        }
+        Err(diagnostics) => checked.diagnostics = diagnostics,
+    }
+    checked
+}
+
+fn render(file: &Checked) -> String {
+    let mut text: String = file.diagnostics.iter().map(|found| format!("{}\n", found.with_source())).collect();
+    let count = |level| file.diagnostics.iter().filter(|found| found.level == level).count();
+    let (errors, warnings) = (count(Level::Error) + count(Level::Fault), count(Level::Warning));
+    let path = file.path.display();
+    let line = match (&file.unreadable, &file.origin, file.serial, file.records) {
+        (None, Some(origin), Some(serial), Some(records)) => {
+            let warned = if warnings > 0 { format!(", {}", plural(warnings, "warning")) } else { String::new() };
+            format!("{path}: ok: {origin} serial {serial}, {}{warned}", plural(records, "record"))
+        }
+        (Some(reason), ..) => format!("{path}: error: {reason}"),
+        _ if warnings > 0 => format!("{path}: {}, {}", plural(errors, "error"), plural(warnings, "warning")),
+        _ => format!("{path}: {}", plural(errors, "error")),
+    };
+    writeln!(text, "{line}").expect("writing to a string does not fail");
+    text
+}

@@ -1,0 +1,59 @@
+//! `grapevine zone delete`: deletes a zone on every node.
+
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json, wrap};
+use crate::cluster::{Deleted, ZoneReport};
+use crate::zone::Name;
+
+/// Deletes a zone on every node
+///
+/// Removing a zone's file deletes nothing, because a lost directory must not delete the zones of a cluster. This
+/// command does. On a terminal it asks first.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneDeleteArgs {
+    /// The zone
+    origin: Name,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &ZoneDeleteArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    // A zone that was never received from its primary has no content to ask about.
+    if args.confirm.asks()
+        && let Ok(ZoneReport { zone, .. }) = ask(client.send(requests::ZONE.of(&args.origin)))
+    {
+        let question = format!("Delete {} with {} records on every node?", args.origin, zone.records);
+        args.confirm.ask(&question, "nothing was deleted")?;
+    }
+    let deleted = ask(client.send(requests::DELETE_ZONE.of(&args.origin)))?;
+    if args.json.json {
+        print_json(&deleted)?;
+    } else {
+        print(&render(&deleted))?;
+    }
+    Ok(Exit::Ok)
+}
+
+fn render(deleted: &Deleted) -> String {
+    let Deleted { origin, serial, still_served, restore, warning } = deleted;
+    let mut text = match (serial, still_served) {
+        (0, _) => format!("{origin} is deleted here; the other nodes follow\n"),
+        (_, false) => format!("{origin} is deleted here (last serial {serial}); the other nodes follow\n"),
+        (_, true) => format!(
+            "{origin} is deleted (last serial {serial}), but this node still answers for it: `grapevine status` \
+             shows the reason\n"
+        ),
+    };
+    if let Some(warning) = warning {
+        text.push_str(&wrap(&format!("warning: {warning}"), ""));
+    }
+    if let Some(restore) = restore {
+        text.push_str(&wrap(&format!("to bring it back: `{restore}`"), ""));
+    }
+    text
+}

@@ -1,0 +1,187 @@
+//! `grapevine zones`: lists the zones that a node serves, or shows one of them in detail.
+
+use std::fmt::Write;
+
+use crate::admin::requests;
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, now_ms, print, print_json, wrap,
+};
+use crate::cluster::ZoneReport;
+use crate::features::status::commands::held;
+use crate::node::ZoneView;
+use crate::text::plural;
+use crate::zone::Name;
+
+/// How many characters of a digest are shown. They are enough to see a difference.
+const DIGEST_SHOWN: usize = 12;
+
+/// Shows the zones, or one of them in detail
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZonesArgs {
+    /// Show this zone in detail
+    origin: Option<Name>,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &ZonesArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    match &args.origin {
+        Some(origin) => {
+            let zone = ask(client.send(requests::ZONE.of(origin)))?;
+            if args.json.json { print_json(&zone)? } else { print(&render_one(&zone, now_ms()))? }
+        }
+        None => {
+            let zones = ask(client.send(requests::ZONES))?;
+            if args.json.json { print_json(&zones)? } else { print(&render(&zones))? }
+        }
+    }
+    Ok(Exit::Ok)
+}
+
+/// The table of zones.
+pub(crate) fn render(zones: &[ZoneView]) -> String {
+    let mut table = TextTable::new(&[
+        ("ZONE", Alignment::Left),
+        ("SERIAL", Alignment::Right),
+        ("RECORDS", Alignment::Right),
+        ("DIGEST", Alignment::Left),
+        ("SAME ON", Alignment::Left),
+        ("NOTES", Alignment::Left),
+    ]);
+    for zone in zones {
+        table.row([
+            zone.origin.to_string(),
+            zone.serial.to_string(),
+            zone.records.to_string(),
+            zone.digest.chars().take(DIGEST_SHOWN).collect(),
+            same_on(zone),
+            notes(zone),
+        ]);
+    }
+    table.render()
+}
+
+/// The number of live members with the same content, such as `5/5`.
+pub(super) fn same_on(zone: &ZoneView) -> String {
+    format!("{}/{}", zone.same_on, zone.live)
+}
+
+/// Remarks about a zone.
+fn notes(zone: &ZoneView) -> String {
+    let mut notes = Vec::new();
+    if zone.signed {
+        notes.push("signed".to_owned());
+    }
+    if zone.mirrored {
+        notes.push("mirrored".to_owned());
+    }
+    if zone.provisional {
+        notes.push("provisional: from this node's file, not replicated".to_owned());
+    }
+    if zone.stale {
+        notes.push("stale: no member was reachable for longer than its EXPIRE".to_owned());
+    }
+    if zone.quarantined > 0 {
+        notes.push(format!(
+            "not current: {} edits of other nodes cannot be applied here, see the log",
+            zone.quarantined
+        ));
+    }
+    if zone.shadowed > 0 {
+        notes.push(format!("{} shadowed", zone.shadowed));
+    }
+    if zone.contested > 0 {
+        notes.push(format!("{} contested", zone.contested));
+    }
+    if zone.drift > 0 {
+        notes.push(format!("lacks {}", plural(zone.drift, "declared record")));
+    }
+    if zone.conflicts > 0 {
+        notes.push(format!("{} conflicting", zone.conflicts));
+    }
+    notes.join(", ")
+}
+
+/// The width of the labels of one zone's properties.
+const LABEL: usize = 13;
+
+fn render_one(report: &ZoneReport, now_ms: u64) -> String {
+    let zone = &report.zone;
+    let types: Vec<String> = report.types.iter().map(|(rtype, count)| format!("{count} {rtype}")).collect();
+    let soa = report.soa;
+    let mut lines = vec![
+        ("zone", zone.origin.to_string()),
+        ("serial", zone.serial.to_string()),
+        ("records", format!("{} at {} names: {}", zone.records, report.names, types.join(", "))),
+        (
+            "soa",
+            format!(
+                "refresh {} retry {} expire {} minimum {} ttl {}",
+                soa.refresh, soa.retry, soa.expire, soa.minimum, soa.ttl
+            ),
+        ),
+        ("digest", zone.digest.clone()),
+        ("version", zone.version.clone()),
+        ("incarnation", zone.incarnation.clone()),
+        ("same on", format!("{} live members", same_on(zone))),
+    ];
+    let notes = notes(zone);
+    if !notes.is_empty() {
+        lines.push(("notes", notes));
+    }
+    let mut text = String::new();
+    for (label, value) in lines {
+        let lines = wrap(&value, &" ".repeat(LABEL));
+        write!(text, "{label:<LABEL$}{}", &lines[LABEL..]).expect("writing to a string does not fail");
+    }
+    if let Some(file) = &report.held {
+        text.push_str(&held::render(std::slice::from_ref(file), now_ms));
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn view(origin: &str) -> ZoneView {
+        ZoneView {
+            origin: origin.parse().expect("a name"),
+            serial: 2_026_112_201,
+            records: 42,
+            digest: "0123456789abcdef".repeat(4),
+            version: "ab".repeat(8),
+            incarnation: "cd".repeat(16),
+            same_on: 4,
+            live: 5,
+            shadowed: 1,
+            contested: 0,
+            drift: 0,
+            conflicts: 0,
+            quarantined: 0,
+            ambiguous: 0,
+            signed: false,
+            mirrored: false,
+            provisional: false,
+            stale: false,
+        }
+    }
+
+    #[test]
+    fn the_table_shortens_the_digest_and_counts_the_members() {
+        let quiet = ZoneView { shadowed: 0, same_on: 5, serial: 7, ..view("b.org") };
+        let signed = ZoneView { signed: true, ..quiet.clone() };
+        let mirrored = ZoneView { mirrored: true, ..quiet.clone() };
+        let expected = "\
+ZONE        SERIAL  RECORDS  DIGEST        SAME ON  NOTES
+a.org.  2026112201       42  0123456789ab  4/5      1 shadowed
+b.org.           7       42  0123456789ab  5/5
+b.org.           7       42  0123456789ab  5/5      signed
+b.org.           7       42  0123456789ab  5/5      mirrored
+";
+        assert_eq!(render(&[view("a.org"), quiet, signed, mirrored]), expected);
+    }
+}

@@ -1,0 +1,363 @@
+//! `grapevine record`: changes records of a zone on any running node, without a file.
+
+use std::fmt::Write;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+
+use super::wait::parse_timeout;
+use crate::admin::requests;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, print, print_json};
+use crate::features::status::save_is_held;
+use crate::features::zones::records::{Edited, RecordVerb, RecordsRequest};
+use crate::inquiry::By;
+use crate::master::parse_ttl;
+use crate::named_file;
+use crate::node::WaitFor;
+use crate::text::legible;
+use crate::zone::rdata::Field;
+use crate::zone::rdata::shape;
+use crate::zone::{Name, RecordType};
+
+/// The most bytes of lines. The node takes fewer, and says how many.
+const MAX_LINES: u64 = 64 << 20;
+/// How many changed records are shown. JSON lists all of them.
+const SHOWN: usize = 20;
+
+/// Lists, adds, replaces or deletes records
+///
+/// All records of one command are one atomic edit: all of them or, if one is wrong, none.
+#[derive(clap::Subcommand, Debug)]
+pub(crate) enum RecordCommand {
+    /// Lists the records of a zone, or of one name in it
+    List(RecordListArgs),
+    /// Adds records to the existing ones
+    Add(RecordArgs),
+    /// Replaces all records of a name and type by these
+    Replace(RecordArgs),
+    /// Deletes a record, all of a name and type, or all of a name
+    Delete(RecordArgs),
+    /// Carries out lines that begin with add, replace or delete, either all or none
+    Batch(RecordArgs),
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct RecordListArgs {
+    /// The zone
+    origin: Name,
+    /// Only the records of this name, which may be relative to the zone
+    name: Option<String>,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(super) struct RecordArgs {
+    /// The zone
+    origin: Name,
+    /// NAME [TTL] TYPE DATA, as one argument or several; names are relative to the zone. `-` reads lines from standard
+    /// input
+    #[arg(value_name = "RECORD")]
+    record: Vec<String>,
+    /// Read the lines from a file
+    #[arg(long, value_name = "FILE", conflicts_with = "record")]
+    file: Option<PathBuf>,
+    /// The TTL for records without one [default: that of their RRset, or of the SOA record]
+    #[arg(long, value_name = "TTL", value_parser = ttl)]
+    ttl: Option<u32>,
+    /// Return when the edit is on the disk of this node, of more than half of the live members, or of all
+    #[arg(long, value_name = "WHERE", default_value = "local", value_parser = level())]
+    wait: WaitFor,
+    /// How long to wait for other members, such as 30s or 2m
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_timeout)]
+    timeout: Duration,
+    /// Your own id for this edit; if it is sent again with this id, to any node that has it, nothing happens
+    #[arg(long, value_name = "ID")]
+    request_id: Option<String>,
+    /// Change nothing if the zone has another serial, because somebody has changed it since you looked
+    #[arg(long, value_name = "SERIAL")]
+    expect: Option<u32>,
+    /// Show the changes without making them
+    #[arg(long)]
+    dry_run: bool,
+    /// The reason, for the zone's history
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(command: &RecordCommand) -> Result<Exit, CommandFailure> {
+    let (verb, args) = match command {
+        RecordCommand::List(args) => return list(args),
+        RecordCommand::Add(args) => (RecordVerb::Add, args),
+        RecordCommand::Replace(args) => (RecordVerb::Replace, args),
+        RecordCommand::Delete(args) => (RecordVerb::Delete, args),
+        RecordCommand::Batch(args) => (RecordVerb::Batch, args),
+    };
+    let (source, lines) = args.lines(verb)?;
+    let request = RecordsRequest {
+        verb,
+        lines,
+        source: Some(source),
+        ttl: args.ttl,
+        request: args.request_id.clone(),
+        wait: args.wait,
+        timeout: Some(format!("{}ms", args.timeout.as_millis())),
+        dry_run: args.dry_run,
+        expect: args.expect,
+        seen: String::new(),
+        who: person(),
+        note: args.note.clone(),
+    };
+    let edited = args.control.ask(requests::EDIT_RECORDS.with(&request).of(&args.origin).longer_by(args.timeout))?;
+    if args.json.json {
+        print_json(&edited)?;
+        return Ok(exit_of(&edited));
+    }
+    if !edited.repeated {
+        print(&render_changes(&edited))?;
+    }
+    edited.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    if exit_of(&edited) != Exit::Ok {
+        return Err(CommandFailure::say(exit_of(&edited), unsettled(&edited, args.timeout)));
+    }
+    let is_missing = verb == RecordVerb::Delete && !edited.changed && !edited.repeated && !edited.dry_run;
+    let missing = if is_missing { "; it has no such record" } else { "" };
+    print(&format!("{}{missing}\n", outcome(&edited)))?;
+    Ok(Exit::Ok)
+}
+
+fn list(args: &RecordListArgs) -> Result<Exit, CommandFailure> {
+    let owner = args.name.as_deref().map(|name| in_zone(name, &args.origin)).transpose()?;
+    let blame = args.control.ask(requests::BLAME.of(&args.origin).maybe("name", owner.as_ref()))?;
+    let records: Vec<&str> =
+        blame.records.iter().filter(|record| record.served).map(|record| record.record.as_str()).collect();
+    if args.json.json {
+        print_json(&records)?;
+    } else {
+        print(&records.iter().map(|record| format!("{record}\n")).collect::<String>())?;
+    }
+    match records.is_empty() {
+        true => Err(CommandFailure::say(Exit::No, format_args!("{} has no records of that name", args.origin))),
+        false => Ok(Exit::Ok),
+    }
+}
+
+/// A name that a person wrote, relative to the zone or whole.
+pub(crate) fn in_zone(text: &str, zone: &Name) -> Result<Name, CommandFailure> {
+    let whole = Name::parse(text.as_bytes(), Some(&Name::root())).or_exit(Exit::Usage)?;
+    if whole.is_at_or_below(zone) && text != "@" {
+        return Ok(whole);
+    }
+    Name::parse(text.as_bytes(), Some(zone)).or_exit(Exit::Usage)
+}
+
+impl RecordArgs {
+    /// The lines, and their name in error messages.
+    fn lines(&self, verb: RecordVerb) -> Result<(String, String), CommandFailure> {
+        if let Some(path) = &self.file {
+            let failed = |error| CommandFailure::say(Exit::No, format_args!("cannot read {}: {error}", path.display()));
+            let text = lines_of(&named_file::read(path, MAX_LINES).map_err(failed)?);
+            return text
+                .map(|text| (path.display().to_string(), text))
+                .map_err(|why| failed(std::io::Error::other(why)));
+        }
+        match &self.record[..] {
+            [only] if only == "-" => standard_input(),
+            [] if verb == RecordVerb::Batch => standard_input(),
+            [] => {
+                let message = "state the record as NAME [TTL] TYPE DATA, or `-` to read lines from standard input";
+                Err(CommandFailure::say(Exit::Usage, message))
+            }
+            [line] => Ok(("record".to_owned(), line.clone())),
+            words => Ok(("record".to_owned(), compose(words, verb))),
+        }
+    }
+}
+
+fn standard_input() -> Result<(String, String), CommandFailure> {
+    let failed = |error| CommandFailure::say(Exit::No, format_args!("cannot read standard input: {error}"));
+    let text = named_file::read_stdin(MAX_LINES).map_err(failed)?;
+    Ok(("-".to_owned(), lines_of(&text).map_err(|why| CommandFailure::say(Exit::No, why))?))
+}
+
+/// A text as any editor saves it. PowerShell writes UTF-16.
+fn lines_of(bytes: &[u8]) -> Result<String, &'static str> {
+    String::from_utf8(legible(bytes).into_owned()).map_err(|_| "it has letters that are not in UTF-8; save it as UTF-8")
+}
+
+/// Makes lines from the arguments: one line, or one for each datum if the type allows several.
+fn compose(words: &[String], verb: RecordVerb) -> String {
+    let is_type = |word: &String| !word.starts_with(|c: char| c.is_ascii_digit()) && !word.eq_ignore_ascii_case("IN");
+    let at = words.iter().skip(1).position(is_type).map(|index| index + 1);
+    let Some((at, rtype)) = at.and_then(|at| Some((at, words[at].parse::<RecordType>().ok()?))) else {
+        return words.join(" ");
+    };
+    let (head, data) = words.split_at(at + 1);
+    let head = head.join(" ");
+    let fields = shape(rtype);
+    let strings = [Field::CharString, Field::CharStrings, Field::Text];
+    let has_text = fields.iter().any(|field| strings.contains(field));
+    let is_one_word = fields.len() == 1 && !has_text;
+    let each_whole = !has_text && data.iter().all(|datum| datum.contains(' '));
+    // Without quotes, the shell has divided a text that programs read as one, such as `v=spf1 mx -all`.
+    if has_text && data.len() > 1 && data[0].starts_with("v=") && !data.concat().contains('"') {
+        return format!("{head} {}", quoted(&data.join(" ")));
+    }
+    if verb != RecordVerb::Batch && data.len() > 1 && (is_one_word || each_whole) {
+        return data.iter().map(|datum| format!("{head} {datum}\n")).collect();
+    }
+    let data: Vec<String> = data.iter().map(|datum| if has_text { quoted(datum) } else { datum.clone() }).collect();
+    format!("{head} {}", data.join(" "))
+}
+
+/// The shell has removed the quotes from a string. A master file needs them around blanks and other special characters.
+fn quoted(word: &str) -> String {
+    let special = |c: char| c.is_whitespace() || matches!(c, ';' | '(' | ')');
+    if word.starts_with('"') || !(word.is_empty() || word.contains(special)) {
+        return word.to_owned();
+    }
+    format!("\"{}\"", word.replace('\\', "\\\\").replace('"', "\\\""))
+}
+
+/// The user who runs this, for the zone's history.
+pub(crate) fn person() -> Option<String> {
+    ["SUDO_USER", "USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).filter(|name| !name.is_empty())
+}
+
+pub(crate) fn render_changes(edited: &Edited) -> String {
+    let mut text: String = edited.changes.iter().take(SHOWN).map(|change| format!("{change}\n")).collect();
+    if edited.changes.len() > SHOWN {
+        writeln!(text, "… and {} more", edited.changes.len() - SHOWN).expect("writing to a string does not fail");
+    }
+    text
+}
+
+pub(crate) fn outcome(edited: &Edited) -> String {
+    let Edited { origin, serial, .. } = edited;
+    let state = match (edited.dry_run, edited.repeated, edited.changed) {
+        (_, true, _) => format!("already done as serial {serial}"),
+        (true, _, true) if edited.created => return format!("{origin}: would be created; this is a dry run"),
+        (true, _, true) => {
+            return format!("{origin}: nothing was changed, because this is a dry run (serial {serial})");
+        }
+        (_, _, false) => format!("no change needed (serial {serial})"),
+        (false, false, true) if edited.created => format!("created with serial {serial}"),
+        (false, false, true) => format!("serial {serial}"),
+    };
+    match &edited.spread {
+        _ if edited.changed && !edited.served => {
+            format!("{origin}: {state}, stored here, but not served here yet: `grapevine status` shows the reason")
+        }
+        Some(spread) => format!("{origin}: {state}, stored on {spread}"),
+        None if edited.changed => format!("{origin}: {state}, stored here; the other members follow"),
+        None => format!("{origin}: {state}"),
+    }
+}
+
+/// The exit code of an edit that was made.
+pub(crate) fn exit_of(edited: &Edited) -> Exit {
+    match (edited.is_contested(), edited.is_complete()) {
+        (true, _) => Exit::Contested,
+        (false, false) => Exit::Pending,
+        (false, true) => Exit::Ok,
+    }
+}
+
+/// Explains what is not as the client wanted it, although the edit was made.
+pub(crate) fn unsettled(edited: &Edited, waited: Duration) -> String {
+    if !edited.is_contested() {
+        return incomplete(edited, waited);
+    }
+    let mut text = if edited.is_complete() { outcome(edited) } else { incomplete(edited, waited) };
+    if edited.overtaken {
+        text.push_str(
+            "
+another node stored the whole zone with other content at the same time, and one of the two is served",
+        );
+    }
+    let side = |records: &[String]| if records.is_empty() { "no record".to_owned() } else { records.join("\n    ") };
+    for found in edited.contested.iter().take(SHOWN) {
+        let By { who, node, .. } = &found.by;
+        let who = if who.is_empty() { "somebody" } else { who };
+        write!(
+            text,
+            "\n{} was changed at the same time by {who} on {node}:\n    {}\n  yours:\n    {}",
+            found.rrset,
+            side(&found.other),
+            side(&found.own)
+        )
+        .expect("writing to a string does not fail");
+    }
+    if edited.contested.len() > SHOWN {
+        write!(text, "\n… and {} more", edited.contested.len() - SHOWN).expect("writing to a string does not fail");
+    }
+    text + "\n`grapevine conflicts` shows how to settle it, and `grapevine zone log` what is served now"
+}
+
+/// Explains why a wait timed out.
+fn incomplete(edited: &Edited, waited: Duration) -> String {
+    let Edited { origin, serial, .. } = edited;
+    if edited.spread.is_none_or(|spread| spread.reached)
+        && let Some(held) = &edited.held
+    {
+        return format!("{}, but {}", outcome(edited), save_is_held(origin, held));
+    }
+    let spread = edited.spread.map(|spread| spread.to_string()).unwrap_or_default();
+    let waited = humantime::format_duration(waited);
+    format!(
+        "{origin}: serial {serial} is stored here, seen on {spread} after {waited}; the others get it as soon as they \
+         can, so there is no need to repeat the edit"
+    )
+}
+
+fn ttl(text: &str) -> Result<u32, String> {
+    let ttl = parse_ttl(text.as_bytes()).filter(|ttl| *ttl <= crate::master::MAX_TTL);
+    ttl.ok_or_else(|| "a TTL is a number of seconds, or like 1h30m".to_owned())
+}
+
+pub(crate) fn level() -> impl TypedValueParser<Value = WaitFor> {
+    PossibleValuesParser::new(["local", "quorum", "all"]).map(|level| match level.as_str() {
+        "quorum" => WaitFor::Quorum,
+        "all" => WaitFor::All,
+        _ => WaitFor::Local,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn composed(words: &[&str]) -> String {
+        let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+        compose(&words, RecordVerb::Replace)
+    }
+
+    #[test]
+    fn lines_are_read_as_any_editor_saves_them() {
+        let text = "add a A 192.0.2.1\r\nadd b TXT \u{fc}\r\n";
+        let wide: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(lines_of(&wide), Ok(text.to_owned()));
+        assert!(lines_of(b"add b TXT \xfc").is_err_and(|why| why.contains("UTF-8")));
+    }
+
+    #[test]
+    fn arguments_make_the_lines_that_a_person_means() {
+        assert_eq!(composed(&["www", "300", "A", "192.0.2.7"]), "www 300 A 192.0.2.7");
+        assert_eq!(composed(&["www", "A", "192.0.2.8", "192.0.2.9"]), "www A 192.0.2.8\nwww A 192.0.2.9\n");
+        assert_eq!(composed(&["@", "1h", "IN", "MX", "10", "mail"]), "@ 1h IN MX 10 mail");
+        assert_eq!(composed(&["@", "MX", "10 mail"]), "@ MX 10 mail");
+        assert_eq!(composed(&["@", "MX", "10 a", "20 b"]), "@ MX 10 a\n@ MX 20 b\n");
+        assert_eq!(composed(&["x", "TXT", "v=spf1 -all"]), "x TXT \"v=spf1 -all\"");
+        assert_eq!(composed(&["x", "TXT", "say \"a\"", "b"]), "x TXT \"say \\\"a\\\"\" b");
+        assert_eq!(composed(&["x", "TXT", "\"a b\""]), "x TXT \"a b\"");
+        assert_eq!(composed(&["www", "A"]), "www A ");
+        assert_eq!(composed(&["www", "FROB", "x"]), "www FROB x");
+    }
+}

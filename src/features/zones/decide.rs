@@ -1,0 +1,117 @@
+//! Decisions about held files on any node of the cluster.
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use serde::Deserialize;
+
+use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
+use crate::cluster::{DecisionReport, inquire, others};
+use crate::inquiry::{DecisionOutcome, Inquiry, OTHER_VERSION, Reply};
+use crate::node::View;
+use crate::working_copy::Decision;
+use crate::zone::Name;
+
+/// The query of a decision.
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct DecideQuery {
+    /// The node that has the file, if several have one.
+    node: Option<String>,
+    /// Whether the zone may be deleted on every node.
+    #[schemars(with = "Option<bool>")]
+    delete: Option<String>,
+}
+
+pub(crate) async fn approve(
+    State(shared): Ctx,
+    origin: Path<String>,
+    query: Query<DecideQuery>,
+) -> Result<Json<DecisionReport>, ApiError> {
+    shared.decide(&parse_origin(&origin)?, Decision::Approve, query.0).await.map(Json)
+}
+
+pub(crate) async fn reject(
+    State(shared): Ctx,
+    origin: Path<String>,
+    query: Query<DecideQuery>,
+) -> Result<Json<DecisionReport>, ApiError> {
+    shared.decide(&parse_origin(&origin)?, Decision::Reject, query.0).await.map(Json)
+}
+
+impl HandlerState {
+    async fn decide(&self, origin: &Name, decision: Decision, query: DecideQuery) -> Result<DecisionReport, ApiError> {
+        let may_delete = query.delete.is_some_and(|value| value != "false");
+        let view = self.view().await;
+        let node = match query.node {
+            Some(node) => node,
+            None if self.admin.files.held(origin).is_some() => view.name.clone(),
+            None => self.holder(origin, &view).await?,
+        };
+        let decided = if node == view.name {
+            self.admin.files.decide(origin, decision, may_delete).await.map_err(|_| ApiError::stopping())?
+        } else {
+            self.decide_at(&node, &view, origin, decision, may_delete).await?
+        };
+        match decided {
+            DecisionOutcome::Done(outcome) => Ok(DecisionReport { origin: origin.clone(), node, outcome }),
+            DecisionOutcome::Refused(reason) => Err(ApiError::new(StatusCode::CONFLICT, reason)),
+            DecisionOutcome::WouldDelete => {
+                let records = self.admin.zones.load().get(origin).map_or(0, |zone| zone.record_count());
+                let message = format!(
+                    "the file of zone {origin} is missing on {node}; approving that deletes the zone and its {records} \
+                     records on every node"
+                );
+                Err(ApiError::new(StatusCode::PRECONDITION_REQUIRED, message))
+            }
+        }
+    }
+
+    /// The only other member that holds a file of this zone.
+    async fn holder(&self, origin: &Name, view: &View) -> Result<String, ApiError> {
+        let (held, silent) = self.held_elsewhere(view).await;
+        let mut nodes: Vec<String> =
+            held.into_iter().filter(|file| file.held.origin == *origin).map(|file| file.node).collect();
+        match nodes.len() {
+            1 => Ok(nodes.remove(0)),
+            0 if silent.is_empty() => {
+                let message = format!("no file of zone {origin} is held; `grapevine status` lists those that are");
+                Err(ApiError::new(StatusCode::NOT_FOUND, message))
+            }
+            0 => {
+                let message =
+                    format!("no file of zone {origin} is known to be held, but {} did not answer", silent.join(", "));
+                Err(ApiError::new(StatusCode::NOT_FOUND, message))
+            }
+            _ => {
+                let message =
+                    format!("files of zone {origin} are held on {}: choose one with --node", nodes.join(", "));
+                Err(ApiError::new(StatusCode::CONFLICT, message))
+            }
+        }
+    }
+
+    async fn decide_at(
+        &self,
+        node: &str,
+        view: &View,
+        origin: &Name,
+        decision: Decision,
+        may_delete: bool,
+    ) -> Result<DecisionOutcome, ApiError> {
+        let Some(member) = others(view).find(|member| member.name == node) else {
+            let message = format!("no live member is named {node:?}; `grapevine members` lists them");
+            return Err(ApiError::new(StatusCode::NOT_FOUND, message));
+        };
+        let inquiry = match decision {
+            Decision::Approve => Inquiry::Approve { zone: origin.clone(), may_delete },
+            Decision::Reject => Inquiry::Reject(origin.clone()),
+        };
+        let reason = match inquire(&self.admin.members, member.gossip, inquiry).await {
+            Ok(Reply::Decided(decided)) => return Ok(decided),
+            Ok(_) => OTHER_VERSION.to_owned(),
+            Err(reason) => reason,
+        };
+        let message = format!("{node} did not answer ({reason}); look with `grapevine status` whether it happened");
+        Err(ApiError::new(StatusCode::GATEWAY_TIMEOUT, message))
+    }
+}

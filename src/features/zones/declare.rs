@@ -1,0 +1,201 @@
+//! Deploys a zone: reads the text of a zone file, carries out the declaration, and reports the changes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
+
+use super::records::{Edited, answer, apply_saves, parse_wait, report, who};
+use crate::admin::{ApiError, Caller, HandlerState, ask_within, parse_origin};
+use crate::cluster::{blocking, source_of};
+use crate::master::{ZoneFile, all_doubts, signature_doubts};
+use crate::node::{Applied, Command, CommandError, Declare, DirectEdit, Edit, View, Wait, WaitFor};
+use crate::replica::{EditSource, EditTerms, WholeSource};
+use crate::zone::{Name, RecordType, Zone};
+
+/// The most bytes of a request: the text of a zone with some million records.
+pub(crate) const MAX_BODY: usize = 256 << 20;
+
+/// The declaration of a zone, in the body of a request. Only the content is required.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DeclareRequest {
+    /// The text of the whole zone file, without `$INCLUDE`.
+    pub content: String,
+    /// The name of the text in diagnostics.
+    pub source: Option<String>,
+    /// Whether to only create the zone. Then nothing is declared, and people may change all of it.
+    pub only_create: bool,
+    /// Whether to remove records that were never declared, too.
+    pub prune: bool,
+    /// Whether to continue even if much of the zone would be removed.
+    pub may_shrink: bool,
+    /// Whether to only report the changes.
+    pub dry_run: bool,
+    /// The serial that the client has seen. If another one is served, nothing is changed.
+    // Nodes of the last release refuse a field that they do not know.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expect: Option<u32>,
+    /// The members to wait for.
+    pub wait: WaitFor,
+    /// How long to wait, as `10s` or `2m`.
+    pub timeout: Option<String>,
+    /// The person or program that deploys, for the zone's history.
+    pub who: Option<String>,
+    /// The reason, for the zone's history.
+    pub note: Option<String>,
+}
+
+pub(crate) async fn declare(
+    State(shared): State<Arc<HandlerState>>,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<(StatusCode, Json<Edited>), ApiError> {
+    let origin = parse_origin(&origin)?;
+    let zone = origin.clone();
+    let (request, mut content, unfit) = blocking(move || read(&zone, &body)).await??;
+    let wait = parse_wait(request.wait, request.timeout.as_deref())
+        .map_err(|message| ApiError::new(StatusCode::BAD_REQUEST, message))?;
+    let source = EditSource {
+        who: who(request.who.as_deref(), caller.who()),
+        note: request.note.unwrap_or_default(),
+        ..source_of(&caller)
+    };
+    let readable = shared.seal_zone(&mut content).await;
+    if request.only_create && !request.dry_run {
+        shared.refuse_mere_editor(&caller, &origin, "the creation")?;
+        // The new file keeps the comments of the text.
+        shared.first_text(&origin, Some(request.content.into_bytes().into())).await;
+        let warnings = all_doubts(&content).into_iter().chain(readable).collect();
+        let created =
+            shared.create_zone(&caller, content, source, wait).await.map(|created| Edited { warnings, ..created });
+        if created.is_err() {
+            shared.first_text(&origin, None).await;
+        }
+        return created.map(answer);
+    }
+    shared.catch_up(&origin, request.expect, wait).await?;
+    let unused = shared.unused_serial(&caller, &content);
+    let content = Box::new(content);
+    let (prune, may_shrink, dry_run, expect) = (request.prune, request.may_shrink, request.dry_run, request.expect);
+    // Another program makes a signed zone as a whole. Merging it with other records would break its signatures.
+    let command = if content.apex().get(RecordType::RRSIG).is_some() {
+        shared.check_serial(&origin, expect)?;
+        Command::Replace { content, from: WholeSource::Signer, dry_run, wait, source }
+    } else {
+        Command::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with: None, expect, source })
+    };
+    let held = apply_saves(&shared, &origin, wait.filter(|_| !dry_run)).await?;
+    let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
+    let applied = shared.deploy(&caller, command, patience).await?.map_err(refusal)?;
+    let warnings =
+        [unfit, shared.doubts(&origin, &applied)].into_iter().flatten().chain(readable).chain(unused).collect();
+    let edited = Edited { held, warnings, ..report(&origin, &applied, dry_run) };
+    if edited.changed && !edited.dry_run {
+        tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "zone deployed");
+    }
+    Ok(answer(edited))
+}
+
+/// How long a request may wait for the task of the zone files. Without its text, a new file only lacks comments.
+const TEXT_TIME: Duration = Duration::from_secs(1);
+
+impl HandlerState {
+    /// Passes on the text from which a zone is about to be made, or tells that it was not made.
+    async fn first_text(&self, origin: &Name, text: Option<Arc<[u8]>>) {
+        let (done, is_kept) = oneshot::channel();
+        let keep = async {
+            if self.admin.files.texts.send((origin.clone(), text, done)).await.is_ok() {
+                // Without its directory, the task only drops the channel.
+                let _ = is_kept.await;
+            }
+        };
+        if tokio::time::timeout(TEXT_TIME, keep).await.is_err() {
+            tracing::warn!(zone = %origin, "the task of the zone files is busy: a new file has no comments");
+        }
+    }
+
+    /// Creates a zone, and waits for other members.
+    pub(crate) async fn create_zone(
+        &self,
+        caller: &Caller,
+        content: Zone,
+        source: EditSource,
+        wait: Option<Wait>,
+    ) -> Result<Edited, ApiError> {
+        let zone = content.origin().clone();
+        let create = Command::Create { content: Box::new(content), source: source.clone() };
+        let created = self.submit(caller, create, Duration::ZERO).await??;
+        let waited = self.await_members(zone.clone(), source, wait).await?;
+        tracing::info!(%zone, serial = created.serial, "zone created");
+        // Another incarnation can only come from a node that created the zone at the same time.
+        let is_twice = |view: &View| view.zones.iter().any(|known| known.origin == zone && known.conflicts > 0);
+        let overtaken = wait.is_some() && is_twice(&*self.view().await);
+        Ok(Edited { changed: true, created: true, overtaken, ..report(&zone, &waited, false) })
+    }
+
+    /// Gives the node a command that may take this long besides the usual time.
+    pub(crate) async fn carry_out(&self, command: Command, patience: Duration) -> Result<Applied, ApiError> {
+        Ok(self.command(command, patience).await??)
+    }
+
+    /// The same for a client that tells the node's refusals apart.
+    pub(crate) async fn command(
+        &self,
+        command: Command,
+        patience: Duration,
+    ) -> Result<Result<Applied, CommandError>, ApiError> {
+        let (reply, result) = oneshot::channel();
+        ask_within(patience, self.commands().send((command, reply)), result).await
+    }
+
+    /// Waits until other members have a zone as it is on this node. An edit without changes does that.
+    pub(crate) async fn await_members(
+        &self,
+        zone: Name,
+        source: EditSource,
+        wait: Option<Wait>,
+    ) -> Result<Applied, ApiError> {
+        let edit = Edit { zone, changes: Vec::new(), serial: None, source };
+        let terms = EditTerms::default();
+        let nothing = DirectEdit { edit, wait, dry_run: false, prerequisites: None, terms };
+        self.carry_out(Command::Direct(nothing), wait.map_or(Duration::ZERO, |wait| wait.timeout)).await
+    }
+}
+
+/// The request, the zone in it, and those of its records that do not fit its signatures.
+fn read(origin: &Name, body: &[u8]) -> Result<(DeclareRequest, Zone, Vec<String>), ApiError> {
+    let request: DeclareRequest = serde_json::from_slice(body)
+        .map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, format!("malformed request: {error}")))?;
+    let (content, unfit) = parse_zone(origin, request.source.as_deref().unwrap_or("content"), &request.content)?;
+    Ok((request, content, unfit))
+}
+
+/// The zone in a text, and those of its records that do not fit its signatures.
+pub(crate) fn parse_zone(origin: &Name, path: &str, text: &str) -> Result<(Zone, Vec<String>), ApiError> {
+    let mut include = |_: &str| Err("files cannot be included here; send the whole zone as one text".to_owned());
+    let file = ZoneFile::parse(path, text.as_bytes(), origin, &mut include).map_err(|found| {
+        let found: Vec<String> = found.iter().map(|diagnostic| diagnostic.with_source()).collect();
+        ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("nothing was changed:\n{}", found.join("\n")))
+    })?;
+    let content = file.zone().clone();
+    let unfit = if file.warnings().is_empty() { Vec::new() } else { signature_doubts(&content) };
+    Ok((content, unfit))
+}
+
+pub(crate) fn refusal(error: CommandError) -> ApiError {
+    let reason = if let CommandError::Part { reason, .. } = &error { reason } else { &error };
+    let message = match reason {
+        CommandError::Shrinks { .. } => {
+            format!("{error}; if that is meant, repeat it with `--force` (in a request: \"may_shrink\": true)")
+        }
+        _ => return error.into(),
+    };
+    ApiError::new(StatusCode::CONFLICT, message)
+}

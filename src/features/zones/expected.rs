@@ -1,0 +1,42 @@
+//! Edits by clients that state which serial of the zone they have seen.
+
+use axum::http::StatusCode;
+
+use super::records::DEFAULT_WAIT;
+use super::wait::Condition;
+use crate::admin::{ApiError, HandlerState};
+use crate::node::{CommandError, Wait};
+use crate::zone::{Name, serial_gt};
+
+impl HandlerState {
+    /// Waits until this node has the serial that a client has seen at another one. The edit would not be based on it
+    /// otherwise.
+    pub(super) async fn catch_up(&self, zone: &Name, expect: Option<u32>, wait: Option<Wait>) -> Result<(), ApiError> {
+        let served = || self.admin.zones.load().get(zone).map(|zone| zone.soa().serial);
+        let is_behind = |expected: &u32| served().is_some_and(|served| serial_gt(*expected, served));
+        let Some(serial) = expect.filter(is_behind) else { return Ok(()) };
+        let condition = Condition { serial: Some(serial), ..Condition::default() };
+        let limit = wait.map_or(DEFAULT_WAIT, |wait| wait.timeout);
+        let arrived = self.admin.views.wait_for(|view| condition.holds(view, zone));
+        if tokio::time::timeout(limit, arrived).await.is_ok() {
+            return Ok(());
+        }
+        let message = format!(
+            "serial {serial} of zone {zone} has not reached this node within {}, which serves {}, so nothing was changed: \
+             check the serial, or try again",
+            humantime::format_duration(limit),
+            served().unwrap_or_default()
+        );
+        Err(ApiError::new(StatusCode::CONFLICT, message))
+    }
+
+    /// Refuses an edit of a client that has seen another serial than the one served.
+    pub(super) fn check_serial(&self, zone: &Name, expect: Option<u32>) -> Result<(), CommandError> {
+        let Some(expected) = expect else { return Ok(()) };
+        match self.admin.zones.load().get(zone).map(|zone| zone.soa().serial) {
+            None => Err(CommandError::NoSuchZone(zone.clone())),
+            Some(served) if served != expected => Err(CommandError::Outdated { zone: zone.clone(), expected, served }),
+            Some(_) => Ok(()),
+        }
+    }
+}

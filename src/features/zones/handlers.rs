@@ -1,0 +1,82 @@
+//! The requests about zones as a whole: their list, one of them, and its deletion.
+
+use std::collections::BTreeMap;
+
+use axum::Json;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use tokio::sync::oneshot;
+
+use crate::admin::{ApiError, Caller, Ctx, ask, parse_origin};
+use crate::blocking::policy_zone;
+use crate::cluster::{Deleted, SoaReport, ZoneReport, source_of};
+use crate::features::secondary::follow_command;
+use crate::node::{Command, CommandError, ZoneView};
+use crate::secondary::{all_mirrored_zones, mirrored_catalog_of};
+use crate::working_copy::HeldOn;
+use crate::zone::{NameEntry, served_serial};
+
+pub(crate) async fn zones(State(shared): Ctx) -> Json<Vec<ZoneView>> {
+    Json(shared.view().await.zones.clone())
+}
+
+pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Result<Json<ZoneReport>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let view = shared.view().await;
+    let summary = view.zones.iter().find(|zone| zone.origin == origin).cloned();
+    let served = shared.admin.zones.load().get(&origin).cloned();
+    let (Some(summary), Some(served)) = (summary, served) else {
+        return Err(CommandError::NoSuchZone(origin).into());
+    };
+    let mut types = BTreeMap::new();
+    for rrset in served.iter().flat_map(NameEntry::rrsets) {
+        *types.entry(rrset.rtype.to_string()).or_default() += rrset.count();
+    }
+    let soa = served.soa();
+    let soa = SoaReport {
+        serial: soa.serial,
+        ttl: soa.ttl,
+        refresh: soa.refresh,
+        retry: soa.retry,
+        expire: soa.expire,
+        minimum: soa.minimum,
+    };
+    let held = shared.admin.files.held(&origin).map(|held| HeldOn { node: view.name.clone(), held });
+    Ok(Json(ZoneReport { zone: summary, names: served.name_count(), types, soa, held }))
+}
+
+pub(crate) async fn delete(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+) -> Result<Json<Deleted>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    if let Some(catalog) = mirrored_catalog_of(&shared.admin.zones.load(), &origin) {
+        let message = format!(
+            "zone {origin} would return, because the mirrored catalog {catalog} lists it; remove it from the catalog at the \
+             primary, or end the mirroring: `grapevine zone adopt {catalog}`"
+        );
+        return Err(ApiError::new(StatusCode::CONFLICT, message));
+    }
+    let expected =
+        if shared.admin.has_signatures(&origin) { shared.reason_to_stay_signed(&origin).await } else { None };
+    let followed = all_mirrored_zones(&shared.admin.zones.load()).into_iter().find(|mirror| mirror.origin == origin);
+    let caller = if followed.is_some() { caller.in_one_change() } else { caller };
+    shared.stop_following(&origin, &caller).await?;
+    let (reply, result) = oneshot::channel();
+    let source = source_of(&caller);
+    let command = Command::Delete { zone: origin.clone(), source };
+    let (serial, still_served) = match ask(shared.admin.commands.send((command, reply)), result).await? {
+        // No version has arrived from the primary.
+        Err(CommandError::NoSuchZone(_)) if followed.is_some() => (0, false),
+        applied => applied.map(|applied| (served_serial(applied.serial), !applied.is_served))?,
+    };
+    tracing::info!(zone = %origin, serial, "zone deleted by command");
+    let restore = match followed {
+        Some(mirror) => follow_command(&mirror),
+        // Its groups, devices, lists and pauses are not records.
+        None if origin == policy_zone() => "grapevine undo".to_owned(),
+        None => format!("grapevine zone show {origin} --at {serial} | grapevine apply {origin} -"),
+    };
+    Ok(Json(Deleted { origin, serial, still_served, restore: Some(restore), warning: expected }))
+}

@@ -1,0 +1,246 @@
+//! The records of a zone, a page at a time, each with its author.
+
+use std::cmp::Ordering;
+use std::collections::{BinaryHeap, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+
+use super::text_search::TextSearch;
+use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
+use crate::cluster::{EditIndex, blocking, edits_of};
+use crate::inquiry::By;
+use crate::master::rdata_to_text;
+use crate::node::{CommandError, Inspection, InspectionResult};
+use crate::replica::{Standing, without_alias_addresses};
+use crate::zone::{Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Zone, canonical_cmp};
+
+/// The number of records in a page.
+const USUAL_LIMIT: usize = 100;
+const MAX_LIMIT: usize = 1000;
+/// How long the authors may take. Those of old edits are far back in the history, and the records matter more.
+const AUTHOR_TIME: Duration = Duration::from_millis(500);
+
+/// Which records are wanted.
+#[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
+pub(crate) struct RecordsQuery {
+    /// A part of the name or of the data.
+    text: Option<String>,
+    /// Only these types, such as `A,AAAA`.
+    types: Option<String>,
+    /// Only records that this person or token has written.
+    by: Option<String>,
+    /// `after` of the page before: only records of names after this one.
+    after: Option<String>,
+    /// The number of records, up to 1000. All records of a name are in one page.
+    limit: Option<usize>,
+}
+
+/// Some records of a zone, in the order of their names.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RecordsPage {
+    /// The zone.
+    pub origin: Name,
+    /// Its serial. With `expect`, an edit is refused if there is another one.
+    pub serial: u32,
+    /// The number of all its records.
+    pub records: usize,
+    /// The number of those that are wanted.
+    pub found: usize,
+    /// The records of this page.
+    pub rows: Vec<RecordRow>,
+    /// `after` for the next page. `null` on the last one.
+    pub after: Option<Name>,
+}
+
+/// One record.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RecordRow {
+    /// Its name.
+    pub name: Name,
+    /// Its TTL in seconds.
+    pub ttl: u32,
+    /// Its type.
+    pub rtype: String,
+    /// Its data, with absolute names.
+    pub data: String,
+    /// Who wrote it, if this node finds out soon enough.
+    pub by: Option<By>,
+    /// When, in milliseconds since 1970. 0 for the first content of the zone.
+    pub written_ms: u64,
+}
+
+/// The same, ready for comparisons.
+struct Wanted {
+    text: TextSearch,
+    types: Vec<RecordType>,
+    /// The records that the wanted author has written.
+    written: Option<HashSet<RecordKey>>,
+    after: Option<Name>,
+    limit: usize,
+}
+
+/// The records that were found, and how to go on.
+struct Selected {
+    found: usize,
+    keys: Vec<(RecordKey, u32)>,
+    after: Option<Name>,
+}
+
+/// A name in the order of the zone.
+struct InOrder<'z>(NameEntry<'z>);
+
+impl PartialEq for InOrder<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for InOrder<'_> {}
+
+impl PartialOrd for InOrder<'_> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for InOrder<'_> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        canonical_cmp(self.0.owner(), other.0.owner())
+    }
+}
+
+impl Wanted {
+    /// The wanted records of a name, the SOA first.
+    fn of<'z>(&self, entry: NameEntry<'z>) -> Vec<(Rrset<'z>, &'z [u8])> {
+        let is_named = self.text.is_empty() || self.text.is_in_name(entry);
+        let has_type = |rrset: &Rrset<'_>| self.types.is_empty() || self.types.contains(&rrset.rtype);
+        let mut rrsets: Vec<Rrset<'z>> = entry.rrsets().filter(has_type).collect();
+        rrsets.sort_by_key(|rrset| (rrset.rtype != RecordType::SOA, rrset.rtype));
+        let has_text = |rtype, rdata: &[u8]| is_named || self.text.is_in_data(rtype, rdata);
+        let is_written = |rtype, rdata: &[u8]| {
+            let key = || RecordKey { owner: entry.name(), rtype, rdata: Rdata::new(rdata) };
+            self.written.as_ref().is_none_or(|written| written.contains(&key()))
+        };
+        let records = rrsets.into_iter().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset, rdata)));
+        records.filter(|(rrset, rdata)| has_text(rrset.rtype, rdata) && is_written(rrset.rtype, rdata)).collect()
+    }
+
+    /// The first wanted records after the last page. A large zone is not sorted for that.
+    fn select(&self, zone: &Zone) -> Selected {
+        let (mut found, mut is_more, mut next) = (0, false, BinaryHeap::new());
+        for entry in zone.iter().filter(|entry| !zone.is_internal(entry.owner())) {
+            let count =
+                if self.is_any() { entry.rrsets().map(|rrset| rrset.count()).sum() } else { self.of(entry).len() };
+            found += count;
+            let is_before = |after: &Name| canonical_cmp(entry.owner(), after.as_wire()).is_le();
+            if count == 0 || self.after.as_ref().is_some_and(is_before) {
+                continue;
+            }
+            next.push(InOrder(entry));
+            if next.len() > self.limit {
+                next.pop();
+                is_more = true;
+            }
+        }
+        let (mut keys, mut last) = (Vec::new(), None);
+        for InOrder(entry) in next.into_sorted_vec() {
+            if keys.len() >= self.limit {
+                is_more = true;
+                break;
+            }
+            let key = |rtype, rdata: &[u8]| RecordKey { owner: entry.name(), rtype, rdata: Rdata::new(rdata) };
+            keys.extend(self.of(entry).into_iter().map(|(rrset, rdata)| (key(rrset.rtype, rdata), rrset.ttl)));
+            last = Some(entry.name());
+        }
+        Selected { found, keys, after: last.filter(|_| is_more) }
+    }
+
+    /// Whether all records are wanted.
+    fn is_any(&self) -> bool {
+        self.text.is_empty() && self.types.is_empty() && self.written.is_none()
+    }
+}
+
+pub(crate) async fn records(
+    State(shared): Ctx,
+    Path(origin): Path<String>,
+    Query(query): Query<RecordsQuery>,
+) -> Result<Json<RecordsPage>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let zones = shared.admin.zones.load().zones().clone();
+    let zone = zones.get(&origin).cloned().ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
+    let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
+    let types = query.types.iter().flat_map(|types| types.split(',')).map(str::trim).filter(|rtype| !rtype.is_empty());
+    let types = types.map(|rtype| rtype.parse().map_err(|_| bad(format!("{rtype:?} is not a type"))));
+    let by = query.by.filter(|by| !by.is_empty());
+    let wanted = Wanted {
+        text: TextSearch::new(&query.text.unwrap_or_default()),
+        types: types.collect::<Result<_, _>>()?,
+        written: match by {
+            Some(by) => Some(shared.records_written_by(&origin, &by).await?),
+            None => None,
+        },
+        after: query.after.as_deref().map(parse_origin).transpose()?,
+        limit: query.limit.unwrap_or(USUAL_LIMIT).clamp(1, MAX_LIMIT),
+    };
+    let served = Arc::clone(&zone);
+    let Selected { found, keys, after } = blocking(move || {
+        // The addresses of aliases change by themselves.
+        wanted.select(&without_alias_addresses(&zones, &served))
+    })
+    .await?;
+    let authors = timeout(AUTHOR_TIME, shared.authors(&origin, &keys)).await.unwrap_or_else(|_| Ok(HashMap::new()))?;
+    let row = |(key, ttl): (RecordKey, u32)| {
+        let (by, written_ms) = authors.get(&key).cloned().unwrap_or_default();
+        let data = rdata_to_text(key.rtype, key.rdata.as_wire());
+        RecordRow { name: key.owner, ttl, rtype: key.rtype.to_string(), data, by, written_ms }
+    };
+    let rows = keys.into_iter().map(row).collect();
+    Ok(Json(RecordsPage { origin, serial: zone.soa().serial, records: zone.record_count(), found, rows, after }))
+}
+
+/// The author of each record, and the time in milliseconds since 1970.
+type Authors = HashMap<RecordKey, (Option<By>, u64)>;
+
+impl HandlerState {
+    async fn standings(&self, zone: &Name, owner: Option<Name>) -> Result<Vec<Standing>, ApiError> {
+        match self.inspect(Inspection::Standings { zone: zone.clone(), owner }).await? {
+            InspectionResult::Standings(standings) => Ok(standings),
+            _ => Err(ApiError::stopping()),
+        }
+    }
+
+    async fn authors_of(&self, zone: &Name, standings: &[Standing]) -> Result<Authors, ApiError> {
+        let edits = EditIndex::find(self, zone, edits_of(standings)).await?;
+        let author = |standing: &Standing| {
+            let blamed = edits.blame(standing);
+            (standing.record.key(), (blamed.edit, blamed.written_ms))
+        };
+        Ok(standings.iter().map(author).collect())
+    }
+
+    /// The authors of these records.
+    async fn authors(&self, zone: &Name, keys: &[(RecordKey, u32)]) -> Result<Authors, ApiError> {
+        let mut owners: Vec<&Name> = keys.iter().map(|(key, _)| &key.owner).collect();
+        owners.dedup();
+        let mut standings = Vec::new();
+        for owner in owners {
+            standings.extend(self.standings(zone, Some(owner.clone())).await?);
+        }
+        self.authors_of(zone, &standings).await
+    }
+
+    /// The records that somebody has written.
+    async fn records_written_by(&self, zone: &Name, who: &str) -> Result<HashSet<RecordKey>, ApiError> {
+        let standings = self.standings(zone, None).await?;
+        let authors = self.authors_of(zone, &standings).await?;
+        let is_wanted = |by: &By| by.who.eq_ignore_ascii_case(who);
+        Ok(authors.into_iter().filter(|(_, (by, _))| by.as_ref().is_some_and(is_wanted)).map(|(key, _)| key).collect())
+    }
+}

@@ -1,0 +1,355 @@
+//! Edits records directly: takes lines, makes one atomic edit, and reports how far it has spread.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use super::wait::MAX_WAIT;
+use crate::admin::{ApiError, Caller, HandlerState, parse_origin};
+use crate::cluster::{ContestedEdit, escaped_request_id};
+use crate::dnssec::{SigningPlan, Unserved};
+use crate::master::{EditLines, Verb, doubts, rdata_to_text, record_to_text};
+use crate::node::{Applied, Command, CommandError, Detail, DirectEdit, Edit, Spread, Wait, WaitFor};
+use crate::ports::Stopped;
+use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms, MAX_SOURCE_TEXT};
+use crate::working_copy::HeldOn;
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone, catalog_name, served_serial};
+
+/// The most bytes of a request, enough for about 100,000 records. Whole zones are edited as files.
+pub(crate) const MAX_BODY: usize = 8 << 20;
+
+/// How long a wait for other members lasts if the request states no time.
+pub(crate) const DEFAULT_WAIT: Duration = Duration::from_secs(10);
+
+/// The action for the records in a request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum RecordVerb {
+    /// Add them to the existing records.
+    Add,
+    /// Replace all records with the same owners and types by them.
+    Replace,
+    /// Remove them, or whole RRsets or owners.
+    Delete,
+    /// Each line begins with its own verb.
+    #[default]
+    Batch,
+}
+
+/// One atomic edit of one zone, in the body of a request. Only the lines are required.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct RecordsRequest {
+    /// The action.
+    pub verb: RecordVerb,
+    /// The records, as in a master file.
+    pub lines: String,
+    /// The name of the lines in error messages.
+    pub source: Option<String>,
+    /// The TTL in seconds for records without one. The default is that of their RRset, or of the SOA record.
+    pub ttl: Option<u32>,
+    /// An id chosen by the client. The edit is made once, however often it is sent with this id.
+    pub request: Option<String>,
+    /// The members to wait for.
+    pub wait: WaitFor,
+    /// How long to wait, as `10s` or `2m`.
+    pub timeout: Option<String>,
+    /// Whether to only report the changes.
+    pub dry_run: bool,
+    /// The serial that the client has seen. If another one is served, nothing is changed.
+    // Nodes of the last release refuse a field that they do not know.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expect: Option<u32>,
+    /// Records that the client has seen, a line each. If one of them is not there any more, nothing is changed.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub seen: String,
+    /// The author of the edit, for the zone's history.
+    pub who: Option<String>,
+    /// The reason, for the zone's history.
+    pub note: Option<String>,
+}
+
+/// The result of an edit of records.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Edited {
+    /// The zone.
+    pub origin: Name,
+    /// The serial after the edit. If nothing changed, that of the zone.
+    pub serial: u32,
+    /// Whether anything changed, or would in a dry run.
+    pub changed: bool,
+    /// Whether this node serves it. If the disk became full just then, it does not, though the edit is stored.
+    #[serde(default = "yes")]
+    pub served: bool,
+    /// Whether the same request was carried out before, so that nothing was done now.
+    pub repeated: bool,
+    /// Whether a deployment created the zone. Then no records are listed.
+    pub created: bool,
+    /// Whether the request was a dry run.
+    pub dry_run: bool,
+    /// The added and removed records, each after `+` or `-`.
+    pub changes: Vec<String>,
+    /// Records that an undo left as they are because later edits changed them, such as `www.corp.example. A`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stays: Vec<String>,
+    /// What is probably not meant in the added records, such as a target without its final dot. The edit is made all the
+    /// same.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// What a change of what is blocked has done, in whole lines.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub message: String,
+    /// How far the edit has spread within the time limit, if the client waited for other members.
+    pub spread: Option<Spread>,
+    /// A saved file of the zone that is held. Only checked if the client waited for all members.
+    pub held: Option<HeldOn>,
+    /// What others stated differently about the same names and types at the same time. Only checked if the client waited
+    /// for members.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub contested: Vec<ContestedEdit>,
+    /// Whether another node stored the whole zone with other content at the same time: it created it too, or has another
+    /// signed version. Only checked if the client waited for members.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub overtaken: bool,
+}
+
+fn yes() -> bool {
+    true
+}
+
+impl Edited {
+    /// Whether it is a change of the cluster's configuration, and not of a zone.
+    pub fn is_about_cluster(&self) -> bool {
+        self.origin == catalog_name()
+    }
+
+    /// Whether everything that the client waited for has happened.
+    pub fn is_complete(&self) -> bool {
+        self.held.is_none() && self.spread.is_none_or(|spread| spread.reached)
+    }
+
+    /// Whether somebody else stated something different at the same time.
+    pub fn is_contested(&self) -> bool {
+        self.overtaken || !self.contested.is_empty()
+    }
+}
+
+pub(crate) async fn edit(
+    State(shared): State<Arc<HandlerState>>,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<(StatusCode, Json<Edited>), ApiError> {
+    let origin = parse_origin(&origin)?;
+    let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
+    let request: RecordsRequest =
+        serde_json::from_slice(&body).map_err(|error| bad(format!("invalid request: {error}")))?;
+    let wait = parse_wait(request.wait, request.timeout.as_deref()).map_err(bad)?;
+    let (mut edit, whole) =
+        request.edit(&origin, caller.who()).map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
+    shared.catch_up(&origin, request.expect, wait).await?;
+    edit.changes =
+        shared.permitted(&caller, &origin, edit.changes).map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
+    let readable = shared.seal_urls(&origin, &mut edit.changes).await;
+    let terms = EditTerms { whole, expect: request.expect, seen: request.seen_records(&origin)? };
+    let direct = DirectEdit { edit, wait, dry_run: request.dry_run, prerequisites: None, terms };
+    let held = apply_saves(&shared, &origin, wait.filter(|_| !request.dry_run)).await?;
+    let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
+    let applied = shared.submit(&caller, Command::Direct(direct), patience).await?;
+    let applied = applied.map_err(|error| match error {
+        CommandError::NoSuchZone(_) => no_zone(&shared, &origin).unwrap_or(error.into()),
+        error => error.into(),
+    })?;
+    let added = applied.detail.as_ref().filter(|_| !request.dry_run).map(|detail| detail.changes.clone());
+    let aliases = shared.await_aliases(&origin, &added.unwrap_or_default()).await;
+    let warnings = shared.doubts(&origin, &applied).into_iter().chain(readable).chain(aliases).collect();
+    let edited = Edited { held, warnings, ..report(&origin, &applied, request.dry_run) };
+    if edited.changed && !edited.dry_run {
+        tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "records were edited");
+    }
+    Ok(answer(edited))
+}
+
+/// The refusal if there is no such zone. A person may have written the name of a record instead.
+fn no_zone(shared: &HandlerState, origin: &Name) -> Option<ApiError> {
+    let zones = shared.admin.zones.load();
+    let nearest = match zones.find(origin.as_wire()) {
+        Some(zone) if zone.origin() == origin => return None,
+        nearest => nearest,
+    };
+    Some(match nearest {
+        None => CommandError::NoSuchZone(origin.clone()).into(),
+        Some(zone) => {
+            let message = format!(
+                "this node has no zone {origin}, but the name belongs to {zone}: name the zone first, and then the record",
+                zone = zone.origin()
+            );
+            ApiError::new(StatusCode::NOT_FOUND, message)
+        }
+    })
+}
+
+impl HandlerState {
+    /// What is probably not meant in the records that an edit has added to the zone as it is served.
+    pub(crate) fn doubts(&self, origin: &Name, applied: &Applied) -> Vec<String> {
+        let zones = self.admin.zones.load();
+        let (Some(zone), Some(detail)) = (zones.get(origin), &applied.detail) else { return Vec::new() };
+        let added = |change: &Change| if let Change::Add(record) = change { Some(record.clone()) } else { None };
+        let added: Vec<Record> = detail.changes.iter().filter_map(added).collect();
+        let mut found = doubts(zone, &added.iter().collect::<Vec<_>>());
+        if let Ok(Some(plan)) = self.admin.present_plan(origin) {
+            let mut of_signing = added.iter().filter(|record| record.rtype.belongs_to_signing());
+            found.extend(of_signing.find_map(|record| unserved(&plan, zone, record)));
+        }
+        found
+    }
+}
+
+/// Says why nobody gets a record that belongs to signing, unless it is that of another provider.
+fn unserved(plan: &SigningPlan, zone: &Zone, record: &Record) -> Option<String> {
+    let (origin, rtype) = (zone.origin(), record.rtype);
+    let why = match plan.unserved(zone, &record.owner, rtype, record.rdata.as_wire())? {
+        Unserved::OwnWork => format!("the cluster signs {origin}, and makes such records itself"),
+        Unserved::Former => format!(
+            "{origin} has signatures that another program made, so the record counts as a remainder of that; remove them with \
+             `grapevine record delete {origin} @ RRSIG`"
+        ),
+        Unserved::OtherAlgorithm(number) => format!(
+            "it is for algorithm {number}, and the cluster signs {origin} with another one; providers that sign a zone together \
+             need the same (RFC 8901)"
+        ),
+        Unserved::NoOtherKey => format!(
+            "the cluster signs {origin}, and makes such records itself; those of another provider need its DNSKEY records, too"
+        ),
+    };
+    Some(format!("nobody gets the {rtype} record: {why}"))
+}
+
+pub(crate) fn answer(edited: Edited) -> (StatusCode, Json<Edited>) {
+    (if edited.is_complete() { StatusCode::OK } else { StatusCode::ACCEPTED }, Json(edited))
+}
+
+/// Applies saves of the zone's file first if the client waits for all members, because such a wait covers them too.
+/// Returns a file that is held.
+pub(crate) async fn apply_saves(
+    shared: &HandlerState,
+    zone: &Name,
+    wait: Option<Wait>,
+) -> Result<Option<HeldOn>, ApiError> {
+    let Some(Wait { level: WaitFor::All, timeout }) = wait else { return Ok(None) };
+    let mut silent = Vec::new();
+    let settled = tokio::time::timeout(timeout / 2, shared.settle_everywhere(zone, &mut silent)).await;
+    settled.unwrap_or(Ok(None)).map_err(|Stopped| ApiError::stopping())
+}
+
+/// The members to wait for, and the time limit.
+pub(crate) fn parse_wait(level: WaitFor, timeout: Option<&str>) -> Result<Option<Wait>, String> {
+    if level == WaitFor::Local {
+        return Ok(None);
+    }
+    let timeout = match timeout {
+        None => DEFAULT_WAIT,
+        Some(text) => humantime::parse_duration(text)
+            .map_err(|error| format!("timeout {text:?}: {error}; write it as 30s or 2m"))?,
+    };
+    Ok(Some(Wait { level, timeout: timeout.min(MAX_WAIT) }))
+}
+
+/// The author of an edit for the zone's history: the name from the client, and the user that the client runs as.
+pub(crate) fn who(said: Option<&str>, user: &str) -> String {
+    match said {
+        Some(said) if said != user => format!("{said} (as {user})"),
+        _ => user.to_owned(),
+    }
+}
+
+impl RecordsRequest {
+    /// The records that must still be there.
+    fn seen_records(&self, zone: &Name) -> Result<Vec<RecordKey>, ApiError> {
+        let lines =
+            EditLines::parse("seen", self.seen.as_bytes(), zone, Some(Verb::Delete), None).map_err(|found| {
+                let found: Vec<String> = found.iter().map(|diagnostic| diagnostic.with_source()).collect();
+                ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("nothing was changed:\n{}", found.join("\n")))
+            })?;
+        let key = |change| if let Change::Remove(key) = change { Some(key) } else { None };
+        Ok(lines.changes.into_iter().filter_map(key).collect())
+    }
+
+    /// The edit, and the RRsets that it states as a whole.
+    pub(crate) fn edit(&self, zone: &Name, user: &str) -> Result<(Edit, BTreeSet<(Name, RecordType)>), ApiError> {
+        let verb = match self.verb {
+            RecordVerb::Add => Some(Verb::Add),
+            RecordVerb::Replace => Some(Verb::Replace),
+            RecordVerb::Delete => Some(Verb::Delete),
+            RecordVerb::Batch => None,
+        };
+        let refuse = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
+        let path = self.source.as_deref().unwrap_or("lines");
+        let lines = EditLines::parse(path, self.lines.as_bytes(), zone, verb, self.ttl).map_err(|found| {
+            let found: Vec<String> = found.iter().map(|diagnostic| diagnostic.with_source()).collect();
+            refuse(format!("nothing was changed:\n{}", found.join("\n")))
+        })?;
+        if lines.changes.is_empty() {
+            return Err(refuse(format!("{path} holds no record, so there is nothing to do")));
+        }
+        if let Some(id) = &self.request
+            && (id.is_empty() || id.len() > MAX_SOURCE_TEXT)
+        {
+            return Err(refuse(format!("a request id has 1 to {MAX_SOURCE_TEXT} bytes")));
+        }
+        let source = EditSource {
+            who: who(self.who.as_deref(), user),
+            note: self.note.clone().unwrap_or_default(),
+            // The node fills in the hash of the request.
+            request: self.request.clone().map(|id| ClientRequest { id: escaped_request_id(id), hash: [0; 8] }),
+            ..EditSource::new(EditOrigin::Api)
+        };
+        let edit = Edit { zone: zone.clone(), changes: lines.changes, serial: lines.serial, source };
+        Ok((edit, lines.replaced))
+    }
+}
+
+pub(crate) fn report(origin: &Name, applied: &Applied, dry_run: bool) -> Edited {
+    let none = Detail::default();
+    let detail = applied.detail.as_deref().unwrap_or(&none);
+    Edited {
+        origin: origin.clone(),
+        serial: served_serial(applied.serial),
+        changed: applied.changed,
+        served: applied.is_served,
+        repeated: detail.repeated,
+        created: detail.created,
+        dry_run,
+        changes: detail.changes.iter().map(change).collect(),
+        stays: Vec::new(),
+        warnings: Vec::new(),
+        message: String::new(),
+        spread: detail.spread,
+        held: None,
+        contested: detail.rivals.iter().map(ContestedEdit::from).collect(),
+        overtaken: detail.is_overtaken,
+    }
+}
+
+fn change(change: &Change) -> String {
+    match change {
+        Change::Add(record) => format!("+ {}", record_to_text(record)),
+        Change::Remove(key) | Change::AddDefault(key) => {
+            format!("- {} IN {} {}", key.owner, key.rtype, rdata_to_text(key.rtype, key.rdata.as_wire()))
+        }
+        Change::Ttl { owner, rtype, ttl } => format!("~ {owner} {ttl} IN {rtype}"),
+        Change::Soa(soa) => {
+            let rdata = soa.to_rdata();
+            format!("~ SOA {} {}", soa.ttl, rdata_to_text(crate::zone::RecordType::SOA, rdata.as_wire()))
+        }
+        Change::RemoveRrset { owner, rtype } => format!("- {owner} IN {rtype}"),
+        Change::RemoveOwner { owner } => format!("- {owner}"),
+        Change::SignBy(_) => "~ signatures".to_owned(),
+    }
+}

@@ -1,0 +1,138 @@
+//! Waits until a zone fulfils a condition.
+//!
+//! A wait covers every save that was complete when it began, on any live member. First each member applies the saved
+//! files in its zone directory, then the members are asked for the version that they serve. This node's own information
+//! about the others can be older than the save, so it only decides when to ask them.
+
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use serde::Deserialize;
+use tokio::time::{sleep, timeout};
+
+use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
+use crate::cluster::WaitReport;
+use crate::node::{View, ZoneView};
+use crate::ports::Stopped;
+use crate::working_copy::HeldOn;
+use crate::zone::{Name, serial_gt};
+
+/// The longest wait. A script without a timeout must not keep a connection for ever.
+pub const MAX_WAIT: Duration = Duration::from_secs(3600);
+
+/// How long a wait lasts if the request states no timeout.
+const DEFAULT_WAIT: Duration = Duration::from_secs(60);
+
+/// The pause before members are asked again after they served different versions. It doubles each time.
+const FIRST_PAUSE: Duration = Duration::from_millis(10);
+const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+
+/// The condition of a wait. All parts that are set must be fulfilled at once.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Condition {
+    /// The zone is replicated and every live member serves the same version.
+    pub converged: bool,
+    /// At least this many members are alive, including this node.
+    pub live: Option<usize>,
+    /// The serial is this one or newer.
+    pub serial: Option<u32>,
+}
+
+impl Condition {
+    /// Whether the condition is fulfilled, as far as this node knows. A missing zone may still arrive.
+    pub(super) fn holds(self, view: &View, origin: &Name) -> bool {
+        view.zones.iter().find(|zone| zone.origin == *origin).is_some_and(|zone| self.holds_for(view, zone))
+    }
+
+    fn holds_for(self, view: &View, zone: &ZoneView) -> bool {
+        let converged = view.initialised && !zone.provisional && zone.same_on == zone.live;
+        (converged || !self.converged)
+            && self.live.is_none_or(|least| zone.live >= least)
+            && self.serial.is_none_or(|wanted| !serial_gt(wanted, zone.serial))
+    }
+}
+
+/// The query of a wait. A flag is set if it is present.
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct WaitQuery {
+    /// Until all live members serve the same, recent saves included.
+    #[schemars(with = "Option<bool>")]
+    converged: Option<String>,
+    /// Until this many members serve the same.
+    live: Option<usize>,
+    /// Until this serial or a later one is served.
+    serial: Option<u32>,
+    /// The time limit, such as 30s.
+    timeout: Option<String>,
+}
+
+pub(crate) async fn wait(
+    State(shared): Ctx,
+    Path(origin): Path<String>,
+    Query(query): Query<WaitQuery>,
+) -> Result<Json<WaitReport>, ApiError> {
+    let origin = parse_origin(&origin)?;
+    let limit = match &query.timeout {
+        None => DEFAULT_WAIT,
+        Some(text) => humantime::parse_duration(text).map_err(|error| {
+            ApiError::new(StatusCode::BAD_REQUEST, format!("timeout {text:?}: {error}; write it as 30s or 2m"))
+        })?,
+    };
+    let converged = query.converged.is_some_and(|value| value != "false");
+    let condition = Condition { converged, live: query.live, serial: query.serial };
+    if condition == Condition::default() {
+        let message = "nothing to wait for: add converged, live=N or serial=N";
+        return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
+    }
+    let mut silent = Vec::new();
+    let outcome = tokio::select! {
+        biased;
+        () = shared.stopping() => return Err(ApiError::stopping()),
+        outcome = timeout(limit.min(MAX_WAIT), until(&shared, condition, &origin, &mut silent)) => outcome,
+    };
+    let (reached, held) = match outcome {
+        Ok(Ok(held)) => (held.is_none(), held.into_iter().collect()),
+        Ok(Err(Stopped)) => return Err(ApiError::stopping()),
+        Err(_) => (false, Vec::new()),
+    };
+    let zone = shared.view().await.zones.iter().find(|zone| zone.origin == origin).cloned();
+    Ok(Json(WaitReport { reached, zone, held, silent: if reached { Vec::new() } else { silent } }))
+}
+
+/// Returns when the condition is fulfilled, or with the held file that prevents it.
+async fn until(
+    shared: &HandlerState,
+    condition: Condition,
+    origin: &Name,
+    silent: &mut Vec<String>,
+) -> Result<Option<HeldOn>, Stopped> {
+    let reached = || shared.admin.views.wait_for(|view| condition.holds(view, origin));
+    if !condition.converged {
+        if condition.serial.is_some() {
+            // The serial may come with a save that is held.
+            tokio::select! {
+                biased;
+                () = reached() => return Ok(None),
+                held = shared.settle_everywhere(origin, silent) => if let Some(held) = held? {
+                    return Ok(Some(held));
+                },
+            }
+        }
+        reached().await;
+        return Ok(None);
+    }
+    if let Some(held) = shared.settle_everywhere(origin, silent).await? {
+        return Ok(Some(held));
+    }
+    let mut pause = FIRST_PAUSE;
+    loop {
+        reached().await;
+        if shared.is_served_everywhere(origin, silent).await {
+            return Ok(None);
+        }
+        sleep(pause).await;
+        pause = LONGEST_PAUSE.min(pause * 2);
+    }
+}

@@ -1,0 +1,27 @@
+//! The interface through which the DNS server identifies the device of a client.
+
+use std::fmt::Debug;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+
+use crate::answer::{FindsDevices, NotYetKnown};
+use crate::devices::{ClientDevice, DeviceIndex};
+use crate::net::HardwareAddress;
+
+/// Identifies clients, also those that are new.
+pub trait DeviceLookup: DeviceIndex + FindsDevices + Debug {
+    /// Looks up the MAC address of a client in a local network. It waits briefly if the kernel does not know it yet.
+    fn find_out(&self, client: IpAddr) -> BoxFuture<'_, ()>;
+}
+
+/// The known devices for a simulated query, which does not count as a use of the address.
+#[derive(Debug)]
+pub struct DevicesAtRest<'a>(pub &'a dyn DeviceLookup);
+
+impl FindsDevices for DevicesAtRest<'_> {
+    fn device_of(&self, client: IpAddr, _: Option<HardwareAddress>) -> Result<Option<Arc<ClientDevice>>, NotYetKnown> {
+        Ok(self.0.known(client))
+    }
+}

@@ -1,0 +1,52 @@
+//! Looks up the addresses of names outside the node's zones.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use domain::base::iana::Rcode;
+use domain::base::{Message, MessageBuilder, Name as WireName};
+use domain::rdata::{A, Aaaa};
+use tokio::time::timeout;
+
+use super::resolver::Resolver;
+use crate::answer::Deferred;
+use crate::zone::{Name, RecordType};
+
+/// How long the system's resolver may take.
+const LOOKUP_TIME: Duration = Duration::from_secs(10);
+/// The longest answer. Hundreds of addresses fit.
+const MAX_ANSWER: usize = 16 << 10;
+
+/// What a name has of one type.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct FoundAddresses {
+    pub addresses: Vec<IpAddr>,
+    /// The least TTL on the way to them, in seconds. `None` without addresses.
+    pub ttl: Option<u32>,
+}
+
+/// The addresses of one type, by the node's own resolver. `None` if nobody can tell.
+pub async fn resolved(resolver: &Arc<Resolver>, name: &Name, rtype: RecordType) -> Option<FoundAddresses> {
+    let mut question = MessageBuilder::new_vec().question();
+    question.push((WireName::from_octets(name.as_wire()).ok()?, domain::base::iana::Rtype::from_int(rtype.0))).ok()?;
+    let mut response = question.finish();
+    let question = Deferred { is_allowed: true, ..Deferred::local(name.as_wire(), rtype, MAX_ANSWER) };
+    resolver.resolve(&question).await.complete(&mut response, &question);
+    let response = Message::from_octets(response).ok()?;
+    if !matches!(response.header().rcode(), Rcode::NOERROR | Rcode::NXDOMAIN) {
+        return None;
+    }
+    let answers = response.answer().ok()?;
+    let v4 = answers.limit_to::<A>().flatten().map(|record| record.data().addr().into());
+    let v6 = answers.limit_to::<Aaaa>().flatten().map(|record| record.data().addr().into());
+    let addresses: Vec<IpAddr> = v4.chain(v6).collect();
+    let ttl = answers.flatten().map(|record| record.ttl().as_secs()).min().filter(|_| !addresses.is_empty());
+    Some(FoundAddresses { addresses, ttl })
+}
+
+/// All addresses of a name, by the system's resolver. `None` if nobody can tell.
+pub async fn by_system(name: &Name) -> Option<Vec<IpAddr>> {
+    let found = timeout(LOOKUP_TIME, tokio::net::lookup_host((name.to_string(), 0))).await.ok()?.ok()?;
+    Some(found.map(|address| address.ip()).collect())
+}

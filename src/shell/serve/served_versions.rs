@@ -1,0 +1,66 @@
+//! Reads the history for secondaries that have an older version of a zone.
+
+use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use tokio::sync::{mpsc, oneshot};
+
+use crate::dnssec::SigningDesk;
+use crate::ports::HistoryRequest;
+use crate::replica::{HistoryPage, HistoryQuery, Unreachable, UnusableSerial, find_serial};
+use crate::zone::{Name, Zone};
+
+/// The number of entries that are read at once. A secondary that heard of each change needs one.
+const STRIDE: usize = 20;
+/// An edit is served a moment before its entry of the history is on disk. The search waits that long for the entry.
+const STORE_PATIENCE: Duration = Duration::from_secs(1);
+/// The pause before the history is read again.
+const STORE_PAUSE: Duration = Duration::from_millis(10);
+
+/// The versions of zones that this node has served.
+#[derive(Clone, Debug)]
+pub struct ServedVersions {
+    history: mpsc::Sender<HistoryRequest>,
+    signed: Arc<SigningDesk>,
+}
+
+impl ServedVersions {
+    /// `history` answers from the store, and `signed` knows the zones that the cluster signs.
+    pub fn new(history: mpsc::Sender<HistoryRequest>, signed: Arc<SigningDesk>) -> ServedVersions {
+        ServedVersions { history, signed }
+    }
+
+    /// The version that a secondary has, if its serial identifies it on all nodes. `served` is the present version. This
+    /// blocks the thread while it reads the history.
+    pub fn with_serial(&self, served: &Zone, serial: u32) -> Option<Zone> {
+        // The history has no signatures of ours. They are made again.
+        let plain = if served.signer().is_some() { Some(self.signed.plain(served)?) } else { None };
+        let earlier = self.find(plain.as_deref().unwrap_or(served), serial)?;
+        self.signed.earlier(served, earlier)
+    }
+
+    fn find(&self, served: &Zone, serial: u32) -> Option<Zone> {
+        let end = Instant::now() + STORE_PATIENCE;
+        loop {
+            // Without an answer the node is stopping, or the store has reported the error.
+            match find_serial(served, serial, |older_than| self.page(served.origin(), older_than)) {
+                Ok(found) => return found,
+                Err(UnusableSerial::Unreachable(Unreachable::NotStored(_))) if Instant::now() < end => {
+                    thread::sleep(STORE_PAUSE);
+                }
+                Err(reason) => {
+                    tracing::debug!(zone = %served.origin(), serial, %reason, "a secondary gets the whole zone");
+                    return None;
+                }
+            }
+        }
+    }
+
+    fn page(&self, zone: &Name, older_than: Option<u64>) -> Option<HistoryPage> {
+        let (reply, page) = oneshot::channel();
+        let query = HistoryQuery { zone: Some(zone.clone()), older_than, limit: STRIDE };
+        self.history.blocking_send((query, reply)).ok()?;
+        page.blocking_recv().ok()?.ok()
+    }
+}

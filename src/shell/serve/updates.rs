@@ -1,0 +1,230 @@
+//! Carries out dynamic updates: each message is one edit, which the node makes like any other.
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use arc_swap::ArcSwap;
+use domain::base::iana::Rcode;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::access::{Access, ClientAction, CredentialKind, PermittedUpdate, RefusalReason, Requester};
+use crate::audit::{AuditJournal, RefusedClient};
+use crate::metrics::Metrics;
+use crate::node::{Applied, Command, CommandError, DirectEdit, Edit, Wait};
+use crate::ports::{CommandRequest, Published};
+use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms};
+use crate::secondary::all_mirrored_zones;
+use crate::text::shell_words;
+use crate::update::{ZoneUpdate, ZoneUpdateError};
+use crate::zone::{Name, Prerequisite, catalog_name, served_serial};
+
+/// How long the node may take for an edit, besides waiting for members. Clients give up earlier.
+const EDIT_TIME: Duration = Duration::from_secs(30);
+/// The same refusal is logged once in this time.
+const LOG_AGAIN: Duration = Duration::from_secs(60);
+/// The most refusals that are remembered.
+const MAX_REFUSALS: usize = 1000;
+
+/// Carries out updates.
+#[derive(Debug)]
+pub struct Updates {
+    zones: Arc<Published>,
+    commands: mpsc::Sender<CommandRequest>,
+    wait: ArcSwap<Option<Wait>>,
+    metrics: Arc<Metrics>,
+    /// Notes who was let in and who was refused.
+    audit: Arc<AuditJournal>,
+    /// Receives mirrored zones whose primary has announced a change.
+    notified: mpsc::Sender<Name>,
+    /// When each refusal was last logged.
+    refused: Mutex<HashMap<String, Instant>>,
+}
+
+impl Updates {
+    /// `commands` receives the edits. Responses wait for `wait`.
+    pub fn new(
+        zones: Arc<Published>,
+        commands: mpsc::Sender<CommandRequest>,
+        wait: Option<Wait>,
+        notified: mpsc::Sender<Name>,
+        (metrics, audit): (Arc<Metrics>, Arc<AuditJournal>),
+    ) -> Updates {
+        let wait = ArcSwap::from_pointee(wait);
+        Updates { zones, commands, wait, notified, metrics, audit, refused: Mutex::default() }
+    }
+
+    /// The present keys and rules.
+    pub fn access(&self) -> Arc<Access> {
+        Arc::clone(self.zones.load().state().decisions().access())
+    }
+
+    /// The members to wait for from now on.
+    pub fn set_wait(&self, wait: Option<Wait>) {
+        self.wait.store(Arc::new(wait));
+    }
+
+    /// Carries out a message without its signature. `id` identifies it, so that it is done once. Returns the response code,
+    /// and a reason for people.
+    pub async fn carry_out(&self, message: &[u8], requester: &Requester, id: String) -> (Rcode, String) {
+        let result = match ZoneUpdate::read(message) {
+            Ok(update) => self.edit(update, requester, id).await,
+            Err(ZoneUpdateError { rcode, reason }) => Err((rcode, reason.to_owned())),
+        };
+        match result {
+            Ok(()) => {
+                self.metrics.updates.inc();
+                (Rcode::NOERROR, String::new())
+            }
+            Err(refusal) => {
+                self.metrics.updates_refused.inc();
+                refusal
+            }
+        }
+    }
+
+    /// Takes a notification that a zone has changed (RFC 1996 §4): from its primaries, and from others that a rule allows.
+    pub fn take_notification(&self, zone: &Name, requester: &Requester) -> Rcode {
+        let mirrors = all_mirrored_zones(&self.zones.load());
+        let Some(mirror) = mirrors.into_iter().find(|mirror| mirror.origin == *zone) else { return Rcode::NOTAUTH };
+        let is_primary = mirror.primaries.iter().any(|primary| primary.ip() == requester.address);
+        if !is_primary && !self.is_allowed(requester, ClientAction::Notify, zone) {
+            self.metrics.notifications_refused.inc();
+            return Rcode::REFUSED;
+        }
+        // If many are waiting, the zone is looked at soon anyway.
+        let _ = self.notified.try_send(mirror.origin);
+        Rcode::NOERROR
+    }
+
+    /// Whether a rule allows a client to do this in a zone. Notes the use of the rule, or that it is missing.
+    pub fn is_allowed(&self, requester: &Requester, action: ClientAction, zone: &Name) -> bool {
+        let access = self.access();
+        let rule = access.rule_for(requester, action, zone);
+        match rule {
+            Some(rule) => self.audit.used(CredentialKind::Rule, &rule.to_string(), requester.address),
+            None => self.refuse(requester, action, &format!("{requester} {action} {zone}")),
+        }
+        rule.is_some()
+    }
+
+    /// Notes that a client has signed a message with a key.
+    pub fn note_signature(&self, key: &Name, client: IpAddr) {
+        self.audit.used(CredentialKind::Key, &key.to_string(), client);
+    }
+
+    /// Notes that a client has signed a message with an unknown key, or with a known one in a wrong way.
+    pub fn note_wrong_signature(&self, key: Option<&Name>, is_known: bool, client: IpAddr) {
+        let key = key.map(Name::to_string);
+        let (reason, command) = match is_known {
+            true => (RefusalReason::WrongSignature, "show"),
+            false => (RefusalReason::UnknownKey, "add"),
+        };
+        let advice = key.as_ref().map(|key| format!("grapevine tsig {command} {}", shell_words(key)));
+        let wanted = "a signed message".to_owned();
+        self.audit.refused(RefusedClient { reason, client, credential: key, wanted, advice });
+    }
+
+    async fn edit(&self, update: ZoneUpdate, requester: &Requester, id: String) -> Result<(), (Rcode, String)> {
+        let ZoneUpdate { zone, prerequisites, changes, serial } = update;
+        let PermittedUpdate { changes, rules } = {
+            let zones = self.zones.load();
+            let served = zones.get(&zone).filter(|_| zone != catalog_name());
+            let served = served.ok_or_else(|| (Rcode::NOTAUTH, format!("{zone} is not a zone of this server")))?;
+            zones.state().decisions().access().check_update(requester, served, changes).map_err(|missing| {
+                self.refuse(requester, ClientAction::Update, &missing);
+                (Rcode::REFUSED, "no rule allows this update".to_owned())
+            })?
+        };
+        rules.iter().for_each(|rule| self.audit.used(CredentialKind::Rule, rule, requester.address));
+        let source = EditSource {
+            who: requester.to_string(),
+            // The node fills in the hash.
+            request: Some(ClientRequest { id, hash: [0; 8] }),
+            ..EditSource::new(EditOrigin::Update)
+        };
+        let wait = **self.wait.load();
+        let edit = Edit { zone: zone.clone(), changes, serial, source };
+        let command = Command::Direct(DirectEdit {
+            edit,
+            wait,
+            dry_run: false,
+            prerequisites: Some(prerequisites),
+            terms: EditTerms::default(),
+        });
+        let is_ordinary = |origin: &Name| {
+            let zones = self.zones.load();
+            zones.get(origin).is_some_and(|zone| !zones.state().is_restricted(zone))
+        };
+        let reach = command.policy_reach(self.zones.load().state().tables());
+        if let Some(other) = reach.into_iter().flat_map(|reach| reach.zones).find(is_ordinary) {
+            return Err((Rcode::REFUSED, format!("the zone {other} would become a policy zone; use another name")));
+        }
+        let (reply, result) = oneshot::channel();
+        let exchange = async {
+            self.commands.send((command, reply)).await.ok()?;
+            result.await.ok()
+        };
+        let limit = EDIT_TIME + wait.map_or(Duration::ZERO, |wait| wait.timeout);
+        let applied = tokio::time::timeout(limit, exchange).await.ok().flatten();
+        let applied = applied.ok_or_else(|| (Rcode::SERVFAIL, "the node does not answer".to_owned()))?;
+        let applied = applied.map_err(|error| (rcode_of(&error), error.to_string()))?;
+        if let Some(lagging) = lagging(&applied) {
+            let serial = served_serial(applied.serial);
+            tracing::warn!(%zone, serial, lagging, "an update was answered before all live members had stored it");
+        }
+        if applied.changed {
+            tracing::info!(%zone, serial = served_serial(applied.serial), by = %requester, "zone updated");
+        }
+        Ok(())
+    }
+
+    /// Notes and logs a refusal with the rule that would allow the request.
+    fn refuse(&self, requester: &Requester, action: ClientAction, missing: &str) {
+        let reason = match action {
+            ClientAction::Update => RefusalReason::Update,
+            ClientAction::Transfer => RefusalReason::Transfer,
+            ClientAction::Notify => RefusalReason::Notify,
+        };
+        let advice = format!("grapevine access add {}", shell_words(missing));
+        self.audit.refused(RefusedClient {
+            reason,
+            client: requester.address,
+            credential: requester.key.as_ref().map(Name::to_string),
+            wanted: missing.to_owned(),
+            advice: Some(advice.clone()),
+        });
+        if action == ClientAction::Transfer {
+            // Scanners on the Internet try transfers all the time.
+            return;
+        }
+        let (mut refused, now) = (self.refused.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
+        refused.retain(|_, last| now.duration_since(*last) < LOG_AGAIN);
+        if refused.len() < MAX_REFUSALS && refused.insert(missing.to_owned(), now).is_none() {
+            tracing::warn!("a request was refused; to allow it, run: {advice}");
+        }
+    }
+}
+
+/// The live members that did not confirm an edit in time.
+fn lagging(applied: &Applied) -> Option<String> {
+    let detail = applied.detail.as_ref()?;
+    let is_late = detail.spread.is_some_and(|spread| !spread.reached);
+    is_late.then(|| detail.lagging.join(", "))
+}
+
+/// The response code for a refused edit (RFC 2136 §3).
+fn rcode_of(error: &CommandError) -> Rcode {
+    match error {
+        CommandError::Unmet(prerequisite) => match prerequisite {
+            Prerequisite::NameInUse(_) => Rcode::NXDOMAIN,
+            Prerequisite::NameNotInUse(_) => Rcode::YXDOMAIN,
+            Prerequisite::RrsetExists(..) | Prerequisite::RrsetIs(..) => Rcode::NXRRSET,
+            Prerequisite::RrsetMissing(..) => Rcode::YXRRSET,
+        },
+        CommandError::NoSuchZone(_) => Rcode::NOTAUTH,
+        CommandError::Whole(_) | CommandError::Invalid(_) | CommandError::SerialJump { .. } => Rcode::REFUSED,
+        _ => Rcode::SERVFAIL,
+    }
+}
