@@ -51,7 +51,7 @@ use crate::audit::{self, AuditJournal};
 use crate::cluster::{OwnReport, Process, answer_members, publish_reports, watch_members};
 use crate::config::{Config, Overrides};
 use crate::devices::Sighting;
-use crate::dnssec::SigningDesk;
+use crate::dnssec::Signer;
 use crate::encryption::KeySealer;
 use crate::features::blocking::lists::inherited_files;
 use crate::features::devices::{KnownDevices, sharing};
@@ -106,7 +106,7 @@ struct Daemon {
     secrets: Arc<Secrets>,
     sealer: Arc<KeySealer>,
     /// The zones that the cluster signs.
-    signed: Arc<SigningDesk>,
+    signed: Arc<Signer>,
     store: Store,
     /// Whether the node has no zones and needs those of its files.
     is_offer_wanted: bool,
@@ -165,7 +165,7 @@ impl Daemon {
         // The zones are published before the sockets are open, so that a restarted node never refuses queries for its
         // own zones.
         let zones = Arc::new(Published::new(Arc::clone(&sealer)));
-        let signed = Arc::new(SigningDesk::new(signed_zones::source(&sealer)));
+        let signed = Arc::new(Signer::new(signed_zones::source(&sealer)));
         let served = signed_zones::served(&zones, signed.clone());
         zones.publish(node.served());
         let cluster = ValuesToUse::all(zones.load().state().decisions().settings().values());
@@ -256,7 +256,7 @@ impl Daemon {
         let admin = Admin {
             logins,
             certificates,
-            views: ports.views.clone(),
+            status_handle: ports.status_handle.clone(),
             zones: zones.clone(),
             commands: ports.commands.clone(),
             questions: ports.questions,
@@ -327,15 +327,15 @@ impl Daemon {
         tasks.spawn_named("the node report", publish_reports(admin.clone(), tasks.stop()));
         tasks.spawn_named("the observation of members", watch_members(admin.clone(), tasks.stop()));
         let (devices, news) = self.devices;
-        let (views, members) = (ports.views.clone(), ports.inquiries.clone());
+        let (status_handle, members) = (ports.status_handle.clone(), ports.inquiries.clone());
         let leases = sharing::start(
             &mut tasks,
             config.leases.clone(),
-            DeviceSharing { views, members, news, devices: devices.clone() },
+            DeviceSharing { status_handle, members, news, devices: devices.clone() },
         );
         let members = ports.inquiries.clone();
         let sharing = CacheSharing {
-            views: ports.views.clone(),
+            status_handle: ports.status_handle.clone(),
             members: ports.inquiries,
             questions: self.owned,
             owners: self.owners,
@@ -358,7 +358,7 @@ impl Daemon {
         let renewal = keep_signed(admin.clone(), tasks.stop());
         tasks.spawn_named("the renewal of signatures", renewal);
         tasks.spawn_named("the signatures", signed_zones::prepare(self.signed.clone(), tasks.stop()));
-        let reports = service_manager::keep_reporting(ports.views.clone(), tasks.stop());
+        let reports = service_manager::keep_reporting(ports.status_handle.clone(), tasks.stop());
         tasks.spawn_named("the reports to the service manager", reports);
         let control = admin::serve(self.control, self.shares.control, admin, tasks.stop());
         tasks.spawn_named("the control socket", control);
@@ -373,7 +373,7 @@ impl Daemon {
             files: StateFiles::new(&config.data),
             handle: handle.clone(),
             routes: routes.clone(),
-            views: ports.views.clone(),
+            status_handle: ports.status_handle.clone(),
             zones: zones.clone(),
             resolver: self.resolver.clone(),
             members: members.clone(),
@@ -416,10 +416,11 @@ impl Daemon {
             to_use,
             in_use: self.settings.clone(),
         };
-        let (servers, views, settings, stop) = (self.servers, ports.views, self.settings, tasks.stop_serving());
+        let (servers, status_handle, settings, stop) =
+            (self.servers, ports.status_handle, self.settings, tasks.stop_serving());
         let server = async move {
             if is_offer_wanted {
-                stop.run_until_cancelled(dns::first_zones(&config, &views, offered)).await;
+                stop.run_until_cancelled(dns::first_zones(&config, &status_handle, offered)).await;
                 let decisions = Arc::clone(zones.load().state().decisions());
                 stop.run_until_cancelled(settings.first(&decisions)).await;
             }
@@ -427,7 +428,7 @@ impl Daemon {
                 service_manager::tell(sd_notify::NotifyState::Ready);
             });
             tracing::info!(name = %config.name, cluster = %config.cluster, dns = ?dns, gossip = %gossip, "serving");
-            let begin = async { tokio::join!(first_settings, dns::serve_anycast(config, views, zones, later)) };
+            let begin = async { tokio::join!(first_settings, dns::serve_anycast(config, status_handle, zones, later)) };
             let (served, _) =
                 tokio::join!(servers.run_adding(later_listeners, stop.clone()), stop.run_until_cancelled(begin));
             Ok(served.map(|()| "the DNS server")?)

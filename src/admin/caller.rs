@@ -19,7 +19,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::features::history::LogEntry;
 use crate::ports::CredentialCheck;
 use crate::tables::Permission;
-use crate::users::{PersonRights, RecordsScope, TokenScope, User};
+use crate::users::{RecordsScope, TokenScope, User, UserScope};
 use crate::zone::{Change, Name, RecordType, Zone};
 
 /// Clients with a token have this before its name in the history.
@@ -31,7 +31,7 @@ pub(crate) const CHANGE_HEADER: &str = "x-grapevine-change";
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Caller {
     name: Arc<str>,
-    is_stranger: bool,
+    is_public_reader: bool,
     is_admin: bool,
     /// The address, if the client is not on the control socket.
     address: Option<IpAddr>,
@@ -86,13 +86,13 @@ impl Caller {
     }
 
     /// A client without a token.
-    pub(crate) fn stranger() -> Caller {
-        Caller { is_stranger: true, ..Caller::default() }
+    pub(crate) fn public_reader() -> Caller {
+        Caller { is_public_reader: true, ..Caller::default() }
     }
 
     /// A client at this address, before its request has told more.
     pub(super) fn at(address: IpAddr) -> Caller {
-        Caller { address: Some(address), ..Caller::stranger() }
+        Caller { address: Some(address), ..Caller::public_reader() }
     }
 
     /// The same client if others could read along.
@@ -108,12 +108,12 @@ impl Caller {
     /// The same client after it has logged out.
     pub(crate) fn anonymous(&self) -> Caller {
         let Caller { address, is_exposed, reads, .. } = *self;
-        Caller { address, is_exposed, reads, ..Caller::stranger() }
+        Caller { address, is_exposed, reads, ..Caller::public_reader() }
     }
 
     /// The same client as a person who has logged in.
-    pub(crate) fn with_person(&self, person: &User) -> Caller {
-        let PersonRights { scope, sees_queries } = &person.rights;
+    pub(crate) fn with_user(&self, person: &User) -> Caller {
+        let UserScope { scope, sees_queries } = &person.rights;
         let caller = self.with_token(&person.name, scope);
         Caller { name: person.name[..].into(), sees_queries: *sees_queries, has_old_session: false, ..caller }
     }
@@ -174,9 +174,9 @@ impl Caller {
             TokenScope::Records(scope) => Some(Arc::new(RecordRights { token: name.to_owned(), scope: scope.clone() })),
             _ => None,
         };
-        let (is_stranger, is_admin) = (records.is_some(), *scope == TokenScope::Admin);
+        let (is_public_reader, is_admin) = (records.is_some(), *scope == TokenScope::Admin);
         let (name, scope) = (format!("{TOKEN}{name}").into(), Some(Arc::new(scope.clone())));
-        Caller { name, is_stranger, is_admin, records, scope, ..self.clone() }
+        Caller { name, is_public_reader, is_admin, records, scope, ..self.clone() }
     }
 
     /// The address of the client, if it is not on the control socket.
@@ -192,7 +192,7 @@ impl Caller {
     /// Whether the client may make a request about this zone, or about all. Whoever is on the control socket may make all.
     pub(crate) fn may(&self, needs: Needs, zone: Option<&Name>) -> bool {
         let is_seen = needs == Needs::QueryReader && self.sees_queries;
-        self.scope.as_ref().map_or(!self.is_stranger, |scope| is_seen || needs.are_within(scope, zone))
+        self.scope.as_ref().map_or(!self.is_public_reader, |scope| is_seen || needs.are_within(scope, zone))
     }
 
     /// Like [`Caller::may`]. A scope for the records of all zones does not extend to the zones that it may not read.
@@ -224,8 +224,8 @@ impl Caller {
     }
 
     /// Whether the client may only read what everybody may.
-    pub(crate) fn is_stranger(&self) -> bool {
-        self.is_stranger
+    pub(crate) fn is_public_reader(&self) -> bool {
+        self.is_public_reader
     }
 
     /// Whether the client may read passwords and tokens in the settings, and quotations from blocklists.
@@ -251,7 +251,7 @@ impl Caller {
         let is_about_blocking = list_of(zone).is_some() || zones.state().is_private(zone);
         // The history of the catalog describes the settings and the rules.
         let is_hidden = || zones.get(zone).is_some_and(|zone| zone.is_hidden() || zones.state().is_restricted(zone));
-        !self.is_stranger || !(is_about_blocking || is_hidden() || was_of_group())
+        !self.is_public_reader || !(is_about_blocking || is_hidden() || was_of_group())
     }
 
     /// A change of a zone as the client may see it.
@@ -288,12 +288,12 @@ mod tests {
     #[test]
     fn strangers_read_no_zone_that_says_or_said_what_is_blocked() {
         let zones = ClusterSnapshot::default();
-        let tool = Caller::stranger().with_token("tool", &"records".parse().expect("a scope"));
+        let tool = Caller::public_reader().with_token("tool", &"records".parse().expect("a scope"));
         let may_read = |caller: &Caller, zone: &str| caller.may_read(&zones, &zone.parse().expect("a name"));
         for zone in ["rpz.", "ads.list.", "kids.group."] {
-            assert!(!may_read(&Caller::stranger(), zone) && may_read(&Caller::named("token ci"), zone), "{zone}");
+            assert!(!may_read(&Caller::public_reader(), zone) && may_read(&Caller::named("token ci"), zone), "{zone}");
             assert!(!may_read(&tool, zone), "{zone}");
         }
-        assert!(may_read(&Caller::stranger(), "policy.example."));
+        assert!(may_read(&Caller::public_reader(), "policy.example."));
     }
 }

@@ -32,4 +32,4 @@ pub use server::http::{HttpOptions, bind_http, serve_http};
 pub use server::socket::{ControlSocket, ControlSocketError};
 pub use server::web_certificate::WebCertificates;
 pub use state::{Admin, ClusterKeys, SharedSettings};
-pub(crate) use state::{Ctx, HandlerState, SharedPulse, ask, ask_within, parse_origin, parse_question};
+pub(crate) use state::{CachedStatusJson, Ctx, HandlerState, ask, ask_within, parse_origin, parse_question};

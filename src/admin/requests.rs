@@ -27,10 +27,10 @@ use crate::features::querylog::{FiguresReport, QueriesReport};
 use crate::features::secondary::{MirrorReport, MirrorRequest};
 use crate::features::settings::{ChangeSetting, ChangedSetting, SettingsReport, UndoSetting};
 use crate::features::status::ZoneChange;
-use crate::features::users::{AddToken, LogIn, NewPassword, PersonReport, SessionReport, SetPerson, TokenReport};
+use crate::features::users::{AddToken, LogIn, NewPassword, SessionReport, SetUser, TokenReport, UserReport};
 use crate::features::zones::{AdoptZone, Adopted, Condition, DeclareRequest, Edited, RecordsPage, RecordsRequest};
 use crate::membership::MemberEvent;
-use crate::node::{MemberView, ZoneView};
+use crate::node::{MemberStatus, ZoneStatus};
 use crate::resolution::{CachedAnswer, FlushReport, ResolverReport};
 use crate::service_address::{Drain, ServiceAddress};
 use crate::settings::ClusterSetting;
@@ -39,7 +39,7 @@ use crate::working_copy::Decision;
 use crate::zone::Name;
 
 pub const STATUS: ApiRequest<(), Status> = get("/v1/status", "The node, the cluster, and what needs attention");
-pub const MEMBERS: ApiRequest<(), Vec<MemberView>> = get("/v1/members", "The members");
+pub const MEMBERS: ApiRequest<(), Vec<MemberStatus>> = get("/v1/members", "The members");
 pub const MEMBER_EVENTS: ApiRequest<(), Vec<MemberEvent>> = get(
     "/v1/members/events",
     "The latest joins, suspicions, failures, returns and moves of addresses, the oldest first",
@@ -50,7 +50,7 @@ pub const NEW_CLUSTER: ApiRequest<(), ()> =
     post("/v1/members/new-cluster", "Start a new cluster from the zone files of a node that waits for its cluster");
 pub const ASK: ApiRequest<(), AskReport> = get("/v1/ask/{name}", "The answers of all members to one question");
 pub const EXPLAIN: ApiRequest<(), ExplainReport> = get("/v1/explain/{name}", "Why a name has its answer");
-pub const ZONES: ApiRequest<(), Vec<ZoneView>> = get("/v1/zones", "The zones");
+pub const ZONES: ApiRequest<(), Vec<ZoneStatus>> = get("/v1/zones", "The zones");
 pub const ZONE: ApiRequest<(), ZoneReport> = get("/v1/zones/{origin}", "One zone");
 pub const ZONE_PAGE: ApiRequest<(), ZonesPage> =
     get("/v1/find/zones", "Zones by text, kind and order, a page at a time");
@@ -179,11 +179,11 @@ pub const REMOVE_RULE: ApiRequest<String, String> = post_body("/v1/access/remove
 pub const TOKENS: ApiRequest<(), Vec<TokenReport>> = get("/v1/tokens", "The tokens, without their secrets");
 pub const ADD_TOKEN: ApiRequest<AddToken, TokenReport> = post_body("/v1/tokens", "Make a token");
 pub const REMOVE_TOKEN: ApiRequest<String, ()> = post_body("/v1/tokens/remove", "Remove a token");
-pub const PEOPLE: ApiRequest<(), Vec<PersonReport>> = get("/v1/people", "The people who may log in");
-pub const ADD_PERSON: ApiRequest<SetPerson, ()> = post_body("/v1/people", "Let a person log in with a password");
-pub const CHANGE_PERSON: ApiRequest<SetPerson, ()> =
+pub const USERS: ApiRequest<(), Vec<UserReport>> = get("/v1/people", "The people who may log in");
+pub const ADD_USER: ApiRequest<SetUser, ()> = post_body("/v1/people", "Let a person log in with a password");
+pub const CHANGE_USER: ApiRequest<SetUser, ()> =
     post_body("/v1/people/change", "Give a person another password or other rights");
-pub const REMOVE_PERSON: ApiRequest<String, ()> = post_body("/v1/people/remove", "Let a person not log in any more");
+pub const REMOVE_USER: ApiRequest<String, ()> = post_body("/v1/people/remove", "Let a person not log in any more");
 pub const SESSION: ApiRequest<(), SessionReport> = get("/v1/session", "What the client of this request may do");
 pub const LOG_IN: ApiRequest<LogIn, SessionReport> =
     post_body("/v1/session", "Log in; the answer has a cookie that all nodes accept");

@@ -17,15 +17,15 @@ use crate::address_holder::HolderState;
 use crate::audit::AuditJournal;
 use crate::blocking::ListState;
 use crate::cluster::{Observations, OwnReport, Process};
-use crate::dnssec::SigningDesk;
+use crate::dnssec::Signer;
 use crate::encryption::{KeyChange, KeySealer, KeyText};
 use crate::features::devices::KnownDevices;
 use crate::features::dnssec::ParentWatch;
 use crate::metrics::Metrics;
-use crate::node::View;
+use crate::node::NodeStatus;
 use crate::ports::{
     BackupRequest, CommandRequest, CredentialCheck, FilesHandle, HistoryRequest, InspectionRequest, OutgoingInquiry,
-    Published, Views,
+    Published, StatusHandle,
 };
 use crate::query_store::QueryStore;
 use crate::resolver::ResolverSlot;
@@ -58,7 +58,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Clone, Debug)]
 pub struct Admin {
     /// The node's status.
-    pub views: Views,
+    pub status_handle: StatusHandle,
     /// The zones that are served.
     pub zones: Arc<Published>,
     /// Receives commands for the node.
@@ -72,7 +72,7 @@ pub struct Admin {
     /// Finds the answers that clients of the DNS servers get.
     pub answers: ClientAnswers,
     /// The zones that the cluster signs.
-    pub signing: Arc<SigningDesk>,
+    pub signing: Arc<Signer>,
     /// When this node saw the DS records of signed zones change.
     pub parents: Arc<ParentWatch>,
     /// The resolver for names outside the zones.
@@ -152,20 +152,20 @@ pub trait SharedSettings: std::fmt::Debug + Send + Sync {
 
 /// The last state that was sent to pages that stay open. They share it.
 #[derive(Default)]
-pub(crate) struct Pulse(pub(crate) Mutex<Option<SharedPulse>>);
+pub(crate) struct CachedStatus(pub(crate) Mutex<Option<CachedStatusJson>>);
 
 /// A state in JSON.
-pub(crate) struct SharedPulse {
+pub(crate) struct CachedStatusJson {
     /// When the next one may be made.
     pub(crate) until: Instant,
     pub(crate) text: Arc<str>,
     /// The same without what only clients with a token may read.
-    pub(crate) for_strangers: Arc<str>,
+    pub(crate) for_public_readers: Arc<str>,
 }
 
-impl SharedPulse {
+impl CachedStatusJson {
     pub(crate) fn text_for(&self, caller: &Caller) -> Arc<str> {
-        Arc::clone(if caller.is_stranger() { &self.for_strangers } else { &self.text })
+        Arc::clone(if caller.is_public_reader() { &self.for_public_readers } else { &self.text })
     }
 }
 
@@ -177,9 +177,9 @@ pub(crate) struct HandlerState {
     /// The requests that may begin, besides waits.
     pub(super) slots: Semaphore,
     pub(super) waits: Semaphore,
-    pub(crate) pulse: Pulse,
+    pub(crate) cached_status: CachedStatus,
     /// The last status for pages that people look through, with the number of the zones' version.
-    recent_view: Mutex<Option<(u64, Instant, Arc<View>)>>,
+    recent_status: Mutex<Option<(u64, Instant, Arc<NodeStatus>)>>,
     pub(crate) started: Instant,
     stop: CancellationToken,
 }
@@ -196,8 +196,8 @@ impl HandlerState {
         let started = now.checked_sub(since_start).unwrap_or(now);
         let slots = Semaphore::new(MAX_REQUESTS.min(connections / REQUESTS_OF));
         let waits = Semaphore::new(MAX_WAITS.min(connections / WAITS_OF));
-        let (settings_lock, pulse, recent_view) = Default::default();
-        HandlerState { admin, settings_lock, slots, waits, pulse, recent_view, started, stop }
+        let (settings_lock, cached_status, recent_status) = Default::default();
+        HandlerState { admin, settings_lock, slots, waits, cached_status, recent_status, started, stop }
     }
 
     pub(crate) fn commands(&self) -> &mpsc::Sender<CommandRequest> {
@@ -209,24 +209,24 @@ impl HandlerState {
     }
 
     /// The node's present status. If the node does not answer in time, its last one.
-    pub(crate) async fn view(&self) -> Arc<View> {
-        let now = tokio::time::timeout(COMMAND_TIMEOUT, self.admin.views.now());
-        now.await.unwrap_or_else(|_| self.admin.views.last())
+    pub(crate) async fn node_status(&self) -> Arc<NodeStatus> {
+        let now = tokio::time::timeout(COMMAND_TIMEOUT, self.admin.status_handle.now());
+        now.await.unwrap_or_else(|_| self.admin.status_handle.last())
     }
 
     /// A status with the present zones. What it says of the members can be some moments old.
-    pub(crate) async fn recent_view(&self) -> Arc<View> {
+    pub(crate) async fn recent_status(&self) -> Arc<NodeStatus> {
         let generation = self.admin.zones.load().generation();
-        let mut recent = self.recent_view.lock().await;
-        if let Some((of, at, view)) = &*recent
+        let mut recent = self.recent_status.lock().await;
+        if let Some((of, at, node_status)) = &*recent
             && *of == generation
             && at.elapsed() < RECENT
         {
-            return Arc::clone(view);
+            return Arc::clone(node_status);
         }
-        let view = self.view().await;
-        *recent = Some((generation, Instant::now(), Arc::clone(&view)));
-        view
+        let node_status = self.node_status().await;
+        *recent = Some((generation, Instant::now(), Arc::clone(&node_status)));
+        node_status
     }
 
     /// Waits until the daemon stops.

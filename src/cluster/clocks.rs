@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 use super::members::{ANSWER_TIME, inquire, others};
 use crate::admin::HandlerState;
 use crate::inquiry::{Inquiry, Reply};
-use crate::node::View;
+use crate::node::NodeStatus;
 use crate::text::span;
 use crate::wall_clock::wall_ms;
 
@@ -24,9 +24,9 @@ const REMEDY: &str = "synchronise it, such as with chrony; TSIG keys and signatu
 impl HandlerState {
     /// How far the clocks of the live members are ahead of this node's, in milliseconds, with this node at 0. Members of
     /// older versions do not tell theirs.
-    pub(crate) async fn clocks(&self, view: &View) -> BTreeMap<String, i64> {
+    pub(crate) async fn clocks(&self, node_status: &NodeStatus) -> BTreeMap<String, i64> {
         let mut asked = JoinSet::new();
-        for member in others(view) {
+        for member in others(node_status) {
             let (members, name, to) = (self.admin.members.clone(), member.name.clone(), member.gossip);
             asked.spawn(async move {
                 let began = Instant::now();
@@ -42,7 +42,7 @@ impl HandlerState {
             });
         }
         let others = asked.join_all().await.into_iter().flatten();
-        others.chain([(view.name.clone(), 0)]).collect()
+        others.chain([(node_status.name.clone(), 0)]).collect()
     }
 }
 

@@ -45,7 +45,7 @@ impl EditIndex {
         let missing: Vec<EditId> = wanted.into_keys().map(id_of).take(MAX_ASKED).collect();
         if !missing.is_empty() {
             let inquiry = Inquiry::Edits { zone: zone.clone(), wanted: missing };
-            let Answers { replies, .. } = shared.inquire_all(&*shared.view().await, &inquiry).await;
+            let Answers { replies, .. } = shared.inquire_all(&*shared.node_status().await, &inquiry).await;
             let found = replies.into_iter().flat_map(|(_, reply)| match reply {
                 Reply::Edits(found) => found,
                 _ => Vec::new(),

@@ -13,7 +13,7 @@ use crate::admin::HandlerState;
 use crate::features::secondary::long_silent;
 use crate::inquiry::{Inquiry, Reply, SIGNING};
 use crate::membership::MemberState;
-use crate::node::{MemberView, View};
+use crate::node::{MemberStatus, NodeStatus};
 use crate::ports::{OutgoingInquiry, Stopped};
 use crate::secondary::{MirrorState, all_mirrored_zones};
 use crate::working_copy::HeldOn;
@@ -26,9 +26,9 @@ pub(crate) const ANSWER_TIME: Duration = Duration::from_secs(1);
 const ASK_AGAIN: Duration = Duration::from_millis(200);
 
 /// The other members that count as alive.
-pub(crate) fn others(view: &View) -> impl Iterator<Item = &MemberView> {
-    let is_live = |member: &&MemberView| matches!(member.state, MemberState::Alive | MemberState::Suspect);
-    view.members.iter().filter(|member| !member.this_node).filter(is_live)
+pub(crate) fn others(node_status: &NodeStatus) -> impl Iterator<Item = &MemberStatus> {
+    let is_live = |member: &&MemberStatus| matches!(member.state, MemberState::Alive | MemberState::Suspect);
+    node_status.members.iter().filter(|member| !member.this_node).filter(is_live)
 }
 
 /// Sends an inquiry to one member. The node limits the waiting time.
@@ -60,19 +60,24 @@ pub(crate) struct Answers {
 impl HandlerState {
     /// Sends one inquiry to all other live members at the same time, and waits for each until the limit. The replies are
     /// in the order of the members' names.
-    pub(crate) async fn ask_each(&self, view: &View, inquiry: &Inquiry, limit: Duration) -> Vec<MemberReply> {
-        self.ask_each_its_own(view, |_| inquiry.clone(), limit).await
+    pub(crate) async fn ask_each(
+        &self,
+        node_status: &NodeStatus,
+        inquiry: &Inquiry,
+        limit: Duration,
+    ) -> Vec<MemberReply> {
+        self.ask_each_its_own(node_status, |_| inquiry.clone(), limit).await
     }
 
     /// The same with an inquiry for each member, by its name.
     pub(crate) async fn ask_each_its_own(
         &self,
-        view: &View,
+        node_status: &NodeStatus,
         inquiry: impl Fn(&str) -> Inquiry,
         limit: Duration,
     ) -> Vec<MemberReply> {
         let mut asked = JoinSet::new();
-        for member in others(view) {
+        for member in others(node_status) {
             let (members, inquiry) = (self.admin.members.clone(), inquiry(&member.name));
             let (node, to) = (member.name.clone(), member.gossip);
             asked.spawn(async move {
@@ -88,9 +93,9 @@ impl HandlerState {
     }
 
     /// The replies of the members that can answer from memory.
-    pub(crate) async fn inquire_all(&self, view: &View, inquiry: &Inquiry) -> Answers {
+    pub(crate) async fn inquire_all(&self, node_status: &NodeStatus, inquiry: &Inquiry) -> Answers {
         let mut answers = Answers { replies: Vec::new(), silent: Vec::new() };
-        for MemberReply { node, reply, .. } in self.ask_each(view, inquiry, ANSWER_TIME).await {
+        for MemberReply { node, reply, .. } in self.ask_each(node_status, inquiry, ANSWER_TIME).await {
             match reply {
                 Ok(reply) => answers.replies.push((node, reply)),
                 Err(_) => answers.silent.push(node),
@@ -100,8 +105,8 @@ impl HandlerState {
     }
 
     /// The first live member that lacks a capability or is suspected. Only members without a report are asked.
-    pub(crate) async fn member_without(&self, view: &View, capability: &str) -> Option<String> {
-        let lacks = async |member: &MemberView| {
+    pub(crate) async fn member_without(&self, node_status: &NodeStatus, capability: &str) -> Option<String> {
+        let lacks = async |member: &MemberStatus| {
             let ask = |inquiry| timeout(ANSWER_TIME, inquire(&self.admin.members, member.gossip, inquiry));
             let has = match &member.report {
                 Some(report) => report.has(capability) && member.state == MemberState::Alive,
@@ -113,12 +118,12 @@ impl HandlerState {
             };
             (!has).then(|| member.name.clone())
         };
-        join_all(others(view).map(lacks)).await.into_iter().flatten().next()
+        join_all(others(node_status).map(lacks)).await.into_iter().flatten().next()
     }
 
     /// The files that are held on other members, and the members that did not answer.
-    pub(crate) async fn held_elsewhere(&self, view: &View) -> (Vec<HeldOn>, Vec<String>) {
-        let Answers { replies, silent } = self.inquire_all(view, &Inquiry::Held).await;
+    pub(crate) async fn held_elsewhere(&self, node_status: &NodeStatus) -> (Vec<HeldOn>, Vec<String>) {
+        let Answers { replies, silent } = self.inquire_all(node_status, &Inquiry::Held).await;
         let files = replies.into_iter().flat_map(|(node, reply)| {
             let held = if let Reply::Held(held) = reply { held } else { Vec::new() };
             held.into_iter().map(move |held| HeldOn { node: node.clone(), held })
@@ -127,11 +132,11 @@ impl HandlerState {
     }
 
     /// The mirrored zones that were not refreshed, with the reasons. One node follows each of them.
-    pub(crate) async fn not_refreshed(&self, view: &View) -> Vec<MirrorState> {
+    pub(crate) async fn not_refreshed(&self, node_status: &NodeStatus) -> Vec<MirrorState> {
         if all_mirrored_zones(&self.admin.zones.load()).is_empty() {
             return Vec::new();
         }
-        let answers = self.inquire_all(view, &Inquiry::Mirrors).await.replies.into_iter();
+        let answers = self.inquire_all(node_status, &Inquiry::Mirrors).await.replies.into_iter();
         let elsewhere =
             answers.flat_map(|(_, reply)| if let Reply::Mirrors(states) = reply { states } else { Vec::new() });
         self.with_silent_mirrors(not_refreshed(&self.admin.mirrors).into_iter().chain(elsewhere).collect())
@@ -153,13 +158,14 @@ impl HandlerState {
         zone: &Name,
         silent: &mut Vec<String>,
     ) -> Result<Option<HeldOn>, Stopped> {
-        let view = self.view().await;
+        let node_status = self.node_status().await;
         let mut settling = JoinSet::new();
-        let (files, here, origin) = (self.admin.files.clone(), view.name.clone(), zone.clone());
+        let (files, here, origin) = (self.admin.files.clone(), node_status.name.clone(), zone.clone());
         settling.spawn(async move { files.settle(&origin).await.map(|held| (here, held)) });
-        for member in others(&view) {
+        for member in others(&node_status) {
             silent.push(member.name.clone());
-            let (members, views, zone) = (self.admin.members.clone(), self.admin.views.clone(), zone.clone());
+            let (members, status_handle, zone) =
+                (self.admin.members.clone(), self.admin.status_handle.clone(), zone.clone());
             let (name, to) = (member.name.clone(), member.gossip);
             settling.spawn(async move {
                 loop {
@@ -168,8 +174,8 @@ impl HandlerState {
                     }
                     // It may be busy with a large file, or be down without this node having noticed yet.
                     sleep(ASK_AGAIN).await;
-                    let view = views.now().await;
-                    if !others(&view).any(|member| member.gossip == to) {
+                    let node_status = status_handle.now().await;
+                    if !others(&node_status).any(|member| member.gossip == to) {
                         return Ok((name, None));
                     }
                 }
@@ -189,8 +195,8 @@ impl HandlerState {
     /// Whether every live member serves the same version of a zone. `silent` receives the members that did not answer.
     pub(crate) async fn is_served_everywhere(&self, zone: &Name, silent: &mut Vec<String>) -> bool {
         let Some(version) = served(&self.admin.zones, zone) else { return false };
-        let view = self.view().await;
-        let answers = self.inquire_all(&view, &Inquiry::Served(zone.clone())).await;
+        let node_status = self.node_status().await;
+        let answers = self.inquire_all(&node_status, &Inquiry::Served(zone.clone())).await;
         *silent = answers.silent;
         silent.is_empty() && answers.replies.iter().all(|(_, reply)| *reply == Reply::Served(Some(version)))
     }

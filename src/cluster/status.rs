@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::node::{View, ZoneView};
+use crate::node::{NodeStatus, ZoneStatus};
 use crate::report::MemberHealth;
 use crate::secondary::MirrorState;
 use crate::service_address::ServiceAddress;
@@ -20,7 +20,7 @@ use crate::zone::Name;
 pub struct Status {
     /// The node, its members and its zones.
     #[serde(flatten)]
-    pub view: View,
+    pub node_status: NodeStatus,
     /// The process that runs it.
     pub process: Process,
     /// How long the process has run, in milliseconds.
@@ -71,7 +71,7 @@ pub struct Process {
 pub struct ZoneReport {
     /// Its entry in the list of zones.
     #[serde(flatten)]
-    pub zone: ZoneView,
+    pub zone: ZoneStatus,
     /// The number of its names, including empty non-terminals.
     pub names: usize,
     /// The number of records of each type.
@@ -105,7 +105,7 @@ pub struct WaitReport {
     /// Whether the condition was fulfilled in time.
     pub reached: bool,
     /// The zone at that moment. `null` if this node does not have it.
-    pub zone: Option<ZoneView>,
+    pub zone: Option<ZoneStatus>,
     /// A held file that prevents the condition, so that waiting is useless.
     #[serde(default)]
     pub held: Vec<HeldOn>,

@@ -11,8 +11,8 @@ use super::descriptors::DescriptorShares;
 use crate::answer::{Policies, Resolves, Server};
 use crate::config::Config;
 use crate::features::devices::KnownDevices;
-use crate::node::View;
-use crate::ports::{Published, Views};
+use crate::node::NodeStatus;
+use crate::ports::{Published, StatusHandle};
 use crate::resolver::{ResolverSettings, ResolverSlot};
 use crate::secondary::SecondarySettings;
 use crate::serve::{CookieRoots, LaterListeners, Listener, ServeConfig, ServedVersions, TcpLimits};
@@ -85,42 +85,43 @@ pub(super) fn server(name: &str, config: &Config) -> Arc<Server> {
 
 /// Waits until a node without zones in its store has some to serve, from its files or from its cluster. `offered`
 /// reports whether its files had zones, once those are served.
-pub(super) async fn first_zones(config: &Config, views: &Views, offered: oneshot::Receiver<bool>) {
+pub(super) async fn first_zones(config: &Config, status_handle: &StatusHandle, offered: oneshot::Receiver<bool>) {
     let has_files = offered.await.unwrap_or(false);
     if !has_files && !config.gossip.join.is_empty() {
-        let _ = timeout(CATCH_UP_TIME, views.wait_for(|view| view.initialised)).await;
+        let _ = timeout(CATCH_UP_TIME, status_handle.wait_for(|node_status| node_status.initialised)).await;
     }
 }
 
 /// Waits until this node can serve addresses that it shares with others: a new node after its first synchronisation, a
 /// restarted one after a check with the cluster.
-async fn ready_to_share(config: &Config, views: &Views, zones: &Published) {
-    has_zones(views, zones).await;
+async fn ready_to_share(config: &Config, status_handle: &StatusHandle, zones: &Published) {
+    has_zones(status_handle, zones).await;
     let alone = config.gossip.join.is_empty();
-    let caught_up = views.wait_for(|view| view.synced || (alone && view.members.len() == 1));
+    let caught_up =
+        status_handle.wait_for(|node_status| node_status.synced || (alone && node_status.members.len() == 1));
     let _ = timeout(CATCH_UP_TIME, caught_up).await;
 }
 
 /// Opens the addresses in `dns.anycast` when the node can serve them.
 pub(super) async fn serve_anycast(
     config: Config,
-    views: Views,
+    status_handle: StatusHandle,
     zones: Arc<Published>,
     listeners: mpsc::Sender<LaterListeners>,
 ) {
     if !config.dns.anycast.is_empty() {
-        ready_to_share(&config, &views, &zones).await;
+        ready_to_share(&config, &status_handle, &zones).await;
         let shared = config.dns.anycast.iter().map(|&address| Listener { address, shared: true }).collect();
         LaterListeners::open(&listeners, shared, true).await;
     }
 }
 
 /// Waits until the node serves the zones of its cluster, in whatever version.
-pub(crate) async fn has_zones(views: &Views, zones: &Published) {
-    views.wait_for(|view| view.initialised && serves_all(view, zones)).await;
+pub(crate) async fn has_zones(status_handle: &StatusHandle, zones: &Published) {
+    status_handle.wait_for(|node_status| node_status.initialised && serves_all(node_status, zones)).await;
 }
 
-fn serves_all(view: &View, zones: &Published) -> bool {
+fn serves_all(node_status: &NodeStatus, zones: &Published) -> bool {
     let zones = zones.load();
-    view.zones.iter().all(|zone| zones.get(&zone.origin).is_some())
+    node_status.zones.iter().all(|zone| zones.get(&zone.origin).is_some())
 }

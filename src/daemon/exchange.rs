@@ -33,11 +33,11 @@ pub(super) fn start(
     servers: &Servers,
 ) -> (Arc<Updates>, watch::Sender<SecondarySettings>) {
     let changes = published.clone();
-    let Admin { zones, views, commands, sealer, metrics, audit, resolver, .. } = admin.clone();
+    let Admin { zones, status_handle, commands, sealer, metrics, audit, resolver, .. } = admin.clone();
     let (secondaries, settings) = watch::channel(dns::secondaries(config));
     let notifier = Notifier {
         zones: published,
-        views: views.clone(),
+        status_handle: status_handle.clone(),
         resolver,
         settings,
         decided: zones.clone(),
@@ -54,7 +54,7 @@ pub(super) fn start(
 
     let mirrors = Mirrors {
         zones: zones.clone(),
-        views: views.clone(),
+        status_handle: status_handle.clone(),
         commands: commands.clone(),
         notified,
         states: mirror_states,
@@ -64,13 +64,13 @@ pub(super) fn start(
     tasks.spawn_named("mirrored zones", mirrors.run(tasks.stop()));
     let aliases = AliasFollower {
         zones: zones.clone(),
-        views: views.clone(),
+        status_handle: status_handle.clone(),
         commands: commands.clone(),
         members: admin.members.clone(),
         resolver: admin.resolver.clone(),
     };
     tasks.spawn_named("the aliases", aliases.run(tasks.stop()));
-    let catalogs = Catalogs { zones: zones.clone(), views: views.clone(), commands: commands.clone() };
+    let catalogs = Catalogs { zones: zones.clone(), status_handle: status_handle.clone(), commands: commands.clone() };
     tasks.spawn_named("catalogs", catalogs.run(tasks.stop()));
     tasks.spawn_named("the sealing of keys", keep_sealed(zones.clone(), commands.clone(), tasks.stop()));
 
@@ -78,8 +78,16 @@ pub(super) fn start(
     tasks.spawn_named("the storing of logouts", store_logouts(admin.clone(), tasks.stop()));
 
     let secrets = admin.secret_files.clone();
-    let lists =
-        RefreshPorts { zones, published: changes, views, commands, sealer, secrets, inherited, states: list_states };
+    let lists = RefreshPorts {
+        zones,
+        published: changes,
+        status_handle,
+        commands,
+        sealer,
+        secrets,
+        inherited,
+        states: list_states,
+    };
     tasks.spawn_named("the refresh of blocklists", ListRefresher::new(lists).run(tasks.stop()));
     (updates, secondaries)
 }

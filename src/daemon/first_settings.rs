@@ -9,7 +9,7 @@ use crate::client::{ClientError, ControlClient};
 use crate::config::{Config, FIRST_PERSON, FIRST_SETTINGS};
 use crate::encryption::without_secrets;
 use crate::features::settings::ChangeSetting;
-use crate::features::users::SetPerson;
+use crate::features::users::SetUser;
 
 /// How soon the node is asked again while it starts.
 const AGAIN: Duration = Duration::from_millis(200);
@@ -36,9 +36,8 @@ async fn set(config: Config) {
         loop {
             let sent = match value.split_once(' ').filter(|_| key == FIRST_PERSON) {
                 Some((name, hash)) => {
-                    let person =
-                        SetPerson { name: name.to_owned(), hash: Some(hash.to_owned()), ..SetPerson::default() };
-                    client.send(requests::ADD_PERSON.with(&person)).await
+                    let person = SetUser { name: name.to_owned(), hash: Some(hash.to_owned()), ..SetUser::default() };
+                    client.send(requests::ADD_USER.with(&person)).await
                 }
                 None => set_unless_changed(&client, key, value).await,
             };

@@ -7,7 +7,7 @@ use sd_notify::NotifyState;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::ports::Views;
+use crate::ports::StatusHandle;
 
 /// Sends a state from a thread of its own: a service manager that hangs blocks the sender once its queue is full. Returns
 /// the thread, if it could start. Errors are ignored, as the node also works without a service manager.
@@ -19,7 +19,7 @@ pub(super) fn tell(state: NotifyState<'static>) -> Option<JoinHandle<()>> {
 }
 
 /// Reports regularly that the node still works, if the service manager wants to know. Otherwise it restarts the node.
-pub(super) async fn keep_reporting(views: Views, stop: CancellationToken) {
+pub(super) async fn keep_reporting(status_handle: StatusHandle, stop: CancellationToken) {
     let Some(limit) = sd_notify::watchdog_enabled() else { return stop.cancelled().await };
     let part: Duration = limit / 3;
     let mut last: Option<JoinHandle<()>> = None;
@@ -28,7 +28,7 @@ pub(super) async fn keep_reporting(views: Views, stop: CancellationToken) {
             () = stop.cancelled() => return,
             () = sleep(part) => {}
         }
-        if timeout(part, views.now()).await.is_ok() && last.as_ref().is_none_or(JoinHandle::is_finished) {
+        if timeout(part, status_handle.now()).await.is_ok() && last.as_ref().is_none_or(JoinHandle::is_finished) {
             last = tell(NotifyState::Watchdog);
         }
     }

@@ -1,4 +1,4 @@
-//! One folder for each feature, with its HTTP handlers, background tasks, commands and console views.
+//! One folder for each feature, with its HTTP handlers, background tasks, commands and console statuses.
 //!
 //! The pure logic and the tables of a feature are in the core, in the module of the same name.
 

@@ -11,10 +11,10 @@ use grapevine::encryption::{KeyChange, KeyText};
 use grapevine::inquiry::{DecisionOutcome, Inquiry, Reply, ServedVersion};
 use grapevine::membership::MemberState;
 use grapevine::metrics::Metrics;
-use grapevine::node::{self, Applied, CommandError, MemberView, View, ZoneView};
+use grapevine::node::{self, Applied, CommandError, MemberStatus, NodeStatus, ZoneStatus};
 use grapevine::ports::{
     CommandRequest, CredentialCheck, DecisionRequest, FilesHandle, HistoryRequest, InspectionRequest, OutgoingInquiry,
-    Published, SettleRequest, Views,
+    Published, SettleRequest, StatusHandle,
 };
 use grapevine::query_store::QueryStore;
 use grapevine::querylog::{FoundQueries, KeptSpan, NodeFigures};
@@ -50,7 +50,7 @@ pub(crate) struct Run {
 
 /// A control server on the bench's `data/grapevine.sock`.
 pub(crate) struct Daemon {
-    view: watch::Sender<Arc<View>>,
+    node_status: watch::Sender<Arc<NodeStatus>>,
     held: watch::Sender<Arc<Vec<HeldFile>>>,
     _runtime: Runtime,
 }
@@ -76,7 +76,7 @@ impl Bench {
         self.command(args).output().expect("the program runs").into()
     }
 
-    pub(crate) fn daemon(&self, zones: Vec<ZoneView>) -> Daemon {
+    pub(crate) fn daemon(&self, zones: Vec<ZoneStatus>) -> Daemon {
         let data = self.path("data");
         std::fs::create_dir_all(&data).expect("writable");
         Daemon::start(&data.join("grapevine.sock"), zones)
@@ -92,10 +92,10 @@ impl From<Output> for Run {
 }
 
 impl Daemon {
-    fn start(socket: &Path, zones: Vec<ZoneView>) -> Daemon {
+    fn start(socket: &Path, zones: Vec<ZoneStatus>) -> Daemon {
         let runtime = Runtime::new().expect("a runtime");
         let (admin, ends) = admin(zones);
-        let Ends { view, held, mut commands, mut decisions, settle, inquiries, .. } = ends;
+        let Ends { node_status, held, mut commands, mut decisions, settle, inquiries, .. } = ends;
         let socket = runtime.block_on(ControlSocket::bind(socket)).expect("a control socket");
         runtime.spawn(serve(socket, 64, admin, CancellationToken::new()));
         runtime.spawn(settle_all(settle));
@@ -121,11 +121,11 @@ impl Daemon {
                 let _ = request.reply.send(Ok(outcome.to_owned()));
             }
         });
-        Daemon { view, held, _runtime: runtime }
+        Daemon { node_status, held, _runtime: runtime }
     }
 
-    pub(crate) fn show(&self, zones: Vec<ZoneView>) {
-        self.view.send_replace(node_view(zones));
+    pub(crate) fn show(&self, zones: Vec<ZoneStatus>) {
+        self.node_status.send_replace(node_status(zones));
     }
 
     pub(crate) fn hold(&self, held: HeldFile) {
@@ -135,7 +135,7 @@ impl Daemon {
 
 /// The other ends of the control server's channels.
 pub(crate) struct Ends {
-    pub(crate) view: watch::Sender<Arc<View>>,
+    pub(crate) node_status: watch::Sender<Arc<NodeStatus>>,
     pub(crate) held: watch::Sender<Arc<Vec<HeldFile>>>,
     pub(crate) commands: mpsc::Receiver<CommandRequest>,
     pub(crate) questions: mpsc::Receiver<InspectionRequest>,
@@ -252,15 +252,15 @@ impl ClusterKeys for WithoutKeys {
 }
 
 /// The channels of a control server.
-pub(crate) fn admin(zones: Vec<ZoneView>) -> (Admin, Ends) {
-    let view = watch::Sender::new(node_view(zones));
+pub(crate) fn admin(zones: Vec<ZoneStatus>) -> (Admin, Ends) {
+    let node_status = watch::Sender::new(node_status(zones));
     let (held, held_out) = watch::channel(Arc::new(Vec::new()));
     let (commands_in, commands) = mpsc::channel(4);
     let (requests, decisions) = mpsc::channel(4);
     let (questions_in, questions) = mpsc::channel(4);
     let (history_in, history) = mpsc::channel(4);
     let (backups, _) = mpsc::channel(1);
-    let (view_requests, _) = mpsc::channel(1);
+    let (status_requests, _) = mpsc::channel(1);
     let (settle_in, settle) = mpsc::channel(4);
     let (members, inquiries) = mpsc::channel(4);
     let (zones, metrics) = (Arc::new(Published::from(zone_set())), Arc::new(Metrics::default()));
@@ -276,7 +276,7 @@ pub(crate) fn admin(zones: Vec<ZoneView>) -> (Admin, Ends) {
         routes: Default::default(),
         sealer: Arc::new(grapevine::encryption::KeySealer::new(Vec::new())),
         backups,
-        views: Views::new(view.clone(), view_requests),
+        status_handle: StatusHandle::new(node_status.clone(), status_requests),
         zones,
         commands: commands_in,
         questions: questions_in,
@@ -307,7 +307,7 @@ pub(crate) fn admin(zones: Vec<ZoneView>) -> (Admin, Ends) {
         settings: Arc::new(WithoutSettings),
         process: process(),
     };
-    (admin, Ends { view, held, commands, questions, history, decisions, settle, inquiries })
+    (admin, Ends { node_status, held, commands, questions, history, decisions, settle, inquiries })
 }
 
 pub(crate) fn name(text: &str) -> Name {
@@ -315,8 +315,8 @@ pub(crate) fn name(text: &str) -> Name {
 }
 
 /// A zone that is equal on this many of two members.
-pub(crate) fn zone(origin: &str, serial: u32, same_on: usize) -> ZoneView {
-    ZoneView {
+pub(crate) fn zone(origin: &str, serial: u32, same_on: usize) -> ZoneStatus {
+    ZoneStatus {
         origin: name(origin),
         serial,
         records: 2,
@@ -355,13 +355,13 @@ pub(crate) fn held(origin: &str) -> HeldFile {
 }
 
 /// The view of the first of two live members.
-pub(crate) fn node_view(zones: Vec<ZoneView>) -> Arc<View> {
-    let member = |index: u16| MemberView {
+pub(crate) fn node_status(zones: Vec<ZoneStatus>) -> Arc<NodeStatus> {
+    let member = |index: u16| MemberStatus {
         this_node: index == 1,
         in_sync: true,
-        ..MemberView::new(format!("n{index}"), ([127, 0, 0, 1], 7300 + index).into(), MemberState::Alive, 1_000)
+        ..MemberStatus::new(format!("n{index}"), ([127, 0, 0, 1], 7300 + index).into(), MemberState::Alive, 1_000)
     };
-    Arc::new(View {
+    Arc::new(NodeStatus {
         name: "n1".to_owned(),
         cluster: "test".to_owned(),
         gossip: ([127, 0, 0, 1], 7301).into(),

@@ -10,13 +10,13 @@ use grapevine::admin::{ControlSocket, requests, serve};
 use grapevine::client::{ClientError, ControlClient, WOULD_DELETE};
 use grapevine::cluster::Deleted;
 use grapevine::features::zones::Condition;
-use grapevine::node::{Applied, Command, CommandError, Inspection, InspectionResult, View, ZoneView};
+use grapevine::node::{Applied, Command, CommandError, Inspection, InspectionResult, NodeStatus, ZoneStatus};
 use tempfile::TempDir;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::bench::{Ends, admin, answer_all, held, name, node_view, settle_all, zone};
+use crate::bench::{Ends, admin, answer_all, held, name, node_status, settle_all, zone};
 use grapevine::replica::{Cause, HistoryEntry, HistoryPage};
 use grapevine::working_copy::{Decision, HeldFile, HeldOn};
 
@@ -64,7 +64,7 @@ async fn status_carries_the_view_the_process_and_the_files_held_on_any_node() {
     let control = control_beside(vec![held("elsewhere.org")]).await;
     control.ends.held.send_replace(Arc::new(vec![held("example.org")]));
     let status = control.client.send(requests::STATUS).await.expect("a status");
-    assert_eq!(status.view, View::clone(&control.ends.view.borrow()));
+    assert_eq!(status.node_status, NodeStatus::clone(&control.ends.node_status.borrow()));
     assert_eq!((status.process.pid, status.process.version.as_str()), (42, "1.2.3"));
     assert_eq!(status.held, vec![HeldOn { node: "n1".to_owned(), held: held("example.org") }]);
     assert_eq!(status.held_elsewhere, vec![HeldOn { node: "n2".to_owned(), held: held("elsewhere.org") }]);
@@ -91,7 +91,7 @@ async fn a_wait_ends_when_the_view_changes_to_what_is_waited_for() {
     let change = async {
         // In each step one part of the condition is missing. The last step has all.
         for (serial, same_on) in [(8, 2), (9, 1), (9, 2)] {
-            control.ends.view.send_replace(node_view(vec![zone("example.org", serial, same_on)]));
+            control.ends.node_status.send_replace(node_status(vec![zone("example.org", serial, same_on)]));
             tokio::task::yield_now().await;
         }
     };
@@ -118,8 +118,8 @@ async fn a_wait_reports_that_it_timed_out() {
 #[tokio::test]
 async fn a_provisional_zone_has_not_converged() {
     let control = control().await;
-    let zone = ZoneView { provisional: true, ..zone("example.org", 7, 2) };
-    control.ends.view.send_replace(node_view(vec![zone]));
+    let zone = ZoneStatus { provisional: true, ..zone("example.org", 7, 2) };
+    control.ends.node_status.send_replace(node_status(vec![zone]));
     let converged = Condition { converged: true, ..Condition::default() };
     let report = control.client.send(converged.request(&name("example.org"), Duration::ZERO)).await.expect("an answer");
     assert!(!report.reached);
@@ -206,7 +206,7 @@ async fn a_missing_file_is_approved_only_by_those_who_know_that_it_deletes_the_z
 #[tokio::test]
 async fn a_member_that_does_not_answer_is_named() {
     let control = control().await;
-    control.ends.view.send_replace(node_view(vec![zone("example.org", 7, 2)]));
+    control.ends.node_status.send_replace(node_status(vec![zone("example.org", 7, 2)]));
     control.member.abort();
     let status = control.client.send(requests::STATUS).await.expect("a status");
     assert_eq!((status.silent.as_slice(), status.held_elsewhere.len()), (&["n2".to_owned()][..], 0));
@@ -219,7 +219,7 @@ async fn a_member_that_does_not_answer_is_named() {
 #[tokio::test]
 async fn a_wait_fails_at_once_when_a_member_holds_the_file() {
     let control = control_beside(vec![held("example.org")]).await;
-    control.ends.view.send_replace(node_view(vec![zone("example.org", 7, 2)]));
+    control.ends.node_status.send_replace(node_status(vec![zone("example.org", 7, 2)]));
     let origin = name("example.org");
     let wait = |condition: Condition| control.client.send(condition.request(&origin, DEADLINE));
     let converged = wait(Condition { converged: true, ..Condition::default() }).await.expect("an answer");

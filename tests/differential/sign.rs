@@ -7,7 +7,7 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use grapevine::dnssec::{Algorithm, KeyUse, PlannedKey, SigningDesk, SigningPlan, ZoneKey};
+use grapevine::dnssec::{Algorithm, KeyUse, PlannedKey, Signer, SigningPlan, ZoneKey};
 use grapevine::master::record_to_text;
 use grapevine::zone::{Rdata, Record, RecordType, Zone, ZoneSet};
 
@@ -99,15 +99,15 @@ pub(crate) fn sign_here(zone: Arc<Zone>, denial: grapevine::dnssec::Denial) -> (
     let origin = zone.origin().clone();
     let now_s = SystemTime::now().duration_since(UNIX_EPOCH).expect("a clock").as_secs() as u32;
     let key = ZoneKey::new(Algorithm::Ecdsa, &[1; 32], true).expect("a key");
-    let desk = SigningDesk::default();
+    let desk = Signer::default();
     let keys = vec![PlannedKey { is_for: KeyUse::Current, key }];
     desk.set_plans(vec![SigningPlan::new(origin.clone(), now_s, keys, denial)]);
-    let views = desk.views(&Arc::new(ZoneSet::new([zone])));
-    let view = Arc::clone(views.get(&origin).expect("it is served"));
+    let signed_zones = desk.signed_zones(&Arc::new(ZoneSet::new([zone])));
+    let signed_zone = Arc::clone(signed_zones.get(&origin).expect("it is served"));
     let mut text = String::new();
-    for entry in view.iter() {
+    for entry in signed_zone.iter() {
         for rrset in entry.rrsets() {
-            let signatures = view.made_signatures(entry, rrset);
+            let signatures = signed_zone.made_signatures(entry, rrset);
             let own = rrset.rdatas().map(|rdata| (rrset.rtype, rdata));
             for (rtype, rdata) in own.chain(signatures.iter().map(|rdata| (RecordType::RRSIG, &rdata[..]))) {
                 let record = Record { owner: entry.name(), rtype, ttl: rrset.ttl, rdata: Rdata::new(rdata) };
@@ -118,7 +118,7 @@ pub(crate) fn sign_here(zone: Arc<Zone>, denial: grapevine::dnssec::Denial) -> (
     let directory = tempfile::Builder::new().prefix("grapevine-sign-").tempdir().expect("a directory");
     fs::write(directory.path().join("signed"), &text).expect("the directory is writable");
     run(directory.path(), "dnssec-verify", &["-q", "-z", "-o", &origin.to_string(), "signed"]);
-    (view, text)
+    (signed_zone, text)
 }
 
 /// An origin with its final dot.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use grapevine::node::View;
+use grapevine::node::NodeStatus;
 use grapevine::zone::{Name, Zone};
 
 /// One in this many events is followed by a check. A view is expensive.
@@ -31,10 +31,10 @@ impl Agreement {
     }
 
     /// Describes a zone for which a node counts a member that never served this version.
-    pub(crate) fn wrong(&self, view: &View) -> Option<String> {
-        view.zones.iter().find_map(|zone| {
+    pub(crate) fn wrong(&self, node_status: &NodeStatus) -> Option<String> {
+        node_status.zones.iter().find_map(|zone| {
             let served = self.served_by.get(&(zone.origin.clone(), zone.version.clone())).map_or(0, BTreeSet::len);
-            let (name, same, origin) = (&view.name, zone.same_on, &zone.origin);
+            let (name, same, origin) = (&node_status.name, zone.same_on, &zone.origin);
             (same > served.max(1))
                 .then(|| format!("{name} counts {same} nodes with its {origin}, but {served} have served it"))
         })

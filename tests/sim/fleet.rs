@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use grapevine::membership::MemberState;
-use grapevine::node::{Command, DirectEdit, Edit, Ticket, View, Wait};
+use grapevine::node::{Command, DirectEdit, Edit, NodeStatus, Ticket, Wait};
 use grapevine::replica::{EditOrigin, EditSource, EditTerms};
 use grapevine::zone::{Change, Name};
 
@@ -67,9 +67,9 @@ impl Fleet {
         self.world.now - began
     }
 
-    pub(crate) fn view(&self, index: usize) -> View {
+    pub(crate) fn node_status(&self, index: usize) -> NodeStatus {
         let machine = &self.world.machines[index];
-        machine.node.as_ref().expect("the node runs").view(machine.clock(self.world.now))
+        machine.node.as_ref().expect("the node runs").node_status(machine.clock(self.world.now))
     }
 
     /// The machines whose nodes run.
@@ -79,15 +79,15 @@ impl Fleet {
 
     /// The number of members in a state at a node, itself included.
     pub(crate) fn count(&self, at: usize, state: MemberState) -> usize {
-        self.view(at).members.iter().filter(|member| member.state == state).count()
+        self.node_status(at).members.iter().filter(|member| member.state == state).count()
     }
 
     /// Whether all running nodes find exactly each other alive, and know that they serve the same.
     pub(crate) fn is_whole(&self) -> bool {
         let running = self.running().count();
         self.running().all(|at| {
-            let view = self.view(at);
-            let live = || view.members.iter().filter(|member| member.state.is_active());
+            let node_status = self.node_status(at);
+            let live = || node_status.members.iter().filter(|member| member.state.is_active());
             live().count() == running && live().all(|member| member.state == MemberState::Alive && member.in_sync)
         })
     }

@@ -63,7 +63,8 @@ impl Fleet {
 fn a_node_that_returns_from_isolation_harms_nobody() {
     for filter in [Filter::CutOff, Filter::Deaf, Filter::Mute] {
         with_clusters(|fleet| {
-            let generations = |fleet: &Fleet| (0..FAULTY).map(|at| fleet.view(at).generation).collect::<Vec<_>>();
+            let generations =
+                |fleet: &Fleet| (0..FAULTY).map(|at| fleet.node_status(at).generation).collect::<Vec<_>>();
             let before = generations(fleet);
             fleet.filter(filter, 100 * SECOND);
             assert!((0..FAULTY).all(|at| fleet.count(at, MemberState::Down) == 1), "{filter:?}");
@@ -231,7 +232,7 @@ fn the_census_does_not_replace_what_a_member_has_said_itself() {
     fleet.edit_largely(4);
     for _ in 0..30 {
         fleet.pass(SECOND / 10);
-        assert!(!fleet.view(0).members[4].in_sync);
+        assert!(!fleet.node_status(0).members[4].in_sync);
     }
 }
 
@@ -257,7 +258,8 @@ fn a_duplicate_name_is_found_without_udp() {
     fleet.world.network.filters.insert(twin, Filter::Datagrams(0));
     fleet.world.oracle.provoked.push("is in use by another live node");
     fleet.start(twin);
-    let is_refused = |fleet: &Fleet| fleet.view(twin).problems.iter().any(|problem| problem.contains("is in use"));
+    let is_refused =
+        |fleet: &Fleet| fleet.node_status(twin).problems.iter().any(|problem| problem.contains("is in use"));
     fleet.until("it withdraws", 20 * SECOND, is_refused);
     for _ in 0..30 {
         fleet.pass(SECOND);

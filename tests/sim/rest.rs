@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use grapevine::answer::{Context, Outcome, Server, Transport, answer};
 use grapevine::cluster_state::ClusterSnapshot;
-use grapevine::node::MemberView;
+use grapevine::node::MemberStatus;
 use grapevine::working_copy::Arrival;
 use grapevine::zone::{Name, RecordType, Zone, ZoneSet};
 use rand::RngExt;
@@ -209,23 +209,23 @@ impl Run {
     fn ignorance(&self, index: usize, count: usize) -> Option<String> {
         let machine = &self.world.machines[index];
         let now = machine.clock(self.world.now);
-        let view = machine.node.as_ref()?.view(now);
+        let node_status = machine.node.as_ref()?.node_status(now);
         // When packets are lost, probes sometimes fail, so there can always be a new suspicion. None may stay.
-        let refuted_by = |member: &MemberView| member.since_ms + SUSPICION.as_millis() as u64;
-        let active = |member: &&MemberView| match member.state {
+        let refuted_by = |member: &MemberStatus| member.since_ms + SUSPICION.as_millis() as u64;
+        let active = |member: &&MemberStatus| match member.state {
             MemberState::Alive => true,
             MemberState::Suspect => now.wall_ms < refuted_by(member),
             MemberState::Down | MemberState::Left => false,
         };
-        let alive = view.members.iter().filter(active).count();
+        let alive = node_status.members.iter().filter(active).count();
         if alive != count {
-            let others: Vec<_> = view.members.iter().map(|member| (&member.name, member.state)).collect();
+            let others: Vec<_> = node_status.members.iter().map(|member| (&member.name, member.state)).collect();
             return Some(format!("node {index} sees {alive} of {count} members alive: {others:?}"));
         }
-        if !view.initialised || !view.synced {
+        if !node_status.initialised || !node_status.synced {
             return Some(format!("node {index} has not synced"));
         }
-        let zone = view.zones.iter().find(|zone| zone.same_on != zone.live)?;
+        let zone = node_status.zones.iter().find(|zone| zone.same_on != zone.live)?;
         let (same, live) = (zone.same_on, zone.live);
         Some(format!("node {index} knows of {same} of {live} only that they hold the same of {}", zone.origin))
     }

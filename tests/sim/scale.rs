@@ -46,7 +46,7 @@ impl Fleet {
     /// A cluster whose nodes have met before. Thousands of real joins would take most of the time.
     fn settled(nodes: usize, lifeguard: bool) -> Fleet {
         let mut fleet = Fleet::new(1, nodes, Network::good());
-        (fleet.world.network.is_wan, fleet.world.settings.lifeguard, fleet.world.checks_views) =
+        (fleet.world.network.is_wan, fleet.world.settings.lifeguard, fleet.world.checks_status) =
             (true, lifeguard, false);
         fleet.world.machines.iter_mut().for_each(|machine| machine.clock_skew_ms = 0);
         (0..nodes).for_each(|index| fleet.start_with_report(index));
@@ -115,7 +115,7 @@ impl Fleet {
         let most = self.until("most serve the edit", LIMIT, |fleet| fleet.serving(&owner) * 100 >= nodes * 99);
         self.until("all serve the edit", LIMIT, |fleet| fleet.serving(&owner) == nodes);
         let all = self.world.now - began;
-        self.until("the author knows it", LIMIT, |fleet| fleet.view(author).members.iter().all(|it| it.in_sync));
+        self.until("the author knows it", LIMIT, |fleet| fleet.node_status(author).members.iter().all(|it| it.in_sync));
         let known = self.world.now - began;
         self.pass(5 * SECOND);
         [most, all, known]

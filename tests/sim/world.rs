@@ -76,7 +76,7 @@ pub(crate) struct World {
     /// The real time that the nodes have taken for their events.
     pub(crate) busy: Duration,
     /// Whether the oracle samples the views of the nodes, which is slow with thousands.
-    pub(crate) checks_views: bool,
+    pub(crate) checks_status: bool,
     /// The settings of the nodes that start from now on.
     pub(crate) settings: Settings,
     pub(crate) reader: Reader,
@@ -106,7 +106,7 @@ impl World {
             verdicts: Verdicts::default(),
             traffic: Traffic::default(),
             busy: Duration::ZERO,
-            checks_views: true,
+            checks_status: true,
             settings: Settings::default(),
             reader: Reader::default(),
             report: Report::default(),
@@ -363,10 +363,10 @@ impl World {
             self.carry_out(index, effect);
         }
         if let Machine { node: Some(node), served, .. } = &self.machines[index]
-            && self.checks_views
+            && self.checks_status
             && self.oracle.agreement.is_due(served.len())
         {
-            self.oracle.violations.extend(self.oracle.agreement.wrong(&node.view(now)));
+            self.oracle.violations.extend(self.oracle.agreement.wrong(&node.node_status(now)));
         }
         if let Some(at) = deadline
             && self.machines[index].tick_at.is_none_or(|armed| at < armed)

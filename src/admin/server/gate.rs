@@ -77,7 +77,8 @@ pub(super) async fn admit(
     mut request: Request,
     next: Next,
 ) -> Result<Response, Infallible> {
-    let peer = request.extensions().get::<ConnectInfo<Caller>>().map_or_else(Caller::stranger, |info| info.0.clone());
+    let peer =
+        request.extensions().get::<ConnectInfo<Caller>>().map_or_else(Caller::public_reader, |info| info.0.clone());
     let identity = gate.identify(&request, &peer);
     let used = match &identity {
         Identity::Token(token) => Some((CredentialKind::Token, token.name.clone())),
@@ -159,7 +160,7 @@ impl Gate {
         let caller = match identity {
             Identity::Token(token) => peer.with_token(&token.name, &token.scope).reading(true),
             Identity::Person { person, login_ms, is_old, .. } => {
-                peer.with_person(&person).with_session(login_ms, is_old).reading(true)
+                peer.with_user(&person).with_session(login_ms, is_old).reading(true)
             }
             Identity::UnknownToken => {
                 let message = "this token does not exist".to_owned();
@@ -172,7 +173,7 @@ impl Gate {
         let may_see = || self.may_read(&caller, &self.shared.admin.zones.load(), request.uri().path());
         let may_see = match needs {
             Needs::Reader => may_see(),
-            Needs::PolicyReader => !caller.is_stranger(),
+            Needs::PolicyReader => !caller.is_public_reader(),
             _ => true,
         };
         let is_within = || match caller.has_scope() {

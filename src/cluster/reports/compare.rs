@@ -9,7 +9,7 @@ use super::lag::Lag;
 use crate::admin::Admin;
 use crate::cluster::files::served;
 use crate::inquiry::{Inquiry, Reply};
-use crate::node::{MemberView, View};
+use crate::node::{MemberStatus, NodeStatus};
 use crate::wall_clock::wall_ms;
 use crate::zone::{Name, serial_gt, served_serial};
 
@@ -20,20 +20,20 @@ const MAX_ENTRIES: usize = 200;
 
 impl Admin {
     /// Compares the zones that not all members serve with a member's. Either side can be behind.
-    pub(super) async fn lags_of(&self, view: &View, member: &MemberView) -> Vec<Lag> {
-        let differing = view.zones.iter().filter(|zone| zone.same_on < zone.live && !zone.provisional);
-        let compared = differing.take(MAX_COMPARED).map(|zone| self.lag(view, member, &zone.origin));
+    pub(super) async fn lags_of(&self, node_status: &NodeStatus, member: &MemberStatus) -> Vec<Lag> {
+        let differing = node_status.zones.iter().filter(|zone| zone.same_on < zone.live && !zone.provisional);
+        let compared = differing.take(MAX_COMPARED).map(|zone| self.lag(node_status, member, &zone.origin));
         join_all(compared).await.into_iter().flatten().collect()
     }
 
-    async fn lag(&self, view: &View, member: &MemberView, zone: &Name) -> Option<Lag> {
+    async fn lag(&self, node_status: &NodeStatus, member: &MemberStatus, zone: &Name) -> Option<Lag> {
         let Ok(Reply::Served(there)) = self.ask_member(member, Inquiry::Served(zone.clone())).await else {
             return None;
         };
         let here = served(&self.zones, zone).filter(|here| Some(*here) != there)?;
         let is_newer_there = there.is_some_and(|there| serial_gt(there.serial, here.serial));
         let (node, edits) = match there {
-            Some(there) if is_newer_there => (&view.name, there.serial.wrapping_sub(here.serial)),
+            Some(there) if is_newer_there => (&node_status.name, there.serial.wrapping_sub(here.serial)),
             Some(there) => (&member.name, here.serial.wrapping_sub(there.serial)),
             None => (&member.name, 0),
         };

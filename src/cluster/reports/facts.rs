@@ -12,7 +12,7 @@ use crate::admin::Admin;
 use crate::cluster::members::others;
 use crate::cluster::status::HealthReport;
 use crate::membership::MemberState;
-use crate::node::{MemberView, View};
+use crate::node::{MemberStatus, NodeStatus};
 use crate::report::{MemberHealth, NodeDetails, NodeReport};
 
 /// The most members that differ and are asked for one status. The others are shown as they were last observed.
@@ -74,7 +74,7 @@ impl ClusterFacts {
     }
 }
 
-fn differs(member: &MemberView, known: &Observation) -> bool {
+fn differs(member: &MemberStatus, known: &Observation) -> bool {
     let is_healthy = member.report.as_ref().is_some_and(|report| report.is_healthy);
     let is_complete =
         known.silent_since.is_none() && !known.lacks_details_of(member) && known.sample_of(member).is_some();
@@ -82,19 +82,22 @@ fn differs(member: &MemberView, known: &Observation) -> bool {
 }
 
 impl Admin {
-    /// The facts about the live nodes of a view.
-    pub(crate) async fn cluster_facts(&self, view: &View, refresh: Refresh) -> ClusterFacts {
-        let asked = self.members_to_ask(view, refresh);
-        let zones = Some(view).filter(|_| matches!(refresh, Refresh::Differing | Refresh::Live));
+    /// The facts about the live nodes of a status.
+    pub(crate) async fn cluster_facts(&self, node_status: &NodeStatus, refresh: Refresh) -> ClusterFacts {
+        let asked = self.members_to_ask(node_status, refresh);
+        let zones = Some(node_status).filter(|_| matches!(refresh, Refresh::Differing | Refresh::Live));
         join_all(asked.into_iter().map(|member| self.observe(member, true, zones))).await;
 
         let (reports, health) = Default::default();
         let mut facts = ClusterFacts { reports, health, silent: Vec::new(), unreachable: Vec::new(), lags: Vec::new() };
-        let own = facts.add(&view.name, Arc::new(self.build_report(view.problems.clone(), view.warnings.clone())));
+        let own = facts.add(
+            &node_status.name,
+            Arc::new(self.build_report(node_status.problems.clone(), node_status.warnings.clone())),
+        );
         (own.health.queries, own.measured_ms, own.clock_offset_ms) =
-            (self.queries_received(), Some(view.at_ms), Some(0));
+            (self.queries_received(), Some(node_status.at_ms), Some(0));
         let (observations, unknown) = (self.observations.lock(), Observation::default());
-        for member in others(view) {
+        for member in others(node_status) {
             let known = observations.get(&member.gossip).unwrap_or(&unknown);
             if let Some(since) = known.silent_since {
                 facts.silent.push(member.name.clone());
@@ -118,15 +121,16 @@ impl Admin {
         facts
     }
 
-    fn members_to_ask<'v>(&self, view: &'v View, refresh: Refresh) -> Vec<&'v MemberView> {
+    fn members_to_ask<'v>(&self, node_status: &'v NodeStatus, refresh: Refresh) -> Vec<&'v MemberStatus> {
         match refresh {
             Refresh::Nobody => Vec::new(),
-            Refresh::Everybody => others(view).collect(),
+            Refresh::Everybody => others(node_status).collect(),
             Refresh::Differing | Refresh::Live => {
                 let (observations, unknown) = (self.observations.lock(), Observation::default());
-                let known = |member: &MemberView| observations.get(&member.gossip).unwrap_or(&unknown);
-                let mut members: Vec<_> =
-                    others(view).filter(|member| refresh == Refresh::Live || differs(member, known(member))).collect();
+                let known = |member: &MemberStatus| observations.get(&member.gossip).unwrap_or(&unknown);
+                let mut members: Vec<_> = others(node_status)
+                    .filter(|member| refresh == Refresh::Live || differs(member, known(member)))
+                    .collect();
                 members.sort_by_key(|member| (member.state != MemberState::Suspect, known(member).asked));
                 members.truncate(MAX_ASKED);
                 members

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::lag::Lag;
-use crate::node::MemberView;
+use crate::node::MemberStatus;
 use crate::report::{NodeReport, NodeVitals};
 use crate::wall_clock::wall_ms;
 
@@ -49,18 +49,18 @@ impl Sample {
     }
 }
 
-pub(super) fn epoch_of(member: &MemberView) -> Option<(u64, u32)> {
+pub(super) fn epoch_of(member: &MemberStatus) -> Option<(u64, u32)> {
     member.report.as_ref().map(|report| (report.started_ms, report.clock_jumps))
 }
 
 impl Observation {
     /// The sample, unless the member has restarted or its clock has jumped since.
-    pub(super) fn sample_of(&self, member: &MemberView) -> Option<Sample> {
+    pub(super) fn sample_of(&self, member: &MemberStatus) -> Option<Sample> {
         self.sample.filter(|sample| sample.epoch == epoch_of(member))
     }
 
     /// Whether the member has details that are neither in its gossiped report nor here.
-    pub(super) fn lacks_details_of(&self, member: &MemberView) -> bool {
+    pub(super) fn lacks_details_of(&self, member: &MemberStatus) -> bool {
         let version = |report: &NodeReport| (report.started_ms, report.details_version);
         match (&member.report, &self.report) {
             (Some(gossiped), here) if gossiped.details.is_none() => here
@@ -72,7 +72,7 @@ impl Observation {
     }
 
     /// The later of the gossiped and the requested report. Of equal ones, that with the details.
-    pub(super) fn report_of(&self, member: &MemberView) -> Option<Arc<NodeReport>> {
+    pub(super) fn report_of(&self, member: &MemberStatus) -> Option<Arc<NodeReport>> {
         let is_usable = |here: &&Arc<NodeReport>| {
             member.report.as_ref().is_none_or(|gossiped| {
                 here.started_ms == gossiped.started_ms

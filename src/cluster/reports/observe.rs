@@ -9,7 +9,7 @@ use super::observation::{Sample, epoch_of};
 use crate::admin::Admin;
 use crate::cluster::members::{ANSWER_TIME, inquire};
 use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
-use crate::node::{MemberView, PROTOCOL, View};
+use crate::node::{MemberStatus, NodeStatus, PROTOCOL};
 use crate::report::{DEFAULT_SITE, NodeDetails, NodeReport, NodeVitals};
 use crate::service_address::RouterState;
 use crate::wall_clock::wall_ms;
@@ -18,8 +18,8 @@ use crate::wall_clock::wall_ms;
 const WARM: Duration = Duration::from_secs(20);
 
 impl Admin {
-    /// Requests a member's vitals, and its report if wanted. With a view, it also compares the zones that differ there.
-    pub(super) async fn observe(&self, member: &MemberView, with_report: bool, zones: Option<&View>) {
+    /// Requests a member's vitals, and its report if wanted. With a status, it also compares the zones that differ there.
+    pub(super) async fn observe(&self, member: &MemberStatus, with_report: bool, zones: Option<&NodeStatus>) {
         let known =
             self.observations.lock().get(&member.gossip).map(|known| (known.asked, known.silent_since.is_some()));
         let is_warm = known.is_some_and(|(asked, is_silent)| !is_silent && asked.is_some_and(|at| at.elapsed() < WARM));
@@ -35,8 +35,8 @@ impl Admin {
             Some((report, Some(self.request_sample(member).await?)))
         };
         let lags = async {
-            let view = zones.filter(|_| !member.in_sync)?;
-            Some(self.lags_of(view, member).await)
+            let node_status = zones.filter(|_| !member.in_sync)?;
+            Some(self.lags_of(node_status, member).await)
         };
         let (facts, lags) = tokio::join!(facts, lags);
         let mut observations = self.observations.lock();
@@ -53,19 +53,19 @@ impl Admin {
     }
 
     /// The reply of a member that answers from memory.
-    pub(super) async fn ask_member(&self, member: &MemberView, inquiry: Inquiry) -> Result<Reply, String> {
+    pub(super) async fn ask_member(&self, member: &MemberStatus, inquiry: Inquiry) -> Result<Reply, String> {
         let answer = timeout(ANSWER_TIME, inquire(&self.members, member.gossip, inquiry)).await;
         answer.unwrap_or_else(|_| Err("no answer in time".to_owned()))
     }
 
-    async fn request_report(&self, member: &MemberView) -> Option<Arc<NodeReport>> {
+    async fn request_report(&self, member: &MemberStatus) -> Option<Arc<NodeReport>> {
         match self.ask_member(member, Inquiry::Report).await {
             Ok(Reply::Report(report)) if report.is_valid() => Some(report.into()),
             _ => None,
         }
     }
 
-    async fn request_sample(&self, member: &MemberView) -> Option<Sample> {
+    async fn request_sample(&self, member: &MemberStatus) -> Option<Sample> {
         let began = Instant::now();
         let vitals = match member.protocol <= PROTOCOL {
             true => self.ask_member(member, Inquiry::Clock).await,
@@ -81,7 +81,7 @@ impl Admin {
     }
 
     /// Assembles the report of a member of protocol 5 from its answers to single inquiries.
-    async fn observe_old(&self, member: &MemberView) -> Option<(Option<Arc<NodeReport>>, Option<Sample>)> {
+    async fn observe_old(&self, member: &MemberStatus) -> Option<(Option<Arc<NodeReport>>, Option<Sample>)> {
         let health = match self.ask_member(member, Inquiry::Health).await {
             Ok(Reply::Health(health)) => health,
             // Its zones are compared all the same.

@@ -11,8 +11,8 @@ use tokio_util::sync::CancellationToken;
 use super::observation::Observation;
 use crate::admin::Admin;
 use crate::cluster::members::others;
-use crate::node::{Inspection, InspectionResult, MemberView, View};
-use crate::ports::RecentView;
+use crate::node::{Inspection, InspectionResult, MemberStatus, NodeStatus};
+use crate::ports::RecentStatus;
 
 /// The pause between two rounds. Each round observes the member whose turn it is.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -24,16 +24,16 @@ const MEMBERS_PER_ROUND: usize = 100;
 /// Observes the members until `stop` is cancelled.
 pub async fn watch_members(admin: Admin, stop: CancellationToken) {
     let watch = async {
-        let (mut zones, mut differed) = (RecentView::new(admin.views.clone()), HashSet::new());
+        let (mut zones, mut differed) = (RecentStatus::new(admin.status_handle.clone()), HashSet::new());
         loop {
             let mut rounds = 1;
-            if let Some(InspectionResult::Members(view)) = admin.ask_node(Inspection::Members).await {
+            if let Some(InspectionResult::Members(node_status)) = admin.ask_node(Inspection::Members).await {
                 let differing: HashSet<SocketAddr> =
-                    others(&view).filter(|it| !it.in_sync).map(|it| it.gossip).collect();
+                    others(&node_status).filter(|it| !it.in_sync).map(|it| it.gossip).collect();
                 // A member that differs for a moment is only waiting for an edit.
-                let is_behind = |member: &MemberView| !member.in_sync && differed.contains(&member.gossip);
-                rounds = view.members.len().div_ceil(MEMBERS_PER_ROUND);
-                let chosen = admin.choose(&view, rounds, is_behind);
+                let is_behind = |member: &MemberStatus| !member.in_sync && differed.contains(&member.gossip);
+                rounds = node_status.members.len().div_ceil(MEMBERS_PER_ROUND);
+                let chosen = admin.choose(&node_status, rounds, is_behind);
                 let zones = match chosen.iter().any(|(member, _)| is_behind(member)) {
                     true => Some(zones.get().await),
                     false => None,
@@ -54,15 +54,15 @@ impl Admin {
     /// The members for this many rounds, each with whether its report is needed. Forgets the members that are gone.
     fn choose<'v>(
         &self,
-        view: &'v View,
+        node_status: &'v NodeStatus,
         rounds: usize,
-        is_behind: impl Fn(&MemberView) -> bool,
-    ) -> Vec<(&'v MemberView, bool)> {
+        is_behind: impl Fn(&MemberStatus) -> bool,
+    ) -> Vec<(&'v MemberStatus, bool)> {
         let mut observations = self.observations.lock();
-        let live: HashSet<SocketAddr> = others(view).map(|member| member.gossip).collect();
+        let live: HashSet<SocketAddr> = others(node_status).map(|member| member.gossip).collect();
         observations.retain(|addr, _| live.contains(addr));
         let mut members = Vec::new();
-        for member in others(view) {
+        for member in others(node_status) {
             let known: &mut Observation = observations.entry(member.gossip).or_default();
             if member.in_sync {
                 known.lags.clear();

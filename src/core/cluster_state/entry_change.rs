@@ -12,7 +12,7 @@ use crate::tables::{
     Author, ChangeRefused, DeletedZone, Kind, MissedChange, RowChange, RowDelta, RowId, TableDraft, TableError, Tables,
     Trouble,
 };
-use crate::users::{Logout, PersonRights, Token, User};
+use crate::users::{Logout, Token, User, UserScope};
 use crate::zone::{Change, Name, ZoneSet};
 
 /// A change.
@@ -23,11 +23,11 @@ pub enum EntryChange {
     /// Adds TSIG keys, unless they exist with other secrets.
     AddKeys(Vec<TsigKey>),
     /// Changes the scope or the password of a user. A field that is `None` stays as it is when the change is made.
-    ChangePerson {
+    ChangeUser {
         /// The user's name.
         name: String,
         /// The new scope.
-        rights: Option<PersonRights>,
+        rights: Option<UserScope>,
         /// The hash of the new password.
         hash: Option<String>,
     },
@@ -116,7 +116,7 @@ impl EntryChange {
             Removal::Sessions(ended) => EntryChange::EndSessions { ended, now_s },
             Removal::UserEntry { name, rights, hash } => {
                 known.get::<User>(&User::key_of(&name))?;
-                EntryChange::ChangePerson { name, rights: rights.map(|rights| rights.parse()).transpose().ok()?, hash }
+                EntryChange::ChangeUser { name, rights: rights.map(|rights| rights.parse()).transpose().ok()?, hash }
             }
         })
     }
@@ -133,7 +133,7 @@ impl EntryChange {
                     .or_else(|| Some(Removal::Rule(row.removed::<Rule>()?.to_owned())))
             }
             EntryChange::EndSessions { ended, .. } => Some(Removal::Sessions(ended.clone())),
-            EntryChange::ChangePerson { name, rights, hash } => Some(Removal::UserEntry {
+            EntryChange::ChangeUser { name, rights, hash } => Some(Removal::UserEntry {
                 name: name.clone(),
                 rights: rights.as_ref().map(ToString::to_string),
                 hash: hash.clone(),
@@ -182,7 +182,7 @@ impl EntryDraft<'_> {
         match change {
             EntryChange::Rows(rows) => rows.iter().try_for_each(|row| self.change(row))?,
             EntryChange::AddKeys(keys) => self.add_keys(keys)?,
-            EntryChange::ChangePerson { name, rights, hash } => {
+            EntryChange::ChangeUser { name, rights, hash } => {
                 let id = RowId { table: User::TABLE, key: User::key_of(name) };
                 let old = self.rows.tables().get::<User>(&id.key).ok_or(TableError::Missing(id))?.value.clone();
                 let (rights, hash) = (rights.clone().unwrap_or(old.rights), hash.clone().unwrap_or(old.hash));

@@ -50,8 +50,8 @@ impl ClusterSnapshot {
         Revocations::until(self.state.tables(), catalog)
     }
 
-    /// The same decisions with other views of the same zones.
-    pub fn with_views(&self, zones: Arc<ZoneSet>) -> ClusterSnapshot {
+    /// The same decisions with other signed versions of the same zones.
+    pub fn with_zones(&self, zones: Arc<ZoneSet>) -> ClusterSnapshot {
         ClusterSnapshot { zones, state: Arc::clone(&self.state) }
     }
 

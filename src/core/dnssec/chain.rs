@@ -84,19 +84,19 @@ impl Denial {
     }
 
     /// The place of the next record after the one here.
-    pub(super) fn next(self, view: &Zone, place: &[u8]) -> Option<Vec<u8>> {
-        let record = view.get(place)?.get(self.rtype())?.rdatas().next()?;
+    pub(super) fn next(self, signed_zone: &Zone, place: &[u8]) -> Option<Vec<u8>> {
+        let record = signed_zone.get(place)?.get(self.rtype())?.rdatas().next()?;
         Some(match self {
             Denial::Nsec => record[..wire_name_len(record).ok()?].to_vec(),
-            Denial::Nsec3 => place_of_hash(view.origin(), record.get(PARAMETERS.len() + 1..)?.get(..HASH)?),
+            Denial::Nsec3 => place_of_hash(signed_zone.origin(), record.get(PARAMETERS.len() + 1..)?.get(..HASH)?),
         })
     }
 
     /// The record at this place, or the last one before it.
-    pub(super) fn before(self, view: &Zone, place: &[u8]) -> Option<Name> {
+    pub(super) fn before(self, signed_zone: &Zone, place: &[u8]) -> Option<Name> {
         let found = match self {
-            Denial::Nsec => view.nsec_at_or_before(place),
-            Denial::Nsec3 => view.nsec3_at_or_before(place),
+            Denial::Nsec => signed_zone.nsec_at_or_before(place),
+            Denial::Nsec3 => signed_zone.nsec3_at_or_before(place),
         };
         found.map(|(name, _)| name.clone())
     }

@@ -4,7 +4,7 @@
 //! ```text
 //! plan ───── with which keys a zone is signed, and for how long; each version of the zone has its plan
 //! upkeep ─── the next plan, when it is time for it; rollover changes the keys, after what the parent zone says about them
-//! view ───── the zone with its chain of NSEC or NSEC3 records, and the records of the keys
+//! signed version ───── the zone with its chain of NSEC or NSEC3 records, and the records of the keys
 //! providers  keys of others that sign the same zone
 //! signer ─── RRSIG records that are always the same for the same records, remembered
 //! ```
@@ -40,6 +40,6 @@ pub use plan::{KeyUse, PlanId, PlannedKey, SigningPlan};
 pub use providers::Unserved;
 pub use rollover::{Memory, RolloverStep, begin, end, finish, wanted_keys};
 pub(crate) use signed_zone::content;
-pub use signer::{ClosedPlan, PlanSource, Preparation, SigningDesk, Unsealer};
+pub use signer::{ClosedPlan, PlanSource, Preparation, Signer, Unsealer};
 pub use table::SigningKeys;
 pub use upkeep::{Situation, new_keys, next_plan, next_step};

@@ -19,7 +19,7 @@ use crate::zone::{
 const REMOVE_DS: [u8; 5] = [0, 0, 0, 0, 0];
 const REMOVE_KEY: [u8; 5] = [0, 0, 3, 0, 0];
 
-/// Builds the signed view of a whole zone.
+/// Builds the signed version of a whole zone.
 pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
     let (denial, origin) = (signer.denial, zone.origin().as_wire());
     let mut sorted = zone.sorted();
@@ -53,7 +53,7 @@ pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
     let first = members.first().map(|(place, _)| place.clone()).unwrap_or_default();
     let next = members.iter().skip(1).map(|(place, _)| place).chain([&first]);
     let mut records = members.iter().zip(next).map(|((place, types), next)| (place, denial.record(zone, next, types)));
-    let mut view = match denial {
+    let mut signed_zone = match denial {
         Denial::Nsec => {
             let mut records = records.peekable();
             for (owner, rrsets) in &mut blocks {
@@ -66,17 +66,17 @@ pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
             // Somebody can have given a name the hash of another one.
             let (taken, free): (Vec<_>, Vec<_>) = records.by_ref().partition(|(place, _)| zone.get(place).is_some());
             blocks.extend(free.iter().map(|(place, record)| block(place, std::slice::from_ref(record))));
-            let mut view = from_blocks(zone, blocks);
-            taken.into_iter().for_each(|(place, record)| put(&mut view, place, denial.rtype(), Some(record)));
-            view
+            let mut signed_zone = from_blocks(zone, blocks);
+            taken.into_iter().for_each(|(place, record)| put(&mut signed_zone, place, denial.rtype(), Some(record)));
+            signed_zone
         }
     };
-    finish(&mut view, zone, signer);
-    view
+    finish(&mut signed_zone, zone, signer);
+    signed_zone
 }
 
-/// The view of another version of the same zone, with the same keys and chain. It costs as much as the difference.
-pub(super) fn update(view: &Zone, old: &Zone, new: &Zone, signer: Arc<ZoneSigner>) -> Zone {
+/// The signed version of another version of the same zone, with the same keys and chain. It costs as much as the difference.
+pub(super) fn update(signed_zone: &Zone, old: &Zone, new: &Zone, signer: Arc<ZoneSigner>) -> Zone {
     let same_ttl = nsec_ttl(old) == nsec_ttl(new);
     let changed: Vec<_> = old.differing(new).collect();
     let changes_others = |(before, after): &(Option<NameEntry<'_>>, Option<NameEntry<'_>>)| {
@@ -87,41 +87,41 @@ pub(super) fn update(view: &Zone, old: &Zone, new: &Zone, signer: Arc<ZoneSigner
     if !same_ttl || changed.iter().any(changes_others) {
         return build(new, signer);
     }
-    let mut view = view.clone();
+    let mut signed_zone = signed_zone.clone();
     for (before, after) in changed {
         let Some(owner) = before.or(after).map(|entry| entry.name()) else { continue };
-        set_name(&mut view, new, &owner, after, &signer);
+        set_name(&mut signed_zone, new, &owner, after, &signer);
     }
-    finish(&mut view, new, signer);
-    view
+    finish(&mut signed_zone, new, signer);
+    signed_zone
 }
 
 fn from_blocks(zone: &Zone, blocks: Vec<Block>) -> Zone {
     Zone::from_blocks(zone.origin().clone(), zone.soa().clone(), zone.serial(), blocks)
 }
 
-fn finish(view: &mut Zone, zone: &Zone, signer: Arc<ZoneSigner>) {
-    view.set_soa(zone.soa().clone(), zone.serial());
-    view.set_version(zone.version());
-    view.set_hidden(zone.is_hidden());
-    view.set_signer(Some(signer));
+fn finish(signed_zone: &mut Zone, zone: &Zone, signer: Arc<ZoneSigner>) {
+    signed_zone.set_soa(zone.soa().clone(), zone.serial());
+    signed_zone.set_version(zone.version());
+    signed_zone.set_hidden(zone.is_hidden());
+    signed_zone.set_signer(Some(signer));
 }
 
 /// Replaces the data of a name, and keeps the chain closed.
-fn set_name(view: &mut Zone, zone: &Zone, owner: &Name, entry: Option<NameEntry<'_>>, signer: &ZoneSigner) {
+fn set_name(signed_zone: &mut Zone, zone: &Zone, owner: &Name, entry: Option<NameEntry<'_>>, signer: &ZoneSigner) {
     let denial = signer.denial;
     let mut rrsets = entry.map(|entry| content(zone, entry, signer)).unwrap_or_default();
     let types = types(&rrsets);
-    let in_chain = view.get(owner.as_wire()).and_then(|entry| entry.get(denial.rtype()).map(owned));
+    let in_chain = signed_zone.get(owner.as_wire()).and_then(|entry| entry.get(denial.rtype()).map(owned));
     rrsets.extend(in_chain);
-    view.set(owner, rrsets);
-    link(view, zone, owner.as_wire(), &types, denial);
+    signed_zone.set(owner, rrsets);
+    link(signed_zone, zone, owner.as_wire(), &types, denial);
     if denial == Denial::Nsec3 {
         // Names without data come and go with what is below them.
         let origin = zone.origin().as_wire();
         for name in parents(owner.as_wire()).take_while(|name| name.len() > origin.len()) {
             let is_empty = zone.get(name).is_none_or(|entry| own(entry).next().is_none());
-            if !is_empty || !link(view, zone, name, &[], denial) {
+            if !is_empty || !link(signed_zone, zone, name, &[], denial) {
                 break;
             }
         }
@@ -129,29 +129,29 @@ fn set_name(view: &mut Zone, zone: &Zone, owner: &Name, entry: Option<NameEntry<
 }
 
 /// Gives a name with these types its record in the chain, or takes it away. Returns whether that was needed.
-fn link(view: &mut Zone, zone: &Zone, name: &[u8], types: &[RecordType], denial: Denial) -> bool {
+fn link(signed_zone: &mut Zone, zone: &Zone, name: &[u8], types: &[RecordType], denial: Denial) -> bool {
     let exists =
         !types.is_empty() || denial == Denial::Nsec3 && zone.get(name).is_some_and(|entry| entry.has_children());
     let (belongs, place) = (exists && !is_wire_occluded(zone, name), denial.place(zone.origin(), name));
-    let known = denial.next(view, &place);
+    let known = denial.next(signed_zone, &place);
     match (known, belongs) {
         (Some(next), true) => {
-            put(view, &place, denial.rtype(), Some(denial.record(zone, &next, types)));
+            put(signed_zone, &place, denial.rtype(), Some(denial.record(zone, &next, types)));
             return false;
         }
         (None, true) => {
-            let previous = denial.before(view, &place);
-            let next = previous.as_ref().and_then(|previous| denial.next(view, previous.as_wire()));
+            let previous = denial.before(signed_zone, &place);
+            let next = previous.as_ref().and_then(|previous| denial.next(signed_zone, previous.as_wire()));
             let record = denial.record(zone, next.as_deref().unwrap_or(&place), types);
-            put(view, &place, denial.rtype(), Some(record));
+            put(signed_zone, &place, denial.rtype(), Some(record));
             if let Some(previous) = previous {
-                point(view, &previous, &place, denial);
+                point(signed_zone, &previous, &place, denial);
             }
         }
         (Some(next), false) => {
-            put(view, &place, denial.rtype(), None);
-            if let Some(previous) = denial.before(view, &place) {
-                point(view, &previous, &next, denial);
+            put(signed_zone, &place, denial.rtype(), None);
+            if let Some(previous) = denial.before(signed_zone, &place) {
+                point(signed_zone, &previous, &next, denial);
             }
         }
         (None, false) => return false,
@@ -160,18 +160,18 @@ fn link(view: &mut Zone, zone: &Zone, name: &[u8], types: &[RecordType], denial:
 }
 
 /// Changes the next name of a member of the chain.
-fn point(view: &mut Zone, member: &Name, next: &[u8], denial: Denial) {
-    let record = view.get(member.as_wire()).and_then(|entry| entry.get(denial.rtype()));
+fn point(signed_zone: &mut Zone, member: &Name, next: &[u8], denial: Denial) {
+    let record = signed_zone.get(member.as_wire()).and_then(|entry| entry.get(denial.rtype()));
     let Some(record) = record.and_then(|record| denial.pointing_to(record, next)) else { return };
-    put(view, member.as_wire(), denial.rtype(), Some(record));
+    put(signed_zone, member.as_wire(), denial.rtype(), Some(record));
 }
 
 /// Replaces one RRset at a name.
-fn put(view: &mut Zone, owner: &[u8], rtype: RecordType, rrset: Option<RrsetBuf>) {
-    let others = view.get(owner).into_iter().flat_map(|entry| entry.rrsets());
+fn put(signed_zone: &mut Zone, owner: &[u8], rtype: RecordType, rrset: Option<RrsetBuf>) {
+    let others = signed_zone.get(owner).into_iter().flat_map(|entry| entry.rrsets());
     let others = others.filter(|other| !matches!(other.rtype, RecordType::SOA) && other.rtype != rtype);
     let rrsets = others.map(owned).chain(rrset).collect();
-    view.set(&Name::from_valid_wire(owner), rrsets);
+    signed_zone.set(&Name::from_valid_wire(owner), rrsets);
 }
 
 /// The names above this one, the closest first.
@@ -216,7 +216,7 @@ pub(crate) fn content(zone: &Zone, entry: NameEntry<'_>, signer: &ZoneSigner) ->
 }
 
 fn types(rrsets: &[RrsetBuf]) -> Vec<RecordType> {
-    rrsets.iter().map(|rrset| rrset.view().rtype).collect()
+    rrsets.iter().map(|rrset| rrset.as_rrset().rtype).collect()
 }
 
 fn owned(rrset: Rrset<'_>) -> RrsetBuf {
@@ -226,9 +226,9 @@ fn owned(rrset: Rrset<'_>) -> RrsetBuf {
 }
 
 fn block(owner: &[u8], rrsets: &[RrsetBuf]) -> Block {
-    let mut views: Vec<_> = rrsets.iter().map(RrsetBuf::view).collect();
-    views.sort_by_key(|rrset| rrset.rtype);
-    Block::new(owner, &views, b"")
+    let mut ordered: Vec<_> = rrsets.iter().map(RrsetBuf::as_rrset).collect();
+    ordered.sort_by_key(|rrset| rrset.rtype);
+    Block::new(owner, &ordered, b"")
 }
 
 fn has_names_below(zone: &Zone, owner: &Name) -> bool {

@@ -1,4 +1,4 @@
-//! The signed views of all zones that the cluster signs. A new version of a zone costs as much as its difference to the last
+//! The signed versions of all zones that the cluster signs. A new version of a zone costs as much as its difference to the last
 //! one.
 
 use std::collections::{HashMap, HashSet};
@@ -15,8 +15,8 @@ use crate::zone::{Name, Zone, ZoneSet};
 /// The signatures that are made without a pause. That takes some milliseconds.
 const AT_ONCE: usize = 50;
 
-/// Knows the plans, and the newest view of each signed zone.
-pub struct SigningDesk {
+/// Knows the plans, and the newest signed version of each signed zone.
+pub struct Signer {
     source: PlanSource,
     state: Mutex<DeskState>,
 }
@@ -43,49 +43,49 @@ struct DeskState {
     plans: HashMap<Name, HashMap<PlanId, SigningPlan>>,
     /// How often the plans have changed.
     generation: u64,
-    views: HashMap<Name, SignedVersion>,
+    signed_zones: HashMap<Name, SignedVersion>,
     failed: HashMap<Name, FailedVersion>,
 }
 
-/// A version of a zone with its view.
+/// A version of a zone with its signed version.
 #[derive(Clone, Debug)]
 struct SignedVersion {
     plain: Arc<Zone>,
-    view: Arc<Zone>,
+    signed_zone: Arc<Zone>,
     signer: Arc<ZoneSigner>,
     /// The generation of the plans that it follows.
     generation: u64,
 }
 
-/// A version for which the program fails to make a view, and the generation of the plans.
+/// A version for which the program fails to make a signed version, and the generation of the plans.
 type FailedVersion = (Arc<Zone>, u64);
 
 /// A zone whose signatures are made before somebody needs them.
 #[derive(Debug)]
 pub struct Preparation {
-    view: Arc<Zone>,
+    signed_zone: Arc<Zone>,
     signer: Arc<ZoneSigner>,
     done: usize,
     parts: usize,
 }
 
-impl fmt::Debug for SigningDesk {
+impl fmt::Debug for Signer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("SigningDesk").field(&self.state).finish()
     }
 }
 
 /// No zone has a plan of its own.
-impl Default for SigningDesk {
-    fn default() -> SigningDesk {
-        SigningDesk::new(PlanSource { in_zone: |_| Vec::new(), open: Box::new(|_| None) })
+impl Default for Signer {
+    fn default() -> Signer {
+        Signer::new(PlanSource { in_zone: |_| Vec::new(), open: Box::new(|_| None) })
     }
 }
 
-impl SigningDesk {
+impl Signer {
     /// A desk without plans.
-    pub fn new(source: PlanSource) -> SigningDesk {
-        SigningDesk { source, state: Mutex::default() }
+    pub fn new(source: PlanSource) -> Signer {
+        Signer { source, state: Mutex::default() }
     }
 
     /// Reads the texts of all plans. `None` for one that is damaged.
@@ -123,14 +123,14 @@ impl SigningDesk {
         zones.get(origin).map_or(Ok(None), |zone| self.state().plan(zone, &self.source))
     }
 
-    /// The zones as they are served: those with a plan are replaced by their signed views. If this node
+    /// The zones as they are served: those with a plan are replaced by their signed versions. If this node
     /// cannot open a plan, it goes on with the version before.
-    pub fn views(&self, zones: &Arc<ZoneSet>) -> Arc<ZoneSet> {
+    pub fn signed_zones(&self, zones: &Arc<ZoneSet>) -> Arc<ZoneSet> {
         let mut state = self.state();
-        let origins: HashSet<Name> = state.plans.keys().chain(state.views.keys()).cloned().collect();
+        let origins: HashSet<Name> = state.plans.keys().chain(state.signed_zones.keys()).cloned().collect();
         let mut served = None;
         for origin in origins {
-            let (known, failed) = (state.views.remove(&origin), state.failed.remove(&origin));
+            let (known, failed) = (state.signed_zones.remove(&origin), state.failed.remove(&origin));
             let Some(zone) = zones.get(&origin) else { continue };
             // Most edits are of other zones.
             let is_same = known
@@ -146,8 +146,8 @@ impl SigningDesk {
                 Some(Ok(plan)) => plan.and_then(|plan| state.try_signed(zone, plan, known, failed)),
             };
             if let Some(version) = version {
-                served.get_or_insert_with(|| ZoneSet::clone(zones)).insert(Arc::clone(&version.view));
-                state.views.insert(origin, version);
+                served.get_or_insert_with(|| ZoneSet::clone(zones)).insert(Arc::clone(&version.signed_zone));
+                state.signed_zones.insert(origin, version);
             }
         }
         served.map_or_else(|| Arc::clone(zones), Arc::new)
@@ -158,15 +158,18 @@ impl SigningDesk {
         self.state().failed.keys().cloned().collect()
     }
 
-    /// The newest view of a zone.
+    /// The newest signed version of a zone.
     pub fn signed(&self, origin: &Name) -> Option<Arc<Zone>> {
-        self.state().views.get(origin).map(|version| Arc::clone(&version.view))
+        self.state().signed_zones.get(origin).map(|version| Arc::clone(&version.signed_zone))
     }
 
-    /// The version of a zone without signatures, if this view of it is the newest one.
-    pub fn plain(&self, view: &Zone) -> Option<Arc<Zone>> {
+    /// The version of a zone without signatures, if this signed version of it is the newest one.
+    pub fn plain(&self, signed_zone: &Zone) -> Option<Arc<Zone>> {
         let state = self.state();
-        let version = state.views.get(view.origin()).filter(|version| version.plain.serial() == view.serial())?;
+        let version = state
+            .signed_zones
+            .get(signed_zone.origin())
+            .filter(|version| version.plain.serial() == signed_zone.serial())?;
         Some(Arc::clone(&version.plain))
     }
 
@@ -178,19 +181,23 @@ impl SigningDesk {
         if served.signer().is_none() {
             return plan.is_none().then_some(earlier);
         }
-        let newest = state.views.get(earlier.origin())?;
+        let newest = state.signed_zones.get(earlier.origin())?;
         // Only if serials tell which plan counted.
         state.plan_for_serial(&newest.plain).filter(|plan| newest.signer.is_for(plan))?;
         let signer = signer(&earlier, plan?, Some(newest));
-        newest.signer.is_like(&signer).then(|| signed_zone::update(&newest.view, &newest.plain, &earlier, signer))
+        newest
+            .signer
+            .is_like(&signer)
+            .then(|| signed_zone::update(&newest.signed_zone, &newest.plain, &earlier, signer))
     }
 
     /// The next zone whose signatures have changed.
     pub fn preparation(&self) -> Option<Preparation> {
         let state = self.state();
-        let version = state.views.values().find(|version| !version.signer.is_prepared.swap(true, Ordering::Relaxed))?;
-        let (view, signer) = (Arc::clone(&version.view), Arc::clone(&version.signer));
-        Some(Preparation { parts: view.record_count() / AT_ONCE + 1, view, signer, done: 0 })
+        let version =
+            state.signed_zones.values().find(|version| !version.signer.is_prepared.swap(true, Ordering::Relaxed))?;
+        let (signed_zone, signer) = (Arc::clone(&version.signed_zone), Arc::clone(&version.signer));
+        Some(Preparation { parts: signed_zone.record_count() / AT_ONCE + 1, signed_zone, signer, done: 0 })
     }
 
     fn state(&self) -> MutexGuard<'_, DeskState> {
@@ -201,9 +208,9 @@ impl SigningDesk {
 impl Preparation {
     /// Makes the next signatures. Returns whether there are more to make.
     pub fn go_on(&mut self) -> bool {
-        for block in self.view.blocks_of_part(self.done, self.parts) {
+        for block in self.signed_zone.blocks_of_part(self.done, self.parts) {
             let entry = block.entry();
-            entry.rrsets().for_each(|rrset| drop(self.view.made_signatures(entry, rrset)));
+            entry.rrsets().for_each(|rrset| drop(self.signed_zone.made_signatures(entry, rrset)));
         }
         self.done += 1;
         // More than there is room for would only replace each other.
@@ -252,21 +259,21 @@ impl DeskState {
         version.or(known)
     }
 
-    /// A version of a zone with its view. `known` is the last one.
+    /// A version of a zone with its signed version. `known` is the last one.
     fn signed(&self, zone: &Arc<Zone>, plan: SigningPlan, known: Option<SignedVersion>) -> SignedVersion {
         let signer = signer(zone, plan, known.as_ref());
         let generation = self.generation;
-        let view = match known {
+        let signed_zone = match known {
             Some(known) if Arc::ptr_eq(&known.plain, zone) && Arc::ptr_eq(&known.signer, &signer) => {
                 return SignedVersion { generation, ..known };
             }
             // Other keys have other records at the apex.
             Some(known) if known.signer.is_like(&signer) => {
-                signed_zone::update(&known.view, &known.plain, zone, Arc::clone(&signer))
+                signed_zone::update(&known.signed_zone, &known.plain, zone, Arc::clone(&signer))
             }
             _ => signed_zone::build(zone, Arc::clone(&signer)),
         };
-        SignedVersion { plain: Arc::clone(zone), view: Arc::new(view), signer, generation }
+        SignedVersion { plain: Arc::clone(zone), signed_zone: Arc::new(signed_zone), signer, generation }
     }
 }
 

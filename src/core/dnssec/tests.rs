@@ -1,4 +1,4 @@
-//! Signed views, built at once and step by step.
+//! Signed versions, built at once and step by step.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -50,9 +50,9 @@ fn set(rtype: RecordType, rdata: &[u8]) -> RrsetBuf {
     RrsetBuf::new(rtype, 300, [&Rdata::new(rdata)])
 }
 
-/// Everything in a view, as text.
-fn shown(view: &Zone) -> BTreeSet<String> {
-    let records = view.iter().flat_map(|entry| {
+/// Everything in a signed version, as text.
+fn shown(signed_zone: &Zone) -> BTreeSet<String> {
+    let records = signed_zone.iter().flat_map(|entry| {
         entry.rrsets().flat_map(move |rrset| {
             rrset.rdatas().map(move |rdata| format!("{} {} {rdata:02x?}", entry.name(), rrset.rtype))
         })
@@ -72,7 +72,7 @@ fn each_step_leads_to_the_view_of_the_whole_zone() {
 
 fn take_steps(names: &[Name], denial: Denial, mut rng: &mut StdRng) {
     let mut old = zone(1);
-    let mut view = signed_zone::build(&old, signer(denial));
+    let mut signed_zone = signed_zone::build(&old, signer(denial));
     for serial in 2..600 {
         let mut new = old.clone();
         for _ in 0..rng.random_range(1..4) {
@@ -86,11 +86,11 @@ fn take_steps(names: &[Name], denial: Denial, mut rng: &mut StdRng) {
             new.set(owner, content);
         }
         new.set_soa(new.soa().clone(), serial);
-        view = signed_zone::update(&view, &old, &new, signer(denial));
+        signed_zone = signed_zone::update(&signed_zone, &old, &new, signer(denial));
         let built = signed_zone::build(&new, signer(denial));
-        assert_eq!(shown(&view), shown(&built), "{denial} {serial}");
-        let count = |view: &Zone| (view.record_count(), view.has_nsec(), view.has_nsec3());
-        assert_eq!(count(&view), count(&built));
+        assert_eq!(shown(&signed_zone), shown(&built), "{denial} {serial}");
+        let count = |signed_zone: &Zone| (signed_zone.record_count(), signed_zone.has_nsec(), signed_zone.has_nsec3());
+        assert_eq!(count(&signed_zone), count(&built));
         old = new;
     }
 }
@@ -101,10 +101,10 @@ fn signatures_are_right_and_always_the_same() {
     zone.set(&name("*.b.example."), vec![set(RecordType::A, &[192, 0, 2, 1])]);
     zone.set(&name("cut.example."), vec![set(RecordType::NS, b"\x02ns\x03cut\x07example\0")]);
     zone.set(&name("ns.cut.example."), vec![set(RecordType::A, &[192, 0, 2, 2])]);
-    let view = signed_zone::build(&zone, signer(Denial::Nsec));
+    let signed_zone = signed_zone::build(&zone, signer(Denial::Nsec));
     let signatures = |owner: &str, rtype| {
-        let entry = view.get(name(owner).as_wire()).expect("it exists");
-        view.made_signatures(entry, entry.get(rtype).expect("it is there")).to_vec()
+        let entry = signed_zone.get(name(owner).as_wire()).expect("it exists");
+        signed_zone.made_signatures(entry, entry.get(rtype).expect("it is there")).to_vec()
     };
     let [rrsig] = &signatures("*.b.example.", RecordType::A)[..] else { panic!("one signature") };
     let period = plan(1, current(1)).periods[period::part_of(name("*.b.example.").as_wire())];
@@ -168,26 +168,26 @@ fn the_serial_decides_which_plan_counts_on_every_node() {
     let joined = SigningPlan::for_serial(&[&[first], &apart[..]].concat(), 8).expect("a plan");
     assert_eq!((joined.keys.len(), joined.is_joined), (3, true));
 
-    let desk = SigningDesk::default();
+    let signing = Signer::default();
     let texts: Vec<String> = plans.iter().map(ToString::to_string).collect();
-    desk.set_plans(desk.read(&texts).into_iter().flatten().collect());
+    signing.set_plans(signing.read(&texts).into_iter().flatten().collect());
     let served = |serial| {
         let zones = Arc::new(ZoneSet::new([Arc::new(zone(serial))]));
-        desk.views(&zones).get(&name("example.")).expect("it is served").clone()
+        signing.signed_zones(&zones).get(&name("example.")).expect("it is served").clone()
     };
     assert!(served(4).signer().is_none() && served(5).signer().is_some() && served(20).signer().is_none());
     let newest = served(10);
-    let plain = desk.plain(&newest).expect("the newest version");
+    let plain = signing.plain(&newest).expect("the newest version");
     assert_eq!(plain.serial(), 10);
-    assert!(desk.earlier(&newest, zone(4)).is_none(), "it was not signed");
-    assert!(desk.earlier(&newest, zone(6)).is_none(), "it had other keys");
-    assert_eq!(desk.earlier(&newest, zone(10)).map(|old| shown(&old)), Some(shown(&newest)));
-    assert!(desk.signed(&name("example.")).is_some());
-    desk.views(&Arc::default());
-    assert!(desk.signed(&name("example.")).is_none(), "the zone was deleted");
+    assert!(signing.earlier(&newest, zone(4)).is_none(), "it was not signed");
+    assert!(signing.earlier(&newest, zone(6)).is_none(), "it had other keys");
+    assert_eq!(signing.earlier(&newest, zone(10)).map(|old| shown(&old)), Some(shown(&newest)));
+    assert!(signing.signed(&name("example.")).is_some());
+    signing.signed_zones(&Arc::default());
+    assert!(signing.signed(&name("example.")).is_none(), "the zone was deleted");
     let unsigned = served(20);
-    assert!(desk.earlier(&unsigned, zone(10)).is_none(), "a difference would leave the signatures there");
-    assert_eq!(desk.earlier(&unsigned, zone(21)).map(|old| old.serial()), Some(21));
+    assert!(signing.earlier(&unsigned, zone(10)).is_none(), "a difference would leave the signatures there");
+    assert_eq!(signing.earlier(&unsigned, zone(21)).map(|old| old.serial()), Some(21));
 }
 
 #[test]
@@ -240,22 +240,22 @@ fn a_zone_that_the_program_cannot_sign_takes_no_other_along() {
     let long = name(&format!("{0}.{0}.{0}.{1}.", "a".repeat(63), "b".repeat(29)));
     assert!(!Denial::Nsec3.fits(&long) && Denial::Nsec3.fits(&long.parent().expect("it has labels")));
     let long_zone = Zone::new(long.clone(), zone(1).soa().clone(), 1);
-    let desk = SigningDesk::default();
+    let signing = Signer::default();
     let unusable = SigningPlan { origin: long.clone(), denial: Denial::Nsec3, ..plan(0, current(1)) };
-    desk.set_plans(vec![plan(0, current(1)), unusable.clone()]);
+    signing.set_plans(vec![plan(0, current(1)), unusable.clone()]);
     let zones = Arc::new(ZoneSet::new([zone(1), long_zone].map(Arc::new)));
     for _ in 0..2 {
-        let served = desk.views(&zones);
+        let served = signing.signed_zones(&zones);
         assert!(served.get(&name("example.")).expect("the zone").signer().is_some());
         assert!(served.get(&long).expect("the zone").signer().is_none());
-        assert_eq!(desk.failed(), std::slice::from_ref(&long));
+        assert_eq!(signing.failed(), std::slice::from_ref(&long));
     }
     // A stored plan is read as one that fits.
     let read: SigningPlan = unusable.to_string().parse().expect("a plan");
     assert_eq!(read.denial, Denial::Nsec);
-    desk.set_plans(vec![read]);
-    assert!(desk.views(&zones).get(&long).expect("the zone").signer().is_some());
-    assert!(desk.failed().is_empty());
+    signing.set_plans(vec![read]);
+    assert!(signing.signed_zones(&zones).get(&long).expect("the zone").signer().is_some());
+    assert!(signing.failed().is_empty());
 }
 
 #[test]
@@ -273,11 +273,11 @@ fn keys_of_another_provider_are_served_beside_ours() {
     };
     let served = |zone: &Zone, plan: SigningPlan| {
         let signer = Arc::new(ZoneSigner::new(plan, Arc::new(SignatureTable::new(1))));
-        let view = signed_zone::build(zone, Arc::clone(&signer));
+        let signed_zone = signed_zone::build(zone, Arc::clone(&signer));
         let updated = signed_zone::update(&signed_zone::build(&plain, Arc::clone(&signer)), &plain, zone, signer);
-        assert_eq!(shown(&updated), shown(&view));
+        assert_eq!(shown(&updated), shown(&signed_zone));
         [RecordType::DNSKEY, RecordType::CDNSKEY, RecordType::CDS].map(|rtype| -> Vec<Vec<u8>> {
-            let rrset = view.apex().get(rtype);
+            let rrset = signed_zone.apex().get(rtype);
             rrset.iter().flat_map(|rrset| rrset.rdatas()).map(<[u8]>::to_vec).collect()
         })
     };

@@ -1,9 +1,9 @@
-//! Questions about details that [`super::View`] leaves out because they would make it too large.
+//! Questions about details that [`super::NodeStatus`] leaves out because they would make it too large.
 
 use std::sync::Arc;
 
 use super::node::Node;
-use super::{CommandError, View};
+use super::{CommandError, NodeStatus};
 use crate::membership::MemberEvent;
 use crate::replica::{IncarnationId, LiveStatement, Shadowed, Standing, ZoneReplica};
 use crate::zone::{Name, Rdata, Record, Zone};
@@ -34,7 +34,7 @@ pub enum Inspection {
     },
     /// The member event log.
     MemberEvents,
-    /// The view without its zones, which can be many.
+    /// The status without its zones, which can be many.
     Members,
     /// The node's problems and warnings alone.
     Condition,
@@ -51,9 +51,9 @@ pub enum InspectionResult {
     Incarnation(Incarnation),
     /// The events, the oldest first.
     MemberEvents(Vec<MemberEvent>),
-    /// The view without zones.
-    Members(Box<View>),
-    /// See [`View`].
+    /// The status without zones.
+    Members(Box<NodeStatus>),
+    /// See [`NodeStatus`].
     Condition {
         /// The node's problems.
         problems: Vec<String>,
@@ -120,7 +120,9 @@ impl Node {
             Inspection::Standings { zone, owner } => self.standings(zone, owner.as_ref()),
             Inspection::Conflicts => Ok(InspectionResult::Conflicts(self.conflicts())),
             Inspection::Incarnation { zone, id } => self.incarnation(zone, id),
-            Inspection::Members => Ok(InspectionResult::Members(Box::new(self.view_of_members(self.state.out.now())))),
+            Inspection::Members => {
+                Ok(InspectionResult::Members(Box::new(self.status_of_members(self.state.out.now()))))
+            }
             Inspection::Condition => Ok(InspectionResult::Condition {
                 problems: self.problems(),
                 warnings: self.state.swim.read(|swim| swim.path_warnings()),

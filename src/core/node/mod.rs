@@ -42,13 +42,13 @@ mod shared_membership;
 mod show;
 mod snapshot;
 mod state;
+mod status;
 mod sync;
 #[cfg(test)]
 pub(crate) mod tests;
 mod upgrade;
 mod version_search;
 mod versions;
-mod view;
 mod wait;
 mod wire;
 
@@ -64,8 +64,8 @@ pub use node::{Node, WAITING_BYTES};
 pub use node_config::NodeConfig;
 pub use policy_reach::PolicyReach;
 pub use shared_membership::SharedMembership;
+pub use status::{MemberStatus, NodeStatus, ZoneStatus};
 pub use version_search::{SearchResult, VersionSearch};
-pub use view::{MemberView, View, ZoneView};
 pub use wait::{Spread, Wait, WaitFor};
 pub use wire::PROTOCOL;
 

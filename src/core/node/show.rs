@@ -1,7 +1,7 @@
-//! Builds the [`View`] of a node.
+//! Builds the [`NodeStatus`] of a node.
 
 use super::node::Node;
-use super::{MemberView, View, ZoneView};
+use super::{MemberStatus, NodeStatus, ZoneStatus};
 use crate::clock::Now;
 use crate::membership::{Identity, Member, MemberState};
 use crate::replica::{ZoneReplica, ZoneState};
@@ -10,19 +10,19 @@ use crate::zone::{Name, Zone};
 
 impl Node {
     /// The status of this node, its members and its zones.
-    pub fn view(&self, now: Now) -> View {
-        View { zones: self.zones(now), ..self.view_of_members(now) }
+    pub fn node_status(&self, now: Now) -> NodeStatus {
+        NodeStatus { zones: self.zones(now), ..self.status_of_members(now) }
     }
 
-    /// The view without zones.
-    pub(super) fn view_of_members(&self, now: Now) -> View {
-        let mut members: Vec<MemberView> =
+    /// The status without zones.
+    pub(super) fn status_of_members(&self, now: Now) -> NodeStatus {
+        let mut members: Vec<MemberStatus> =
             self.state.membership.roster().iter().map(|member| self.member(member)).collect();
         let me = self.state.membership.me();
         let (report, warnings, health) =
             self.state.swim.read(|swim| (swim.report().cloned(), swim.path_warnings(), swim.health()));
-        let this_node = MemberView::new(me.name.clone(), me.addr, MemberState::Alive, self.started_ms);
-        members.push(MemberView {
+        let this_node = MemberStatus::new(me.name.clone(), me.addr, MemberState::Alive, self.started_ms);
+        members.push(MemberStatus {
             this_node: true,
             in_sync: true,
             protocol: me.protocol(),
@@ -30,10 +30,10 @@ impl Node {
         });
         let unreached = self.state.unreached().iter();
         members.extend(
-            unreached.map(|&gossip| MemberView::new(gossip.to_string(), gossip, MemberState::Down, self.started_ms)),
+            unreached.map(|&gossip| MemberStatus::new(gossip.to_string(), gossip, MemberState::Down, self.started_ms)),
         );
         members.sort_by(|a, b| (&a.name, a.gossip).cmp(&(&b.name, b.gossip)));
-        View {
+        NodeStatus {
             name: self.state.config.name.clone(),
             cluster: self.state.config.cluster.clone(),
             gossip: me.addr,
@@ -75,13 +75,17 @@ impl Node {
         duplicate.into_iter().chain(self.state.bootstrap.problem()).chain(disk).chain(unreadable).collect()
     }
 
-    fn member(&self, member: &Member) -> MemberView {
+    fn member(&self, member: &Member) -> MemberStatus {
         let root = self.state.durability.published_root();
         let Identity { name, addr, .. } = &member.identity;
         let in_sync =
             member.state.is_active() && self.sync.peers().get(*addr).is_some_and(|peer| peer.root == Some(root));
-        let view = MemberView::new(name.clone(), *addr, member.state, member.since_ms);
-        MemberView { in_sync, protocol: member.identity.protocol(), ..view.with_report(member.report().cloned()) }
+        let node_status = MemberStatus::new(name.clone(), *addr, member.state, member.since_ms);
+        MemberStatus {
+            in_sync,
+            protocol: member.identity.protocol(),
+            ..node_status.with_report(member.report().cloned())
+        }
     }
 
     /// The cluster removes the members of its own catalog zones itself, which is no drift.
@@ -96,10 +100,10 @@ impl Node {
         if drift > 0 && !is_generated() { drift } else { 0 }
     }
 
-    fn zones(&self, now: Now) -> Vec<ZoneView> {
+    fn zones(&self, now: Now) -> Vec<ZoneStatus> {
         let live = 1 + self.state.membership.alive_count();
-        let mut zones: Vec<ZoneView> =
-            self.state.bootstrap.provisional().map(|zone| provisional_view(zone, live)).collect();
+        let mut zones: Vec<ZoneStatus> =
+            self.state.bootstrap.provisional().map(|zone| provisional_status(zone, live)).collect();
         if self.state.bootstrap.is_done() {
             let origins = self.state.replica.catalog().origins();
             let here = origins
@@ -110,7 +114,7 @@ impl Node {
         zones
     }
 
-    fn zone(&self, origin: &Name, zone: &ZoneReplica, conflicts: usize, live: usize, now: Now) -> ZoneView {
+    fn zone(&self, origin: &Name, zone: &ZoneReplica, conflicts: usize, live: usize, now: Now) -> ZoneStatus {
         let (state, root) = (zone.state(), self.state.durability.published_root());
         // Another node's edit is not served before it is on this node's disk.
         let is_current = self.state.durability.serves(zone.snapshot());
@@ -124,7 +128,7 @@ impl Node {
         let served = published.unwrap_or(zone.snapshot());
         let silent = now.mono.saturating_sub(self.sync.last_contact()).as_secs();
         let others = self.state.membership.roster().iter().any(|member| member.state != MemberState::Left);
-        ZoneView {
+        ZoneStatus {
             origin: origin.clone(),
             serial: served.soa().serial,
             records: served.record_count(),
@@ -147,8 +151,8 @@ impl Node {
     }
 }
 
-fn provisional_view(zone: &Zone, live: usize) -> ZoneView {
-    ZoneView {
+fn provisional_status(zone: &Zone, live: usize) -> ZoneStatus {
+    ZoneStatus {
         origin: zone.origin().clone(),
         serial: zone.soa().serial,
         records: zone.record_count(),

@@ -124,7 +124,7 @@ pub fn without_alias_addresses(zones: &ZoneSet, zone: &Arc<Zone>) -> Arc<Zone> {
         for rrset in block.rrsets().filter(|rrset| rrset.rtype != RecordType::SOA) {
             let mut kept = RrsetBuf::new(rrset.rtype, rrset.ttl, []);
             rrset.rdatas().filter(|rdata| !is_own(rrset.rtype, rdata)).for_each(|rdata| kept.push(rdata));
-            left.extend((kept.view().count() > 0).then_some(kept));
+            left.extend((kept.as_rrset().count() > 0).then_some(kept));
         }
         written.get_or_insert_with(|| Zone::clone(zone)).set_with(&owner, &left, block.extra());
     }

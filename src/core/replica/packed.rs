@@ -173,7 +173,7 @@ pub(super) fn serves_all(block: &Block, genesis: Stamp) -> bool {
     simple || {
         let live = unpack(block, genesis);
         let projected = project(&live, None);
-        projected.shadowed == 0 && projected.rrsets.iter().map(|rrset| rrset.view()).eq(block.rrsets())
+        projected.shadowed == 0 && projected.rrsets.iter().map(|rrset| rrset.as_rrset()).eq(block.rrsets())
     }
 }
 

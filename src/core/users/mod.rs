@@ -13,5 +13,5 @@ pub use logout::Logout;
 pub use token::Token;
 pub use token_scope::{RecordsScope, TokenScope};
 pub use user::User;
-pub use user_scope::PersonRights;
+pub use user_scope::UserScope;
 pub use wrong_passwords::WrongPasswords;

@@ -4,7 +4,7 @@ use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::user_scope::PersonRights;
+use super::user_scope::UserScope;
 use crate::tables::{Field, Kind, Role};
 
 /// The most bytes of a name.
@@ -16,7 +16,7 @@ pub struct User {
     /// The name.
     pub name: String,
     /// The scope.
-    pub rights: PersonRights,
+    pub rights: UserScope,
     /// The hash of the password, as a PHC string.
     pub hash: String,
 }
@@ -76,6 +76,6 @@ impl Kind for User {
 }
 
 fn intersection(one: &Value, other: &Value) -> Option<Value> {
-    let [one, other] = [one, other].map(|scope| PersonRights::deserialize(scope).ok());
+    let [one, other] = [one, other].map(|scope| UserScope::deserialize(scope).ok());
     Some(one?.intersection(other?).to_string().into())
 }

@@ -14,18 +14,19 @@ const QUERIES: &str = "+queries";
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 #[schemars(with = "String")]
-pub struct PersonRights {
+#[schemars(rename = "PersonRights")]
+pub struct UserScope {
     /// The scope.
     pub scope: TokenScope,
     /// Whether the person sees who asked what, though the scope does not say so.
     pub sees_queries: bool,
 }
 
-impl PersonRights {
+impl UserScope {
     /// The scope after two concurrent changes: what both permit.
     ///
     /// No scope is empty. So `read` remains of scopes that have no zone in common, and one of two `records` scopes.
-    pub fn intersection(self, other: PersonRights) -> PersonRights {
+    pub fn intersection(self, other: UserScope) -> UserScope {
         use TokenScope::{Admin, Edit, Queries, Read, Records};
         let sees_queries = [&self, &other].iter().all(|it| it.sees_queries || matches!(it.scope, Admin | Queries));
         let scope = match (self.scope, other.scope) {
@@ -46,41 +47,41 @@ impl PersonRights {
             _ => Read,
         };
         match scope {
-            Read if sees_queries => PersonRights { scope: Queries, sees_queries: false },
-            Queries if !sees_queries => PersonRights { scope: Read, sees_queries },
-            scope => PersonRights { sees_queries: sees_queries && !matches!(scope, Admin | Queries), scope },
+            Read if sees_queries => UserScope { scope: Queries, sees_queries: false },
+            Queries if !sees_queries => UserScope { scope: Read, sees_queries },
+            scope => UserScope { sees_queries: sees_queries && !matches!(scope, Admin | Queries), scope },
         }
     }
 }
 
-impl fmt::Display for PersonRights {
+impl fmt::Display for UserScope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", self.scope, if self.sees_queries { QUERIES } else { "" })
     }
 }
 
-impl FromStr for PersonRights {
+impl FromStr for UserScope {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<PersonRights, String> {
+    fn from_str(text: &str) -> Result<UserScope, String> {
         let (scope, sees_queries) = text.strip_suffix(QUERIES).map_or((text, false), |scope| (scope, true));
         let scope: TokenScope =
             scope.parse().map_err(|problem| format!("{problem}; `+queries` after it also shows who asked what"))?;
         let is_included = matches!(scope, TokenScope::Admin | TokenScope::Queries);
-        Ok(PersonRights { scope, sees_queries: sees_queries && !is_included })
+        Ok(UserScope { scope, sees_queries: sees_queries && !is_included })
     }
 }
 
-impl TryFrom<String> for PersonRights {
+impl TryFrom<String> for UserScope {
     type Error = String;
 
-    fn try_from(text: String) -> Result<PersonRights, String> {
+    fn try_from(text: String) -> Result<UserScope, String> {
         text.parse()
     }
 }
 
-impl From<PersonRights> for String {
-    fn from(rights: PersonRights) -> String {
+impl From<UserScope> for String {
+    fn from(rights: UserScope) -> String {
         rights.to_string()
     }
 }
@@ -91,7 +92,7 @@ mod tests {
 
     #[test]
     fn a_scope_is_written_as_it_is_read() {
-        let written = |text: &str| text.parse::<PersonRights>().ok().map(|rights| rights.to_string());
+        let written = |text: &str| text.parse::<UserScope>().ok().map(|rights| rights.to_string());
         for rights in ["admin", "edit+queries", "edit:a.example.+queries", "read", "queries"] {
             assert_eq!(written(rights).as_deref(), Some(rights));
         }

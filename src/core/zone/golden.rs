@@ -54,7 +54,8 @@ fn the_golden_block_of_a_name() {
     address.push(&[192, 0, 2, 81]);
     let mut text = RrsetBuf::new(RecordType::TXT, 60, []);
     text.push(b"\x05first");
-    let block = Block::new(b"\x03www\x04corp\x07example\0", &[address.view(), text.view()], b"data of the replica");
+    let block =
+        Block::new(b"\x03www\x04corp\x07example\0", &[address.as_rrset(), text.as_rrset()], b"data of the replica");
     let mut row = Vec::new();
     block.append_to(&mut row);
     golden.bytes("Block", &row);

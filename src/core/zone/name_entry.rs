@@ -280,9 +280,10 @@ impl<'z> NameEntry<'z> {
 
 /// Sorts RRsets by type and omits those without records.
 pub(super) fn in_order(rrsets: &[RrsetBuf]) -> Vec<Rrset<'_>> {
-    let mut views: Vec<Rrset<'_>> = rrsets.iter().map(RrsetBuf::view).filter(|rrset| !rrset.wire.is_empty()).collect();
-    views.sort_by_key(|rrset| rrset.rtype);
-    views
+    let mut ordered: Vec<Rrset<'_>> =
+        rrsets.iter().map(RrsetBuf::as_rrset).filter(|rrset| !rrset.wire.is_empty()).collect();
+    ordered.sort_by_key(|rrset| rrset.rtype);
+    ordered
 }
 
 #[cfg(test)]
@@ -301,7 +302,7 @@ mod tests {
         ];
         let block = Block::new(owner.as_wire(), &in_order(&sets), b"more");
         assert_eq!((block.owner(), block.rrset_count(), block.extra()), (owner.as_wire(), 2, &b"more"[..]));
-        assert!(block.rrsets().eq([sets[1].view(), sets[0].view()]));
+        assert!(block.rrsets().eq([sets[1].as_rrset(), sets[0].as_rrset()]));
         let node = NameEntry { block: &block, children: 0 };
         assert_eq!(
             node.get(RecordType::TXT).map(|set| set.rdatas().collect::<Vec<_>>()),

@@ -81,7 +81,7 @@ impl RrsetBuf {
     }
 
     /// The RRset as a borrowed view.
-    pub fn view(&self) -> Rrset<'_> {
+    pub fn as_rrset(&self) -> Rrset<'_> {
         Rrset { rtype: self.rtype, ttl: self.ttl, wire: &self.wire }
     }
 }

@@ -60,7 +60,7 @@ impl Zone {
         while let Some((owner, _)) = rrsets.peek().map(|(key, _)| *key) {
             writer.begin(owner.as_wire());
             while let Some(((_, rtype), rrset)) = rrsets.next_if(|((next, _), _)| next == owner) {
-                writer.rrset(RrsetBuf::new(*rtype, rrset.ttl, &rrset.rdatas).view());
+                writer.rrset(RrsetBuf::new(*rtype, rrset.ttl, &rrset.rdatas).as_rrset());
             }
             blocks.push(writer.finish(b""));
         }
@@ -328,12 +328,12 @@ impl Zone {
         if *owner == self.origin {
             return self.set_apex(self.soa.clone(), self.serial, rrsets, extra);
         }
-        let mut views = in_order(rrsets);
-        views.retain(|rrset| rrset.rtype != RecordType::SOA);
-        if views.is_empty() && extra.is_empty() {
+        let mut ordered = in_order(rrsets);
+        ordered.retain(|rrset| rrset.rtype != RecordType::SOA);
+        if ordered.is_empty() && extra.is_empty() {
             self.replace(owner.as_wire(), None);
         } else {
-            self.replace(owner.as_wire(), Some(Block::new(owner.as_wire(), &views, extra)));
+            self.replace(owner.as_wire(), Some(Block::new(owner.as_wire(), &ordered, extra)));
         }
     }
 
@@ -342,7 +342,7 @@ impl Zone {
         let set = RrsetBuf::new(RecordType::SOA, soa.ttl, [&soa.to_rdata()]);
         let mut rrsets: Vec<Rrset<'_>> = rrsets.into_iter().filter(|set| set.rtype != RecordType::SOA).collect();
         let place = rrsets.partition_point(|rrset| rrset.rtype < RecordType::SOA);
-        rrsets.insert(place, set.view());
+        rrsets.insert(place, set.as_rrset());
         let origin = self.origin.clone();
         self.replace(origin.as_wire(), Some(Block::new(origin.as_wire(), &rrsets, extra)));
         self.soa = soa;

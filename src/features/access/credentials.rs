@@ -164,16 +164,16 @@ impl HandlerState {
     /// The answers of all members, this node included, and the members without an answer. Those that are down are among
     /// them.
     async fn ask_everybody(&self, inquiry: &Inquiry) -> (Vec<(String, Reply)>, Vec<SilentMember>) {
-        let view = self.view().await;
+        let node_status = self.node_status().await;
         let mut replies = Vec::new();
         if let Ok(own) = self.admin.answer(inquiry.clone()).await {
-            replies.push((view.name.clone(), own));
+            replies.push((node_status.name.clone(), own));
         }
-        let mut silent: Vec<SilentMember> = view
+        let mut silent: Vec<SilentMember> = node_status
             .missing()
             .map(|member| SilentMember { node: member.name.clone(), reason: "it is down".to_owned() })
             .collect();
-        for MemberReply { node, reply, .. } in self.ask_each(&view, inquiry, ANSWER_TIME).await {
+        for MemberReply { node, reply, .. } in self.ask_each(&node_status, inquiry, ANSWER_TIME).await {
             match reply {
                 Ok(reply) => replies.push((node, reply)),
                 Err(reason) => silent.push(SilentMember { node, reason }),

@@ -20,7 +20,7 @@ use crate::admin::{Admin, ApiError, Caller, HandlerState};
 use crate::cluster::{inquire, others, served};
 use crate::cluster_state::EntryChange;
 use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
-use crate::node::{Command, CommandError, Decide, MemberView, View};
+use crate::node::{Command, CommandError, Decide, MemberStatus, NodeStatus};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::ChangeRefused;
 use crate::wall_clock::wall_ms;
@@ -112,7 +112,7 @@ impl HandlerState {
         };
         // A node with a full disk does not know newer credentials.
         let is_unknown = refusal.status() == StatusCode::NOT_FOUND;
-        if is_unknown && (!revocations.is_empty() || others(&*self.quick_view().await).all(|member| member.in_sync)) {
+        if is_unknown && (!revocations.is_empty() || others(&*self.quick_status().await).all(|member| member.in_sync)) {
             return Err(refusal);
         }
         let is_logout = matches!(removal, Removal::Sessions(_));
@@ -147,19 +147,20 @@ impl HandlerState {
             return Confirmation::default();
         }
         self.admin.zones.revoke(&revocations);
-        let mut view = self.quick_view().await;
+        let mut node_status = self.quick_status().await;
         // A node that has just restarted does not know its members yet.
         let deadline = Instant::now() + CONFIRM_TIME;
-        while view.rejoining && Instant::now() < deadline {
+        while node_status.rejoining && Instant::now() < deadline {
             sleep(5 * AGAIN).await;
-            view = self.quick_view().await;
+            node_status = self.quick_status().await;
         }
-        let asked = others(&view).map(|member| timeout(CONFIRM_TIME, self.confirmed_in_time(member, &revocations)));
-        let replies = others(&view).zip(join_all(asked).await);
+        let asked =
+            others(&node_status).map(|member| timeout(CONFIRM_TIME, self.confirmed_in_time(member, &revocations)));
+        let replies = others(&node_status).zip(join_all(asked).await);
         let pending: Vec<String> =
             replies.filter(|(_, reply)| *reply != Ok(true)).map(|(member, _)| member.name.clone()).collect();
-        let down = view.missing().map(|member| member.name.clone()).collect();
-        let confirmation = Confirmation { confirmed: 1 + others(&view).count() - pending.len(), pending, down };
+        let down = node_status.missing().map(|member| member.name.clone()).collect();
+        let confirmation = Confirmation { confirmed: 1 + others(&node_status).count() - pending.len(), pending, down };
         if let Some(members) = confirmation.unconfirmed() {
             tracing::warn!(
                 members,
@@ -169,13 +170,13 @@ impl HandlerState {
         confirmation
     }
 
-    /// The present view, or the last one if the node is in a long step.
-    async fn quick_view(&self) -> Arc<View> {
-        timeout(STORE_TIME, self.admin.views.now()).await.unwrap_or_else(|_| self.admin.views.last())
+    /// The present status, or the last one if the node is in a long step.
+    async fn quick_status(&self) -> Arc<NodeStatus> {
+        timeout(STORE_TIME, self.admin.status_handle.now()).await.unwrap_or_else(|_| self.admin.status_handle.last())
     }
 
     /// Sends an inquiry, also if the node is in a long step.
-    async fn ask_urgently(&self, member: &MemberView, inquiry: Inquiry) -> Result<Reply, String> {
+    async fn ask_urgently(&self, member: &MemberStatus, inquiry: Inquiry) -> Result<Reply, String> {
         tokio::select! {
             reply = inquire(&self.admin.members, member.gossip, inquiry.clone()) => reply,
             Ok(reply) = inquire(&self.admin.urgent_inquiries, member.gossip, inquiry) => Ok(reply),
@@ -183,7 +184,7 @@ impl HandlerState {
     }
 
     /// Makes several attempts that overlap, because a long step can begin on either node while a request is under way.
-    async fn confirmed_in_time(&self, member: &MemberView, revocations: &Revocations) -> bool {
+    async fn confirmed_in_time(&self, member: &MemberStatus, revocations: &Revocations) -> bool {
         let attempt = |number: u32| async move {
             sleep(CONFIRM_TIME / 3 * number).await;
             self.confirmed_by(member, revocations).await
@@ -196,7 +197,7 @@ impl HandlerState {
     }
 
     /// Repeats the request until the member confirms. Returns `false` if it never will.
-    async fn confirmed_by(&self, member: &MemberView, revocations: &Revocations) -> bool {
+    async fn confirmed_by(&self, member: &MemberStatus, revocations: &Revocations) -> bool {
         let ask = |inquiry| self.ask_urgently(member, inquiry);
         loop {
             match ask(Inquiry::Revoke(revocations.clone())).await {
@@ -220,9 +221,9 @@ impl HandlerState {
     async fn store_elsewhere(&self, removal: Removal, caller: &Caller) -> Option<Revocations> {
         /// Further members would take longer than a client waits.
         const MAX_TRIED: usize = 5;
-        let view = self.quick_view().await;
+        let node_status = self.quick_status().await;
         let inquiry = Inquiry::Remove { removal, who: caller.who().to_owned() };
-        let mut members: Vec<&MemberView> = others(&view).collect();
+        let mut members: Vec<&MemberStatus> = others(&node_status).collect();
         members.sort_by_key(|member| !member.in_sync);
         for member in members.into_iter().take(MAX_TRIED) {
             let reply = timeout(CONFIRM_TIME, self.ask_urgently(member, inquiry.clone())).await;

@@ -15,8 +15,8 @@ use super::target::look;
 use crate::alias::{AnsweredAddresses, TargetLook};
 use crate::cluster_state::ClusterSnapshot;
 use crate::inquiry::{ALIASES, Inquiry, Reply};
-use crate::node::{Command, Configure, Edit, View};
-use crate::ports::{CommandRequest, OutgoingInquiry, Published, RecentView, Views};
+use crate::node::{Command, Configure, Edit, NodeStatus};
+use crate::ports::{CommandRequest, OutgoingInquiry, Published, RecentStatus, StatusHandle};
 use crate::rendezvous::choose_member;
 use crate::replica::{
     AliasNote, EditOrigin, EditSource, EntryEdit, Observation, addresses_at, alias_notes, following_edit,
@@ -50,7 +50,7 @@ pub struct AliasFollower {
     /// The zones that are served.
     pub zones: Arc<Published>,
     /// The node's status.
-    pub views: Views,
+    pub status_handle: StatusHandle,
     /// Receives commands for the node.
     pub commands: mpsc::Sender<CommandRequest>,
     /// Receives inquiries for other members.
@@ -80,7 +80,8 @@ impl AliasFollower {
     /// Runs until `stop`.
     pub async fn run(self, stop: CancellationToken) {
         let mut followed = HashMap::<ZoneAlias, FollowedAlias>::new();
-        let (mut members, mut able, began) = (RecentView::new(self.views.clone()), AbleMembers::new(), Instant::now());
+        let (mut members, mut able, began) =
+            (RecentStatus::new(self.status_handle.clone()), AbleMembers::new(), Instant::now());
         let (mut running, mut seen, mut aliases) = (JoinSet::new(), None, HashSet::<ZoneAlias>::new());
         loop {
             tokio::select! {
@@ -113,12 +114,13 @@ impl AliasFollower {
             if aliases.is_empty() && followed.is_empty() && !left {
                 continue;
             }
-            let view = members.get().await;
-            self.ask_members(&view, &mut able).await;
+            let node_status = members.get().await;
+            self.ask_members(&node_status, &mut able).await;
             let is_mine = |zone: &Name, owner: &Name| {
-                let knowing =
-                    view.names_alive().filter(|name| *name == view.name || able.get(*name).is_some_and(|it| it.0));
-                choose_member(&(zone, owner), knowing) == Some(&view.name)
+                let knowing = node_status
+                    .names_alive()
+                    .filter(|name| *name == node_status.name || able.get(*name).is_some_and(|it| it.0));
+                choose_member(&(zone, owner), knowing) == Some(&node_status.name)
             };
             followed.retain(|alias, state| {
                 state.is_running || aliases.contains(alias) && is_mine(&alias.0, &alias.1.owner)
@@ -156,11 +158,11 @@ impl AliasFollower {
     }
 
     /// Finds out which members know aliases. An earlier release would not follow them. Members without a report are asked.
-    async fn ask_members(&self, view: &View, able: &mut AbleMembers) {
-        let alive: HashSet<&str> = view.names_alive().collect();
+    async fn ask_members(&self, node_status: &NodeStatus, able: &mut AbleMembers) {
+        let alive: HashSet<&str> = node_status.names_alive().collect();
         let is_alive = |name: &str| alive.contains(name);
         able.retain(|name, (_, since)| is_alive(name) && since.elapsed() < ABILITY_AGE);
-        for member in view.members.iter().filter(|member| !member.this_node && is_alive(&member.name)) {
+        for member in node_status.members.iter().filter(|member| !member.this_node && is_alive(&member.name)) {
             if let Some(report) = &member.report {
                 able.insert(member.name.clone(), (report.has(ALIASES), Instant::now()));
             }

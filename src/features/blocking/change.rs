@@ -412,7 +412,8 @@ impl HandlerState {
         if change.has_rows() {
             edited.spread = self.spread_of_zone(zone.clone(), &source, wait).await;
         }
-        let missing = Vec::from_iter(self.admin.views.last().missing().map(|member| member.name.clone())).join(", ");
+        let missing =
+            Vec::from_iter(self.admin.status_handle.last().missing().map(|member| member.name.clone())).join(", ");
         if edited.changed && !missing.is_empty() {
             edited.warnings.push(format!("members that are down get the change when they return: {missing}"));
         }

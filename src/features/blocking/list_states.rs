@@ -9,15 +9,15 @@ use crate::blocking::{ListState, list_origin};
 use crate::cluster::{Answers, ClusterFacts};
 use crate::encryption::without_root;
 use crate::inquiry::{Inquiry, Reply};
-use crate::node::View;
+use crate::node::NodeStatus;
 use crate::wall_clock::wall_ms;
 
 /// For so long a list may fail to be read without a word, in milliseconds.
 const QUIET_MS: u64 = 3 * 86_400_000;
 
 pub(crate) async fn lists(State(shared): Ctx, caller: Caller) -> Result<Json<Vec<ListState>>, ApiError> {
-    let view = shared.view().await;
-    Ok(Json(shared.list_states(&view, caller.sees_secrets()).await))
+    let node_status = shared.node_status().await;
+    Ok(Json(shared.list_states(&node_status, caller.sees_secrets()).await))
 }
 
 /// The whole URL of a list, which is sealed in the policy zone if it has a secret.
@@ -31,9 +31,9 @@ pub(crate) async fn url(State(shared): Ctx, Path(list): Path<String>) -> Result<
 
 impl HandlerState {
     /// The state of each list. Only administrators get quotations: others could not fetch what the node has fetched.
-    pub(super) async fn list_states(&self, view: &View, with_quotes: bool) -> Vec<ListState> {
+    pub(super) async fn list_states(&self, node_status: &NodeStatus, with_quotes: bool) -> Vec<ListState> {
         let own = self.admin.lists.borrow().to_vec();
-        let Answers { replies, .. } = self.inquire_all(view, &Inquiry::Lists).await;
+        let Answers { replies, .. } = self.inquire_all(node_status, &Inquiry::Lists).await;
         let others = replies.into_iter().flat_map(|(_, reply)| match reply {
             Reply::Lists(lists) => lists,
             _ => Vec::new(),

@@ -86,8 +86,8 @@ pub struct ListReport {
 }
 
 pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<BlockingReport> {
-    let view = shared.view().await;
-    let states = shared.list_states(&view, caller.sees_secrets()).await;
+    let node_status = shared.node_status().await;
+    let states = shared.list_states(&node_status, caller.sees_secrets()).await;
     let zones = shared.admin.zones.load();
     let blocking = zones.state().blocking();
     // The SOA and the NS record are no rules.

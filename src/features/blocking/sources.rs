@@ -105,8 +105,8 @@ impl HandlerState {
 
     /// Refuses a secret file of this node early. The node that reads a file checks it too.
     async fn refuse_secret_file(&self, source: &str) -> Result<(), ApiError> {
-        let view = self.admin.views.last();
-        let Some((_, path)) = file_of(source).filter(|(node, _)| *node == view.name) else { return Ok(()) };
+        let node_status = self.admin.status_handle.last();
+        let Some((_, path)) = file_of(source).filter(|(node, _)| *node == node_status.name) else { return Ok(()) };
         let (path, secrets) = (Path::new(path).to_owned(), self.admin.secret_files.clone());
         let check = move || match std::fs::metadata(&path) {
             Ok(file) => secrets.check(&path, file_id(&file)).map_err(|error| format!("{}: {error}", path.display())),

@@ -12,7 +12,7 @@ use crate::admin::{ApiError, Caller, Ctx, HandlerState, Needs};
 use crate::cluster::blocking;
 use crate::features::zones::TextSearch;
 use crate::master::rdata_to_text;
-use crate::node::ZoneView;
+use crate::node::ZoneStatus;
 use crate::replica::HistoryEntry;
 use crate::zone::{Name, RecordType, ZoneSet, catalog_name};
 
@@ -55,7 +55,7 @@ pub struct ZonesPage {
 pub struct ZoneRow {
     /// The zone.
     #[serde(flatten)]
-    pub zone: ZoneView,
+    pub zone: ZoneStatus,
     /// Whether clients get signatures, made here or elsewhere.
     pub has_signatures: bool,
     /// The last change that this node has seen.
@@ -88,11 +88,12 @@ pub(crate) async fn zones(
     caller: Caller,
     Query(query): Query<ZonesQuery>,
 ) -> Result<Json<ZonesPage>, ApiError> {
-    let view = shared.recent_view().await;
+    let node_status = shared.recent_status().await;
     let text = TextSearch::new(&query.text.unwrap_or_default());
-    let needs_somebody =
-        |zone: &ZoneView| zone.same_on < zone.live || zone.conflicts + zone.shadowed + zone.contested > 0 || zone.stale;
-    let is_wanted: Box<dyn Fn(&ZoneView) -> bool + Send> = match query.kind.as_deref().unwrap_or_default() {
+    let needs_somebody = |zone: &ZoneStatus| {
+        zone.same_on < zone.live || zone.conflicts + zone.shadowed + zone.contested > 0 || zone.stale
+    };
+    let is_wanted: Box<dyn Fn(&ZoneStatus) -> bool + Send> = match query.kind.as_deref().unwrap_or_default() {
         "" | "all" => Box::new(|_| true),
         "signed" => Box::new(|zone| zone.signed || shared.admin.has_signatures(&zone.origin)),
         "mirrored" => Box::new(|zone| zone.mirrored),
@@ -103,7 +104,7 @@ pub(crate) async fn zones(
             return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
         }
     };
-    let mut found: Vec<&ZoneView> = view.zones.iter().filter(|zone| is_wanted(zone)).collect();
+    let mut found: Vec<&ZoneStatus> = node_status.zones.iter().filter(|zone| is_wanted(zone)).collect();
     drop(is_wanted);
     found.retain(|zone| text.is_empty() || zone.origin.to_string().contains(text.text()));
     let mut last = HashMap::new();
@@ -113,7 +114,7 @@ pub(crate) async fn zones(
         "changed" => {
             last = shared.last_changes().await?;
             found.sort_by(|a, b| a.origin.cmp(&b.origin));
-            let changed = |zone: &&ZoneView| last.get(&zone.origin).map(|change: &LastChange| change.at_ms);
+            let changed = |zone: &&ZoneStatus| last.get(&zone.origin).map(|change: &LastChange| change.at_ms);
             found.sort_by_key(|zone| std::cmp::Reverse(changed(zone)));
         }
         other => {
@@ -122,7 +123,7 @@ pub(crate) async fn zones(
         }
     }
     let limit = query.limit.unwrap_or(USUAL_LIMIT).min(MAX_LIMIT);
-    let (count, total) = (found.len(), view.zones.len());
+    let (count, total) = (found.len(), node_status.zones.len());
     let mut rows = Vec::new();
     for zone in found.into_iter().skip(query.skip.unwrap_or(0)).take(limit) {
         let last = match last.remove(&zone.origin) {
@@ -250,10 +251,10 @@ pub(crate) async fn find(
     }
     let text = wanted.text().to_owned();
     let has_text = |name: &str| name.to_lowercase().contains(&text);
-    let view = shared.recent_view().await;
-    let zones = view.zones.iter().map(|zone| zone.origin.clone()).filter(|zone| has_text(&zone.to_string()));
+    let node_status = shared.recent_status().await;
+    let zones = node_status.zones.iter().map(|zone| zone.origin.clone()).filter(|zone| has_text(&zone.to_string()));
     let zones = nearest(zones.collect(), &text, Name::to_string);
-    let nodes = view.members.iter().map(|member| member.name.clone()).filter(|name| has_text(name));
+    let nodes = node_status.members.iter().map(|member| member.name.clone()).filter(|name| has_text(name));
     let nodes = nearest(nodes.collect(), &text, Clone::clone);
     let devices = if caller.may(Needs::QueryReader, None) { shared.found_devices(has_text) } else { Vec::new() };
     let devices = nearest(devices, &text, |device| device.name.clone().unwrap_or_default().to_lowercase());

@@ -54,7 +54,7 @@ static PAGE: LazyLock<String> = LazyLock::new(|| {
 
 /// The page, with the state that the client may see.
 pub(crate) async fn page(State(shared): Ctx, caller: Caller) -> Response {
-    let state = if caller.reads() { shared.pulse(&caller).await.to_string() } else { "null".to_owned() };
+    let state = if caller.reads() { shared.cached_status(&caller).await.to_string() } else { "null".to_owned() };
     let session = serde_json::to_string(&shared.session_of(&caller)).unwrap_or_default();
     // No text in them ends the element that it stands in.
     let [state, session] = [state, session].map(|json| json.replace('<', "\\u003c"));

@@ -64,10 +64,10 @@ pub struct NameDevice {
 
 pub(crate) async fn devices(State(shared): Ctx) -> Result<Json<DevicesReport>, ApiError> {
     let (own, own_problems) = (shared.admin.devices.all(), shared.admin.devices.problems());
-    let view = shared.view().await;
-    let Answers { replies, silent } = shared.inquire_all(&view, &Inquiry::Devices).await;
+    let node_status = shared.node_status().await;
+    let Answers { replies, silent } = shared.inquire_all(&node_status, &Inquiry::Devices).await;
     let (mut sightings, mut notes) =
-        (own, own_problems.into_iter().map(|it| format!("{}: {it}", view.name)).collect::<Vec<_>>());
+        (own, own_problems.into_iter().map(|it| format!("{}: {it}", node_status.name)).collect::<Vec<_>>());
     for (node, reply) in replies {
         if let Reply::Devices { seen, problems } = reply {
             sightings.extend(seen);

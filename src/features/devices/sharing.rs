@@ -18,8 +18,8 @@ use crate::cluster::inquire;
 use crate::daemon::{Ended, Supervisor};
 use crate::devices::Sighting;
 use crate::inquiry::{Inquiry, Reply};
-use crate::node::View;
-use crate::ports::{OutgoingInquiry, RecentView, Views};
+use crate::node::NodeStatus;
+use crate::ports::{OutgoingInquiry, RecentStatus, StatusHandle};
 
 /// The most devices in one message.
 const MAX_TOLD: usize = 1000;
@@ -47,7 +47,7 @@ pub(crate) fn start(
 
 /// Passes on what this node sees.
 pub(crate) struct DeviceSharing {
-    pub(crate) views: Views,
+    pub(crate) status_handle: StatusHandle,
     pub(crate) members: mpsc::Sender<OutgoingInquiry>,
     pub(crate) news: mpsc::Receiver<Sighting>,
     pub(crate) devices: Arc<KnownDevices>,
@@ -55,7 +55,7 @@ pub(crate) struct DeviceSharing {
 
 impl DeviceSharing {
     pub(super) async fn run(mut self, stop: CancellationToken) -> Ended {
-        let mut view = RecentView::new(self.views);
+        let mut node_status = RecentStatus::new(self.status_handle);
         let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());
         let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
         loop {
@@ -69,8 +69,8 @@ impl DeviceSharing {
                 }
                 () = sleep_until(ask_at), if asked.is_empty() => {
                     ask_at = Instant::now() + ASK_AGAIN;
-                    let view = view.get().await;
-                    if let Some(member) = others(&view).choose(&mut rand::rng()) {
+                    let node_status = node_status.get().await;
+                    if let Some(member) = others(&node_status).choose(&mut rand::rng()) {
                         let members = self.members.clone();
                         asked.spawn(async move {
                             match inquire(&members, member, Inquiry::Devices).await {
@@ -84,8 +84,8 @@ impl DeviceSharing {
                     if count == 0 {
                         return Ok("the devices of clients");
                     }
-                    let view = view.get().await;
-                    for member in others(&view) {
+                    let node_status = node_status.get().await;
+                    for member in others(&node_status) {
                         let (members, seen) = (self.members.clone(), Inquiry::SeenDevices(batch.clone()));
                         // A member that misses it asks for everything later.
                         told.spawn(async move { inquire(&members, member, seen).await.is_ok() });
@@ -98,6 +98,10 @@ impl DeviceSharing {
 }
 
 /// The gossip addresses of the other members.
-fn others(view: &View) -> impl Iterator<Item = SocketAddr> {
-    view.members.iter().filter(|member| !member.this_node && member.state.is_active()).map(|member| member.gossip)
+fn others(node_status: &NodeStatus) -> impl Iterator<Item = SocketAddr> {
+    node_status
+        .members
+        .iter()
+        .filter(|member| !member.this_node && member.state.is_active())
+        .map(|member| member.gossip)
 }

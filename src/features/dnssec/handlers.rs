@@ -70,8 +70,8 @@ pub(crate) async fn sign(
     let problem = || unusable("missing names are proved with nsec or nsec3".to_owned());
     let denial = request.denial.as_deref().map(|text| text.parse::<Denial>().map_err(|()| problem())).transpose()?;
     let algorithm = parse_algorithm(request.algorithm.as_deref())?;
-    let view = shared.view().await;
-    let Some(zone) = view.zones.iter().find(|zone| zone.origin == origin) else {
+    let node_status = shared.node_status().await;
+    let Some(zone) = node_status.zones.iter().find(|zone| zone.origin == origin) else {
         return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}")));
     };
     let now_s = now_s();
@@ -255,13 +255,13 @@ impl HandlerState {
         step: &str,
         caller: &Caller,
     ) -> Result<Json<SignedZone>, ApiError> {
-        let view = self.view().await;
-        if let Some(silent) = self.member_without(&view, SIGNING).await {
+        let node_status = self.node_status().await;
+        if let Some(silent) = self.member_without(&node_status, SIGNING).await {
             return Err(refused(format!(
                 "{silent} runs a release that cannot sign zones, or does not answer; update it first"
             )));
         }
-        self.check_clock(&view).await?;
+        self.check_clock(&node_status).await?;
         let plan = self.put_plan(plan, step, caller).await?;
         Ok(Json(self.report(plan).await))
     }

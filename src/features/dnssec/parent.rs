@@ -89,7 +89,7 @@ impl HandlerState {
     /// Replaces what is known about the parents of these zones, for all members.
     pub(super) async fn replace_notes(&self, notes: Vec<(Name, Option<ParentNote>)>) {
         // The note of a node with a wrong clock would mislead others.
-        if notes.is_empty() || self.check_clock(&*self.view().await).await.is_err() {
+        if notes.is_empty() || self.check_clock(&*self.node_status().await).await.is_err() {
             return;
         }
         let notes: HashMap<Name, Option<ParentNote>> = notes.into_iter().collect();

@@ -12,7 +12,7 @@ use super::handlers::{now_s, refused};
 
 use crate::admin::{Admin, ApiError, HandlerState};
 use crate::dnssec::{KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step};
-use crate::node::View;
+use crate::node::NodeStatus;
 use crate::rendezvous::choose_member;
 use crate::zone::{Name, catalog_name};
 
@@ -64,14 +64,14 @@ impl HandlerState {
     async fn look_after_signed_zones(&self, observed: &mut HashMap<Name, Observed>) -> Duration {
         let plans = self.admin.present_plans();
         plans.iter().for_each(|plan| observed.entry(plan.origin.clone()).or_default().see(plan));
-        let view = self.view().await;
-        let is_mine = |zone: &Name| choose_member(zone, view.names_alive()) == Some(&view.name);
+        let node_status = self.node_status().await;
+        let is_mine = |zone: &Name| choose_member(zone, node_status.names_alive()) == Some(&node_status.name);
         let parents = self.ask_parents(&plans, &is_mine, observed).await;
         if plans.is_empty() {
             return LOOK_EVERY;
         }
         let is_complete =
-            view.missing().next().is_none() && self.is_served_everywhere(&catalog_name(), &mut Vec::new()).await;
+            node_status.missing().next().is_none() && self.is_served_everywhere(&catalog_name(), &mut Vec::new()).await;
         for plan in plans {
             let Some(observed) = observed.get_mut(&plan.origin) else { continue };
             let situation = Situation {
@@ -90,7 +90,7 @@ impl HandlerState {
             };
             observed.step = None;
             let changed = async {
-                self.check_clock(&view).await?;
+                self.check_clock(&node_status).await?;
                 self.step_plan(&plan, next).await
             };
             match changed.await {
@@ -169,8 +169,8 @@ impl HandlerState {
     }
 
     /// An error if this node's clock differs from most others. Its signatures could be invalid.
-    pub(super) async fn check_clock(&self, view: &View) -> Result<(), ApiError> {
-        let clocks = self.clocks(view).await;
+    pub(super) async fn check_clock(&self, node_status: &NodeStatus) -> Result<(), ApiError> {
+        let clocks = self.clocks(node_status).await;
         let agreeing = clocks.values().filter(|ahead| ahead.abs() <= MAX_CLOCK_DIFFERENCE_MS).count();
         // Of two clocks nobody knows which one is wrong, and without new signatures the zone fails.
         if 2 * agreeing >= clocks.len() {
@@ -178,7 +178,7 @@ impl HandlerState {
         }
         Err(refused(format!(
             "the clock of {} differs from most others; synchronise it, such as with chrony",
-            view.name
+            node_status.name
         )))
     }
 }

@@ -77,8 +77,8 @@ impl HandlerState {
             named: planned.key.is_named(),
             state: planned.is_for.word().to_owned(),
         });
-        let view = self.view().await;
-        let missing: Vec<&str> = view.missing().map(|member| &member.name[..]).collect();
+        let node_status = self.node_status().await;
+        let missing: Vec<&str> = node_status.missing().map(|member| &member.name[..]).collect();
         let now_s = now_s();
         let situation = Situation {
             now_s,

@@ -1,4 +1,4 @@
-//! Connects the zones with their signed views, which clients get.
+//! Connects the zones with their signed versions, which clients get.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::dnssec::{PlanSource, SigningDesk, SigningKeys};
+use crate::dnssec::{PlanSource, Signer, SigningKeys};
 use crate::encryption::KeySealer;
 use crate::ports::Published;
 use crate::replica::signing_plans;
@@ -22,20 +22,20 @@ pub(crate) fn source(sealer: &Arc<KeySealer>) -> PlanSource {
 }
 
 /// The zones as clients get them. They follow `zones` from now on.
-pub(crate) fn served(zones: &Published, desk: Arc<SigningDesk>) -> Arc<Published> {
+pub(crate) fn served(zones: &Published, signing: Arc<Signer>) -> Arc<Published> {
     let served = Arc::new(Published::default());
-    let (views, known) = (Arc::clone(&served), Mutex::new(None));
+    let (signed_zones, known) = (Arc::clone(&served), Mutex::new(None));
     zones.follow(move |snapshot| {
         let decisions = snapshot.state().decisions();
         let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
         if !known.as_ref().is_some_and(|known| Arc::ptr_eq(known, decisions)) {
             let texts: Vec<String> = decisions.tables().all::<SigningKeys>().map(|keys| keys.plan.clone()).collect();
-            desk.set_plans(desk.read(&texts).into_iter().flatten().collect());
+            signing.set_plans(signing.read(&texts).into_iter().flatten().collect());
             *known = Some(Arc::clone(decisions));
         }
-        let before = desk.failed();
-        views.publish_snapshot(snapshot.with_views(desk.views(snapshot.zones())));
-        for zone in desk.failed().iter().filter(|zone| !before.contains(zone)) {
+        let before = signing.failed();
+        signed_zones.publish_snapshot(snapshot.with_zones(signing.signed_zones(snapshot.zones())));
+        for zone in signing.failed().iter().filter(|zone| !before.contains(zone)) {
             tracing::error!(%zone, "the program fails to sign this zone, which is a bug; all others are served as usual");
         }
     });
@@ -43,9 +43,9 @@ pub(crate) fn served(zones: &Published, desk: Arc<SigningDesk>) -> Arc<Published
 }
 
 /// Makes signatures before somebody needs them, until `stop`.
-pub(crate) async fn prepare(desk: Arc<SigningDesk>, stop: CancellationToken) {
+pub(crate) async fn prepare(signing: Arc<Signer>, stop: CancellationToken) {
     while stop.run_until_cancelled(sleep(LOOK_EVERY)).await.is_some() {
-        while let Some(mut preparation) = desk.preparation() {
+        while let Some(mut preparation) = signing.preparation() {
             loop {
                 let began = Instant::now();
                 let some = tokio::task::spawn_blocking(move || (preparation.go_on(), preparation));

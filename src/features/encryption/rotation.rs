@@ -42,9 +42,9 @@ pub struct KeyRotation {
 /// Makes an invitation. The body is the number of seconds for which it is valid.
 pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<String>, ApiError> {
     let valid = Duration::from_secs(read(&body)?).min(MAX_VALID);
-    let view = shared.view().await;
+    let node_status = shared.node_status().await;
     let names: Vec<String> =
-        others(&view).map(|member| &member.name).chain([&view.name]).map(ToOwned::to_owned).collect();
+        others(&node_status).map(|member| &member.name).chain([&node_status.name]).map(ToOwned::to_owned).collect();
     // The report is empty until this node takes part, some seconds after its start.
     let held: Vec<IpAddr> = shared.admin.service.report.borrow().addresses.iter().map(|state| state.address).collect();
     let service: BTreeSet<String> =
@@ -57,10 +57,10 @@ pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> R
 /// the old ones go: so the members understand each other at every moment.
 pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<KeyRotation>, ApiError> {
     // Right after a restart, the node does not yet list the members that are down, and would lock them out.
-    while shared.view().await.rejoining {
+    while shared.node_status().await.rejoining {
         sleep(LOOK_AGAIN).await;
     }
-    let by = shared.view().await.name.clone();
+    let by = shared.node_status().await.name.clone();
     let key = shared.admin.keys.generate().map_err(refused)?;
     let change = |step| KeyChange { by: by.clone(), key: key.clone(), step };
     if let Err(reason) = shared.change_keys(&change(KeyStep::Accept)).await {
@@ -96,16 +96,16 @@ impl Admin {
 impl HandlerState {
     /// Carries out one step on all members, and returns their names. It fails if one of them is away or refuses.
     async fn change_keys(&self, change: &KeyChange) -> Result<Vec<String>, String> {
-        let view = self.view().await;
-        if let Some(away) = view.missing().next() {
+        let node_status = self.node_status().await;
+        if let Some(away) = node_status.missing().next() {
             let name = &away.name;
             let remedy = format!("start it, or remove it with `grapevine members forget {name}`");
             return Err(format!("{name} is down and would not get the new key: {remedy}"));
         }
         let inquiry = Inquiry::ChangeKeys(change.clone());
         let (own, replies) =
-            tokio::join!(self.admin.change_own_keys(change.clone()), self.ask_each(&view, &inquiry, WRITE_TIME));
-        let mut results = vec![(view.name.clone(), own)];
+            tokio::join!(self.admin.change_own_keys(change.clone()), self.ask_each(&node_status, &inquiry, WRITE_TIME));
+        let mut results = vec![(node_status.name.clone(), own)];
         results.extend(replies.into_iter().map(|MemberReply { node, reply, .. }| match reply {
             Ok(Reply::KeysChanged(result)) => (node, result),
             Ok(_) => (node, Err("it answered another question".to_owned())),

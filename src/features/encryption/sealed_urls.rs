@@ -59,17 +59,17 @@ impl HandlerState {
 
     /// Why the cluster cannot use something that earlier releases do not know.
     async fn obstacle_to(&self, ability: &str) -> Option<String> {
-        let view = self.view().await;
-        if !view.initialised {
+        let node_status = self.node_status().await;
+        if !node_status.initialised {
             return Some("this node has not reached its cluster yet".to_owned());
         }
-        if let Some(away) = view.missing().next() {
+        if let Some(away) = node_status.missing().next() {
             let name = &away.name;
             return Some(format!(
                 "it is sealed once {name} is back, or is removed with `grapevine members forget {name}`"
             ));
         }
-        let old = self.member_without(&view, ability).await?;
+        let old = self.member_without(&node_status, ability).await?;
         Some(format!("it is sealed once {old} runs this release and answers"))
     }
 
@@ -85,8 +85,8 @@ impl HandlerState {
         }
         let obstacle = self.obstacle_to_sealing().await;
         let changes = changes(obstacle.is_some());
-        let view = self.view().await;
-        if !changes.is_empty() && choose_member(&POLICY_ZONE, view.names_alive()) == Some(&view.name) {
+        let node_status = self.node_status().await;
+        if !changes.is_empty() && choose_member(&POLICY_ZONE, node_status.names_alive()) == Some(&node_status.name) {
             let source = EditSource { note: "URLs sealed".to_owned(), ..EditSource::new(EditOrigin::System) };
             let (reply, result) = oneshot::channel();
             let command = Command::Edit(Edit { zone, changes, serial: None, source });
@@ -101,8 +101,8 @@ impl HandlerState {
     async fn seal_settings(&self) -> Option<String> {
         self.admin.decisions().tables().with_trouble(Trouble::Unsealed).next()?;
         let obstacle = self.obstacle_to_sealing().await;
-        let view = self.view().await;
-        if obstacle.is_none() && choose_member(&POLICY_ZONE, view.names_alive()) == Some(&view.name) {
+        let node_status = self.node_status().await;
+        if obstacle.is_none() && choose_member(&POLICY_ZONE, node_status.names_alive()) == Some(&node_status.name) {
             let source = EditSource { note: "URLs sealed".to_owned(), ..EditSource::new(EditOrigin::System) };
             let (reply, result) = oneshot::channel();
             let command =

@@ -88,15 +88,15 @@ pub(crate) async fn ask(
     Query(query): Query<AskQuery>,
 ) -> Result<Json<AskReport>, ApiError> {
     let (name, rtype, client) = (parse_question(&name)?, query.rtype()?, shared.client_of(&query, &caller).await?);
-    let view = shared.view().await;
+    let node_status = shared.node_status().await;
     // Members of an earlier release know only the first question.
     let inquiry = match client {
         None => Inquiry::Ask(name.clone(), rtype),
         Some(client) => Inquiry::AskAs { name: name.clone(), rtype, client },
     };
     let own = shared.admin.ask_itself(&name, rtype, client);
-    let (own, replies) = tokio::join!(own, shared.ask_each(&view, &inquiry, ASK_TIME));
-    let mut answers = vec![read(view.name.clone(), own)];
+    let (own, replies) = tokio::join!(own, shared.ask_each(&node_status, &inquiry, ASK_TIME));
+    let mut answers = vec![read(node_status.name.clone(), own)];
     answers.extend(replies.into_iter().map(|MemberReply { node, reply, .. }| {
         let answer = match reply {
             Ok(Reply::Asked(answer)) => answer,
@@ -107,7 +107,7 @@ pub(crate) async fn ask(
     }));
     answers.sort_by(|a, b| a.node.cmp(&b.node));
     let is_same = answers.windows(2).all(|pair| pair[0].is_like(&pair[1]));
-    let down = view.missing().map(|member| member.name.clone()).collect();
+    let down = node_status.missing().map(|member| member.name.clone()).collect();
     Ok(Json(AskReport { name, rtype: rtype.to_string(), answers, is_same, down }))
 }
 

@@ -14,8 +14,8 @@ impl HandlerState {
     /// its own DNS query, so it is the client itself.
     pub(super) async fn client_of(&self, query: &AskQuery, caller: &Caller) -> Result<Option<IpAddr>, ApiError> {
         match &query.client {
-            Some(_) if caller.is_stranger() => Err(self.lacks(caller, "the answer for another client", "read")),
-            None if caller.is_stranger() => Ok(caller.address().map(|address| address.to_canonical())),
+            Some(_) if caller.is_public_reader() => Err(self.lacks(caller, "the answer for another client", "read")),
+            None if caller.is_public_reader() => Ok(caller.address().map(|address| address.to_canonical())),
             // Not everybody may know the devices.
             Some(text)
                 if caller.may(Needs::QueryReader, None)

@@ -81,7 +81,7 @@ pub(crate) async fn explain(
     Query(query): Query<AskQuery>,
 ) -> Result<Json<ExplainReport>, ApiError> {
     let (name, rtype, client) = (parse_question(&name)?, query.rtype()?, shared.client_of(&query, &caller).await?);
-    let node = shared.view().await.name.clone();
+    let node = shared.node_status().await.name.clone();
     let answer = read(node, shared.admin.ask_itself(&name, rtype, client).await);
     let (mut steps, mut names, mut first_outside) = (Vec::<ExplainStep>::new(), VecDeque::from([name]), None);
     let mut is_subject = true;
@@ -94,7 +94,7 @@ pub(crate) async fn explain(
             // An alias, even one in a zone that the caller may read, can lead to any name.
             let is_withheld = match &step.zone {
                 Some(zone) => !caller.may_read(&shared.admin.zones.load(), zone),
-                None => caller.is_stranger() && shared.admin.resolver.get().is_some(),
+                None => caller.is_public_reader() && shared.admin.resolver.get().is_some(),
             };
             if is_withheld {
                 steps.push(OutsideStep { name: step.name, why: WITHHELD.to_owned(), rule: None }.into());

@@ -105,17 +105,17 @@ pub(crate) async fn diff(
 }
 
 /// The records of a signed zone, a line each. Each signature has the TTL of what it covers.
-fn signed_lines(view: &Zone) -> Vec<String> {
+fn signed_lines(signed: &Zone) -> Vec<String> {
     let line = |entry: NameEntry<'_>, rtype, ttl, rdata: &[u8]| {
         format!("{}\n", record_to_text(&Record { owner: entry.name(), rtype, ttl, rdata: Rdata::new(rdata) }))
     };
     let mut lines = Vec::new();
-    for entry in view.sorted() {
+    for entry in signed.sorted() {
         let mut rrsets: Vec<Rrset<'_>> = entry.rrsets().collect();
         rrsets.sort_by_key(|rrset| rrset.rtype != RecordType::SOA);
         for rrset in rrsets {
             lines.extend(rrset.rdatas().map(|rdata| line(entry, rrset.rtype, rrset.ttl, rdata)));
-            let signatures = view.made_signatures(entry, rrset);
+            let signatures = signed.made_signatures(entry, rrset);
             lines.extend(signatures.iter().map(|rdata| line(entry, RecordType::RRSIG, rrset.ttl, rdata)));
         }
     }
@@ -139,10 +139,10 @@ pub(crate) async fn show(
     Query(query): Query<ShowQuery>,
 ) -> Result<Json<VersionReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    if let Some(view) = shared.admin.signing.signed(&origin).filter(|_| query.signed) {
+    if let Some(signed) = shared.admin.signing.signed(&origin).filter(|_| query.signed) {
         return blocking(move || {
-            let lines = signed_lines(&view);
-            Json(VersionReport { origin, serial: view.soa().serial, records: lines.len(), text: lines.concat() })
+            let lines = signed_lines(&signed);
+            Json(VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text: lines.concat() })
         })
         .await;
     }

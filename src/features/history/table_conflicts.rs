@@ -7,7 +7,7 @@ use crate::admin::{Caller, HandlerState, Needs};
 use crate::blocking::Subscription;
 use crate::dnssec::SigningKeys;
 use crate::encryption::without_secrets;
-use crate::node::{MemberView, PROTOCOL, View};
+use crate::node::{MemberStatus, NodeStatus, PROTOCOL};
 use crate::secondary::MirroredZone;
 use crate::settings::{RivalSettings, Setting, SettingChange, SettingHead, SettingLog};
 use crate::tables::{Kind, Role, RowId, Tables, Trouble};
@@ -34,7 +34,7 @@ impl HandlerState {
     }
 
     /// The problems for the status. It is public, so rows are only counted.
-    pub(crate) fn table_problems(&self, view: &View) -> Vec<String> {
+    pub(crate) fn table_problems(&self, node_status: &NodeStatus) -> Vec<String> {
         let decisions = self.admin.decisions();
         let tables = decisions.tables();
         let mut problems = Vec::from_iter(self.setting_conflicts(decisions.settings()).into_iter().map(|(_, why)| why));
@@ -48,7 +48,7 @@ impl HandlerState {
             format!("this node ignores the configuration {table:?}, which a later release wrote; upgrade this node")
         }));
         problems.extend(locked(tables));
-        let active = old_members(view).filter(|member| member.state.is_active());
+        let active = old_members(node_status).filter(|member| member.state.is_active());
         let active = Vec::from_iter(active.map(|member| member.name.as_str())).join(", ");
         if !active.is_empty() && !tables.suits_old_nodes() {
             // Credentials are not named here, because readers see the status.
@@ -64,12 +64,12 @@ impl HandlerState {
     }
 
     /// The members for which the cluster still writes its configuration in the forms of the last release.
-    pub(crate) fn upgrade_waits_for(&self, view: &View) -> Vec<String> {
+    pub(crate) fn upgrade_waits_for(&self, node_status: &NodeStatus) -> Vec<String> {
         let decisions = self.admin.decisions();
         let tables = decisions.tables();
         // The release of a member that this node has not reached since its start is unknown.
-        let is_upgrading = || old_members(view).any(|member| member.state.is_active()) || tables.has_old_forms();
-        old_members(view)
+        let is_upgrading = || old_members(node_status).any(|member| member.state.is_active()) || tables.has_old_forms();
+        old_members(node_status)
             .filter(|_| !tables.is_switched() && is_upgrading())
             .map(|member| member.name.clone())
             .collect()
@@ -154,7 +154,7 @@ fn locked(tables: &Tables) -> Vec<String> {
 }
 
 /// The members that run the last release, or ran it when they were last seen.
-fn old_members(view: &View) -> impl Iterator<Item = &MemberView> {
-    let active = view.members.iter().filter(|member| member.state.is_active());
-    active.chain(view.missing()).filter(|member| !member.this_node && member.protocol <= PROTOCOL)
+fn old_members(node_status: &NodeStatus) -> impl Iterator<Item = &MemberStatus> {
+    let active = node_status.members.iter().filter(|member| member.state.is_active());
+    active.chain(node_status.missing()).filter(|member| !member.this_node && member.protocol <= PROTOCOL)
 }

@@ -141,7 +141,7 @@ fn transfer(key: &Name, zone: &str) -> String {
 fn own_addresses(client: &ControlClient) -> Result<Vec<SocketAddr>, CommandFailure> {
     let status = ask(client.send(requests::STATUS))?;
     let port = status.process.dns.first().map_or(53, SocketAddr::port);
-    let members = status.view.members.iter().filter(|member| member.this_node || member.state.is_active());
+    let members = status.node_status.members.iter().filter(|member| member.this_node || member.state.is_active());
     Ok(members.map(|member| SocketAddr::new(member.gossip.ip(), port)).collect())
 }
 

@@ -14,7 +14,7 @@ use crate::cluster::{MemberReply, blocking};
 use crate::features::devices::DeviceNames;
 use crate::inquiry::{Inquiry, Reply};
 use crate::membership::MemberState;
-use crate::node::{MemberView, View};
+use crate::node::{MemberStatus, NodeStatus};
 use crate::querylog::{
     AnswerSource, AskingClient, DurationSketch, FoundQueries, GapCause, KeptQuery, KeptSpan, NodeFigures, QueryGap,
     QuerySearch, WantedAnswers, WantedNames,
@@ -226,7 +226,7 @@ pub(crate) async fn queries(
     let QueriesQuery { name, client, answers, from, until, .. } = query;
     let wanted = shared.query_search(&FiguresQuery { name, client, answers, from, until })?;
     let wanted = QuerySearch { limit, is_settled: after.is_some(), ..wanted };
-    let view = shared.view().await;
+    let node_status = shared.node_status().await;
     // A node that was away begins with what it has answered since the last one.
     let latest = after.as_ref().and_then(|after| after.values().max().copied());
     let search = |node: &str| {
@@ -234,17 +234,17 @@ pub(crate) async fn queries(
         QuerySearch { from_ms: wanted.from_ms.max(after.unwrap_or_default()), ..wanted.clone() }
     };
     let (own, others) = tokio::join!(
-        shared.admin.search_queries(search(&view.name)),
-        shared.ask_each_its_own(&view, |node| Inquiry::Queries(search(node)), SEARCH_TIME)
+        shared.admin.search_queries(search(&node_status.name)),
+        shared.ask_each_its_own(&node_status, |node| Inquiry::Queries(search(node)), SEARCH_TIME)
     );
-    let mut nodes = absent(&view);
+    let mut nodes = absent(&node_status);
     let (mut found, mut newest) = (Vec::new(), BTreeMap::new());
     let mut add = |node: String, answer: FoundQueries, took: Duration, nodes: &mut Vec<KeptOnNode>| {
         newest.insert(node.clone(), answer.until_ms);
         nodes.push(kept_on(&node, answer.kept, took));
         found.extend(answer.queries.into_iter().map(|query| (query, node.clone())));
     };
-    add(view.name.clone(), own?, Duration::ZERO, &mut nodes);
+    add(node_status.name.clone(), own?, Duration::ZERO, &mut nodes);
     for MemberReply { node, reply, took } in others {
         match reply {
             Ok(Reply::Queries(answer)) => add(node, answer, took, &mut nodes),
@@ -274,12 +274,13 @@ pub(crate) async fn figures(
     if query.from.is_none() {
         wanted.from_ms = wanted.until_ms.min(wall_ms()).saturating_sub(HOUR_MS);
     }
-    let view = shared.view().await;
+    let node_status = shared.node_status().await;
     let inquiry = Inquiry::Figures(wanted.clone());
-    let (own, others) = tokio::join!(shared.admin.query_figures(wanted), shared.ask_each(&view, &inquiry, SEARCH_TIME));
+    let (own, others) =
+        tokio::join!(shared.admin.query_figures(wanted), shared.ask_each(&node_status, &inquiry, SEARCH_TIME));
     let NodeFigures { mut sum, traffic, kept } = own?;
     let mut parts = BTreeMap::<u64, (u64, u64)>::new();
-    let mut nodes = absent(&view);
+    let mut nodes = absent(&node_status);
     let mut add_traffic = |traffic: Vec<crate::querylog::Traffic>| {
         for part in traffic {
             let sum = parts.entry(part.from_ms).or_default();
@@ -287,7 +288,7 @@ pub(crate) async fn figures(
         }
     };
     add_traffic(traffic);
-    nodes.push(kept_on(&view.name, kept, Duration::ZERO));
+    nodes.push(kept_on(&node_status.name, kept, Duration::ZERO));
     for MemberReply { node, reply, took } in others {
         let figures = match reply {
             Ok(Reply::Figures(bytes)) => NodeFigures::decode(&bytes).map_err(|error| error.to_string()),
@@ -390,9 +391,9 @@ fn wanted_names(text: &str) -> Result<WantedNames, String> {
 }
 
 /// The members whose queries cannot be asked for.
-fn absent(view: &View) -> Vec<KeptOnNode> {
-    let others = view.members.iter().filter(|member| !member.is_forgotten());
-    let problem = |member: &MemberView| match member.state {
+fn absent(node_status: &NodeStatus) -> Vec<KeptOnNode> {
+    let others = node_status.members.iter().filter(|member| !member.is_forgotten());
+    let problem = |member: &MemberStatus| match member.state {
         MemberState::Down => Some("it is down"),
         MemberState::Left => Some("it was stopped"),
         MemberState::Alive | MemberState::Suspect => None,

@@ -23,11 +23,11 @@ pub(crate) async fn cached(State(shared): Ctx, Path(name): Path<String>) -> Resu
 /// Removes the answers about a name and all names below it, on every member.
 pub(crate) async fn flush(State(shared): Ctx, Path(name): Path<String>) -> Result<Json<FlushReport>, ApiError> {
     let name = parse_origin(&name)?;
-    let view = shared.view().await;
+    let node_status = shared.node_status().await;
     let resolver = shared.admin.resolver.get();
     // The other members go first, because this one could get an old answer from them again.
-    let Answers { replies, silent } = shared.inquire_all(&view, &Inquiry::Flush(name.clone())).await;
-    let here = resolver.map(|resolver| (view.name.clone(), Reply::Flushed(resolver.flush(&name))));
+    let Answers { replies, silent } = shared.inquire_all(&node_status, &Inquiry::Flush(name.clone())).await;
+    let here = resolver.map(|resolver| (node_status.name.clone(), Reply::Flushed(resolver.flush(&name))));
     let mut report = FlushReport { answers: 0, members: Vec::new(), silent };
     for (member, reply) in here.into_iter().chain(replies) {
         if let Reply::Flushed(count) = reply {

@@ -14,8 +14,8 @@ use crate::cluster::inquire;
 use crate::daemon::Ended;
 use crate::inquiry::{Inquiry, Reply};
 use crate::metrics::Metrics;
-use crate::node::{MemberView, View};
-use crate::ports::{OutgoingInquiry, RecentView, Views};
+use crate::node::{MemberStatus, NodeStatus};
+use crate::ports::{OutgoingInquiry, RecentStatus, StatusHandle};
 use crate::rendezvous::{choose_member, weight};
 use crate::resolver::{OwnerRequest, QuestionOwners, SharingMembers};
 
@@ -31,7 +31,7 @@ const TRY_AGAIN: u32 = 64;
 
 /// Passes on the questions of this node's resolver.
 pub(crate) struct CacheSharing {
-    pub(crate) views: Views,
+    pub(crate) status_handle: StatusHandle,
     pub(crate) members: mpsc::Sender<OutgoingInquiry>,
     pub(crate) questions: mpsc::Receiver<OwnerRequest>,
     pub(crate) owners: QuestionOwners,
@@ -56,7 +56,7 @@ impl Distance {
 
 impl CacheSharing {
     pub(crate) async fn run(mut self, stop: CancellationToken) -> Ended {
-        let mut members = RecentView::new(self.views);
+        let mut members = RecentStatus::new(self.status_handle);
         let mut distances = HashMap::<SocketAddr, Distance>::new();
         let mut asked = JoinSet::new();
         let (mut known, mut sharers) = (None, Vec::new());
@@ -71,17 +71,21 @@ impl CacheSharing {
                 }
                 Some(request) = self.questions.recv(), if asked.len() < MAX_ASKED => request,
             };
-            let view = members.get().await;
-            if !known.replace(Arc::clone(&view)).is_some_and(|known| Arc::ptr_eq(&known, &view)) {
-                sharers = sharers_in(&view);
+            let node_status = members.get().await;
+            if !known.replace(Arc::clone(&node_status)).is_some_and(|known| Arc::ptr_eq(&known, &node_status)) {
+                sharers = sharers_in(&node_status);
                 let alive = sharers.iter().map(|member| member.name.clone()).collect();
-                self.owners.know(SharingMembers { own: view.name.clone(), alive, at: Instant::now().into_std() });
+                self.owners.know(SharingMembers {
+                    own: node_status.name.clone(),
+                    alive,
+                    at: Instant::now().into_std(),
+                });
             }
-            if distances.len() > view.members.len() {
-                distances.retain(|address, _| view.members.iter().any(|member| member.gossip == *address));
+            if distances.len() > node_status.members.len() {
+                distances.retain(|address, _| node_status.members.iter().any(|member| member.gossip == *address));
             }
             // Without an owner the request is dropped, and the resolver asks the upstreams.
-            let Some(owner) = owner(&view, &sharers, &request) else { continue };
+            let Some(owner) = owner(&node_status, &sharers, &request) else { continue };
             let distance = distances.entry(owner).or_default();
             let is_far = request.upstream_ms > 0 && distance.latency_ms > request.upstream_ms.max(NEAR_MS);
             if is_far && request.relay_attempt.is_none() && distance.skipped < TRY_AGAIN {
@@ -95,23 +99,24 @@ impl CacheSharing {
 }
 
 /// The live nodes that have this node's upstreams and reach them. Those of members of protocol 5 are unknown.
-fn sharers_in(view: &View) -> Vec<MemberView> {
-    let own = view.members.iter().find(|member| member.this_node).and_then(|own| own.report.as_deref());
-    let shares = |member: &&MemberView| {
+fn sharers_in(node_status: &NodeStatus) -> Vec<MemberStatus> {
+    let own = node_status.members.iter().find(|member| member.this_node).and_then(|own| own.report.as_deref());
+    let shares = |member: &&MemberStatus| {
         let (Some(own), Some(report)) = (own, &member.report) else { return member.this_node };
         let is_failing = report.upstreams.is_some_and(|upstreams| upstreams.is_failing);
         (member.this_node || member.state.is_active() && own.shares_upstreams_with(report)) && !is_failing
     };
-    view.members.iter().filter(shares).cloned().collect()
+    node_status.members.iter().filter(shares).cloned().collect()
 }
 
 /// The gossip address of the owner, unless that is this node. Each attempt to relay goes to the next other member.
-fn owner(view: &View, sharers: &[MemberView], request: &OwnerRequest) -> Option<SocketAddr> {
+fn owner(node_status: &NodeStatus, sharers: &[MemberStatus], request: &OwnerRequest) -> Option<SocketAddr> {
     if let Some(attempt) = request.relay_attempt {
         // The names of a route are those of one site, and its address can be another server elsewhere.
-        let site = view.members.iter().find(|member| member.this_node).map(|own| &own.site);
-        let is_usable = |member: &&MemberView| !member.this_node && (!request.is_routed || Some(&member.site) == site);
-        let mut others: Vec<&MemberView> = sharers.iter().filter(is_usable).collect();
+        let site = node_status.members.iter().find(|member| member.this_node).map(|own| &own.site);
+        let is_usable =
+            |member: &&MemberStatus| !member.this_node && (!request.is_routed || Some(&member.site) == site);
+        let mut others: Vec<&MemberStatus> = sharers.iter().filter(is_usable).collect();
         others.sort_by_cached_key(|member| Reverse(weight(&request.question, &member.name)));
         return others.get(attempt.checked_rem(others.len())?).map(|member| member.gossip);
     }

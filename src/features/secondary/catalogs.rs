@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::access::{ClientAction, Requester};
 use crate::node::{Command, Declare, Edit};
-use crate::ports::{CommandRequest, Published, PublishedZones, RecentView, Views};
+use crate::ports::{CommandRequest, Published, PublishedZones, RecentStatus, StatusHandle};
 use crate::rendezvous::choose_member;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secondary::member_owner;
@@ -31,7 +31,7 @@ pub struct Catalogs {
     /// The zones that are served.
     pub zones: Arc<Published>,
     /// The node's status.
-    pub views: Views,
+    pub status_handle: StatusHandle,
     /// Receives commands for the node.
     pub commands: mpsc::Sender<CommandRequest>,
 }
@@ -39,15 +39,15 @@ pub struct Catalogs {
 impl Catalogs {
     /// Runs until `stop`.
     pub async fn run(self, stop: CancellationToken) {
-        let (mut seen, mut members) = (None, RecentView::new(self.views));
+        let (mut seen, mut members) = (None, RecentStatus::new(self.status_handle));
         while stop.run_until_cancelled(sleep(LOOK_EVERY)).await.is_some() {
             let generation = self.zones.load().generation();
             let catalogs = self.zones.load().state().decisions().catalogs();
             if catalogs.is_empty() || seen == Some(generation) {
                 continue;
             }
-            let view = members.get().await;
-            if choose_member(&"catalogs", view.names_alive()) != Some(&view.name) {
+            let node_status = members.get().await;
+            if choose_member(&"catalogs", node_status.names_alive()) != Some(&node_status.name) {
                 continue;
             }
             for origin in &catalogs {

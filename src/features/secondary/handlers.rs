@@ -86,7 +86,7 @@ pub(crate) fn follow_command(mirror: &MirroredZone) -> String {
 }
 
 pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
-    let states = shared.not_refreshed(&*shared.view().await).await;
+    let states = shared.not_refreshed(&*shared.node_status().await).await;
     let zones = shared.admin.zones.load();
     let report = |mirror: MirroredZone| MirrorReport {
         serial: zones.get(&mirror.origin).map(|zone| zone.soa().serial),

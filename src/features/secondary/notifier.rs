@@ -16,9 +16,9 @@ use super::notify_message::{code_of, exchange, notify_message, serial_in, soa_qu
 use crate::access::CredentialKind;
 use crate::audit::AuditJournal;
 use crate::metrics::Metrics;
-use crate::node::View;
+use crate::node::NodeStatus;
 use crate::pace::pause_after;
-use crate::ports::{Published, Views};
+use crate::ports::{Published, StatusHandle};
 use crate::resolver::ResolverSlot;
 use crate::secondary::{Notifications, NotifyMode, Recipient, SecondarySettings};
 use crate::zone::{Name, ZoneSet, serial_gt};
@@ -38,7 +38,7 @@ pub struct Notifier {
     /// The served zones.
     pub zones: watch::Receiver<Arc<ZoneSet>>,
     /// The members.
-    pub views: Views,
+    pub status_handle: StatusHandle,
     /// Resolves the names of name servers.
     pub resolver: Arc<ResolverSlot>,
     /// The settings, which may change.
@@ -75,8 +75,8 @@ struct Work {
     unresolved: BTreeSet<Name>,
     lookups: JoinSet<FoundServers>,
     exchanges: JoinSet<Exchanged>,
-    view: Arc<View>,
-    next_view: Instant,
+    node_status: Arc<NodeStatus>,
+    next_status: Instant,
     /// The last problem with each secondary.
     troubled: BTreeMap<SocketAddr, String>,
 }
@@ -85,7 +85,8 @@ impl Notifier {
     /// Runs until `stop`. All zones count as changed when the node has joined its cluster: if it was in charge of a secondary
     /// before a short stop, nobody else has told that of the last changes.
     pub async fn run(self, stop: CancellationToken) {
-        if stop.run_until_cancelled(self.views.wait_for(|view| view.initialised)).await.is_none() {
+        if stop.run_until_cancelled(self.status_handle.wait_for(|node_status| node_status.initialised)).await.is_none()
+        {
             return;
         }
         let mut work = Work {
@@ -96,8 +97,8 @@ impl Notifier {
             unresolved: BTreeSet::new(),
             lookups: JoinSet::new(),
             exchanges: JoinSet::new(),
-            view: self.views.last(),
-            next_view: Instant::now(),
+            node_status: self.status_handle.last(),
+            next_status: Instant::now(),
             troubled: BTreeMap::new(),
             notifier: self,
         };
@@ -146,8 +147,8 @@ impl Work {
     /// When to look at the members or the list of messages again.
     fn next_action(&self) -> Option<Instant> {
         let due = self.began + self.notifications.next_due()?;
-        let due = if self.exchanges.len() < MAX_EXCHANGES { due } else { self.next_view };
-        Some(due.min(self.next_view))
+        let due = if self.exchanges.len() < MAX_EXCHANGES { due } else { self.next_status };
+        Some(due.min(self.next_status))
     }
 
     /// The zones whose serials have changed since the last call.
@@ -216,9 +217,9 @@ impl Work {
     /// Notes a change for the name servers of a zone that are no nodes of this cluster.
     fn note_servers(&mut self, zone: &Name, servers: &[IpAddr]) {
         let settings = self.notifier.settings.borrow().clone();
-        let view = self.notifier.views.last();
+        let node_status = self.notifier.status_handle.last();
         for &server in servers {
-            let members = view.members.iter().map(|member| member.gossip.ip());
+            let members = node_status.members.iter().map(|member| member.gossip.ip());
             if settings.source_for(server).is_some() && !settings.is_own(server, members) {
                 self.note(zone, SocketAddr::new(server, crate::secondary::DNS_PORT));
             }
@@ -227,16 +228,16 @@ impl Work {
 
     /// Reads the list of members while there are changes to tell.
     async fn look_at_members(&mut self) {
-        if self.notifications.is_idle() || Instant::now() < self.next_view {
+        if self.notifications.is_idle() || Instant::now() < self.next_status {
             return;
         }
         let began = Instant::now();
-        self.view = self.notifier.views.now().await;
-        self.next_view = Instant::now() + pause_after(began.elapsed(), MEMBERS_AGE);
-        let live = self.view.members.iter().filter(|member| member.this_node || member.state.is_active());
+        self.node_status = self.notifier.status_handle.now().await;
+        self.next_status = Instant::now() + pause_after(began.elapsed(), MEMBERS_AGE);
+        let live = self.node_status.members.iter().filter(|member| member.this_node || member.state.is_active());
         let live = live.map(|member| member.name.clone()).collect();
         let now = self.now();
-        self.notifications.set_members(&self.view.name, live, now);
+        self.notifications.set_members(&self.node_status.name, live, now);
     }
 
     fn send(&mut self) {

@@ -24,7 +24,7 @@ use super::refresh::{Refreshed, Refresher};
 use crate::audit::AuditJournal;
 use crate::metrics::Metrics;
 use crate::node::{Command, Configure};
-use crate::ports::{CommandRequest, Published, RecentView, Views};
+use crate::ports::{CommandRequest, Published, RecentStatus, StatusHandle};
 use crate::rendezvous::choose_member;
 use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation};
 use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones};
@@ -51,7 +51,7 @@ pub struct Mirrors {
     /// The zones that are served.
     pub zones: Arc<Published>,
     /// The node's status.
-    pub views: Views,
+    pub status_handle: StatusHandle,
     /// Receives commands for the node.
     pub commands: mpsc::Sender<CommandRequest>,
     /// Zones whose primary has announced a change.
@@ -92,7 +92,7 @@ impl Mirrors {
     pub async fn run(mut self, stop: CancellationToken) {
         let mut followed = HashMap::<MirroredZone, Followed>::new();
         let mut wanted = HashMap::<Name, bool>::new();
-        let (mut running, mut members) = (JoinSet::<Looked>::new(), RecentView::new(self.views.clone()));
+        let (mut running, mut members) = (JoinSet::<Looked>::new(), RecentStatus::new(self.status_handle.clone()));
         let (mut mirrors, mut gone, mut seen) = (HashSet::new(), Gone::new(), None);
         loop {
             tokio::select! {
@@ -120,8 +120,10 @@ impl Mirrors {
             if mirrors.is_empty() && followed.is_empty() {
                 continue;
             }
-            let view = members.get().await;
-            let is_mine = |mirror: &MirroredZone| choose_member(&mirror.origin, view.names_alive()) == Some(&view.name);
+            let node_status = members.get().await;
+            let is_mine = |mirror: &MirroredZone| {
+                choose_member(&mirror.origin, node_status.names_alive()) == Some(&node_status.name)
+            };
             let count = followed.len();
             followed.retain(|mirror, followed| {
                 followed.is_running || mirrors.contains(mirror) && (followed.is_notified || is_mine(mirror))

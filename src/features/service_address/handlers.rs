@@ -15,7 +15,7 @@ use crate::admin::{Admin, ApiError, Ctx, HandlerState};
 use crate::cluster::{ClusterFacts, MemberReply, Refresh, inquire, others};
 use crate::features::access::read;
 use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
-use crate::node::View;
+use crate::node::NodeStatus;
 use crate::service_address::{
     Absence, AbsentNode, AddressHolder, Drain, NodeSession, OtherMachine, RouterState, ServiceAddress, ServicePlan,
     ServiceReport, absences,
@@ -26,12 +26,12 @@ const TRIAL_TIME: Duration = Duration::from_secs(3);
 const MAX_TRIED: usize = 32;
 
 pub(crate) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAddress>> {
-    let view = shared.view().await;
+    let node_status = shared.node_status().await;
     // Commands wait on this for a handover.
     let refresh =
         if shared.admin.service.report.borrow().addresses.is_empty() { Refresh::Nobody } else { Refresh::Everybody };
-    let facts = shared.admin.cluster_facts(&view, refresh).await;
-    Json(addresses(&view, &facts, &shared.admin.service.plan.borrow()))
+    let facts = shared.admin.cluster_facts(&node_status, refresh).await;
+    Json(addresses(&node_status, &facts, &shared.admin.service.plan.borrow()))
 }
 
 /// Drains this node, or ends its drain.
@@ -61,8 +61,8 @@ pub(crate) async fn drain_member_with(
 }
 
 /// The state of each address, from the reports of all live nodes.
-pub(crate) fn addresses(view: &View, facts: &ClusterFacts, plan: &ServicePlan) -> Vec<ServiceAddress> {
-    let (own, others): (Vec<_>, Vec<_>) = facts.details().partition(|(node, _)| **node == view.name);
+pub(crate) fn addresses(node_status: &NodeStatus, facts: &ClusterFacts, plan: &ServicePlan) -> Vec<ServiceAddress> {
+    let (own, others): (Vec<_>, Vec<_>) = facts.details().partition(|(node, _)| **node == node_status.name);
     if own.iter().all(|(_, details)| details.service.addresses.is_empty()) {
         return Vec::new();
     }
@@ -84,7 +84,8 @@ pub(crate) fn addresses(view: &View, facts: &ClusterFacts, plan: &ServicePlan) -
         address.holders.sort_by(|a, b| a.node.cmp(&b.node));
         address.sites = plan.sites(address.address).into_iter().map(str::to_owned).collect();
         address.prefix = plan.prefix(address.address).map(|prefix| prefix.to_string());
-        let mut reports = view.members.iter().filter(|it| !it.is_forgotten()).filter_map(|it| it.report.as_ref());
+        let mut reports =
+            node_status.members.iter().filter(|it| !it.is_forgotten()).filter_map(|it| it.report.as_ref());
         address.is_virtual_ip = reports.any(|report| report.in_lan.contains(&address.address));
     }
     addresses
@@ -93,12 +94,12 @@ pub(crate) fn addresses(view: &View, facts: &ClusterFacts, plan: &ServicePlan) -
 impl HandlerState {
     /// Drains a member or this node. `None` ends the drain.
     async fn drain(&self, member: Option<String>, drain: Option<Drain>) -> Result<Json<()>, ApiError> {
-        let view = self.view().await;
-        let Some(name) = member.filter(|name| *name != view.name) else {
+        let node_status = self.node_status().await;
+        let Some(name) = member.filter(|name| *name != node_status.name) else {
             let drained = self.admin.service.drain(drain).await;
             return drained.map(Json).map_err(|reason| ApiError::new(StatusCode::CONFLICT, reason));
         };
-        let Some(member) = others(&view).find(|member| member.name == name) else {
+        let Some(member) = others(&node_status).find(|member| member.name == name) else {
             let message = format!("no member that runs is named {name:?}");
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         };
@@ -115,8 +116,8 @@ impl HandlerState {
 
     /// Checks new service addresses. An error says why one of them cannot be used.
     pub(crate) async fn try_service_addresses(&self, new: Vec<IpAddr>) -> Result<(), String> {
-        let view = self.view().await;
-        let members = view.members.iter().map(|member| (member.name.clone(), member.gossip.ip()));
+        let node_status = self.node_status().await;
+        let members = node_status.members.iter().map(|member| (member.name.clone(), member.gossip.ip()));
         let members: Vec<(String, IpAddr)> = members.collect();
         let (announces, plan) = (self.admin.routes.has_routers(), self.admin.service.plan.borrow().clone());
         let checks = new.iter().map(|address| (*address, announces || plan.prefix(*address).is_some()));
@@ -125,7 +126,9 @@ impl HandlerState {
             return Ok(());
         }
         // An address can be in the LAN of another site.
-        for MemberReply { node, reply, .. } in self.ask_each(&view, &Inquiry::TryAddresses(new), TRIAL_TIME).await {
+        for MemberReply { node, reply, .. } in
+            self.ask_each(&node_status, &Inquiry::TryAddresses(new), TRIAL_TIME).await
+        {
             if let Ok(Reply::AddressesTried(Err(reason))) = reply {
                 return Err(format!("on {node}: {reason}"));
             }

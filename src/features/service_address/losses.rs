@@ -24,10 +24,10 @@ impl HandlerState {
             PREFIXES => ServicePlan { prefixes: texts.filter_map(|it| it.parse().ok()).collect(), ..old.clone() },
             _ => return Vec::new(),
         };
-        let view = self.view().await;
-        let facts = self.admin.cluster_facts(&view, Refresh::Differing).await;
+        let node_status = self.node_status().await;
+        let facts = self.admin.cluster_facts(&node_status, Refresh::Differing).await;
         let reports: Vec<&NodeReport> = facts.reports.values().map(|report| &**report).collect();
-        let sites: BTreeSet<&str> = view.members.iter().map(|member| member.site.as_str()).collect();
+        let sites: BTreeSet<&str> = node_status.members.iter().map(|member| member.site.as_str()).collect();
         let named = new.limits.iter().filter(|limit| !old.limits.contains(limit)).flat_map(|limit| &limit.sites);
         let unknown: BTreeSet<&String> =
             named.filter(|site| !sites.iter().any(|it| it.eq_ignore_ascii_case(site))).collect();

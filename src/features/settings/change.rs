@@ -288,8 +288,8 @@ impl HandlerState {
             losses = checked.losses;
             value = words.is_some().then(|| elements(Some(&checked.value)).map_or(checked.value, distinct));
         }
-        let view = self.view().await;
-        let (who, node) = (caller.who().to_owned(), view.name.clone());
+        let node_status = self.node_status().await;
+        let (who, node) = (caller.who().to_owned(), node_status.name.clone());
         let changed_ms = decisions.tables().next_change_ms(wall_ms());
         let change = ClusterSetting { key: key.to_owned(), value, before, changed_ms, who, node, unites: true };
         if change.value == change.before && log.rival(key).is_none() && log.value(key) == change.before {
@@ -311,8 +311,8 @@ impl HandlerState {
     pub(crate) async fn spread_of(&self, change: ClusterSetting) -> ChangedSetting {
         let deadline = Instant::now() + SPREAD_TIME;
         loop {
-            let view = self.view().await;
-            let SettingsOfNodes { nodes, older, silent } = self.settings_of_nodes(&view).await;
+            let node_status = self.node_status().await;
+            let SettingsOfNodes { nodes, older, silent } = self.settings_of_nodes(&node_status).await;
             let old = |node| {
                 let problem = "it runs an earlier release, which has no settings of the cluster".to_owned();
                 SettingOnNode { node, value: None, place: String::new(), problem: Some(problem) }

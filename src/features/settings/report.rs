@@ -14,7 +14,7 @@ use crate::cluster::{ANSWER_TIME, ClusterFacts, MemberReply};
 use crate::cluster_state::Decisions;
 use crate::encryption::without_secrets;
 use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
-use crate::node::View;
+use crate::node::NodeStatus;
 use crate::settings::{ClusterSetting, NodeSetting, ValueSource, strings};
 
 /// The settings of the cluster.
@@ -67,8 +67,8 @@ pub(super) struct SettingsOfNodes {
 }
 
 pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<SettingsReport> {
-    let view = shared.view().await;
-    let SettingsOfNodes { nodes, older, silent } = shared.settings_of_nodes(&view).await;
+    let node_status = shared.node_status().await;
+    let SettingsOfNodes { nodes, older, silent } = shared.settings_of_nodes(&node_status).await;
     let decisions = shared.admin.decisions();
     let log = decisions.settings();
     let own = shared.admin.settings.own();
@@ -127,10 +127,10 @@ impl HandlerState {
     }
 
     /// Asks all live nodes for their settings.
-    pub(super) async fn settings_of_nodes(&self, view: &View) -> SettingsOfNodes {
-        let nodes = ByNode::from([(view.name.clone(), self.admin.chosen_settings())]);
+    pub(super) async fn settings_of_nodes(&self, node_status: &NodeStatus) -> SettingsOfNodes {
+        let nodes = ByNode::from([(node_status.name.clone(), self.admin.chosen_settings())]);
         let mut found = SettingsOfNodes { nodes, older: Vec::new(), silent: Vec::new() };
-        for MemberReply { node, reply, .. } in self.ask_each(view, &Inquiry::Settings, ANSWER_TIME).await {
+        for MemberReply { node, reply, .. } in self.ask_each(node_status, &Inquiry::Settings, ANSWER_TIME).await {
             match reply {
                 Ok(Reply::Settings(settings)) => drop(found.nodes.insert(node, settings)),
                 Err(reason) if reason == OTHER_VERSION => found.older.push(node),
@@ -142,10 +142,10 @@ impl HandlerState {
 
     /// The nodes that use other settings than the cluster, for people: first what somebody should look at, then what is
     /// probably meant.
-    pub(crate) fn other_settings(&self, view: &View, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
+    pub(crate) fn other_settings(&self, node_status: &NodeStatus, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
         let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
         let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();
-        let (mut problems, mut meant) = (self.table_problems(view), Vec::new());
+        let (mut problems, mut meant) = (self.table_problems(node_status), Vec::new());
         for key in keys {
             let value = self.value_of_cluster(key);
             let value = value.as_ref();

@@ -13,10 +13,10 @@ use futures_util::stream;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, SharedPulse};
+use crate::admin::{ApiError, CachedStatusJson, Caller, Ctx, HandlerState};
 use crate::cluster::{Overview, Refresh};
 use crate::features::history::LogEntry;
-use crate::node::{MemberView, ZoneView};
+use crate::node::{MemberStatus, ZoneStatus};
 use crate::working_copy::HeldOn;
 use crate::zone::{Name, catalog_name};
 
@@ -42,8 +42,8 @@ struct PageState<'s> {
     cluster: &'s str,
     at_ms: u64,
     overview: &'s Overview,
-    members: &'s [MemberView],
-    zones: &'s [&'s ZoneView],
+    members: &'s [MemberStatus],
+    zones: &'s [&'s ZoneStatus],
     zone_count: usize,
     held: Vec<HeldOn>,
     changes: &'s [ZoneChange],
@@ -90,7 +90,7 @@ pub(crate) async fn events(State(shared): Ctx, caller: Caller) -> Response {
 async fn next_event(shared: &HandlerState, caller: &Caller, last: Option<Arc<str>>) -> Option<Arc<str>> {
     let began = Instant::now();
     while began.elapsed() < KEEP_ALIVE {
-        let now = shared.pulse(caller).await;
+        let now = shared.cached_status(caller).await;
         if last.as_ref() != Some(&now) {
             return Some(now);
         }
@@ -154,36 +154,36 @@ pub(crate) async fn changes(
 
 impl HandlerState {
     /// The state of the cluster in JSON, which is at most as old as the time between two snapshots.
-    pub(crate) async fn pulse(&self, caller: &Caller) -> Arc<str> {
-        let mut last = self.pulse.0.lock().await;
+    pub(crate) async fn cached_status(&self, caller: &Caller) -> Arc<str> {
+        let mut last = self.cached_status.0.lock().await;
         if let Some(snapshot) = last.as_ref().filter(|snapshot| Instant::now() < snapshot.until) {
             return snapshot.text_for(caller);
         }
         let (status, public) = self.whole_status(Refresh::Differing).await;
         let changes = self.changes(CHANGES, None).await.unwrap_or_default();
-        let mut zones: Vec<&ZoneView> = status.view.zones.iter().collect();
+        let mut zones: Vec<&ZoneStatus> = status.node_status.zones.iter().collect();
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);
         zones.truncate(MAX_ZONES);
         let text_for = |caller: &Caller| {
             let held = status.held.iter().chain(&status.held_elsewhere).cloned();
             let state = PageState {
-                node: &status.view.name,
-                cluster: &status.view.cluster,
-                at_ms: status.view.at_ms,
-                overview: if caller.is_stranger() { &public } else { &status.overview },
-                members: &status.view.members,
+                node: &status.node_status.name,
+                cluster: &status.node_status.cluster,
+                at_ms: status.node_status.at_ms,
+                overview: if caller.is_public_reader() { &public } else { &status.overview },
+                members: &status.node_status.members,
                 zones: &zones,
-                zone_count: status.view.zones.len(),
+                zone_count: status.node_status.zones.len(),
                 held: held.map(|held| self.shown_held(caller, held)).collect(),
                 changes: &self.shown_changes(caller, changes.clone()),
             };
             Arc::from(serde_json::to_string(&state).unwrap_or_default())
         };
-        let period = PERIOD.max(PERIOD_PER_MEMBER * status.view.members.len() as u32);
-        let snapshot = SharedPulse {
+        let period = PERIOD.max(PERIOD_PER_MEMBER * status.node_status.members.len() as u32);
+        let snapshot = CachedStatusJson {
             until: Instant::now() + period,
             text: text_for(&Caller::default()),
-            for_strangers: text_for(&Caller::stranger()),
+            for_public_readers: text_for(&Caller::public_reader()),
         };
         let text = snapshot.text_for(caller);
         *last = Some(snapshot);

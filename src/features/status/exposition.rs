@@ -1,4 +1,4 @@
-//! The page for Prometheus: the counters, and gauges from the node's present view.
+//! The page for Prometheus: the counters, and gauges from the node's present status.
 
 use std::fmt::{Display, Write};
 
@@ -6,12 +6,12 @@ use crate::cluster::{LagReport, Status};
 use crate::dnssec::SigningPlan;
 use crate::membership::MemberState;
 use crate::metrics::{AnswerCounts, Metrics};
-use crate::node::ZoneView;
+use crate::node::ZoneStatus;
 use crate::resolution::{ResolverReport, UpstreamReport};
 use crate::service_address::NodeSession;
 
 /// One number of each zone: name, help and value.
-type ZoneGauge = (&'static str, &'static str, fn(&ZoneView) -> u64);
+type ZoneGauge = (&'static str, &'static str, fn(&ZoneStatus) -> u64);
 
 const ZONE_GAUGES: &[ZoneGauge] = &[
     ("zone_serial", "The SOA serial as served.", |zone| zone.serial.into()),
@@ -56,7 +56,7 @@ pub(crate) fn render(
         [(format!("{{version={version}}}"), 1)],
     );
     gauge(&mut page, "uptime_seconds", "How long the process has run.", [(String::new(), status.uptime_ms / 1000)]);
-    let initialised = u64::from(status.view.initialised);
+    let initialised = u64::from(status.node_status.initialised);
     gauge(&mut page, "initialised", "1 once the node has a cluster's zones.", [(String::new(), initialised)]);
     let states = [
         ("alive", MemberState::Alive),
@@ -65,24 +65,24 @@ pub(crate) fn render(
         ("left", MemberState::Left),
     ];
     let members = states.map(|(word, state)| {
-        let count = status.view.members.iter().filter(|member| member.state == state).count();
+        let count = status.node_status.members.iter().filter(|member| member.state == state).count();
         (format!("{{state=\"{word}\"}}"), count as u64)
     });
     gauge(&mut page, "members", "Known members by state, including this node.", members);
-    let live = status.view.members.iter().filter(|member| member.state.is_active());
+    let live = status.node_status.members.iter().filter(|member| member.state.is_active());
     let up = live
-        .chain(status.view.missing())
+        .chain(status.node_status.missing())
         .map(|member| (format!("{{member={}}}", label(&member.name)), u64::from(member.state.is_active())));
     gauge(&mut page, "member_up", "1 if this node finds the member alive, 0 if it is down or stopped.", up);
     let help = "Lifeguard's local health score, from 0 to 8. Above 0 this node has missed answers of members.";
-    gauge(&mut page, "local_health_score", help, [(String::new(), status.view.health_score)]);
+    gauge(&mut page, "local_health_score", help, [(String::new(), status.node_status.health_score)]);
     let offsets = status.overview.health.iter().filter_map(|(node, report)| {
         Some((format!("{{member={}}}", label(node)), report.clock_offset_ms? as f64 / 1000.0))
     });
     gauge(&mut page, "member_clock_offset_seconds", "How far the member's clock is ahead of this node's.", offsets);
     gauge(&mut page, "files_held_now", "Zone files held at the moment.", [(String::new(), status.held.len() as u64)]);
     for (name, help, value) in ZONE_GAUGES {
-        let zones = status.view.zones.iter();
+        let zones = status.node_status.zones.iter();
         gauge(
             &mut page,
             name,
@@ -96,7 +96,7 @@ pub(crate) fn render(
     gauge(&mut page, "zone_signatures_expire_timestamp_seconds", help, signed);
     lags(&mut page, status);
     let held = status.overview.service.iter().map(|address| {
-        let is_here = address.holders.iter().any(|holder| holder.node == status.view.name);
+        let is_here = address.holders.iter().any(|holder| holder.node == status.node_status.name);
         (format!("{{address=\"{}\"}}", address.address), u64::from(is_here))
     });
     gauge(&mut page, "service_address_held", "1 if this node holds the service address.", held);
@@ -106,7 +106,7 @@ pub(crate) fn render(
     gauge(&mut page, "service_address_other_machines", help, others);
     // The sessions are the same for each address.
     let sessions = status.overview.service.first().into_iter().flat_map(|address| &address.routers);
-    let own = sessions.filter(|it| it.node == status.view.name);
+    let own = sessions.filter(|it| it.node == status.node_status.name);
     let of = |it: &NodeSession| format!("{{router={}}}", label(&it.router()));
     let established = own.clone().map(|it| (of(it), u64::from(it.session.since_ms.is_some())));
     gauge(&mut page, "router_session_established", "1 if the BGP session with the router is established.", established);

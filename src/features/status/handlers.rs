@@ -13,7 +13,7 @@ use super::exposition;
 use crate::admin::{ApiError, Caller, Ctx, HandlerState, ask};
 use crate::cluster::{Overview, Refresh, Status};
 use crate::membership::MemberEvent;
-use crate::node::{Command, Inspection, InspectionResult, MemberView};
+use crate::node::{Command, Inspection, InspectionResult, MemberStatus};
 use crate::working_copy::{HeldFile, HeldOn};
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
@@ -26,7 +26,7 @@ pub(crate) struct StatusQuery {
 pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Query<StatusQuery>) -> Json<Status> {
     let refresh = if query.live.is_some_and(|value| value != "false") { Refresh::Live } else { Refresh::Differing };
     let (mut status, public) = shared.whole_status(refresh).await;
-    if caller.is_stranger() {
+    if caller.is_public_reader() {
         status.overview = public;
     }
     for held in [&mut status.held, &mut status.held_elsewhere] {
@@ -35,8 +35,8 @@ pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Que
     Json(status)
 }
 
-pub(crate) async fn members(State(shared): Ctx) -> Json<Vec<MemberView>> {
-    Json(shared.view().await.members.clone())
+pub(crate) async fn members(State(shared): Ctx) -> Json<Vec<MemberStatus>> {
+    Json(shared.node_status().await.members.clone())
 }
 
 /// The number of events in an answer, unless the request has a limit.
@@ -61,7 +61,7 @@ pub(crate) async fn member_events(
     };
     if let Some(name) = &query.member {
         events.retain(|event| event.member == *name);
-        if events.is_empty() && !shared.view().await.members.iter().any(|member| member.name == *name) {
+        if events.is_empty() && !shared.node_status().await.members.iter().any(|member| member.name == *name) {
             let message = format!("no member is named {name:?}; `grapevine members` lists them");
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         }
@@ -108,10 +108,10 @@ pub(crate) async fn live() -> &'static str {
 
 /// Whether the node should get queries.
 pub(crate) async fn ready(State(shared): Ctx) -> (StatusCode, String) {
-    let view = shared.view().await;
-    match view.initialised {
+    let node_status = shared.node_status().await;
+    match node_status.initialised {
         true => (StatusCode::OK, "ok\n".to_owned()),
-        false => (StatusCode::SERVICE_UNAVAILABLE, format!("{} has not reached its cluster yet\n", view.name)),
+        false => (StatusCode::SERVICE_UNAVAILABLE, format!("{} has not reached its cluster yet\n", node_status.name)),
     }
 }
 
@@ -126,22 +126,22 @@ impl HandlerState {
 
     /// The status of the cluster, and its overview for callers without the scope `read`.
     pub(crate) async fn whole_status(&self, refresh: Refresh) -> (Status, Overview) {
-        let view = Arc::unwrap_or_clone(self.view().await);
-        let mut facts = self.admin.cluster_facts(&view, refresh).await;
+        let node_status = Arc::unwrap_or_clone(self.node_status().await);
+        let mut facts = self.admin.cluster_facts(&node_status, refresh).await;
         let held_on = |node: &str, files: &[HeldFile]| -> Vec<HeldOn> {
             files.iter().map(|held| HeldOn { node: node.to_owned(), held: held.clone() }).collect()
         };
-        let elsewhere = facts.details().filter(|(node, _)| **node != view.name);
+        let elsewhere = facts.details().filter(|(node, _)| **node != node_status.name);
         let mirrors = facts.details().flat_map(|(_, details)| details.mirrors.iter().cloned());
         let status = Status {
             process: self.admin.process.clone(),
             uptime_ms: self.started.elapsed().as_millis() as u64,
-            held: held_on(&view.name, &self.admin.files.held.borrow()),
+            held: held_on(&node_status.name, &self.admin.files.held.borrow()),
             held_elsewhere: elsewhere.flat_map(|(node, details)| held_on(node, &details.files)).collect(),
             not_refreshed: self.with_silent_mirrors(mirrors.collect()),
             silent: std::mem::take(&mut facts.silent),
             overview: Overview::default(),
-            view,
+            node_status,
         };
         let (overview, public) = self.overview(&status, facts);
         (Status { overview, ..status }, public)

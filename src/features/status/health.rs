@@ -19,14 +19,14 @@ const ANSWER_TIME: Duration = Duration::from_secs(5);
 impl Admin {
     /// The node's health, for members of protocol 5.
     pub(crate) async fn health(&self) -> MemberHealth {
-        let (process, view) = (&self.process, self.views.now().await);
+        let (process, node_status) = (&self.process, self.status_handle.now().await);
         MemberHealth {
             version: process.version.clone(),
             started_ms: process.started_ms,
             queries: self.queries_received(),
             dns: process.dns.clone(),
-            problems: view.problems.clone(),
-            warnings: [view.warnings.clone(), self.warnings()].concat(),
+            problems: node_status.problems.clone(),
+            warnings: [node_status.warnings.clone(), self.warnings()].concat(),
         }
     }
 

@@ -10,7 +10,7 @@ use crate::features::alias::all_foreign_aliases;
 use crate::features::secondary::mirror_notices;
 use crate::features::service_address::handlers;
 use crate::membership::MemberState;
-use crate::node::{MemberView, View, ZoneView};
+use crate::node::{MemberStatus, NodeStatus, ZoneStatus};
 use crate::replica::no_server;
 use crate::text::{plural, span};
 use crate::wall_clock::wall_ms;
@@ -22,9 +22,10 @@ const SIGNATURE_TIME: Duration = Duration::from_secs(3 * 86_400);
 impl HandlerState {
     /// The overview of a status that has everything else, and the same for callers without the scope `read`.
     pub(crate) fn overview(&self, status: &Status, facts: ClusterFacts) -> (Overview, Overview) {
-        let view = &status.view;
-        let ((unused, settings), lists) = (self.other_settings(view, &facts), self.failing_lists(&facts));
-        let (service, clocks) = (handlers::addresses(view, &facts, &self.admin.service.plan.borrow()), facts.clocks());
+        let node_status = &status.node_status;
+        let ((unused, settings), lists) = (self.other_settings(node_status, &facts), self.failing_lists(&facts));
+        let (service, clocks) =
+            (handlers::addresses(node_status, &facts, &self.admin.service.plan.borrow()), facts.clocks());
         let ClusterFacts { health, lags, unreachable, .. } = facts;
         let reserved: BTreeSet<String> = unused.iter().chain(&lists).cloned().collect();
         let mut notices = Vec::new();
@@ -36,8 +37,8 @@ impl HandlerState {
         notices.extend(unreachable.iter().map(|node| {
             format!("{node} is alive, but does not answer over TCP within a second: it is busy or distant, or a firewall blocks its gossip port")
         }));
-        notices.extend(members_away(view));
-        notices.extend(view.zones.iter().flat_map(of_zone));
+        notices.extend(members_away(node_status));
+        notices.extend(node_status.zones.iter().flat_map(of_zone));
         let now = UNIX_EPOCH.elapsed().unwrap_or_default();
         notices.extend(mirror_notices(&status.not_refreshed, &self.admin.zones.load(), now));
         notices.extend(self.alias_notices());
@@ -52,10 +53,10 @@ impl HandlerState {
         }
         notices.extend(versions(&health));
         let held = status.held.len() + status.held_elsewhere.len();
-        let is_silent = others(view).any(|member| !health.contains_key(&member.name));
-        let is_well = notices.is_empty() && lags.is_empty() && held == 0 && view.initialised && !is_silent;
-        let (summary, lags) = (summary(view, &health, lags.first()), lags.iter().map(Lag::report).collect());
-        let upgrade_waits_for = self.upgrade_waits_for(view);
+        let is_silent = others(node_status).any(|member| !health.contains_key(&member.name));
+        let is_well = notices.is_empty() && lags.is_empty() && held == 0 && node_status.initialised && !is_silent;
+        let (summary, lags) = (summary(node_status, &health, lags.first()), lags.iter().map(Lag::report).collect());
+        let upgrade_waits_for = self.upgrade_waits_for(node_status);
         let whole = Overview {
             upgrade_waits_for,
             summary,
@@ -75,14 +76,14 @@ impl HandlerState {
                 .notices
                 .push(format!("{count} with settings or blocklists: a token with the scope `read` shows more"));
         }
-        (self.with_blocking(whole, &Caller::default()), self.with_blocking(public, &Caller::stranger()))
+        (self.with_blocking(whole, &Caller::default()), self.with_blocking(public, &Caller::public_reader()))
     }
 
     /// Adds the pauses and the remarks that a caller may read.
     fn with_blocking(&self, mut overview: Overview, caller: &Caller) -> Overview {
         let zones = self.admin.zones.load();
         let pauses = zones.state().blocking().pauses(wall_ms() / 1000);
-        let pauses = pauses.filter(|(_, group)| group.is_none() || !caller.is_stranger());
+        let pauses = pauses.filter(|(_, group)| group.is_none() || !caller.is_public_reader());
         overview.summary.extend(pauses.map(|(pause, _)| format!("; {pause}")));
         let files = self.admin.files.remarks.borrow().clone();
         let readable = files.iter().filter(|file| caller.may_read(&zones, &file.origin));
@@ -148,17 +149,17 @@ impl HandlerState {
 }
 
 /// The sentence about the whole cluster.
-fn summary(view: &View, health: &BTreeMap<String, HealthReport>, lag: Option<&Lag>) -> String {
-    if !view.initialised {
+fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, lag: Option<&Lag>) -> String {
+    if !node_status.initialised {
         return format!(
             "{} is not in its cluster yet: it answers from its own files, and accepts no edits until it reaches a member",
-            view.name
+            node_status.name
         );
     }
-    let live = view.members.iter().filter(|member| member.state.is_active());
+    let live = node_status.members.iter().filter(|member| member.state.is_active());
     let (here, silent): (Vec<_>, Vec<_>) = live.partition(|member| health.contains_key(&member.name));
-    let away: Vec<&MemberView> = silent.into_iter().chain(view.missing()).collect();
-    let what = |member: &MemberView| match member.state {
+    let away: Vec<&MemberStatus> = silent.into_iter().chain(node_status.missing()).collect();
+    let what = |member: &MemberStatus| match member.state {
         MemberState::Down => "is down",
         MemberState::Left => "was stopped",
         MemberState::Alive | MemberState::Suspect => "does not answer",
@@ -172,8 +173,8 @@ fn summary(view: &View, health: &BTreeMap<String, HealthReport>, lag: Option<&La
         return lag.describe() + &missing;
     }
     // Blocklists and groups of clients are zones too, but people do not know them as such.
-    let is_own = |zone: &&ZoneView| list_of(&zone.origin).is_none() && group_of(&zone.origin).is_none();
-    let zones = view.zones.iter().filter(is_own).count();
+    let is_own = |zone: &&ZoneStatus| list_of(&zone.origin).is_none() && group_of(&zone.origin).is_none();
+    let zones = node_status.zones.iter().filter(is_own).count();
     let counted = match zones {
         0 => return format!("there are no zones yet{missing}"),
         1 => "zone".to_owned(),
@@ -187,9 +188,10 @@ fn summary(view: &View, health: &BTreeMap<String, HealthReport>, lag: Option<&La
 }
 
 /// What to do about members that are down or were stopped.
-fn members_away(view: &View) -> impl Iterator<Item = String> {
-    view.missing().map(|member| {
-        let (name, since) = (&member.name, span(Duration::from_millis(view.at_ms.saturating_sub(member.since_ms))));
+fn members_away(node_status: &NodeStatus) -> impl Iterator<Item = String> {
+    node_status.missing().map(|member| {
+        let (name, since) =
+            (&member.name, span(Duration::from_millis(node_status.at_ms.saturating_sub(member.since_ms))));
         let what = if member.state == MemberState::Left { "was stopped" } else { "has been down for" };
         let since = if member.state == MemberState::Left { format!("{since} ago") } else { since };
         format!("{name} {what} {since}; if it will not return: `grapevine members forget {name}`")
@@ -197,7 +199,7 @@ fn members_away(view: &View) -> impl Iterator<Item = String> {
 }
 
 /// What a person should do about a zone.
-fn of_zone(zone: &ZoneView) -> Vec<String> {
+fn of_zone(zone: &ZoneStatus) -> Vec<String> {
     let origin = &zone.origin;
     let mut notices = Vec::new();
     if zone.conflicts + zone.shadowed > 0 {
@@ -249,13 +251,13 @@ fn versions(health: &BTreeMap<String, HealthReport>) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn view(states: &[MemberState], zones: usize) -> View {
-        let member = |(index, &state): (usize, &MemberState)| MemberView {
+    fn node_status(states: &[MemberState], zones: usize) -> NodeStatus {
+        let member = |(index, &state): (usize, &MemberState)| MemberStatus {
             this_node: index == 0,
             in_sync: true,
-            ..MemberView::new(format!("ns{}", index + 1), ([127, 0, 0, 1], 7946).into(), state, 0)
+            ..MemberStatus::new(format!("ns{}", index + 1), ([127, 0, 0, 1], 7946).into(), state, 0)
         };
-        let zone = |index: usize| ZoneView {
+        let zone = |index: usize| ZoneStatus {
             origin: format!("z{index}.example.").parse().expect("a name"),
             serial: 1,
             records: 2,
@@ -275,7 +277,7 @@ mod tests {
             provisional: false,
             stale: false,
         };
-        View {
+        NodeStatus {
             name: "ns1".to_owned(),
             cluster: "home".to_owned(),
             gossip: ([127, 0, 0, 1], 7946).into(),
@@ -301,13 +303,14 @@ mod tests {
     fn one_sentence_tells_how_the_cluster_is() {
         use MemberState::{Alive, Down, Left, Suspect};
         let all = health(&["ns1", "ns2", "ns3"]);
-        let say =
-            |states: &[MemberState], zones, health: &_, lag: Option<&Lag>| summary(&view(states, zones), health, lag);
+        let say = |states: &[MemberState], zones, health: &_, lag: Option<&Lag>| {
+            summary(&node_status(states, zones), health, lag)
+        };
         assert_eq!(say(&[Alive], 1, &all, None), "1 node serves 1 zone");
         assert_eq!(say(&[Alive, Alive, Alive], 312, &all, None), "3 of 3 nodes serve the same 312 zones");
         assert_eq!(say(&[Alive, Alive, Left], 2, &all, None), "2 of 2 nodes serve the same 2 zones");
         assert_eq!(say(&[Alive, Alive, Down], 2, &all, None), "2 of 3 nodes serve the same 2 zones; ns3 is down");
-        let mut with_lists = view(&[Alive], 2);
+        let mut with_lists = node_status(&[Alive], 2);
         with_lists.zones[0].origin = "ads.list.".parse().expect("a name");
         assert_eq!(summary(&with_lists, &health(&["ns1"]), None), "1 node serves 1 zone");
         let some = health(&["ns1"]);
@@ -327,20 +330,23 @@ mod tests {
 
     #[test]
     fn a_member_that_is_down_can_be_forgotten() {
-        let away: Vec<String> = members_away(&view(&[MemberState::Alive, MemberState::Down], 1)).collect();
+        let away: Vec<String> = members_away(&node_status(&[MemberState::Alive, MemberState::Down], 1)).collect();
         assert_eq!(away, ["ns2 has been down for 1m 5s; if it will not return: `grapevine members forget ns2`"]);
     }
 
     #[test]
     fn a_member_that_was_stopped_is_missed_until_it_returns_or_is_forgotten() {
-        let mut view = view(&[MemberState::Alive, MemberState::Left], 1);
-        let notices = |view: &View| members_away(view).collect::<Vec<_>>();
-        assert_eq!(notices(&view), [""; 0], "forgotten");
-        view.members[1].since_ms = 5_000;
-        assert_eq!(notices(&view), ["ns2 was stopped 1m ago; if it will not return: `grapevine members forget ns2`"]);
-        assert_eq!(summary(&view, &health(&["ns1"]), None), "1 of 2 nodes serve the same zone; ns2 was stopped");
-        let elsewhere = MemberView { state: MemberState::Alive, ..view.members[1].clone() };
-        view.members.push(elsewhere);
-        assert_eq!(notices(&view), [""; 0], "it returned at another address");
+        let mut node_status = node_status(&[MemberState::Alive, MemberState::Left], 1);
+        let notices = |node_status: &NodeStatus| members_away(node_status).collect::<Vec<_>>();
+        assert_eq!(notices(&node_status), [""; 0], "forgotten");
+        node_status.members[1].since_ms = 5_000;
+        assert_eq!(
+            notices(&node_status),
+            ["ns2 was stopped 1m ago; if it will not return: `grapevine members forget ns2`"]
+        );
+        assert_eq!(summary(&node_status, &health(&["ns1"]), None), "1 of 2 nodes serve the same zone; ns2 was stopped");
+        let elsewhere = MemberStatus { state: MemberState::Alive, ..node_status.members[1].clone() };
+        node_status.members.push(elsewhere);
+        assert_eq!(notices(&node_status), [""; 0], "it returned at another address");
     }
 }

@@ -13,16 +13,16 @@ use crate::netlink;
 
 /// The authority that signs the certificates of nodes without their own.
 pub(crate) async fn authority(State(shared): Ctx) -> Result<Json<String>, ApiError> {
-    let view = shared.view().await;
+    let node_status = shared.node_status().await;
     let (mut hosts, mut answered) = (shared.admin.console_hosts(), Vec::new());
-    for (node, reply) in shared.inquire_all(&view, &Inquiry::ConsoleHosts).await.replies {
+    for (node, reply) in shared.inquire_all(&node_status, &Inquiry::ConsoleHosts).await.replies {
         if let Reply::ConsoleHosts(theirs) = reply {
             hosts.extend(theirs);
             answered.push(node);
         }
     }
     // These members are down or run an earlier release. Most consoles are at the gossip address.
-    let others = view.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
+    let others = node_status.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
     for member in others.filter(|member| !answered.contains(&member.name)) {
         hosts.extend([member.name.clone(), member.gossip.ip().to_string()]);
     }

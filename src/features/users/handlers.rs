@@ -12,15 +12,16 @@ use crate::admin::{ApiError, Caller, Ctx, HandlerState};
 use crate::cluster_state::EntryChange;
 use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
 use crate::tables::{Kind, Row, RowChange, Trouble};
-use crate::users::{PersonRights, User};
+use crate::users::{User, UserScope};
 
 /// A person who may log in.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct PersonReport {
+#[schemars(rename = "PersonReport")]
+pub struct UserReport {
     /// The name.
     pub name: String,
     /// What the person may do, such as `edit+queries`.
-    pub rights: PersonRights,
+    pub rights: UserScope,
     /// Who set the password or the rights last.
     pub made: Option<MadeBy>,
     /// The last time the person logged in.
@@ -35,7 +36,8 @@ pub struct PersonReport {
 /// A new person, or other rights or another password for one.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-pub struct SetPerson {
+#[schemars(rename = "SetPerson")]
+pub struct SetUser {
     /// The name.
     pub name: String,
     /// The password. A person who exists keeps the present one without it.
@@ -47,7 +49,7 @@ pub struct SetPerson {
     pub rights: Option<String>,
 }
 
-pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<PersonReport>> {
+pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<UserReport>> {
     let uses = shared.credential_uses().await;
     let decisions = shared.admin.decisions();
     let report = |person: Row<'_, User>| {
@@ -56,16 +58,16 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<PersonReport>> {
         let last_use = uses.last(CredentialKind::Person, &person.name, None);
         let (name, rights) = (person.name.clone(), person.rights.clone());
         let has_conflict = decisions.tables().has_trouble::<User>(&person.key(), Trouble::Conflict);
-        PersonReport { name, rights, made, last_use, unknown_on: uses.unknown_on(), has_conflict }
+        UserReport { name, rights, made, last_use, unknown_on: uses.unknown_on(), has_conflict }
     };
-    let mut people: Vec<PersonReport> = decisions.tables().all().map(report).collect();
+    let mut people: Vec<UserReport> = decisions.tables().all().map(report).collect();
     people.sort_by(|a, b| a.name.cmp(&b.name));
     people.dedup_by(|a, b| (&a.name, &a.rights) == (&b.name, &b.rights));
     Json(people)
 }
 
 pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<()>, ApiError> {
-    shared.set_person(read(&body)?, true, &caller).await.map(|_| Json(()))
+    shared.set_user(read(&body)?, true, &caller).await.map(|_| Json(()))
 }
 
 pub(crate) async fn change(
@@ -73,7 +75,7 @@ pub(crate) async fn change(
     caller: Caller,
     body: Bytes,
 ) -> Result<(Confirmation, Json<()>), ApiError> {
-    Ok((shared.set_person(read(&body)?, false, &caller).await?, Json(())))
+    Ok((shared.set_user(read(&body)?, false, &caller).await?, Json(())))
 }
 
 pub(crate) async fn remove(
@@ -88,13 +90,13 @@ pub(crate) async fn remove(
 }
 
 impl HandlerState {
-    async fn set_person(&self, request: SetPerson, is_new: bool, caller: &Caller) -> Result<Confirmation, ApiError> {
+    async fn set_user(&self, request: SetUser, is_new: bool, caller: &Caller) -> Result<Confirmation, ApiError> {
         let refuse = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
-        let SetPerson { name, password, hash, rights } = request;
+        let SetUser { name, password, hash, rights } = request;
         if let Some(problem) = User::misnamed(&name) {
             return Err(refuse(problem));
         }
-        let rights: Option<PersonRights> = rights.map(|rights| rights.parse()).transpose().map_err(refuse)?;
+        let rights: Option<UserScope> = rights.map(|rights| rights.parse()).transpose().map_err(refuse)?;
         let hash = match (password, hash) {
             (Some(password), None) => {
                 let hashed = tokio::task::spawn_blocking(move || hash_password(&password)).await;
@@ -120,6 +122,6 @@ impl HandlerState {
             let removal = Removal::UserEntry { name, rights: rights.map(|rights| rights.to_string()), hash };
             return self.revoke_elsewhere(removal, caller).await.ok_or(unknown);
         }
-        self.revoke(EntryChange::ChangePerson { name, rights, hash }, caller).await
+        self.revoke(EntryChange::ChangeUser { name, rights, hash }, caller).await
     }
 }

@@ -10,7 +10,7 @@ pub(crate) mod token;
 pub(crate) use certificate::authority;
 pub(crate) use commands::password::{ask_new, hashed};
 pub(crate) use commands::user::page_url;
-pub use handlers::{PersonReport, SetPerson};
+pub use handlers::{SetUser, UserReport};
 pub use password::hash_password;
 pub use session::{LogIn, NewPassword, SessionReport};
 pub use token::{AddToken, TokenReport};

@@ -83,9 +83,9 @@ impl HandlerState {
     async fn failed_logins(&self, caller: &Caller, name: &str) -> FailedLogins {
         let Some(client) = caller.address() else { return FailedLogins::default() };
         let own = self.admin.logins.failed(wall_ms(), client, name);
-        let view = self.view().await;
+        let node_status = self.node_status().await;
         let inquiry = Inquiry::FailedLogins { client, name: name.to_owned() };
-        let elsewhere = self.ask_each(&view, &inquiry, ASK_TIME).await.into_iter();
+        let elsewhere = self.ask_each(&node_status, &inquiry, ASK_TIME).await.into_iter();
         let counted = elsewhere.filter_map(|MemberReply { reply, .. }| match reply {
             Ok(Reply::FailedLogins(failed)) => Some(failed),
             _ => None,
@@ -138,7 +138,7 @@ impl HandlerState {
         let login_ms = login_ms.unwrap_or_else(|| self.admin.decisions().next_login_ms(&person.name, now_ms));
         let session = self.admin.logins.sessions.begin(person, login_ms, now_ms / 1000, self.admin.keys.is_secret());
         let Some(session) = session else { return ApiError::stopping().into_response() };
-        with_cookie(&session, Json(self.session_of(&caller.with_person(person))))
+        with_cookie(&session, Json(self.session_of(&caller.with_user(person))))
     }
 }
 
@@ -203,7 +203,7 @@ pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: By
     let hashed = tokio::task::spawn_blocking(move || hash_password(&new)).await;
     let hash = hashed.map_err(|_| ApiError::stopping())?;
     let hash = hash.map_err(|problem| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem))?;
-    let change = EntryChange::ChangePerson { name: person.name.clone(), rights: None, hash: Some(hash.clone()) };
+    let change = EntryChange::ChangeUser { name: person.name.clone(), rights: None, hash: Some(hash.clone()) };
     let confirmation = shared.revoke(change, &caller).await?;
     let person = User { hash, ..person };
     Ok((confirmation, shared.begin_session(&person, &caller, None)).into_response())

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
 use crate::cluster::{DecisionReport, inquire, others};
 use crate::inquiry::{DecisionOutcome, Inquiry, OTHER_VERSION, Reply};
-use crate::node::View;
+use crate::node::NodeStatus;
 use crate::working_copy::Decision;
 use crate::zone::Name;
 
@@ -41,16 +41,16 @@ pub(crate) async fn reject(
 impl HandlerState {
     async fn decide(&self, origin: &Name, decision: Decision, query: DecideQuery) -> Result<DecisionReport, ApiError> {
         let may_delete = query.delete.is_some_and(|value| value != "false");
-        let view = self.view().await;
+        let node_status = self.node_status().await;
         let node = match query.node {
             Some(node) => node,
-            None if self.admin.files.held(origin).is_some() => view.name.clone(),
-            None => self.holder(origin, &view).await?,
+            None if self.admin.files.held(origin).is_some() => node_status.name.clone(),
+            None => self.holder(origin, &node_status).await?,
         };
-        let decided = if node == view.name {
+        let decided = if node == node_status.name {
             self.admin.files.decide(origin, decision, may_delete).await.map_err(|_| ApiError::stopping())?
         } else {
-            self.decide_at(&node, &view, origin, decision, may_delete).await?
+            self.decide_at(&node, &node_status, origin, decision, may_delete).await?
         };
         match decided {
             DecisionOutcome::Done(outcome) => Ok(DecisionReport { origin: origin.clone(), node, outcome }),
@@ -67,8 +67,8 @@ impl HandlerState {
     }
 
     /// The only other member that holds a file of this zone.
-    async fn holder(&self, origin: &Name, view: &View) -> Result<String, ApiError> {
-        let (held, silent) = self.held_elsewhere(view).await;
+    async fn holder(&self, origin: &Name, node_status: &NodeStatus) -> Result<String, ApiError> {
+        let (held, silent) = self.held_elsewhere(node_status).await;
         let mut nodes: Vec<String> =
             held.into_iter().filter(|file| file.held.origin == *origin).map(|file| file.node).collect();
         match nodes.len() {
@@ -93,12 +93,12 @@ impl HandlerState {
     async fn decide_at(
         &self,
         node: &str,
-        view: &View,
+        node_status: &NodeStatus,
         origin: &Name,
         decision: Decision,
         may_delete: bool,
     ) -> Result<DecisionOutcome, ApiError> {
-        let Some(member) = others(view).find(|member| member.name == node) else {
+        let Some(member) = others(node_status).find(|member| member.name == node) else {
             let message = format!("no live member is named {node:?}; `grapevine members` lists them");
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         };

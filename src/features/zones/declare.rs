@@ -14,7 +14,7 @@ use super::records::{Edited, answer, apply_saves, parse_wait, report, who};
 use crate::admin::{ApiError, Caller, HandlerState, ask_within, parse_origin};
 use crate::cluster::{blocking, source_of};
 use crate::master::{ZoneFile, all_doubts, signature_doubts};
-use crate::node::{Applied, Command, CommandError, Declare, DirectEdit, Edit, View, Wait, WaitFor};
+use crate::node::{Applied, Command, CommandError, Declare, DirectEdit, Edit, NodeStatus, Wait, WaitFor};
 use crate::replica::{EditSource, EditTerms, WholeSource};
 use crate::zone::{Name, RecordType, Zone};
 
@@ -135,8 +135,10 @@ impl HandlerState {
         let waited = self.await_members(zone.clone(), source, wait).await?;
         tracing::info!(%zone, serial = created.serial, "zone created");
         // Another incarnation can only come from a node that created the zone at the same time.
-        let is_twice = |view: &View| view.zones.iter().any(|known| known.origin == zone && known.conflicts > 0);
-        let overtaken = wait.is_some() && is_twice(&*self.view().await);
+        let is_twice = |node_status: &NodeStatus| {
+            node_status.zones.iter().any(|known| known.origin == zone && known.conflicts > 0)
+        };
+        let overtaken = wait.is_some() && is_twice(&*self.node_status().await);
         Ok(Edited { changed: true, created: true, overtaken, ..report(&zone, &waited, false) })
     }
 

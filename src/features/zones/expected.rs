@@ -17,7 +17,7 @@ impl HandlerState {
         let Some(serial) = expect.filter(is_behind) else { return Ok(()) };
         let condition = Condition { serial: Some(serial), ..Condition::default() };
         let limit = wait.map_or(DEFAULT_WAIT, |wait| wait.timeout);
-        let arrived = self.admin.views.wait_for(|view| condition.holds(view, zone));
+        let arrived = self.admin.status_handle.wait_for(|node_status| condition.holds(node_status, zone));
         if tokio::time::timeout(limit, arrived).await.is_ok() {
             return Ok(());
         }

@@ -11,19 +11,19 @@ use crate::admin::{ApiError, Caller, Ctx, ask, parse_origin};
 use crate::blocking::policy_zone;
 use crate::cluster::{Deleted, SoaReport, ZoneReport, source_of};
 use crate::features::secondary::follow_command;
-use crate::node::{Command, CommandError, ZoneView};
+use crate::node::{Command, CommandError, ZoneStatus};
 use crate::secondary::{all_mirrored_zones, mirrored_catalog_of};
 use crate::working_copy::HeldOn;
 use crate::zone::{NameEntry, served_serial};
 
-pub(crate) async fn zones(State(shared): Ctx) -> Json<Vec<ZoneView>> {
-    Json(shared.view().await.zones.clone())
+pub(crate) async fn zones(State(shared): Ctx) -> Json<Vec<ZoneStatus>> {
+    Json(shared.node_status().await.zones.clone())
 }
 
 pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Result<Json<ZoneReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let view = shared.view().await;
-    let summary = view.zones.iter().find(|zone| zone.origin == origin).cloned();
+    let node_status = shared.node_status().await;
+    let summary = node_status.zones.iter().find(|zone| zone.origin == origin).cloned();
     let served = shared.admin.zones.load().get(&origin).cloned();
     let (Some(summary), Some(served)) = (summary, served) else {
         return Err(CommandError::NoSuchZone(origin).into());
@@ -41,7 +41,7 @@ pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Resu
         expire: soa.expire,
         minimum: soa.minimum,
     };
-    let held = shared.admin.files.held(&origin).map(|held| HeldOn { node: view.name.clone(), held });
+    let held = shared.admin.files.held(&origin).map(|held| HeldOn { node: node_status.name.clone(), held });
     Ok(Json(ZoneReport { zone: summary, names: served.name_count(), types, soa, held }))
 }
 

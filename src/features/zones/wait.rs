@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
 use crate::cluster::WaitReport;
-use crate::node::{View, ZoneView};
+use crate::node::{NodeStatus, ZoneStatus};
 use crate::ports::Stopped;
 use crate::working_copy::HeldOn;
 use crate::zone::{Name, serial_gt};
@@ -42,12 +42,16 @@ pub struct Condition {
 
 impl Condition {
     /// Whether the condition is fulfilled, as far as this node knows. A missing zone may still arrive.
-    pub(super) fn holds(self, view: &View, origin: &Name) -> bool {
-        view.zones.iter().find(|zone| zone.origin == *origin).is_some_and(|zone| self.holds_for(view, zone))
+    pub(super) fn holds(self, node_status: &NodeStatus, origin: &Name) -> bool {
+        node_status
+            .zones
+            .iter()
+            .find(|zone| zone.origin == *origin)
+            .is_some_and(|zone| self.holds_for(node_status, zone))
     }
 
-    fn holds_for(self, view: &View, zone: &ZoneView) -> bool {
-        let converged = view.initialised && !zone.provisional && zone.same_on == zone.live;
+    fn holds_for(self, node_status: &NodeStatus, zone: &ZoneStatus) -> bool {
+        let converged = node_status.initialised && !zone.provisional && zone.same_on == zone.live;
         (converged || !self.converged)
             && self.live.is_none_or(|least| zone.live >= least)
             && self.serial.is_none_or(|wanted| !serial_gt(wanted, zone.serial))
@@ -97,7 +101,7 @@ pub(crate) async fn wait(
         Ok(Err(Stopped)) => return Err(ApiError::stopping()),
         Err(_) => (false, Vec::new()),
     };
-    let zone = shared.view().await.zones.iter().find(|zone| zone.origin == origin).cloned();
+    let zone = shared.node_status().await.zones.iter().find(|zone| zone.origin == origin).cloned();
     Ok(Json(WaitReport { reached, zone, held, silent: if reached { Vec::new() } else { silent } }))
 }
 
@@ -108,7 +112,7 @@ async fn until(
     origin: &Name,
     silent: &mut Vec<String>,
 ) -> Result<Option<HeldOn>, Stopped> {
-    let reached = || shared.admin.views.wait_for(|view| condition.holds(view, origin));
+    let reached = || shared.admin.status_handle.wait_for(|node_status| condition.holds(node_status, origin));
     if !condition.converged {
         if condition.serial.is_some() {
             // The serial may come with a save that is held.

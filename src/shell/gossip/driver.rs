@@ -24,13 +24,13 @@ use super::tunnel::{self, Tunnel};
 use crate::clock::Now;
 use crate::metrics::Metrics;
 use crate::node::{
-    Applied, CommandError, Effect, Event, InboundId, Inspection, InspectionResult, NoVersion, Node, PersistId,
-    RequestId, SearchId, SearchResult, Severity, SharedMembership, Ticket, VersionSearch, View,
+    Applied, CommandError, Effect, Event, InboundId, Inspection, InspectionResult, NoVersion, Node, NodeStatus,
+    PersistId, RequestId, SearchId, SearchResult, Severity, SharedMembership, Ticket, VersionSearch,
 };
 use crate::pace::pause_after;
 use crate::ports::{
-    CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, Published, VersionRequest,
-    ViewReply, Views,
+    CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, Published, StatusHandle,
+    StatusReply, VersionRequest,
 };
 use crate::replica::{FoundVersion, VersionName, WriteSet};
 use crate::report::NodeReport;
@@ -55,7 +55,7 @@ const MAX_BACKLOG: usize = 1024;
 /// The most events that are handled before the loop waits again. Deadlines are only noticed while it waits.
 const AT_ONCE: usize = 64;
 
-/// The shortest time between two views for those that wait for a change. A view of a large node is expensive.
+/// The shortest time between two statuses for those that wait for a change. A status of a large node is expensive.
 const VIEW_PERIOD: Duration = Duration::from_millis(50);
 
 /// How long the last writes may take when the daemon stops.
@@ -68,8 +68,8 @@ pub trait Core: Send {
     /// The time of the next [`Event::Tick`] that the core needs, by [`Now::mono`].
     fn next_deadline(&self) -> Option<Duration>;
     /// The core's status for people.
-    fn view(&self, now: Now) -> View;
-    /// Details of the core's state that are too large for the view.
+    fn node_status(&self, now: Now) -> NodeStatus;
+    /// Details of the core's state that are too large for the status.
     fn inspect(&self, _question: &Inspection) -> Result<InspectionResult, CommandError> {
         Err(CommandError::NotInitialised)
     }
@@ -88,8 +88,8 @@ impl Core for Node {
         Node::next_deadline(self)
     }
 
-    fn view(&self, now: Now) -> View {
-        Node::view(self, now)
+    fn node_status(&self, now: Now) -> NodeStatus {
+        Node::node_status(self, now)
     }
 
     fn inspect(&self, question: &Inspection) -> Result<InspectionResult, CommandError> {
@@ -163,7 +163,7 @@ pub struct Ports {
     /// The zones to serve, for tasks that wait for changes.
     pub published: watch::Receiver<Arc<ZoneSet>>,
     /// The core's status for people.
-    pub views: Views,
+    pub status_handle: StatusHandle,
 }
 
 /// The reason why a driver ended without being asked to.
@@ -206,14 +206,14 @@ pub struct Driver<C> {
     urgent: Option<UrgentWork>,
     versions: mpsc::Receiver<VersionRequest>,
     history: mpsc::Sender<HistoryRequest>,
-    views: mpsc::Receiver<ViewReply>,
+    status_handle: mpsc::Receiver<StatusReply>,
     files: mpsc::Receiver<Vec<Zone>>,
     reports: mpsc::Receiver<NodeReport>,
     writes: mpsc::Sender<WriteSet<PersistId>>,
     written: mpsc::Receiver<(PersistId, Result<(), String>)>,
     zones: Arc<Published>,
     published: watch::Sender<Arc<ZoneSet>>,
-    view: watch::Sender<Arc<View>>,
+    node_status: watch::Sender<Arc<NodeStatus>>,
     /// Writes that do not fit into the store's channel yet.
     backlog: VecDeque<WriteSet<PersistId>>,
     /// The number of sets of writes without a result.
@@ -225,8 +225,8 @@ pub struct Driver<C> {
     /// Requests of peers without a response.
     replies: BTreeMap<InboundId, oneshot::Sender<Vec<u8>>>,
     last_id: u64,
-    next_view: Instant,
-    view_old: bool,
+    next_status: Instant,
+    status_old: bool,
     /// The latest time at which the driver ends, once the daemon stops.
     ending: Option<Instant>,
 }
@@ -238,7 +238,7 @@ enum Wake {
     Command(CommandRequest),
     Question(InspectionRequest),
     Version(VersionRequest),
-    View(ViewReply),
+    NodeStatus(StatusReply),
     /// Something changed that needs no event: the store has room, or a datagram was dropped.
     Nothing,
     ViewOld,
@@ -260,7 +260,7 @@ impl<C: Core> Driver<C> {
         let (questions_in, questions) = mpsc::channel(1);
         let (inquiries, inquiries_in, asked) = InquiryChannels::new();
         let (versions_in, versions) = mpsc::channel(1);
-        let (views_in, views) = mpsc::channel(1);
+        let (status_in, status_handle) = mpsc::channel(1);
         let (files_in, files) = mpsc::channel(1);
         let (reports_in, reports) = mpsc::channel(1);
         let (writes, writes_out) = mpsc::channel(MAX_WAITING_WRITES);
@@ -269,7 +269,7 @@ impl<C: Core> Driver<C> {
         let (urgent_inquiries, urgent) = mpsc::channel(MAX_DATAGRAMS);
         let urgent = Some(UrgentWork::new(zones.clone(), urgent));
         let (published, published_out) = watch::channel(zones.load().zones().clone());
-        let view = watch::Sender::new(Arc::new(core.view(options.clock.now())));
+        let node_status = watch::Sender::new(Arc::new(core.node_status(options.clock.now())));
         let (requests_in, inbound) = mpsc::channel(MAX_WAITING_REQUESTS);
         let (seeds_in, seeds) = mpsc::channel(1);
         let mut services = JoinSet::new();
@@ -299,7 +299,7 @@ impl<C: Core> Driver<C> {
             writes: writes_out,
             written: written_in,
             published: published_out,
-            views: Views::new(view.clone(), views_in),
+            status_handle: StatusHandle::new(node_status.clone(), status_in),
         };
         let driver = Driver {
             core,
@@ -321,22 +321,22 @@ impl<C: Core> Driver<C> {
             urgent,
             versions,
             history: options.history,
-            views,
+            status_handle,
             files,
             reports,
             writes,
             written,
             zones,
             published,
-            view,
+            node_status,
             backlog: VecDeque::new(),
             unwritten: 0,
             tickets: BTreeMap::new(),
             lookups: BTreeMap::new(),
             replies: BTreeMap::new(),
             last_id: 0,
-            next_view: Instant::now(),
-            view_old: true,
+            next_status: Instant::now(),
+            status_old: true,
             ending: None,
         };
         (driver, ports)
@@ -378,14 +378,14 @@ impl<C: Core> Driver<C> {
                     self.lookups.insert(ticket, answer);
                     self.feed(Event::FindVersion { ticket, zone, serial, version })?;
                 }
-                Wake::View(reply) => {
-                    if self.view_old {
-                        self.copy_view();
+                Wake::NodeStatus(reply) => {
+                    if self.status_old {
+                        self.copy_status();
                     }
-                    let _ = reply.send(Arc::clone(&self.view.borrow()));
+                    let _ = reply.send(Arc::clone(&self.node_status.borrow()));
                 }
                 Wake::Nothing => {}
-                Wake::ViewOld => self.copy_view(),
+                Wake::ViewOld => self.copy_status(),
                 Wake::Stop => {
                     self.ending = Some(Instant::now() + DRAIN_TIME);
                     self.commands.close();
@@ -394,7 +394,7 @@ impl<C: Core> Driver<C> {
                 Wake::Ended(error) => return Err(error),
             }
             if self.drained() {
-                self.copy_view();
+                self.copy_status();
                 self.tunnel.flush().await;
                 return Ok(());
             }
@@ -450,14 +450,14 @@ impl<C: Core> Driver<C> {
     async fn wake(&mut self) -> Wake {
         let (ending, clock) = (self.ending, self.clock);
         let tick = self.core.next_deadline().map(|mono| clock.instant(mono));
-        let view = self.is_view_wanted().then_some(self.next_view);
+        let node_status = self.is_status_wanted().then_some(self.next_status);
         let takes_commands = self.takes_commands();
         let keeps_up = self.backlog.len() < MAX_BACKLOG;
         tokio::select! {
             () = self.shutdown.cancelled(), if ending.is_none() => Wake::Stop,
             () = at(ending) => Wake::Nothing,
             () = at(tick) => Wake::Event(Event::Tick),
-            () = at(view) => Wake::ViewOld,
+            () = at(node_status) => Wake::ViewOld,
             received = self.datagrams.receive() => Wake::datagram(received),
             received = self.tunnel.receive() => Wake::datagram(Some(received)),
             Some(event) = self.passed_on.recv() => Wake::Event(event),
@@ -490,7 +490,7 @@ impl<C: Core> Driver<C> {
             Some(question) = self.questions.recv() => Wake::Question(question),
             event = self.inquiries.next() => Wake::Event(event),
             Some(request) = self.versions.recv(), if self.lookups.len() < MAX_LOOKUPS => Wake::Version(request),
-            Some(reply) = self.views.recv() => Wake::View(reply),
+            Some(reply) = self.status_handle.recv() => Wake::NodeStatus(reply),
             Some(files) = self.files.recv() => Wake::Event(Event::Files(files)),
             Some(report) = self.reports.recv() => Wake::Event(Event::Report(Box::new(report))),
             Some(seeds) = self.seeds.recv() => Wake::Event(Event::Seeds(seeds)),
@@ -519,9 +519,9 @@ impl<C: Core> Driver<C> {
         for effect in self.core.handle(event, self.clock.now()) {
             self.perform(effect)?;
         }
-        self.view_old = true;
-        if self.is_view_wanted() && Instant::now() >= self.next_view {
-            self.copy_view();
+        self.status_old = true;
+        if self.is_status_wanted() && Instant::now() >= self.next_status {
+            self.copy_status();
         }
         Ok(())
     }
@@ -599,16 +599,16 @@ impl<C: Core> Driver<C> {
         Ok(())
     }
 
-    /// Whether a task waits for a change and there was one since the last view.
-    fn is_view_wanted(&self) -> bool {
-        self.view_old && self.view.receiver_count() > 0
+    /// Whether a task waits for a change and there was one since the last status.
+    fn is_status_wanted(&self) -> bool {
+        self.status_old && self.node_status.receiver_count() > 0
     }
 
-    fn copy_view(&mut self) {
+    fn copy_status(&mut self) {
         let began = Instant::now();
-        self.view.send_replace(Arc::new(self.core.view(self.clock.now())));
-        self.next_view = Instant::now() + pause_after(began.elapsed(), VIEW_PERIOD);
-        self.view_old = false;
+        self.node_status.send_replace(Arc::new(self.core.node_status(self.clock.now())));
+        self.next_status = Instant::now() + pause_after(began.elapsed(), VIEW_PERIOD);
+        self.status_old = false;
     }
 
     /// Whether the daemon stops and the driver has nothing left to wait for, or no time left.

@@ -5,7 +5,7 @@ mod device_lookup;
 mod files;
 mod published;
 mod requests;
-mod views;
+mod status;
 
 pub use credential_check::CredentialCheck;
 pub use device_lookup::{DeviceLookup, DevicesAtRest};
@@ -14,7 +14,7 @@ pub use published::{Published, PublishedZones};
 pub use requests::{
     BackupRequest, CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, VersionRequest,
 };
-pub use views::{RecentView, ViewReply, Views};
+pub use status::{RecentStatus, StatusHandle, StatusReply};
 
 /// Replaces a value, and notifies its receivers only if it differs.
 pub fn publish<T: PartialEq>(sender: &tokio::sync::watch::Sender<T>, value: T) {

@@ -21,7 +21,7 @@ pub(super) async fn follow(
     loop {
         let is_wanted = *wanted.borrow_and_update();
         if is_wanted {
-            let zones = responder.zones.load().with_views(published.borrow_and_update().clone());
+            let zones = responder.zones.load().with_zones(published.borrow_and_update().clone());
             let policies = responder.policies();
             let mut next = names.take().unwrap_or_default();
             // The first time, this reads every zone.

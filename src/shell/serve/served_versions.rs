@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::{mpsc, oneshot};
 
-use crate::dnssec::SigningDesk;
+use crate::dnssec::Signer;
 use crate::ports::HistoryRequest;
 use crate::replica::{HistoryPage, HistoryQuery, Unreachable, UnusableSerial, find_serial};
 use crate::zone::{Name, Zone};
@@ -22,12 +22,12 @@ const STORE_PAUSE: Duration = Duration::from_millis(10);
 #[derive(Clone, Debug)]
 pub struct ServedVersions {
     history: mpsc::Sender<HistoryRequest>,
-    signed: Arc<SigningDesk>,
+    signed: Arc<Signer>,
 }
 
 impl ServedVersions {
     /// `history` answers from the store, and `signed` knows the zones that the cluster signs.
-    pub fn new(history: mpsc::Sender<HistoryRequest>, signed: Arc<SigningDesk>) -> ServedVersions {
+    pub fn new(history: mpsc::Sender<HistoryRequest>, signed: Arc<Signer>) -> ServedVersions {
         ServedVersions { history, signed }
     }
 

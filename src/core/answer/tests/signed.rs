@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::fixture::*;
 use super::transfers::{axfr, transfer, transfer_since};
 use crate::cluster_state::ClusterSnapshot;
-use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningDesk, SigningPlan, ZoneKey};
+use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, Signer, SigningPlan, ZoneKey};
 use crate::zone::{Zone, ZoneContent};
 
 const DAY_S: u32 = 86_400;
@@ -17,17 +17,17 @@ fn plan(now_s: u32) -> SigningPlan {
     SigningPlan { from_serial: 7, ..SigningPlan::new("example.".parse().expect("a name"), now_s, keys, Denial::Nsec) }
 }
 
-fn signed(desk: &SigningDesk, content: &ZoneContent) -> ClusterSnapshot {
+fn signed(signing: &Signer, content: &ZoneContent) -> ClusterSnapshot {
     let zones = zones([content.clone()]);
-    zones.with_views(desk.views(zones.zones()))
+    zones.with_zones(signing.signed_zones(zones.zones()))
 }
 
 #[test]
 fn clients_that_validate_get_no_expired_signatures() {
     let ask = |plan: SigningPlan, ask: &Ask| {
-        let desk = SigningDesk::default();
-        desk.set_plans(vec![plan]);
-        ask.of(&signed(&desk, &example()))
+        let signing = Signer::default();
+        signing.set_plans(vec![plan]);
+        ask.of(&signed(&signing, &example()))
     };
     let (plain, validating) = (Ask::new("mail.example.", "A"), Ask::new("mail.example.", "A").dnssec());
     let reply = ask(plan(0), &validating);
@@ -49,12 +49,12 @@ fn a_difference_has_the_renewed_signatures_of_names_that_are_the_same() {
     let first = plan(0);
     let second = SigningPlan { from_serial: 8, ..first.renewed(DAY_S) };
     assert_eq!(first.periods.iter().zip(&second.periods).filter(|(old, new)| old != new).count(), 1);
-    let desk = SigningDesk::default();
-    desk.set_plans(vec![first, second]);
-    let before = transfer(&axfr("example."), &signed(&desk, &old));
-    let served = signed(&desk, &new);
-    let view = served.get(&"example.".parse().expect("a name")).expect("it is served");
-    let earlier = desk.earlier(view, Zone::from_content(&old)).expect("the same keys signed it");
+    let signing = Signer::default();
+    signing.set_plans(vec![first, second]);
+    let before = transfer(&axfr("example."), &signed(&signing, &old));
+    let served = signed(&signing, &new);
+    let signed_zone = served.get(&"example.".parse().expect("a name")).expect("it is served");
+    let earlier = signing.earlier(signed_zone, Zone::from_content(&old)).expect("the same keys signed it");
 
     let changes = follow(&earlier, before, &served);
     let renewed = changes.iter().filter(|line| line.contains(" RRSIG ")).count();
@@ -76,12 +76,12 @@ fn a_difference_has_the_signatures_of_names_that_come_out_from_below_a_delegatio
         .into_iter()
         .flat_map(|denial| cuts.into_iter().flat_map(move |from| cuts.into_iter().map(move |to| (denial, from, to))))
     {
-        let (old, new, desk) = (with(from, 7), with(to, 8), SigningDesk::default());
-        desk.set_plans(vec![SigningPlan { denial, ..plan(0) }]);
-        let before = transfer(&axfr("example."), &signed(&desk, &old));
-        let served = signed(&desk, &new);
-        let view = served.get(&"example.".parse().expect("a name")).expect("it is served");
-        let earlier = desk.earlier(view, Zone::from_content(&old)).expect("the same keys signed it");
+        let (old, new, signing) = (with(from, 7), with(to, 8), Signer::default());
+        signing.set_plans(vec![SigningPlan { denial, ..plan(0) }]);
+        let before = transfer(&axfr("example."), &signed(&signing, &old));
+        let served = signed(&signing, &new);
+        let signed_zone = served.get(&"example.".parse().expect("a name")).expect("it is served");
+        let earlier = signing.earlier(signed_zone, Zone::from_content(&old)).expect("the same keys signed it");
         follow(&earlier, before, &served);
     }
 }

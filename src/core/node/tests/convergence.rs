@@ -8,10 +8,10 @@ use crate::node::wait::{Wait, WaitFor};
 
 /// For each node: the number of members with the same zone, and whether it considers the other one synchronised.
 fn seen(world: &World) -> Vec<(usize, bool)> {
-    let is_in_sync = |view: &View| view.members.iter().all(|member| member.in_sync);
+    let is_in_sync = |node_status: &NodeStatus| node_status.members.iter().all(|member| member.in_sync);
     let of = |node: &Node| {
-        let view = node.view(world.now());
-        (view.zones[0].same_on, is_in_sync(&view))
+        let node_status = node.node_status(world.now());
+        (node_status.zones[0].same_on, is_in_sync(&node_status))
     };
     world.nodes.iter().map(of).collect()
 }
@@ -35,7 +35,7 @@ fn a_member_that_holds_an_edit_and_does_not_serve_it_is_not_counted() {
         assert!(world.is_equal(), "both hold the edit");
         assert_eq!(world.published_serial(1), before, "one does not serve it");
         assert_eq!(seen(&world), [(1, false); 2]);
-        let served = world.nodes[1].view(world.now()).zones[0].serial;
+        let served = world.nodes[1].node_status(world.now()).zones[0].serial;
         assert_eq!(Some(served), before, "the view shows what is served");
     }
     world.release_disk(1);
@@ -59,8 +59,8 @@ fn a_member_that_is_behind_in_one_zone_costs_no_session_and_counts_for_the_other
     for last in 0..10 * seconds {
         world.edit(0, &[record(last)]).expect("an edit");
         world.pass(100);
-        let view = world.nodes[1].view(world.now());
-        let [edited, quiet] = &view.zones[..] else { panic!("{:?}", view.zones) };
+        let node_status = world.nodes[1].node_status(world.now());
+        let [edited, quiet] = &node_status.zones[..] else { panic!("{:?}", node_status.zones) };
         assert!(edited.same_on <= slow.start, "{} serve the edit", edited.same_on);
         assert_eq!(quiet.same_on, 20);
     }
@@ -74,7 +74,7 @@ fn a_new_member_is_initialised_once_it_serves_the_zones_of_its_cluster() {
     world.pass(3_000);
     let new = world.join(Kept::default());
     world.hung.insert(new, Vec::new());
-    let is_initialised = |world: &World| world.nodes[new].view(world.now()).initialised;
+    let is_initialised = |world: &World| world.nodes[new].node_status(world.now()).initialised;
     world.run_until(World::is_equal);
     world.pass(3_000);
     assert!(world.published_serial(new).is_none() && !is_initialised(&world), "its disk has not stored them");

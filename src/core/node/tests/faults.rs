@@ -29,7 +29,7 @@ fn batch(node: &Node, note: &str) -> Batch {
 }
 
 fn quarantined(world: &World, index: usize) -> usize {
-    world.nodes[index].view(at(1)).zones[0].quarantined
+    world.nodes[index].node_status(at(1)).zones[0].quarantined
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn a_stored_zone_that_the_program_fails_on_is_named_and_all_others_are_served() 
     let facts = Facts { initialised: true, ..Facts::default() };
     let mut again = Node::new(node.state.config.clone(), StoredState { zones, facts, ..StoredState::default() }, at(0));
     handle(&mut again, Event::Tick);
-    let problems = again.view(at(1)).problems;
+    let problems = again.node_status(at(1)).problems;
     assert!(problems.len() == 1 && problems[0].contains("stored of corp.example."), "{problems:?}");
     let served = |node: &Node, zone: &str| node.served().get(&name(zone)).is_some();
     assert!(served(&again, "b.example.") && !served(&again, "corp.example."));
@@ -78,7 +78,7 @@ fn a_stored_zone_that_the_program_fails_on_is_named_and_all_others_are_served() 
     for (ticket, command) in [(2, delete), (3, create)] {
         handle(&mut again, Event::Command { ticket: Ticket(ticket), command });
     }
-    assert!(served(&again, "corp.example.") && again.view(at(1)).problems.is_empty());
+    assert!(served(&again, "corp.example.") && again.node_status(at(1)).problems.is_empty());
 }
 
 #[test]
@@ -196,16 +196,16 @@ fn convergence_counts_what_members_serve() {
             .collect();
         let equal = served.iter().filter(|zone| zone.record_count() == served[0].record_count()).count();
         for (index, node) in world.nodes.iter().enumerate() {
-            let view = &node.view(world.now()).zones[0];
+            let node_status = &node.node_status(world.now()).zones[0];
             assert!(
-                view.same_on <= equal.max(1) || served[index].record_count() != served[0].record_count(),
-                "{view:?}"
+                node_status.same_on <= equal.max(1) || served[index].record_count() != served[0].record_count(),
+                "{node_status:?}"
             );
         }
     }
     world.full.clear();
     world.pass(20_000);
-    assert_eq!(world.nodes[2].view(world.now()).zones[0].same_on, 3);
+    assert_eq!(world.nodes[2].node_status(world.now()).zones[0].same_on, 3);
 }
 
 #[test]
@@ -218,13 +218,13 @@ fn a_full_disk_does_not_fill_memory_and_is_made_up_for() {
     }
     let writes = world.nodes[1].state.durability.unsaved_for_test();
     assert!(writes < 1_000, "{writes} writes wait in memory");
-    let problems = world.nodes[1].view(world.now()).problems;
+    let problems = world.nodes[1].node_status(world.now()).problems;
     assert!(problems.iter().any(|problem| problem.contains("the disk is full")), "{problems:?}");
     toggle(&mut world, 0, false);
     world.full.clear();
     world.pass(12_000);
     assert_eq!(world.published_serial(1), world.serial(0));
-    assert_eq!(world.nodes[1].view(world.now()).problems, Vec::<String>::new());
+    assert_eq!(world.nodes[1].node_status(world.now()).problems, Vec::<String>::new());
 }
 
 #[test]
@@ -282,7 +282,7 @@ fn a_serial_that_stood_for_two_contents_is_told() {
     world.pass(5_000);
     let roots = world.roots();
     assert_eq!((roots[0], roots[1]), (roots[1], roots[2]));
-    let counts: Vec<u64> = world.nodes.iter().map(|node| node.view(at(1)).zones[0].ambiguous).collect();
+    let counts: Vec<u64> = world.nodes.iter().map(|node| node.node_status(at(1)).zones[0].ambiguous).collect();
     assert_eq!(counts, [1, 1, 1]);
 }
 

@@ -19,8 +19,8 @@ fn add_address(world: &mut World, at: usize, last: u8) {
 fn assert_all_know_that_they_agree(world: &World) {
     let all = world.nodes.len();
     for node in &world.nodes {
-        let view = node.view(world.now());
-        assert!(view.zones.iter().all(|zone| (zone.same_on, zone.live) == (all, all)), "{}", view.name);
+        let node_status = node.node_status(world.now());
+        assert!(node_status.zones.iter().all(|zone| (zone.same_on, zone.live) == (all, all)), "{}", node_status.name);
     }
 }
 

@@ -177,7 +177,7 @@ fn files_are_served_while_their_import_is_stored_and_shown_as_provisional() {
         sets.and_then(|zones| Some(zones.get(&zone)?.version() != [0; 8]))
     };
     assert_eq!(published(&effects), Some(false), "served, but not replicated");
-    assert!(node.view(at(2)).zones.iter().all(|shown| shown.provisional && shown.origin == zone));
+    assert!(node.node_status(at(2)).zones.iter().all(|shown| shown.provisional && shown.origin == zone));
     assert!(node.replica().serving(&zone).is_none());
     // A served zone can be edited: the edit waits for the import.
     let edit = node.handle(Event::Command { ticket: Ticket(1), command: add("corp.example.", "early") }, at(2));
@@ -188,8 +188,8 @@ fn files_are_served_while_their_import_is_stored_and_shown_as_provisional() {
         after.extend(node.handle(Event::Persisted { id, result: Ok(()) }, at(4)));
     }
     assert_eq!(published(&[effects, after].concat()), Some(true));
-    let view = node.view(at(4));
-    assert_eq!(view.zones.iter().map(|shown| shown.provisional).collect::<Vec<_>>(), [false]);
+    let node_status = node.node_status(at(4));
+    assert_eq!(node_status.zones.iter().map(|shown| shown.provisional).collect::<Vec<_>>(), [false]);
 }
 
 #[test]

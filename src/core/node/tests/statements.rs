@@ -47,7 +47,8 @@ fn whoever_does_not_get_what_it_stated_or_the_other_one_is_told() {
         let is_told = !one.rivals.is_empty() || !other.rivals.is_empty();
         // The second edit may have seen the first one, whose client still waits. Then it lists what it replaces.
         let has_replaced = other.changes.contains(&Change::Remove(a(OWNER, values[0])));
-        let contested: Vec<usize> = world.nodes.iter().map(|node| node.view(world.now()).zones[0].contested).collect();
+        let contested: Vec<usize> =
+            world.nodes.iter().map(|node| node.node_status(world.now()).zones[0].contested).collect();
         let records = world.records(0);
         let is_merged = records.len() > 1;
         assert_eq!(contested, [usize::from(is_merged); 5], "round {round}: {records:?}");
@@ -79,12 +80,12 @@ fn what_both_sides_of_a_split_stated_is_contested_after_the_merge() {
     world.run_until(World::is_equal);
     world.pass(3_000);
     for node in &world.nodes {
-        assert_eq!(node.view(world.now()).zones[0].contested, 1);
+        assert_eq!(node.node_status(world.now()).zones[0].contested, 1);
     }
     let ticket = world.send(1, replace(2));
     world.run_until(|world| world.done.contains_key(&ticket) && world.is_equal());
     assert_eq!(world.records(0), ["www.corp.example. 60 A [192, 0, 2, 2]"]);
-    assert!(world.nodes.iter().all(|node| node.view(world.now()).zones[0].contested == 0));
+    assert!(world.nodes.iter().all(|node| node.node_status(world.now()).zones[0].contested == 0));
 }
 
 #[test]

@@ -108,7 +108,7 @@ fn source_of(text: &str, client: &ControlClient) -> Result<String, CommandFailur
     if !path.is_file() {
         return Err(usage(format!("{} is not a file; a list is read again whenever it changes", path.display())));
     }
-    Ok(format!("file://{}{}", ask(client.send(requests::STATUS))?.view.name, path.display()))
+    Ok(format!("file://{}{}", ask(client.send(requests::STATUS))?.node_status.name, path.display()))
 }
 
 fn add(args: &AddArgs) -> Result<Exit, CommandFailure> {
@@ -157,7 +157,7 @@ fn subscribed_source(args: &CheckArgs) -> Result<String, CommandFailure> {
     // The node says why it cannot read a URL.
     let source = ask(client.send(requests::LIST_URL.of(&name)))?;
     match source.strip_prefix("file://").and_then(|file| file.split_once('/')) {
-        Some((node, path)) if ask(client.send(requests::STATUS))?.view.name == node => Ok(format!("/{path}")),
+        Some((node, path)) if ask(client.send(requests::STATUS))?.node_status.name == node => Ok(format!("/{path}")),
         Some((node, path)) => {
             Err(CommandFailure::say(Exit::No, format!("the list is the file /{path} on {node}; ask there")))
         }

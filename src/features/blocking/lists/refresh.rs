@@ -17,7 +17,7 @@ use crate::blocking::{Blocklist, ListFile, ListState, file_of, without_quote};
 use crate::cluster_state::{ClusterState, EntryChange};
 use crate::encryption::KeySealer;
 use crate::node::{Command, Decide};
-use crate::ports::{CommandRequest, Published, RecentView, Views};
+use crate::ports::{CommandRequest, Published, RecentStatus, StatusHandle};
 use crate::rendezvous::choose_member;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::SecretFiles;
@@ -40,7 +40,7 @@ pub struct RefreshPorts {
     /// Announces their changes.
     pub published: watch::Receiver<Arc<ZoneSet>>,
     /// The node's status.
-    pub views: Views,
+    pub status_handle: StatusHandle,
     /// Receives commands for the node.
     pub commands: mpsc::Sender<CommandRequest>,
     /// Opens the URLs of private lists.
@@ -56,7 +56,7 @@ pub struct RefreshPorts {
 /// Refreshes the lists that this node is responsible for.
 pub struct ListRefresher {
     ports: RefreshPorts,
-    members: RecentView,
+    members: RecentStatus,
     subscribed: Vec<Blocklist>,
     /// The lines of lists for all clients that disable rules, also those of other lists.
     disabling: Arc<[String]>,
@@ -104,7 +104,7 @@ impl ListRefresher {
     /// A refresher that has not read any list yet.
     pub fn new(ports: RefreshPorts) -> ListRefresher {
         ListRefresher {
-            members: RecentView::new(ports.views.clone()),
+            members: RecentStatus::new(ports.status_handle.clone()),
             ports,
             subscribed: Vec::new(),
             disabling: Arc::default(),
@@ -187,12 +187,12 @@ impl ListRefresher {
     }
 
     async fn refresh(&mut self) {
-        let view = self.members.get().await;
-        if !view.initialised {
+        let node_status = self.members.get().await;
+        if !node_status.initialised {
             // The node would refuse the list.
             return;
         }
-        if view.synced {
+        if node_status.synced {
             self.approve_inherited().await;
         }
         let (decisions, inherited) = (self.read_from.decisions(), &self.ports.inherited);
@@ -200,7 +200,7 @@ impl ListRefresher {
         for list in &self.subscribed {
             let state = self.lists.entry(list.clone()).or_default();
             let file = match file_of(&list.source) {
-                Some((node, _)) if node != view.name => continue,
+                Some((node, _)) if node != node_status.name => continue,
                 Some(_) if !is_approved(&list.source) => {
                     // It is read as soon as it is approved.
                     let problem = Some(not_approved(&list.name));
@@ -209,7 +209,7 @@ impl ListRefresher {
                     continue;
                 }
                 Some((_, path)) => Some(PathBuf::from(path)),
-                None if choose_member(&list.name, view.names_alive()) != Some(&view.name) => {
+                None if choose_member(&list.name, node_status.names_alive()) != Some(&node_status.name) => {
                     *state = RefreshState::default();
                     continue;
                 }

@@ -10,7 +10,7 @@ use crate::admin::{Admin, ApiError, HandlerState};
 use crate::blocking::{list_of, policy_zone};
 use crate::cluster::{STRIDE, by, change_id, is_dnssec_command, set_of};
 use crate::inquiry::{ChangeName, ChangeOutline, Inquiry, Reply, WHOLE_CHANGES};
-use crate::node::MemberView;
+use crate::node::MemberStatus;
 use crate::ports::PublishedZones;
 use crate::replica::{Authorship, Cause, EditOrigin, HistoryEntry};
 use crate::secondary::{CatalogZone, all_mirrored_zones};
@@ -233,7 +233,7 @@ impl Admin {
 impl HandlerState {
     /// The outlines of a change, by the names of the live members that have it.
     async fn outlines(&self, id: Option<String>) -> Vec<(String, ChangeOutline)> {
-        let replies = self.inquire_all(&*self.view().await, &Inquiry::Change(id)).await.replies.into_iter();
+        let replies = self.inquire_all(&*self.node_status().await, &Inquiry::Change(id)).await.replies.into_iter();
         replies
             .filter_map(|(node, reply)| if let Reply::Change(outline) = reply { Some((node, outline?)) } else { None })
             .collect()
@@ -276,11 +276,12 @@ impl HandlerState {
     }
 
     async fn check_is_complete(&self, change: &RecordedChange) -> Result<Option<String>, ApiError> {
-        let (author, view) = (&change.made.source.node, self.view().await);
-        let is_old = |member: &MemberView| {
+        let (author, node_status) = (&change.made.source.node, self.node_status().await);
+        let is_old = |member: &MemberStatus| {
             !member.this_node && member.report.as_ref().is_some_and(|report| !report.has(WHOLE_CHANGES))
         };
-        if view.members.iter().any(|member| member.name == *author && member.state.is_active() && is_old(member)) {
+        if node_status.members.iter().any(|member| member.name == *author && member.state.is_active() && is_old(member))
+        {
             return Ok(Some(format!(
                 "{author} runs an earlier release, which records the steps of a command as separate changes; check \
                  `grapevine changes` for others"
@@ -288,7 +289,7 @@ impl HandlerState {
         }
         let is_single_edit =
             set_of(&change.made.source).is_none() && !matches!(change.entries[0].cause, Cause::Created(_));
-        if is_single_edit || *author == view.name && !change.is_followed_by_gap {
+        if is_single_edit || *author == node_status.name && !change.is_followed_by_gap {
             return Ok(None);
         }
         let (own, others) = (change.outline(), self.outlines(Some(change.id.clone())).await);

@@ -11,7 +11,7 @@ use crate::admin::{Admin, HandlerState};
 use crate::cluster::{inquire, others, versions};
 use crate::codec;
 use crate::inquiry::{ChangeName, Inquiry, Reply, WHOLE_CHANGES};
-use crate::node::MemberView;
+use crate::node::MemberStatus;
 use crate::replica::{Authorship, Cause, HistoryEntry};
 use crate::zone::{Name, Rdata, Record, RecordType, Zone, ZoneContent, catalog_name, served_serial};
 
@@ -59,7 +59,7 @@ impl Admin {
         };
         let RecordedChange { id, made, entries, is_followed_by_gap, .. } = self.find_change(&selector).await.ok()?;
         // On other nodes, a zone can have arrived with later edits in it.
-        let is_author = made.source.node == self.views.now().await.name;
+        let is_author = made.source.node == self.status_handle.now().await.name;
         if !is_author && (is_followed_by_gap || entries.iter().any(|entry| matches!(entry.cause, Cause::Created(_)))) {
             return None;
         }
@@ -97,14 +97,14 @@ impl HandlerState {
     /// The whole change from a member that serves the same zones as this node. `author` is asked first.
     pub(super) async fn fetch_change(&self, name: ChangeName, author: Option<&str>) -> Option<RecordedChange> {
         // Right after another edit, the members are briefly behind.
-        let (mut view, deadline) = (self.view().await, Instant::now() + FETCH_TIME);
-        while others(&view).any(|member| !member.in_sync) && Instant::now() < deadline {
+        let (mut node_status, deadline) = (self.node_status().await, Instant::now() + FETCH_TIME);
+        while others(&node_status).any(|member| !member.in_sync) && Instant::now() < deadline {
             sleep(FETCH_TIME / 60).await;
-            view = self.view().await;
+            node_status = self.node_status().await;
         }
         let can_send =
-            |member: &&MemberView| member.in_sync && member.report.as_ref().is_some_and(|it| it.has(WHOLE_CHANGES));
-        let mut members: Vec<&MemberView> = others(&view).filter(can_send).collect();
+            |member: &&MemberStatus| member.in_sync && member.report.as_ref().is_some_and(|it| it.has(WHOLE_CHANGES));
+        let mut members: Vec<&MemberStatus> = others(&node_status).filter(can_send).collect();
         members.sort_by_key(|member| Some(member.name.as_str()) != author);
         for member in members.into_iter().take(MAX_ASKED) {
             let reply =

@@ -13,7 +13,7 @@ use crate::cluster::{is_dnssec_command, versions};
 
 use crate::blocking::{Group, Subscription, group_origin, list_of, list_origin, policy_zone};
 use crate::encryption::KeySealer;
-use crate::node::{Part, ZoneView};
+use crate::node::{Part, ZoneStatus};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry};
 use crate::settings::ClusterSetting;
 use crate::tables::{DeletedZone, Kind, Permission, PolicyRecord, RowDelta, Tables};
@@ -178,10 +178,10 @@ impl Planner<'_> {
                 self.edit(zone, served_serial(before), served_serial(after)).await
             }
             (Cause::Created(Some(made)), ..) if made.source.origin == EditOrigin::Api => {
-                let view = self.shared.view().await;
+                let node_status = self.shared.node_status().await;
                 let incarnation = entry.incarnation.map(|id| id.to_string());
-                let is_other = |it: &ZoneView| it.conflicts > 0 || Some(&it.incarnation) != incarnation.as_ref();
-                if view.zones.iter().any(|it| it.origin == *zone && is_other(it)) {
+                let is_other = |it: &ZoneStatus| it.conflicts > 0 || Some(&it.incarnation) != incarnation.as_ref();
+                if node_status.zones.iter().any(|it| it.origin == *zone && is_other(it)) {
                     return Err(refused(format_args!(
                         "zone {zone} has also been created by another change; see `grapevine conflicts`, or use `grapevine zone delete`"
                     )));
@@ -211,11 +211,11 @@ impl Planner<'_> {
 
     /// Whether the served zone is the one that an entry edited, or is restored from it.
     async fn is_same_zone(&self, entry: &HistoryEntry) -> bool {
-        let (view, zones) = (self.shared.view().await, self.shared.admin.zones.load());
+        let (node_status, zones) = (self.shared.node_status().await, self.shared.admin.zones.load());
         let Some(edited) = entry.incarnation.map(|id| id.to_string()) else { return false };
         let deletions = zones.state().tables().with_prefix::<DeletedZone>(&format!("{} ", entry.zone));
         let mut since = deletions.iter().skip_while(|deleted| deleted.incarnation != edited).peekable();
-        view.zones.iter().any(|zone| zone.origin == entry.zone && zone.incarnation == edited)
+        node_status.zones.iter().any(|zone| zone.origin == entry.zone && zone.incarnation == edited)
             || since.peek().is_some() && since.all(|deleted| deleted.is_restored)
     }
 

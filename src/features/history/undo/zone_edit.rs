@@ -99,9 +99,9 @@ impl HandlerState {
     /// The serials on this node before and after an edit. The request names the edit by the serial that it led to.
     async fn find_edit(&self, zone: &Name, serial: u32, log_of: Option<&str>) -> Result<(u32, u32), ApiError> {
         let here = self.admin.past_edit(zone, |edit| edit.after == Some(serial)).await?;
-        let view = self.view().await;
+        let node_status = self.node_status().await;
         let inquiry = Inquiry::EditWithSerial { zone: zone.clone(), serial };
-        let replies = self.inquire_all(&view, &inquiry).await.replies.into_iter();
+        let replies = self.inquire_all(&node_status, &inquiry).await.replies.into_iter();
         let elsewhere: Vec<(String, KnownEdit)> = replies
             .filter_map(
                 |(node, reply)| if let Reply::Edits(mut known) = reply { Some((node, known.pop()?)) } else { None },
@@ -109,7 +109,7 @@ impl HandlerState {
             .collect();
         let refuse = |status, message: String| Err(ApiError::new(status, message));
         let chosen = match log_of {
-            Some(node) if node != view.name => match elsewhere.iter().find(|(name, _)| name == node) {
+            Some(node) if node != node_status.name => match elsewhere.iter().find(|(name, _)| name == node) {
                 Some((_, known)) => {
                     let is_it = |edit: &PastEdit| edit.made.as_ref().is_some_and(|(id, _)| *id == known.id);
                     self.admin.past_edit(zone, is_it).await?
@@ -134,7 +134,7 @@ impl HandlerState {
                  and in the log of {node} the one {}; add `--log-of {here}` or `--log-of {node}`",
                 author(made),
                 author(&other.by),
-                here = view.name
+                here = node_status.name
             );
             return refuse(StatusCode::CONFLICT, message);
         }

@@ -8,7 +8,7 @@ use crate::cli::{
 };
 use crate::cluster::HealthReport;
 use crate::membership::{MemberEvent, MemberState};
-use crate::node::MemberView;
+use crate::node::MemberStatus;
 use crate::report::DEFAULT_SITE;
 
 /// Shows the members of the cluster and their events, or forgets one that is gone
@@ -103,13 +103,13 @@ pub(crate) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
         print_json(&ask(client.send(requests::MEMBERS))?)?
     } else {
         let status = ask(client.send(requests::STATUS))?;
-        print(&render(&status.view.members, &status.overview.health, now_ms()))?
+        print(&render(&status.node_status.members, &status.overview.health, now_ms()))?
     }
     Ok(Exit::Ok)
 }
 
 /// The table of members. Forgotten ones are not shown.
-pub(crate) fn render(members: &[MemberView], health: &BTreeMap<String, HealthReport>, now_ms: u64) -> String {
+pub(crate) fn render(members: &[MemberStatus], health: &BTreeMap<String, HealthReport>, now_ms: u64) -> String {
     let has_sites = members.iter().any(|member| member.site != DEFAULT_SITE);
     let mut table = TextTable::new(&[
         ("MEMBER", Alignment::Left),
@@ -154,7 +154,7 @@ fn render_events(events: &[MemberEvent], now_ms: u64) -> String {
 }
 
 /// Whether a member serves the same zones as this node.
-pub(crate) fn zones_of(member: &MemberView) -> &'static str {
+pub(crate) fn zones_of(member: &MemberStatus) -> &'static str {
     match (member.this_node, member.in_sync, member.state) {
         (true, ..) => "this node",
         (_, _, MemberState::Down | MemberState::Left) => "-",
@@ -179,10 +179,10 @@ mod tests {
 
     #[test]
     fn each_member_has_its_state_and_since_when() {
-        let member = |name: &str, state, this_node, in_sync| MemberView {
+        let member = |name: &str, state, this_node, in_sync| MemberStatus {
             this_node,
             in_sync,
-            ..MemberView::new(name.to_owned(), ([127, 0, 0, 1], 7301).into(), state, 1_000)
+            ..MemberStatus::new(name.to_owned(), ([127, 0, 0, 1], 7301).into(), state, 1_000)
         };
         let members = [
             member("n1", MemberState::Alive, true, true),

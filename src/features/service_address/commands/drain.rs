@@ -42,7 +42,7 @@ pub(crate) fn run(args: &DrainArgs) -> Result<Exit, CommandFailure> {
         )?;
         return Ok(Exit::Ok);
     }
-    let own = ask(client.send(requests::STATUS))?.view.name;
+    let own = ask(client.send(requests::STATUS))?.node_status.name;
     let addresses = await_handover(&client, &own)?;
     let problem =
         |address: &ServiceAddress| address.absent.iter().find(|it| it.node == own).map(|it| it.problem.clone());

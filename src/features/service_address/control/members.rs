@@ -17,8 +17,8 @@ use crate::cluster::inquire;
 use crate::daemon::CATCH_UP_TIME;
 use crate::inquiry::{Inquiry, Reply};
 use crate::membership::MemberState;
-use crate::node::{MemberView, PROTOCOL, View};
-use crate::ports::{OutgoingInquiry, RecentView, Views, publish};
+use crate::node::{MemberStatus, NodeStatus, PROTOCOL};
+use crate::ports::{OutgoingInquiry, RecentStatus, StatusHandle, publish};
 use crate::service_address::{Freshness, MemberLans, ServiceReport, ServiceState, SyncFacts};
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -50,7 +50,7 @@ pub(super) struct Members {
 }
 
 pub(super) struct MemberWatch {
-    views: Views,
+    status_handle: StatusHandle,
     inquiries: mpsc::Sender<OutgoingInquiry>,
     handle: HolderState,
     freshness: Freshness,
@@ -67,25 +67,28 @@ impl MemberWatch {
         started: Instant,
         peers: watch::Sender<Arc<Peers>>,
     ) -> MemberWatch {
-        let (views, inquiries, handle) = (part.views.clone(), part.members.clone(), part.handle.clone());
-        MemberWatch { views, inquiries, handle, freshness, started, peers, replies: BTreeMap::new() }
+        let (status_handle, inquiries, handle) =
+            (part.status_handle.clone(), part.members.clone(), part.handle.clone());
+        MemberWatch { status_handle, inquiries, handle, freshness, started, peers, replies: BTreeMap::new() }
     }
 
     /// Gives the node some seconds to catch up with the cluster. Then follows the members in the background.
     pub(super) async fn start(mut self, tasks: &mut JoinSet<()>) -> watch::Receiver<Arc<Members>> {
-        let views = self.views.clone();
-        let _ = timeout(CATCH_UP_TIME, views.wait_for(|view| !self.is_outdated(view))).await;
-        let mut recent = RecentView::new(views);
+        let status_handle = self.status_handle.clone();
+        let _ = timeout(CATCH_UP_TIME, status_handle.wait_for(|node_status| !self.is_outdated(node_status))).await;
+        let mut recent = RecentStatus::new(status_handle);
         let (sender, members) = watch::channel(Arc::new(self.read(&*recent.get().await)));
         tasks.spawn(async move {
             let (mut last, began) = (None, Instant::now());
             loop {
-                let view = recent.get().await;
+                let node_status = recent.get().await;
                 let soon = if began.elapsed() < FIRST_TIME { Duration::ZERO } else { ASK_SOON };
-                if self.ask(&view, soon).await || last.as_ref().is_none_or(|last| !Arc::ptr_eq(last, &view)) {
-                    sender.send_replace(Arc::new(self.read(&view)));
+                if self.ask(&node_status, soon).await
+                    || last.as_ref().is_none_or(|last| !Arc::ptr_eq(last, &node_status))
+                {
+                    sender.send_replace(Arc::new(self.read(&node_status)));
                 }
-                last = Some(view);
+                last = Some(node_status);
                 sleep(LOOK_EVERY).await;
             }
         });
@@ -93,13 +96,13 @@ impl MemberWatch {
     }
 
     /// Whether the zones may be stale. The node's condition gets the reason.
-    fn is_outdated(&mut self, view: &View) -> bool {
+    fn is_outdated(&mut self, node_status: &NodeStatus) -> bool {
         let facts = SyncFacts {
-            problem: view.problems.first().map(String::as_str),
-            has_members: live(view).next().is_some(),
-            misses_members: view.missing().any(|member| member.state == MemberState::Down),
-            has_compared: view.synced,
-            has_equal: live(view).any(|member| member.in_sync),
+            problem: node_status.problems.first().map(String::as_str),
+            has_members: live(node_status).next().is_some(),
+            misses_members: node_status.missing().any(|member| member.state == MemberState::Down),
+            has_compared: node_status.synced,
+            has_equal: live(node_status).any(|member| member.in_sync),
         };
         let reason = self.freshness.outdated(facts, self.started.elapsed().as_millis() as u64);
         let is_outdated = reason.is_some();
@@ -108,21 +111,21 @@ impl MemberWatch {
     }
 
     /// Asks the members whose reports lack their state. Returns whether any was asked.
-    async fn ask(&mut self, view: &View, soon: Duration) -> bool {
-        self.replies.retain(|name, _| view.members.iter().any(|it| it.name == *name && !it.is_forgotten()));
+    async fn ask(&mut self, node_status: &NodeStatus, soon: Duration) -> bool {
+        self.replies.retain(|name, _| node_status.members.iter().any(|it| it.name == *name && !it.is_forgotten()));
         let addresses = self.handle.plan.borrow().addresses.clone();
-        let is_due = |member: &&MemberView| {
+        let is_due = |member: &&MemberStatus| {
             let is_complete = |reply: &ServiceReport| addresses.iter().all(|it| known(reply).contains(it));
             let last = self.replies.get(&member.name);
             gossiped(member).is_none_or(|report| report.addresses.is_empty())
                 && last.is_none_or(|(at, reply)| at.elapsed() >= if is_complete(reply) { ASK_AGAIN } else { soon })
         };
         let inquiries = &self.inquiries;
-        let ask = async |member: &MemberView| {
+        let ask = async |member: &MemberStatus| {
             (member.name.clone(), timeout(ANSWER_TIME, inquire(inquiries, member.gossip, Inquiry::Service)).await)
         };
         let mut asked = Vec::new();
-        for member in live(view).filter(is_due).filter(|_| !addresses.is_empty()) {
+        for member in live(node_status).filter(is_due).filter(|_| !addresses.is_empty()) {
             asked.push(ask(member));
         }
         let replies = join_all(asked).await;
@@ -135,29 +138,29 @@ impl MemberWatch {
         has_asked
     }
 
-    fn read(&mut self, view: &View) -> Members {
-        self.is_outdated(view);
-        let others = || view.members.iter().filter(|member| !member.this_node);
+    fn read(&mut self, node_status: &NodeStatus) -> Members {
+        self.is_outdated(node_status);
+        let others = || node_status.members.iter().filter(|member| !member.this_node);
         // Members that are down or restart may return at any moment.
         let mut peers = Peers::clone(&self.peers.borrow());
         peers.retain(|name, _| others().any(|it| it.name == *name && it.state != MemberState::Left));
-        for member in live(view) {
+        for member in live(node_status) {
             let reports = gossiped(member).into_iter().chain(self.reply_of(member));
             let heartbeats = reports.map(|report| &report.heartbeats).find(|all| !all.is_empty());
             peers.extend(heartbeats.map(|all| (member.name.clone(), all.clone())));
         }
-        let has_all_peers = live(view).all(|member| peers.contains_key(&member.name));
+        let has_all_peers = live(node_status).all(|member| peers.contains_key(&member.name));
         publish(&self.peers, Arc::new(peers));
-        let own = view.members.iter().find(|member| member.this_node).and_then(|own| own.report.as_deref());
-        let resolver = |member: &MemberView| {
+        let own = node_status.members.iter().find(|member| member.this_node).and_then(|own| own.report.as_deref());
+        let resolver = |member: &MemberStatus| {
             let report = member.report.as_deref().filter(|it| it.upstreams.is_some_and(|it| !it.is_failing))?;
             Some((member.gossip, own?.shares_upstreams_with(report)))
         };
         Members {
-            own_address: Some(view.gossip.ip()),
-            live: live(view).map(candidate).collect(),
+            own_address: Some(node_status.gossip.ip()),
+            live: live(node_status).map(candidate).collect(),
             lans: others().map(|member| self.lans_of(member)).collect(),
-            resolvers: live(view).filter_map(resolver).collect(),
+            resolvers: live(node_status).filter_map(resolver).collect(),
             has_untested_resolver: others().any(|member| match member.report {
                 Some(_) => member.state == MemberState::Down && resolver(member).is_some(),
                 None => member.state != MemberState::Left,
@@ -166,11 +169,11 @@ impl MemberWatch {
         }
     }
 
-    fn reply_of(&self, member: &MemberView) -> Option<&ServiceReport> {
+    fn reply_of(&self, member: &MemberStatus) -> Option<&ServiceReport> {
         self.replies.get(&member.name).map(|(_, reply)| reply)
     }
 
-    fn lans_of(&self, member: &MemberView) -> MemberLans {
+    fn lans_of(&self, member: &MemberStatus) -> MemberLans {
         let (known, in_lan) = match (&member.report, self.reply_of(member)) {
             (Some(report), _) => (gossiped(member).map(known), report.in_lan.clone()),
             // Among nodes of protocol 5, only those without BGP send heartbeats. One without permission claims every address.
@@ -193,11 +196,11 @@ impl MemberWatch {
     }
 }
 
-fn live(view: &View) -> impl Iterator<Item = &MemberView> {
-    view.members.iter().filter(|member| !member.this_node && member.state.is_active())
+fn live(node_status: &NodeStatus) -> impl Iterator<Item = &MemberStatus> {
+    node_status.members.iter().filter(|member| !member.this_node && member.state.is_active())
 }
 
-fn gossiped(member: &MemberView) -> Option<&ServiceReport> {
+fn gossiped(member: &MemberStatus) -> Option<&ServiceReport> {
     member.report.as_ref()?.details.as_ref().map(|details| &details.service)
 }
 
@@ -205,7 +208,7 @@ fn known(report: &ServiceReport) -> Vec<IpAddr> {
     report.addresses.iter().map(|state| state.address).collect()
 }
 
-fn candidate(member: &MemberView) -> Candidate {
+fn candidate(member: &MemberStatus) -> Candidate {
     let offers = member.report.as_ref().map(|report| {
         report.announced.iter().copied().filter(|address| report.address_problem(*address).is_none()).collect()
     });

@@ -65,7 +65,7 @@ impl ServicePart {
         let freshness = Freshness::new(self.has_peers && !self.handle.plan.borrow().addresses.is_empty());
         let serve = async {
             let _ = self.handle.plan.subscribe().wait_for(|plan| !plan.addresses.is_empty()).await;
-            crate::daemon::has_zones(&self.views, &self.zones).await;
+            crate::daemon::has_zones(&self.status_handle, &self.zones).await;
             if let Err(error) = self.serve(permission, freshness, started).await {
                 tracing::error!(%error, "this node cannot serve the service addresses");
             }

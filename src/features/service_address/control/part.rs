@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use crate::address_holder::{HolderState, StateFiles};
 use crate::gossip::Secrets;
 use crate::metrics::Metrics;
-use crate::ports::{OutgoingInquiry, Published, Views};
+use crate::ports::{OutgoingInquiry, Published, StatusHandle};
 use crate::resolver::ResolverSlot;
 use crate::route_announcer::RouteState;
 use crate::serve::LaterListeners;
@@ -24,7 +24,7 @@ pub(crate) struct ServicePart {
     pub(crate) files: StateFiles,
     pub(crate) handle: HolderState,
     pub(crate) routes: RouteState,
-    pub(crate) views: Views,
+    pub(crate) status_handle: StatusHandle,
     pub(crate) zones: Arc<Published>,
     pub(crate) resolver: Arc<ResolverSlot>,
     pub(crate) members: mpsc::Sender<OutgoingInquiry>,

@@ -143,13 +143,13 @@ fn attention(status: &Status, now_ms: u64, all: bool) -> String {
 
 /// This node, its members and its zones.
 fn details(status: &Status, now_ms: u64) -> String {
-    let (view, process) = (&status.view, &status.process);
+    let (node_status, process) = (&status.node_status, &status.process);
     let addresses = |list: &[std::net::SocketAddr]| list.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
     let mut lines = vec![
-        ("node", format!("{} in cluster {}", view.name, view.cluster)),
+        ("node", format!("{} in cluster {}", node_status.name, node_status.cluster)),
         ("process", format!("{}, version {}, up {}", process.pid, process.version, span(status.uptime_ms / 1000))),
         ("dns", addresses(&process.dns)),
-        ("gossip", view.gossip.to_string()),
+        ("gossip", node_status.gossip.to_string()),
         ("zone files", process.zones_dir.display().to_string()),
         ("data", process.data_dir.display().to_string()),
     ];
@@ -160,12 +160,12 @@ fn details(status: &Status, now_ms: u64) -> String {
     for (label, value) in lines {
         writeln!(text, "{label:<11} {value}").expect("a string takes all");
     }
-    text.push_str(&format!("\n{}", members::render(&view.members, &status.overview.health, now_ms)));
-    if view.zones.is_empty() {
+    text.push_str(&format!("\n{}", members::render(&node_status.members, &status.overview.health, now_ms)));
+    if node_status.zones.is_empty() {
         let place = process.zones_dir.display();
         text.push_str(&format!("\nno zones yet: save one as {place}/<origin>.zone, or use `grapevine zone create`\n"));
     } else {
-        text.push_str(&format!("\n{}", list::render(&view.zones)));
+        text.push_str(&format!("\n{}", list::render(&node_status.zones)));
     }
     text
 }

@@ -85,7 +85,7 @@ fn render(status: &Status, before: &Status, now_ms: u64) -> String {
         ("ZONES", Alignment::Left),
     ]);
     let rates = rates(status, before);
-    let mut members: Vec<_> = status.view.members.iter().filter(|member| !member.is_forgotten()).collect();
+    let mut members: Vec<_> = status.node_status.members.iter().filter(|member| !member.is_forgotten()).collect();
     members.sort_by_key(|member| std::cmp::Reverse(rates.get(member.name.as_str()).copied()));
     for member in members.iter().take(MAX_ROWS) {
         let health = status.overview.health.get(&member.name);
@@ -106,7 +106,7 @@ fn rates<'s>(status: &'s Status, before: &Status) -> BTreeMap<&'s str, u64> {
         let earlier = before.overview.health.get(name)?;
         // A node that has restarted counts from 0.
         // Nodes of protocol 5 ask all members for each status.
-        let time = |report: &HealthReport, status: &Status| report.measured_ms.unwrap_or(status.view.at_ms);
+        let time = |report: &HealthReport, status: &Status| report.measured_ms.unwrap_or(status.node_status.at_ms);
         let elapsed_ms = time(report, status).checked_sub(time(earlier, before)).filter(|ms| *ms > 0)?;
         let queries = report.health.queries.checked_sub(earlier.health.queries)?;
         Some((name.as_str(), queries * 1000 / elapsed_ms))

@@ -6,8 +6,8 @@ use super::password::{ask_new, hashed};
 use crate::admin::requests;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, now_ms, print, print_json};
 use crate::features::access::revoke;
-use crate::features::users::handlers::{PersonReport, SetPerson};
-use crate::users::PersonRights;
+use crate::features::users::handlers::{SetUser, UserReport};
+use crate::users::UserScope;
 
 /// Manages the people who log in to the page with a password; every node accepts all of them
 #[derive(clap::Subcommand, Debug)]
@@ -41,7 +41,7 @@ pub(super) struct PersonAddArgs {
     name: String,
     /// What the person may do
     #[arg(long, default_value = "admin")]
-    rights: PersonRights,
+    rights: UserScope,
     #[command(flatten)]
     control: ControlArgs,
 }
@@ -51,7 +51,7 @@ pub(super) struct PersonRightsArgs {
     /// The name
     name: String,
     /// What the person may do from now on
-    rights: PersonRights,
+    rights: UserScope,
     #[command(flatten)]
     control: ControlArgs,
 }
@@ -77,22 +77,22 @@ pub(crate) fn run(command: &PersonCommand) -> Result<Exit, CommandFailure> {
         PersonCommand::Add(PersonAddArgs { name, rights, control }) => {
             let hash = Some(hashed(&ask_new(name)?)?);
             let (name, rights) = (name.clone(), Some(rights.to_string()));
-            control.ask(requests::ADD_PERSON.with(&SetPerson { name: name.clone(), hash, rights, password: None }))?;
+            control.ask(requests::ADD_USER.with(&SetUser { name: name.clone(), hash, rights, password: None }))?;
             print(&format!("{name} can log in {}\n", where_to(control)?))?;
         }
         PersonCommand::Password(PersonArgs { name, control }) => {
             let hash = Some(hashed(&ask_new(name)?)?);
-            let change = SetPerson { name: name.clone(), hash, ..SetPerson::default() };
+            let change = SetUser { name: name.clone(), hash, ..SetUser::default() };
             let done = |(), nodes: &str| format!("{name} has another password, and must log in again on {nodes}");
-            return revoke(control, requests::CHANGE_PERSON.with(&change), done);
+            return revoke(control, requests::CHANGE_USER.with(&change), done);
         }
         PersonCommand::Rights(PersonRightsArgs { name, rights, control }) => {
-            let change = SetPerson { name: name.clone(), rights: Some(rights.to_string()), ..SetPerson::default() };
-            return revoke(control, requests::CHANGE_PERSON.with(&change), |(), _| format!("{name} may now: {rights}"));
+            let change = SetUser { name: name.clone(), rights: Some(rights.to_string()), ..SetUser::default() };
+            return revoke(control, requests::CHANGE_USER.with(&change), |(), _| format!("{name} may now: {rights}"));
         }
         PersonCommand::List(args) => list(args)?,
         PersonCommand::Remove(PersonArgs { name, control }) => {
-            return revoke(control, requests::REMOVE_PERSON.with(name), |(), _| {
+            return revoke(control, requests::REMOVE_USER.with(name), |(), _| {
                 format!("{name} may not log in any more")
             });
         }
@@ -104,7 +104,8 @@ pub(crate) fn run(command: &PersonCommand) -> Result<Exit, CommandFailure> {
                 print(&certificate)?
             }
             let status = args.control.ask(requests::STATUS)?;
-            let members = status.view.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
+            let members =
+                status.node_status.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
             for member in members.filter(|member| !status.overview.health.contains_key(&member.name)) {
                 eprintln!(
                     "warning: {} does not answer, so only its name and gossip address are covered; export again when it is back",
@@ -117,7 +118,7 @@ pub(crate) fn run(command: &PersonCommand) -> Result<Exit, CommandFailure> {
 }
 
 fn list(args: &PersonListArgs) -> Result<(), CommandFailure> {
-    let people = args.control.ask(requests::PEOPLE)?;
+    let people = args.control.ask(requests::USERS)?;
     if args.json.json {
         return print_json(&people);
     }
@@ -126,7 +127,7 @@ fn list(args: &PersonListArgs) -> Result<(), CommandFailure> {
     }
     let columns = [("PERSON", Alignment::Left), ("MAY", Alignment::Left), ("LOGGED IN", Alignment::Left)];
     let mut table = TextTable::new(&columns);
-    for PersonReport { name, rights, last_use, has_conflict, .. } in people {
+    for UserReport { name, rights, last_use, has_conflict, .. } in people {
         let last = last_use.map_or_else(
             || "never".to_owned(),
             |last| format!("{} from {} at {}", ago(last.at_ms, now_ms()), last.client, last.node),

@@ -145,7 +145,7 @@ fn zones_of(network: IpNet) -> String {
 /// The address at which clients reach the node: one that it shares with others, or else its own.
 fn address_of(status: &Status) -> Option<IpAddr> {
     let listening = status.process.service.iter().chain(&status.process.dns).map(|address| address.ip());
-    let gossip = status.view.members.iter().filter(|member| member.this_node).map(|member| member.gossip.ip());
+    let gossip = status.node_status.members.iter().filter(|member| member.this_node).map(|member| member.gossip.ip());
     listening.chain(gossip).find(|address| !address.is_unspecified())
 }
 

@@ -8,7 +8,7 @@ use crate::cli::{
 };
 use crate::cluster::ZoneReport;
 use crate::features::status::commands::held;
-use crate::node::ZoneView;
+use crate::node::ZoneStatus;
 use crate::text::plural;
 use crate::zone::Name;
 
@@ -42,7 +42,7 @@ pub(crate) fn run(args: &ZonesArgs) -> Result<Exit, CommandFailure> {
 }
 
 /// The table of zones.
-pub(crate) fn render(zones: &[ZoneView]) -> String {
+pub(crate) fn render(zones: &[ZoneStatus]) -> String {
     let mut table = TextTable::new(&[
         ("ZONE", Alignment::Left),
         ("SERIAL", Alignment::Right),
@@ -65,12 +65,12 @@ pub(crate) fn render(zones: &[ZoneView]) -> String {
 }
 
 /// The number of live members with the same content, such as `5/5`.
-pub(super) fn same_on(zone: &ZoneView) -> String {
+pub(super) fn same_on(zone: &ZoneStatus) -> String {
     format!("{}/{}", zone.same_on, zone.live)
 }
 
 /// Remarks about a zone.
-fn notes(zone: &ZoneView) -> String {
+fn notes(zone: &ZoneStatus) -> String {
     let mut notes = Vec::new();
     if zone.signed {
         notes.push("signed".to_owned());
@@ -147,8 +147,8 @@ fn render_one(report: &ZoneReport, now_ms: u64) -> String {
 mod tests {
     use super::*;
 
-    fn view(origin: &str) -> ZoneView {
-        ZoneView {
+    fn node_status(origin: &str) -> ZoneStatus {
+        ZoneStatus {
             origin: origin.parse().expect("a name"),
             serial: 2_026_112_201,
             records: 42,
@@ -172,9 +172,9 @@ mod tests {
 
     #[test]
     fn the_table_shortens_the_digest_and_counts_the_members() {
-        let quiet = ZoneView { shadowed: 0, same_on: 5, serial: 7, ..view("b.org") };
-        let signed = ZoneView { signed: true, ..quiet.clone() };
-        let mirrored = ZoneView { mirrored: true, ..quiet.clone() };
+        let quiet = ZoneStatus { shadowed: 0, same_on: 5, serial: 7, ..node_status("b.org") };
+        let signed = ZoneStatus { signed: true, ..quiet.clone() };
+        let mirrored = ZoneStatus { mirrored: true, ..quiet.clone() };
         let expected = "\
 ZONE        SERIAL  RECORDS  DIGEST        SAME ON  NOTES
 a.org.  2026112201       42  0123456789ab  4/5      1 shadowed
@@ -182,6 +182,6 @@ b.org.           7       42  0123456789ab  5/5
 b.org.           7       42  0123456789ab  5/5      signed
 b.org.           7       42  0123456789ab  5/5      mirrored
 ";
-        assert_eq!(render(&[view("a.org"), quiet, signed, mirrored]), expected);
+        assert_eq!(render(&[node_status("a.org"), quiet, signed, mirrored]), expected);
     }
 }

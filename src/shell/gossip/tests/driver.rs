@@ -17,13 +17,13 @@ use crate::clock::Now;
 use crate::gossip::seal::{MAX_PAYLOAD, Sealer};
 use crate::gossip::{Core, Driver, DriverError, DriverOptions, Endpoint, Ports, SystemClock};
 use crate::membership::{Identity, Membership, Output, ProtocolTimer, Settings};
-use crate::node::{Applied, Command, CommandError, Effect, Event, MemberView, PersistId, RequestId, View};
+use crate::node::{Applied, Command, CommandError, Effect, Event, MemberStatus, NodeStatus, PersistId, RequestId};
 use crate::ports::Published;
 use crate::replica::{EditOrigin, EditSource, Facts, Write, WriteSet};
 use crate::zone::{Name, ZoneSet};
 
-fn view(name: &str, members: Vec<MemberView>) -> View {
-    View {
+fn node_status(name: &str, members: Vec<MemberStatus>) -> NodeStatus {
+    NodeStatus {
         name: name.to_owned(),
         cluster: "home".to_owned(),
         gossip: any_port(),
@@ -62,8 +62,8 @@ impl<F: FnMut(&Event) -> Vec<Effect> + Send> Core for Scripted<F> {
         self.deadline
     }
 
-    fn view(&self, _now: Now) -> View {
-        view(&self.events.lock().unwrap().len().to_string(), Vec::new())
+    fn node_status(&self, _now: Now) -> NodeStatus {
+        node_status(&self.events.lock().unwrap().len().to_string(), Vec::new())
     }
 }
 
@@ -181,10 +181,12 @@ async fn published_zones_are_swapped_in_and_announced() {
 }
 
 #[tokio::test]
-async fn the_view_follows_events() {
+async fn the_status_follows_events() {
     let running = Running::start(|_| Vec::new()).await;
     running.ports.files.send(Vec::new()).await.unwrap();
-    timeout(DEADLINE, running.ports.views.wait_for(|view| view.name == "2")).await.expect("both events in view");
+    timeout(DEADLINE, running.ports.status_handle.wait_for(|node_status| node_status.name == "2"))
+        .await
+        .expect("both events in view");
 }
 
 #[tokio::test]
@@ -198,7 +200,7 @@ async fn a_view_that_is_asked_for_holds_all_that_has_happened() {
         while seen() < count {
             tokio::task::yield_now().await;
         }
-        assert_eq!(running.ports.views.now().await.name, count.to_string());
+        assert_eq!(running.ports.status_handle.now().await.name, count.to_string());
     }
 }
 
@@ -348,12 +350,12 @@ impl Core for MemberCore {
         self.timers.first_key_value().map(|((due, _), _)| *due)
     }
 
-    fn view(&self, _now: Now) -> View {
+    fn node_status(&self, _now: Now) -> NodeStatus {
         let members = self.membership.roster().iter().map(|member| {
-            MemberView::new(member.identity.name.clone(), member.identity.addr, member.state, member.since_ms)
+            MemberStatus::new(member.identity.name.clone(), member.identity.addr, member.state, member.since_ms)
         });
         let problems = self.membership.duplicate().map(str::to_owned).into_iter().collect();
-        View { problems, ..view(&self.membership.me().name, members.collect()) }
+        NodeStatus { problems, ..node_status(&self.membership.me().name, members.collect()) }
     }
 }
 
@@ -389,8 +391,10 @@ impl Member {
 
     /// Waits until it sees a member in this state.
     async fn sees(&self, name: &str, state: crate::membership::MemberState) {
-        let sees = |view: &View| view.members.iter().any(|member| member.name == name && member.state == state);
-        let seen = timeout(DEADLINE, self.ports.views.wait_for(sees)).await;
+        let sees = |node_status: &NodeStatus| {
+            node_status.members.iter().any(|member| member.name == name && member.state == state)
+        };
+        let seen = timeout(DEADLINE, self.ports.status_handle.wait_for(sees)).await;
         seen.unwrap_or_else(|_| panic!("{name} is not seen {state:?}"));
     }
 }
@@ -405,11 +409,11 @@ async fn real_nodes_find_each_other_by_a_seeds_name_and_learn_who_left() {
     }
 
     let twin = Member::start("b", Some(first.addr)).await;
-    let told = twin.ports.views.wait_for(|view| !view.problems.is_empty());
+    let told = twin.ports.status_handle.wait_for(|node_status| !node_status.problems.is_empty());
     timeout(DEADLINE, told).await.expect("the second of a name is told");
-    let view = twin.ports.views.last();
-    let [problem] = view.problems.as_slice() else { panic!("{:?}", view.problems) };
-    assert!(problem.contains(&others[0].addr.to_string()) && view.members.is_empty(), "{view:?}");
+    let node_status = twin.ports.status_handle.last();
+    let [problem] = node_status.problems.as_slice() else { panic!("{:?}", node_status.problems) };
+    assert!(problem.contains(&others[0].addr.to_string()) && node_status.members.is_empty(), "{node_status:?}");
 
     first.shutdown.cancel();
     assert!(timeout(DEADLINE, first.task).await.unwrap().unwrap().is_ok());

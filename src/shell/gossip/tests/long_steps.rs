@@ -15,7 +15,7 @@ use crate::encryption::KeySealer;
 use crate::gossip::{Core, Driver, DriverOptions, Endpoint, Ports, SystemClock};
 use crate::inquiry::{Inquiry, Reply};
 use crate::membership::MemberState;
-use crate::node::{Effect, Event, Node, NodeConfig, SharedMembership, View, WAITING_BYTES};
+use crate::node::{Effect, Event, Node, NodeConfig, NodeStatus, SharedMembership, WAITING_BYTES};
 use crate::replica::StoredState;
 
 /// A node whose step with the zone files lasts until the test ends it.
@@ -38,8 +38,8 @@ impl Core for Slow {
         self.node.next_deadline()
     }
 
-    fn view(&self, now: Now) -> View {
-        self.node.view(now)
+    fn node_status(&self, now: Now) -> NodeStatus {
+        self.node.node_status(now)
     }
 
     fn membership(&self) -> Option<SharedMembership> {
@@ -96,21 +96,24 @@ async fn a_node_in_a_long_step_answers_probes_confirms_revocations_and_detects_a
 
     // Only the busy node can tell these two of each other.
     let [(_, watcher), (_, failing)] = ["watcher", "failing"].map(|name| start(name, vec![seed], &stop, |node| node));
-    let state =
-        |view: &View, name: &str| view.members.iter().find(|member| member.name == name).map(|member| member.state);
+    let state = |node_status: &NodeStatus, name: &str| {
+        node_status.members.iter().find(|member| member.name == name).map(|member| member.state)
+    };
     let sees = async |node: &Ports, name: &str, wanted: MemberState| {
-        let seen = timeout(DEADLINE, node.views.wait_for(|view| state(view, name) == Some(wanted))).await;
+        let seen =
+            timeout(DEADLINE, node.status_handle.wait_for(|node_status| state(node_status, name) == Some(wanted)))
+                .await;
         seen.unwrap_or_else(|_| panic!("{name} is not {wanted:?}"));
     };
     sees(&watcher, "failing", MemberState::Alive).await;
     drop(failing);
     // That takes as long as it would take to declare the busy node down.
     sees(&watcher, "failing", MemberState::Down).await;
-    assert_ne!(state(&watcher.views.last(), "busy"), Some(MemberState::Down));
+    assert_ne!(state(&watcher.status_handle.last(), "busy"), Some(MemberState::Down));
 
     let revocations = Revocations { credentials: [CredentialId([7; 16])].into(), ..Revocations::default() };
     let (reply, answer) = oneshot::channel();
-    let (other, mut members) = (watcher.views.last().gossip, watcher.asked);
+    let (other, mut members) = (watcher.status_handle.last().gossip, watcher.asked);
     busy.urgent_inquiries.send((other, Inquiry::Revoke(revocations.clone()), reply)).await.expect("the thread runs");
     let (inquiry, confirmation) = timeout(DEADLINE, members.recv()).await.ok().flatten().expect("an inquiry in time");
     assert_eq!(inquiry, Inquiry::Revoke(revocations.clone()));

@@ -89,7 +89,7 @@ fn a_declaration_creates_a_zone_that_is_not_there() {
     world.tell(0, Event::Command { ticket: Ticket(99), command });
     world.exchange();
     for node in &world.nodes {
-        let drift: Vec<usize> = node.view(world.now()).zones.iter().map(|zone| zone.drift).collect();
+        let drift: Vec<usize> = node.node_status(world.now()).zones.iter().map(|zone| zone.drift).collect();
         assert_eq!(drift, [0, 1]);
     }
 }

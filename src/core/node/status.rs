@@ -12,7 +12,8 @@ use crate::zone::Name;
 
 /// The status of a node, its members and its zones at one moment.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct View {
+#[schemars(rename = "View")]
+pub struct NodeStatus {
     /// This node's name.
     pub name: String,
     /// Its cluster's name.
@@ -39,15 +40,15 @@ pub struct View {
     /// Its local health score (Lifeguard), from 0 to 8. Above 0 it has missed answers, and probes more slowly.
     #[serde(default)]
     pub health_score: u32,
-    /// The moment of this view, in milliseconds since 1970.
+    /// The moment of this status, in milliseconds since 1970.
     pub at_ms: u64,
     /// All known members by name, this node included.
-    pub members: Vec<MemberView>,
+    pub members: Vec<MemberStatus>,
     /// All zones by origin.
-    pub zones: Vec<ZoneView>,
+    pub zones: Vec<ZoneStatus>,
 }
 
-impl View {
+impl NodeStatus {
     /// The names of the members that are alive and not suspected, this node included.
     pub fn names_alive(&self) -> impl Iterator<Item = &str> {
         let alive = self.members.iter().filter(|member| member.this_node || member.state == MemberState::Alive);
@@ -56,7 +57,7 @@ impl View {
 
     /// The members that are away and should return: nobody told the cluster to forget them, and they are at no other
     /// address.
-    pub fn missing(&self) -> impl Iterator<Item = &MemberView> {
+    pub fn missing(&self) -> impl Iterator<Item = &MemberStatus> {
         let is_here = |name: &str| self.members.iter().any(|member| member.state.is_active() && member.name == name);
         let away = self.members.iter().filter(|member| !member.state.is_active() && !member.is_forgotten());
         // A name can have had several addresses.
@@ -67,7 +68,8 @@ impl View {
 
 /// One member.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct MemberView {
+#[schemars(rename = "MemberView")]
+pub struct MemberStatus {
     /// Its name.
     pub name: String,
     /// Its gossip address.
@@ -76,7 +78,7 @@ pub struct MemberView {
     pub state: MemberState,
     /// The beginning of this state, in milliseconds since 1970. 0 if a person told the cluster to forget the member.
     pub since_ms: u64,
-    /// Whether this is the node whose view it is.
+    /// Whether this is the node whose status it is.
     pub this_node: bool,
     /// Whether the member is known to serve the same version of every zone as this node.
     pub in_sync: bool,
@@ -99,10 +101,10 @@ fn default_site() -> String {
     DEFAULT_SITE.to_owned()
 }
 
-impl MemberView {
+impl MemberStatus {
     /// Another member, without a report, that is not known to serve the same as this node.
-    pub fn new(name: String, gossip: SocketAddr, state: MemberState, since_ms: u64) -> MemberView {
-        MemberView {
+    pub fn new(name: String, gossip: SocketAddr, state: MemberState, since_ms: u64) -> MemberStatus {
+        MemberStatus {
             name,
             gossip,
             state,
@@ -116,8 +118,8 @@ impl MemberView {
     }
 
     /// The same member with its report.
-    pub fn with_report(self, report: Option<Arc<NodeReport>>) -> MemberView {
-        MemberView { site: report.as_ref().map_or(self.site, |report| report.site.clone()), report, ..self }
+    pub fn with_report(self, report: Option<Arc<NodeReport>>) -> MemberStatus {
+        MemberStatus { site: report.as_ref().map_or(self.site, |report| report.site.clone()), report, ..self }
     }
 
     /// Whether a person told the cluster to forget the member.
@@ -128,7 +130,8 @@ impl MemberView {
 
 /// One zone.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct ZoneView {
+#[schemars(rename = "ZoneView")]
+pub struct ZoneStatus {
     /// Its origin.
     pub origin: Name,
     /// The serial as served.

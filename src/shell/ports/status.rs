@@ -1,0 +1,142 @@
+//! The status of the node for people and tools. It is built on request, and kept up to date while someone waits for a
+//! change. With thousands of zones it is too expensive to be built for nobody.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::{mpsc, oneshot, watch};
+
+use crate::node::NodeStatus;
+use crate::pace::pause_after;
+
+/// How long a [`RecentStatus`] is used.
+const STATUS_AGE: Duration = Duration::from_secs(1);
+
+/// Receives a status.
+pub type StatusReply = oneshot::Sender<Arc<NodeStatus>>;
+
+/// Access to the node's status.
+#[derive(Clone, Debug)]
+pub struct StatusHandle {
+    newest: watch::Sender<Arc<NodeStatus>>,
+    requests: mpsc::Sender<StatusReply>,
+}
+
+impl StatusHandle {
+    /// `newest` receives a new status after every request, and some time after every change while it has subscribers.
+    /// `requests` asks for a status.
+    pub fn new(newest: watch::Sender<Arc<NodeStatus>>, requests: mpsc::Sender<StatusReply>) -> StatusHandle {
+        StatusHandle { newest, requests }
+    }
+
+    /// The last status that was built.
+    pub fn last(&self) -> Arc<NodeStatus> {
+        Arc::clone(&self.newest.borrow())
+    }
+
+    /// The present status. It includes everything that was acknowledged before the call. After the node has ended, this
+    /// is the last status.
+    pub async fn now(&self) -> Arc<NodeStatus> {
+        let (reply, node_status) = oneshot::channel();
+        if self.requests.send(reply).await.is_err() {
+            return self.last();
+        }
+        node_status.await.unwrap_or_else(|_| self.last())
+    }
+
+    /// Waits until the predicate holds, or for ever if the node has ended.
+    pub async fn wait_for(&self, mut is_so: impl FnMut(&NodeStatus) -> bool) {
+        let mut seen = self.newest.subscribe();
+        // This request makes the node build a status now.
+        self.now().await;
+        // `self` has a sender, so this cannot fail.
+        let _ = seen.wait_for(|node_status| is_so(node_status)).await;
+    }
+}
+
+/// A status that is at most some seconds old, for tasks that need the members again and again.
+#[derive(Debug)]
+pub struct RecentStatus {
+    status_handle: StatusHandle,
+    node_status: Arc<NodeStatus>,
+    next: Instant,
+}
+
+impl RecentStatus {
+    /// The first status is built when it is needed.
+    pub fn new(status_handle: StatusHandle) -> RecentStatus {
+        RecentStatus { node_status: status_handle.last(), status_handle, next: Instant::now() }
+    }
+
+    /// The status. It is built anew if it is older than a second, or with many zones some seconds.
+    pub async fn get(&mut self) -> Arc<NodeStatus> {
+        let began = Instant::now();
+        if began >= self.next {
+            self.node_status = self.status_handle.now().await;
+            self.next = Instant::now() + pause_after(began.elapsed(), STATUS_AGE);
+        }
+        Arc::clone(&self.node_status)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn node_status(at_ms: u64) -> Arc<NodeStatus> {
+        let gossip = ([127, 0, 0, 1], 1).into();
+        let [name, cluster] = ["a", "home"].map(str::to_owned);
+        let (actor, members, zones) = (None, Vec::new(), Vec::new());
+        Arc::new(NodeStatus {
+            name,
+            cluster,
+            gossip,
+            generation: 0,
+            actor,
+            initialised: true,
+            synced: true,
+            rejoining: false,
+            problems: Vec::new(),
+            warnings: Vec::new(),
+            health_score: 0,
+            at_ms,
+            members,
+            zones,
+        })
+    }
+
+    /// A handle for statuses, with the channel ends of the task that makes them.
+    fn status_handle() -> (StatusHandle, watch::Sender<Arc<NodeStatus>>, mpsc::Receiver<StatusReply>) {
+        let (newest, (requests_in, requests)) = (watch::Sender::new(node_status(0)), mpsc::channel(1));
+        (StatusHandle::new(newest.clone(), requests_in), newest, requests)
+    }
+
+    #[tokio::test]
+    async fn a_waiting_task_is_subscribed_from_its_request_to_its_end() {
+        let (status_handle, newest, mut requests) = status_handle();
+        let waiting = {
+            let status_handle = status_handle.clone();
+            tokio::spawn(async move { status_handle.wait_for(|node_status| node_status.at_ms == 2).await })
+        };
+        let request: StatusReply = requests.recv().await.expect("a request");
+        assert_eq!(newest.receiver_count(), 1);
+        request.send(node_status(1)).expect("somebody waits");
+        newest.send_replace(node_status(2));
+        waiting.await.expect("it ends");
+        assert_eq!(newest.receiver_count(), 0);
+    }
+
+    #[tokio::test]
+    async fn of_a_node_that_has_ended_the_last_view_is_shown() {
+        let (status_handle, newest, mut requests) = status_handle();
+        let asked = {
+            let status_handle = status_handle.clone();
+            tokio::spawn(async move { status_handle.now().await.at_ms })
+        };
+        drop(requests.recv().await.expect("a request"));
+        assert_eq!(asked.await.expect("it ends"), 0, "it ended before it answered");
+        drop(requests);
+        newest.send_replace(node_status(1));
+        assert_eq!((status_handle.now().await.at_ms, status_handle.last().at_ms), (1, 1));
+    }
+}
