@@ -48,14 +48,17 @@ use self::zone_files::{FilesStart, FilesTask, ToNode};
 use crate::address_holder::{AddressPermission, HolderState, StateFiles};
 use crate::admin::{self, Admin, ControlSocket, HttpOptions, Logins, WebCertificates};
 use crate::audit::{self, AuditJournal};
-use crate::cluster::{OwnReport, Process, answer_members, publish_reports, watch_members};
+use crate::cluster::{
+    Cluster, JobResults, MemberClient, OwnReport, Process, answer_members, publish_reports, watch_members,
+};
 use crate::config::{Config, Overrides};
 use crate::devices::Sighting;
 use crate::dnssec::Signer;
 use crate::encryption::KeySealer;
 use crate::features::blocking::lists::inherited_files;
 use crate::features::devices::{KnownDevices, sharing};
-use crate::features::dnssec::{keep_signed, signed_zones};
+use crate::features::dnssec::{Dnssec, RenewalJob, signed_zones};
+use crate::features::encryption::UrlSealer;
 use crate::features::resolver::CacheSharing;
 use crate::features::service_address::control;
 use crate::gossip::{Driver, DriverOptions, Endpoint, Secrets, SystemClock};
@@ -253,23 +256,29 @@ impl Daemon {
         let logins = Arc::new(Logins::new(self.sealer.clone()));
         let certificates =
             Arc::new(WebCertificates::new(self.sealer.clone(), config.cluster.clone(), config.http.hosts.clone()));
-        let admin = Admin {
-            logins,
-            certificates,
+        let members = MemberClient::new(ports.inquiries, ports.urgent_inquiries);
+        let cluster = Cluster {
             status_handle: ports.status_handle.clone(),
             zones: zones.clone(),
             commands: ports.commands.clone(),
             questions: ports.questions,
             history: history_in.clone(),
+            members: members.clone(),
+        };
+        let admin = Admin {
+            logins,
+            certificates,
+            dnssec: Dnssec::new(cluster.clone(), self.signed.clone(), self.resolver.clone(), self.sealer.clone()),
+            urls: UrlSealer { cluster: cluster.clone(), sealer: self.sealer.clone(), keys: keys.clone() },
+            cluster,
+            jobs: JobResults::default(),
             backups,
             files: files_handle,
-            members: ports.inquiries.clone(),
-            urgent_inquiries: ports.urgent_inquiries,
+
             own_report: Arc::new(OwnReport::new(config.site.clone(), ports.reports)),
             observations: Arc::default(),
             answers: self.servers.client_answers(),
-            signing: self.signed.clone(),
-            parents: Arc::default(),
+
             resolver: self.resolver.clone(),
             sealer: self.sealer,
             mirrors,
@@ -327,16 +336,16 @@ impl Daemon {
         tasks.spawn_named("the node report", publish_reports(admin.clone(), tasks.stop()));
         tasks.spawn_named("the observation of members", watch_members(admin.clone(), tasks.stop()));
         let (devices, news) = self.devices;
-        let (status_handle, members) = (ports.status_handle.clone(), ports.inquiries.clone());
+        let status_handle = ports.status_handle.clone();
         let leases = sharing::start(
             &mut tasks,
             config.leases.clone(),
-            DeviceSharing { status_handle, members, news, devices: devices.clone() },
+            DeviceSharing { status_handle, members: members.clone(), news, devices: devices.clone() },
         );
-        let members = ports.inquiries.clone();
+
         let sharing = CacheSharing {
             status_handle: ports.status_handle.clone(),
-            members: ports.inquiries,
+            members: members.clone(),
             questions: self.owned,
             owners: self.owners,
             metrics: metrics.clone(),
@@ -355,8 +364,7 @@ impl Daemon {
             let served = admin::serve_http(options, admin.clone(), tasks.stop());
             tasks.spawn_on(served.map(|()| Ok("the HTTP interface")), &self.streams);
         }
-        let renewal = keep_signed(admin.clone(), tasks.stop());
-        tasks.spawn_named("the renewal of signatures", renewal);
+        tasks.spawn_job(RenewalJob(admin.dnssec.clone()), &admin);
         tasks.spawn_named("the signatures", signed_zones::prepare(self.signed.clone(), tasks.stop()));
         let reports = service_manager::keep_reporting(ports.status_handle.clone(), tasks.stop());
         tasks.spawn_named("the reports to the service manager", reports);

@@ -16,7 +16,8 @@ pub(crate) struct ErrorBody {
 }
 
 /// A refusal.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
 pub(crate) struct ApiError {
     status: StatusCode,
     message: String,

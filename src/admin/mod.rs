@@ -31,5 +31,5 @@ pub(crate) use server::gate::unescaped;
 pub use server::http::{HttpOptions, bind_http, serve_http};
 pub use server::socket::{ControlSocket, ControlSocketError};
 pub use server::web_certificate::WebCertificates;
-pub use state::{Admin, ClusterKeys, SharedSettings};
-pub(crate) use state::{CachedStatusJson, Ctx, HandlerState, ask, ask_within, parse_origin, parse_question};
+pub use state::{Admin, SharedSettings};
+pub(crate) use state::{CachedStatusJson, Ctx, HandlerState, parse_origin, parse_question};

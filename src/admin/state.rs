@@ -1,12 +1,11 @@
 //! The data and channels that all requests share, and the functions that ask the node's tasks.
 
-use std::future::Future;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use axum::extract::State;
+use axum::extract::{FromRef, State};
 use axum::http::StatusCode;
-use tokio::sync::{Mutex, Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{Mutex, Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::caller::Caller;
@@ -16,17 +15,14 @@ use super::server::web_certificate::WebCertificates;
 use crate::address_holder::HolderState;
 use crate::audit::AuditJournal;
 use crate::blocking::ListState;
-use crate::cluster::{Observations, OwnReport, Process};
-use crate::dnssec::Signer;
-use crate::encryption::{KeyChange, KeySealer, KeyText};
+use crate::cluster::{Cluster, JobResults, Observations, OwnReport, Process};
+use crate::encryption::KeySealer;
 use crate::features::devices::KnownDevices;
-use crate::features::dnssec::ParentWatch;
+use crate::features::dnssec::Dnssec;
+use crate::features::encryption::{ClusterKeys, UrlSealer};
 use crate::metrics::Metrics;
 use crate::node::NodeStatus;
-use crate::ports::{
-    BackupRequest, CommandRequest, CredentialCheck, FilesHandle, HistoryRequest, InspectionRequest, OutgoingInquiry,
-    Published, StatusHandle,
-};
+use crate::ports::{BackupRequest, FilesHandle};
 use crate::query_store::QueryStore;
 use crate::resolver::ResolverSlot;
 use crate::route_announcer::RouteState;
@@ -51,30 +47,21 @@ const WAITS_OF: usize = 4;
 /// How long a status is used for pages that people look through, unless the zones change. With many zones, a new one takes long.
 const RECENT: Duration = Duration::from_secs(3);
 
-/// How long the node may take for a command. No disk should need as long.
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
-
 /// The data and the channels of the interface.
 #[derive(Clone, Debug)]
 pub struct Admin {
-    /// The node's status.
-    pub status_handle: StatusHandle,
-    /// The zones that are served.
-    pub zones: Arc<Published>,
-    /// Receives commands for the node.
-    pub commands: mpsc::Sender<CommandRequest>,
-    /// Receives questions for the node.
-    pub questions: mpsc::Sender<InspectionRequest>,
-    /// Receives questions about the history.
-    pub history: mpsc::Sender<HistoryRequest>,
+    /// The access to the cluster.
+    pub cluster: Cluster,
+    /// The results of the background jobs.
+    pub jobs: JobResults,
     /// The zone files.
     pub files: FilesHandle,
     /// Finds the answers that clients of the DNS servers get.
     pub answers: ClientAnswers,
-    /// The zones that the cluster signs.
-    pub signing: Arc<Signer>,
-    /// When this node saw the DS records of signed zones change.
-    pub parents: Arc<ParentWatch>,
+    /// DNSSEC signing.
+    pub dnssec: Dnssec,
+    /// Encrypts the secrets in URLs.
+    pub urls: UrlSealer,
     /// The resolver for names outside the zones.
     pub resolver: Arc<ResolverSlot>,
     /// Seals the TSIG keys.
@@ -87,10 +74,6 @@ pub struct Admin {
     pub service: HolderState,
     /// The node's announcements to routers.
     pub routes: RouteState,
-    /// Receives inquiries for other members.
-    pub members: mpsc::Sender<OutgoingInquiry>,
-    /// Receives copies of those that cannot wait for a long step of the node.
-    pub urgent_inquiries: mpsc::Sender<OutgoingInquiry>,
     /// This node's report for its members.
     pub own_report: Arc<OwnReport>,
     /// The measurements of the members.
@@ -117,25 +100,6 @@ pub struct Admin {
     pub settings: Arc<dyn SharedSettings>,
     /// The information about the process.
     pub process: Process,
-}
-
-/// The cluster's keys on this node.
-pub trait ClusterKeys: std::fmt::Debug + Send + Sync {
-    /// Whether the cluster has a key. Without one, everybody could open what is sealed.
-    fn is_secret(&self) -> bool;
-    /// Makes an invitation that is valid for some time. New machines need other names than these, and the permission to hold
-    /// service addresses if there are any.
-    fn invite(
-        &self,
-        valid: Duration,
-        names: &[String],
-        service: &[String],
-        inviter: CredentialCheck,
-    ) -> Result<String, String>;
-    /// Makes a new key, which no member uses yet.
-    fn generate(&self) -> Result<KeyText, String>;
-    /// Changes this node's key file, and uses the result at once.
-    fn change(&self, change: &KeyChange) -> Result<(), String>;
 }
 
 /// The settings that the cluster can have, on this node.
@@ -172,6 +136,7 @@ impl CachedStatusJson {
 /// The state that all handlers share.
 pub(crate) struct HandlerState {
     pub(crate) admin: Admin,
+    pub(crate) cluster: Cluster,
     /// Held from reading a setting until its change is stored, so that concurrent requests build on each other.
     pub(crate) settings_lock: Mutex<()>,
     /// The requests that may begin, besides waits.
@@ -197,26 +162,26 @@ impl HandlerState {
         let slots = Semaphore::new(MAX_REQUESTS.min(connections / REQUESTS_OF));
         let waits = Semaphore::new(MAX_WAITS.min(connections / WAITS_OF));
         let (settings_lock, cached_status, recent_status) = Default::default();
-        HandlerState { admin, settings_lock, slots, waits, cached_status, recent_status, started, stop }
-    }
-
-    pub(crate) fn commands(&self) -> &mpsc::Sender<CommandRequest> {
-        &self.admin.commands
+        HandlerState {
+            cluster: admin.cluster.clone(),
+            admin,
+            settings_lock,
+            slots,
+            waits,
+            cached_status,
+            recent_status,
+            started,
+            stop,
+        }
     }
 
     pub(crate) fn backups(&self) -> &mpsc::Sender<BackupRequest> {
         &self.admin.backups
     }
 
-    /// The node's present status. If the node does not answer in time, its last one.
-    pub(crate) async fn node_status(&self) -> Arc<NodeStatus> {
-        let now = tokio::time::timeout(COMMAND_TIMEOUT, self.admin.status_handle.now());
-        now.await.unwrap_or_else(|_| self.admin.status_handle.last())
-    }
-
     /// A status with the present zones. What it says of the members can be some moments old.
     pub(crate) async fn recent_status(&self) -> Arc<NodeStatus> {
-        let generation = self.admin.zones.load().generation();
+        let generation = self.cluster.zones.load().generation();
         let mut recent = self.recent_status.lock().await;
         if let Some((of, at, node_status)) = &*recent
             && *of == generation
@@ -224,7 +189,7 @@ impl HandlerState {
         {
             return Arc::clone(node_status);
         }
-        let node_status = self.node_status().await;
+        let node_status = self.cluster.node_status().await;
         *recent = Some((generation, Instant::now(), Arc::clone(&node_status)));
         node_status
     }
@@ -233,34 +198,6 @@ impl HandlerState {
     pub(crate) async fn stopping(&self) {
         self.stop.cancelled().await;
     }
-}
-
-/// Sends a request to another task and waits for its answer.
-pub(crate) async fn ask<T, A>(
-    send: impl Future<Output = Result<(), mpsc::error::SendError<T>>>,
-    answer: oneshot::Receiver<A>,
-) -> Result<A, ApiError> {
-    ask_within(Duration::ZERO, send, answer).await
-}
-
-/// Like [`ask`], with another time limit.
-pub(crate) async fn ask_within<T, A>(
-    longer: Duration,
-    send: impl Future<Output = Result<(), mpsc::error::SendError<T>>>,
-    answer: oneshot::Receiver<A>,
-) -> Result<A, ApiError> {
-    let exchange = async {
-        send.await.map_err(|_| ApiError::stopping())?;
-        answer.await.map_err(|_| ApiError::stopping())
-    };
-    tokio::time::timeout(COMMAND_TIMEOUT + longer, exchange).await.unwrap_or_else(|_| {
-        let message = format!(
-            "the edit is not stored yet after {} s, but may be soon: `grapevine zone log` then shows it; \
-             a large edit can keep the node busy, and `grapevine status` says whether its disk fails",
-            COMMAND_TIMEOUT.as_secs()
-        );
-        Err(ApiError::new(StatusCode::GATEWAY_TIMEOUT, message))
-    })
 }
 
 /// A name in a path. Browsers drop a dot that stands alone, so `@` stands for the root too.
@@ -277,4 +214,10 @@ pub(crate) fn parse_question(text: &str) -> Result<Name, ApiError> {
         return Ok(Name::root());
     }
     asked_name(text).map_err(|problem| ApiError::new(StatusCode::BAD_REQUEST, problem))
+}
+
+impl FromRef<Arc<HandlerState>> for Dnssec {
+    fn from_ref(shared: &Arc<HandlerState>) -> Dnssec {
+        shared.admin.dnssec.clone()
+    }
 }

@@ -5,12 +5,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout};
-
-use super::members::{ANSWER_TIME, inquire, others};
-use crate::admin::HandlerState;
-use crate::inquiry::{Inquiry, Reply};
+use super::handle::Cluster;
+use super::members::{ANSWER_TIME, MemberReply};
+use crate::inquiry::WallClock;
 use crate::node::NodeStatus;
 use crate::text::span;
 use crate::wall_clock::wall_ms;
@@ -21,27 +18,16 @@ const MAX_DIFFERENCE_MS: u64 = 5_000;
 /// What to do about a clock that is wrong.
 const REMEDY: &str = "synchronise it, such as with chrony; TSIG keys and signatures depend on it";
 
-impl HandlerState {
+impl Cluster {
     /// How far the clocks of the live members are ahead of this node's, in milliseconds, with this node at 0. Members of
     /// older versions do not tell theirs.
     pub(crate) async fn clocks(&self, node_status: &NodeStatus) -> BTreeMap<String, i64> {
-        let mut asked = JoinSet::new();
-        for member in others(node_status) {
-            let (members, name, to) = (self.admin.members.clone(), member.name.clone(), member.gossip);
-            asked.spawn(async move {
-                let began = Instant::now();
-                let answer = timeout(ANSWER_TIME, inquire(&members, to, Inquiry::Clock)).await;
-                let (took_ms, now) = (began.elapsed().as_millis() as i64, wall_ms() as i64);
-                match answer {
-                    Ok(Ok(Reply::Clock(there))) => {
-                        let there = i64::try_from(there).unwrap_or(i64::MAX);
-                        Some((name, there.saturating_add(took_ms / 2).saturating_sub(now)))
-                    }
-                    _ => None,
-                }
-            });
-        }
-        let others = asked.join_all().await.into_iter().flatten();
+        let (began_ms, replies) =
+            (wall_ms() as i64, self.members.ask_each(node_status, |_| WallClock, ANSWER_TIME).await);
+        let others = replies.into_iter().filter_map(|MemberReply { node, reply, took }| {
+            let there = i64::try_from(reply.ok()?).unwrap_or(i64::MAX);
+            Some((node, there.saturating_sub(began_ms + took.as_millis() as i64 / 2)))
+        });
         others.chain([(node_status.name.clone(), 0)]).collect()
     }
 }

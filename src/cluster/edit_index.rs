@@ -4,16 +4,14 @@
 use std::collections::BTreeMap;
 
 use super::authorship::by;
+use super::handle::STRIDE;
 use super::members::Answers;
 use crate::admin::{Admin, ApiError, HandlerState};
 use crate::features::history::BlamedRecord;
-use crate::inquiry::{By, EditId, Inquiry, KnownEdit, Reply};
+use crate::inquiry::{By, EditId, FindEdits, KnownEdit};
 use crate::master::record_to_text;
 use crate::replica::{ActorId, Authorship, Cause, Dot, HistoryEntry, Standing, VersionVector};
 use crate::zone::{Name, served_serial};
-
-/// How many entries are read at once to find the edits of records.
-pub(crate) const STRIDE: usize = 200;
 
 /// The most edits that are asked for at once.
 const MAX_ASKED: usize = 1000;
@@ -44,12 +42,12 @@ impl EditIndex {
         let mut edits = EditIndex::search(&shared.admin, zone, &mut wanted).await?;
         let missing: Vec<EditId> = wanted.into_keys().map(id_of).take(MAX_ASKED).collect();
         if !missing.is_empty() {
-            let inquiry = Inquiry::Edits { zone: zone.clone(), wanted: missing };
-            let Answers { replies, .. } = shared.inquire_all(&*shared.node_status().await, &inquiry).await;
-            let found = replies.into_iter().flat_map(|(_, reply)| match reply {
-                Reply::Edits(found) => found,
-                _ => Vec::new(),
-            });
+            let Answers { replies, .. } = shared
+                .cluster
+                .members
+                .ask_all(&*shared.cluster.node_status().await, FindEdits(zone.clone(), missing))
+                .await;
+            let found = replies.into_iter().flat_map(|(_, found)| found);
             edits.elsewhere = found.map(|edit| (dot_of(&edit.id), edit)).collect();
         }
         Ok(edits)
@@ -61,7 +59,7 @@ impl EditIndex {
         let mut edits = EditIndex::default();
         let mut older_than = None;
         while !wanted.is_empty() {
-            let page = admin.read_history(Some(zone), older_than, STRIDE).await?;
+            let page = admin.cluster.read_history(Some(zone), older_than, STRIDE).await?;
             let Some((last, _)) = page.entries.last() else { break };
             older_than = Some(*last);
             for (_, entry) in &page.entries {

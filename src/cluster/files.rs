@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 
-use crate::inquiry::{DecisionOutcome, ServedVersion};
-use crate::ports::{DecisionRequest, FilesHandle, Published, SettleRequest};
+use crate::inquiry::ServedVersion;
+use crate::ports::Published;
 use crate::secondary::MirrorState;
-use crate::working_copy::{Decision, HeldFile};
+use crate::working_copy::HeldFile;
 use crate::zone::Name;
 
 /// The most held files that are reported to another node. They are enough to show that something is wrong with a whole

@@ -55,7 +55,7 @@ impl Admin {
         Ok(match inquiry {
             Inquiry::Held => Reply::Held(files.held.borrow().iter().take(MAX_FILES_TOLD).cloned().map(cut).collect()),
             Inquiry::Settle(zone) => Reply::Settled(files.settle(&zone).await?.map(cut)),
-            Inquiry::Served(zone) => Reply::Served(served(&self.zones, &zone)),
+            Inquiry::Served(zone) => Reply::Served(served(&self.cluster.zones, &zone)),
             Inquiry::Approve { zone, may_delete } => {
                 Reply::Decided(files.decide(&zone, Decision::Approve, may_delete).await?)
             }

@@ -32,7 +32,7 @@ impl HandlerState {
         changes: Vec<Change>,
     ) -> Result<Vec<Change>, ApiError> {
         let Some(rights) = caller.record_rights() else { return Ok(changes) };
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let served = zones.get(origin).ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
         rights.check(served, changes).map_err(|missing| self.not_covered(caller, origin, &missing))
     }
@@ -44,7 +44,7 @@ impl HandlerState {
 
     /// Refuses a client that may not make one of several changes.
     pub(crate) fn check_right(&self, caller: &Caller, needs: Needs, zone: Option<&Name>) -> Result<(), ApiError> {
-        if caller.may_in(&self.admin.zones.load(), needs, zone) {
+        if caller.may_in(&self.cluster.zones.load(), needs, zone) {
             return Ok(());
         }
         let what = zone.map_or_else(|| "a change of the cluster".to_owned(), |zone| format!("a change of {zone}"));
@@ -75,7 +75,7 @@ impl HandlerState {
             return Err(self.needs_editor(caller, &origin, "the removal of all records that were never deployed"));
         }
         for _ in 0..MAX_TRIES {
-            let Some(served) = self.admin.zones.load().get(&origin).cloned() else {
+            let Some(served) = self.cluster.zones.load().get(&origin).cloned() else {
                 return Err(self.needs_editor(caller, &origin, "the creation"));
             };
             let (compared_with, of, text) = (Some(served.version()), rights.clone(), declare.content.clone());
@@ -110,7 +110,7 @@ impl HandlerState {
     pub(crate) fn unused_serial(&self, caller: &Caller, content: &Zone) -> Option<String> {
         let (origin, serial) = (content.origin(), content.soa().serial);
         let rights = caller.record_rights().filter(|rights| !rights.covers(origin, origin, RecordType::SOA))?;
-        let is_newer = self.admin.zones.load().get(origin).is_some_and(|zone| serial_gt(serial, zone.soa().serial));
+        let is_newer = self.cluster.zones.load().get(origin).is_some_and(|zone| serial_gt(serial, zone.soa().serial));
         let scope = rights.scope_text();
         is_newer.then(|| {
             format!("serial {serial} of the text is not used: the scope {scope} does not cover the SOA record")

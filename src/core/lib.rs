@@ -16,6 +16,7 @@ pub mod devices;
 pub mod dnssec;
 pub mod encryption;
 pub mod inquiry;
+pub mod jobs;
 pub mod master;
 pub mod membership;
 pub mod named_conf;

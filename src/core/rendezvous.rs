@@ -8,14 +8,36 @@ use siphasher::sip::SipHasher13;
 
 /// The member with one of these names that a task belongs to.
 pub fn choose_member<'m>(task: &impl Hash, members: impl Iterator<Item = &'m str>) -> Option<&'m str> {
-    members.max_by_key(|member| (weight(task, member), *member))
+    HashedTask::of(task).owner(members)
+}
+
+/// A task whose type is erased. It has the same owner as in [`choose_member`].
+#[derive(Clone, Debug)]
+pub struct HashedTask(SipHasher13);
+
+impl HashedTask {
+    /// Hashes a task.
+    pub fn of(task: &impl Hash) -> HashedTask {
+        let mut hasher = SipHasher13::new();
+        task.hash(&mut hasher);
+        HashedTask(hasher)
+    }
+
+    /// The member with one of these names that the task belongs to.
+    pub fn owner<'m>(&self, members: impl Iterator<Item = &'m str>) -> Option<&'m str> {
+        members.max_by_key(|member| (self.weight(member), *member))
+    }
+
+    fn weight(&self, member: &str) -> u64 {
+        let mut hasher = self.0;
+        member.hash(&mut hasher);
+        hasher.finish()
+    }
 }
 
 /// The weight of a member for a task. Among several, the one with the greatest weight has it.
 pub fn weight(task: &impl Hash, member: &str) -> u64 {
-    let mut hasher = SipHasher13::new();
-    (task, member).hash(&mut hasher);
-    hasher.finish()
+    HashedTask::of(task).weight(member)
 }
 
 #[cfg(test)]

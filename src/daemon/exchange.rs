@@ -4,17 +4,19 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tokio::sync::{mpsc, watch};
+use tokio::time::Instant;
 
 use super::dns;
 use super::supervisor::Supervisor;
-use crate::admin::{self, Admin};
+use crate::admin::Admin;
 use crate::blocking::ListState;
+use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::features::access::store_logouts;
-use crate::features::alias::AliasFollower;
-use crate::features::blocking::{ListRefresher, RefreshPorts};
-use crate::features::encryption::{keep_sealed, keep_urls_sealed};
-use crate::features::secondary::{Catalogs, Mirrors, Notifier};
+use crate::features::alias::{AliasCleanupJob, AliasJob};
+use crate::features::blocking::{ApproveFilesJob, ListJob};
+use crate::features::encryption::{ResealJob, SealUrlsJob};
+use crate::features::secondary::{CatalogJob, Notifier, RefreshJob};
 use crate::secondary::{MirrorState, SecondarySettings};
 use crate::serve::{Servers, Updates};
 use crate::zone::ZoneSet;
@@ -32,8 +34,8 @@ pub(super) fn start(
     (list_states, inherited): (watch::Sender<Vec<ListState>>, BTreeSet<String>),
     servers: &Servers,
 ) -> (Arc<Updates>, watch::Sender<SecondarySettings>) {
-    let changes = published.clone();
-    let Admin { zones, status_handle, commands, sealer, metrics, audit, resolver, .. } = admin.clone();
+    let Admin { cluster, sealer, metrics, audit, resolver, .. } = admin.clone();
+    let Cluster { zones, status_handle, commands, .. } = cluster.clone();
     let (secondaries, settings) = watch::channel(dns::secondaries(config));
     let notifier = Notifier {
         zones: published,
@@ -52,42 +54,19 @@ pub(super) fn start(
     let updates = Arc::new(updates);
     servers.settings().take_updates(updates.clone());
 
-    let mirrors = Mirrors {
-        zones: zones.clone(),
-        status_handle: status_handle.clone(),
-        commands: commands.clone(),
-        notified,
-        states: mirror_states,
-        metrics,
-        audit,
-    };
-    tasks.spawn_named("mirrored zones", mirrors.run(tasks.stop()));
-    let aliases = AliasFollower {
-        zones: zones.clone(),
-        status_handle: status_handle.clone(),
-        commands: commands.clone(),
-        members: admin.members.clone(),
-        resolver: admin.resolver.clone(),
-    };
-    tasks.spawn_named("the aliases", aliases.run(tasks.stop()));
-    let catalogs = Catalogs { zones: zones.clone(), status_handle: status_handle.clone(), commands: commands.clone() };
-    tasks.spawn_named("catalogs", catalogs.run(tasks.stop()));
-    tasks.spawn_named("the sealing of keys", keep_sealed(zones.clone(), commands.clone(), tasks.stop()));
-
-    tasks.spawn_named("the sealing of URLs", keep_urls_sealed(admin.clone(), tasks.stop()));
+    let (refresh, late) = RefreshJob::new(cluster.clone(), (metrics, audit), notified, mirror_states);
+    tasks.spawn_job(refresh, admin);
+    tasks.spawn_job(late, admin);
+    tasks.spawn_job(CatalogJob(cluster.clone()), admin);
+    tasks.spawn_job(
+        AliasJob { cluster: cluster.clone(), resolver: admin.resolver.clone(), began: Instant::now() },
+        admin,
+    );
+    tasks.spawn_job(AliasCleanupJob(cluster.clone()), admin);
+    tasks.spawn_job(ResealJob(cluster.clone()), admin);
+    tasks.spawn_job(SealUrlsJob(admin.urls.clone()), admin);
+    tasks.spawn_job(ApproveFilesJob { cluster: cluster.clone(), inherited: inherited.clone() }, admin);
+    tasks.spawn_job(ListJob::new(cluster, sealer, admin.secret_files.clone(), inherited, list_states), admin);
     tasks.spawn_named("the storing of logouts", store_logouts(admin.clone(), tasks.stop()));
-
-    let secrets = admin.secret_files.clone();
-    let lists = RefreshPorts {
-        zones,
-        published: changes,
-        status_handle,
-        commands,
-        sealer,
-        secrets,
-        inherited,
-        states: list_states,
-    };
-    tasks.spawn_named("the refresh of blocklists", ListRefresher::new(lists).run(tasks.stop()));
     (updates, secondaries)
 }

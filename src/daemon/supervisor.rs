@@ -16,6 +16,8 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::reload::Reload;
+use crate::admin::Admin;
+use crate::cluster::jobs::{Job, run_job};
 
 /// How long the daemon may take to stop. A node that announces addresses can have promised to stay for ten seconds.
 const STOP_TIME: Duration = Duration::from_secs(25);
@@ -91,6 +93,11 @@ impl Supervisor {
     /// Starts another task, which cannot fail and has this name in messages.
     pub(crate) fn spawn_named(&mut self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
         self.spawn(task.map(move |()| Ok(name)));
+    }
+
+    /// Starts a background job.
+    pub(crate) fn spawn_job<J: Job>(&mut self, job: J, admin: &Admin) {
+        self.spawn_named(J::NAME, run_job(job, admin.cluster.clone(), admin.jobs.clone(), self.stop()));
     }
 
     /// Does this first when the daemon stops, while it still answers.

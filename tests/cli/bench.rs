@@ -5,9 +5,11 @@ use std::process::{Command, Output, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use grapevine::admin::{Admin, ClusterKeys, ControlSocket, Logins, SharedSettings, WebCertificates, serve};
-use grapevine::cluster::Process;
+use grapevine::admin::{Admin, ControlSocket, Logins, SharedSettings, WebCertificates, serve};
+use grapevine::cluster::{Cluster, MemberClient, Process};
 use grapevine::encryption::{KeyChange, KeyText};
+use grapevine::features::dnssec::Dnssec;
+use grapevine::features::encryption::{ClusterKeys, UrlSealer};
 use grapevine::inquiry::{DecisionOutcome, Inquiry, Reply, ServedVersion};
 use grapevine::membership::MemberState;
 use grapevine::metrics::Metrics;
@@ -265,22 +267,30 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>) -> (Admin, Ends) {
     let (members, inquiries) = mpsc::channel(4);
     let (zones, metrics) = (Arc::new(Published::from(zone_set())), Arc::new(Metrics::default()));
     let servers = Servers::bind(ServeConfig::default(), zones.clone(), Arc::default(), metrics.clone());
+    let resolver = Arc::new(ResolverSlot::new(mpsc::channel(1).0, Arc::default()));
+    let cluster = Cluster {
+        status_handle: StatusHandle::new(node_status.clone(), status_requests),
+        zones,
+        commands: commands_in,
+        questions: questions_in,
+        history: history_in,
+        members: MemberClient::new(members, mpsc::channel(1).0),
+    };
     let admin = Admin {
         answers: servers.expect("it listens on nothing").client_answers(),
-        parents: Arc::default(),
+
         secret_files: Default::default(),
-        signing: Arc::default(),
+
         mirrors: tokio::sync::watch::channel(Arc::default()).1,
         lists: tokio::sync::watch::channel(Vec::new()).1,
         service: Default::default(),
         routes: Default::default(),
         sealer: Arc::new(grapevine::encryption::KeySealer::new(Vec::new())),
         backups,
-        status_handle: StatusHandle::new(node_status.clone(), status_requests),
-        zones,
-        commands: commands_in,
-        questions: questions_in,
-        history: history_in,
+        dnssec: Dnssec::new(cluster.clone(), Arc::default(), resolver.clone(), Arc::default()),
+        urls: UrlSealer { cluster: cluster.clone(), sealer: Arc::default(), keys: Arc::new(WithoutKeys) },
+        cluster,
+        jobs: Default::default(),
         files: FilesHandle {
             held: held_out,
             remarks: watch::channel(Arc::default()).1,
@@ -288,11 +298,9 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>) -> (Admin, Ends) {
             settle: settle_in,
             texts: mpsc::channel(64).0,
         },
-        members,
         own_report: Arc::new(grapevine::cluster::OwnReport::new("default".to_owned(), mpsc::channel(1).0)),
         observations: Arc::default(),
-        urgent_inquiries: mpsc::channel(1).0,
-        resolver: Arc::new(ResolverSlot::new(mpsc::channel(1).0, Arc::default())),
+        resolver,
         logins: Arc::new(Logins::new(Arc::new(grapevine::encryption::KeySealer::new(Vec::new())))),
         certificates: Arc::new(WebCertificates::new(
             Arc::new(grapevine::encryption::KeySealer::new(Vec::new())),

@@ -114,7 +114,7 @@ impl Gate {
     }
 
     fn identify(&self, request: &Request, peer: &Caller) -> Identity {
-        let decisions = self.shared.admin.decisions();
+        let decisions = self.shared.cluster.decisions();
         if let Some(secret) = secret(request) {
             return decisions.token(&Token::hash_of(secret)).cloned().map_or(Identity::UnknownToken, Identity::Token);
         }
@@ -136,7 +136,7 @@ impl Gate {
 
     /// Checks that the credential would still be admitted, with the same rights.
     fn credential_check(&self, identity: &Identity) -> CredentialCheck {
-        let (admin, zones) = (&self.shared.admin, Arc::clone(&self.shared.admin.zones));
+        let (admin, zones) = (&self.shared.admin, Arc::clone(&self.shared.cluster.zones));
         match identity.clone() {
             Identity::Nobody | Identity::UnknownToken => CredentialCheck::default(),
             Identity::Token(token) => {
@@ -170,14 +170,14 @@ impl Gate {
             Identity::Nobody => peer.clone().reading(self.anonymous),
         };
         let (needs, zone) = needed(&self.rights, request.method(), request.uri().path());
-        let may_see = || self.may_read(&caller, &self.shared.admin.zones.load(), request.uri().path());
+        let may_see = || self.may_read(&caller, &self.shared.cluster.zones.load(), request.uri().path());
         let may_see = match needs {
             Needs::Reader => may_see(),
             Needs::PolicyReader => !caller.is_public_reader(),
             _ => true,
         };
         let is_within = || match caller.has_scope() {
-            true => caller.may_in(&self.shared.admin.zones.load(), needs, zone.as_ref()),
+            true => caller.may_in(&self.shared.cluster.zones.load(), needs, zone.as_ref()),
             false => self.anonymous && needs.are_within(&TokenScope::Read, zone.as_ref()),
         };
         let is_allowed = needs == Needs::Nobody || may_see && is_within();

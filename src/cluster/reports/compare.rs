@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::lag::Lag;
 use crate::admin::Admin;
 use crate::cluster::files::served;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::ServedZone;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::wall_clock::wall_ms;
 use crate::zone::{Name, serial_gt, served_serial};
@@ -27,10 +27,8 @@ impl Admin {
     }
 
     async fn lag(&self, node_status: &NodeStatus, member: &MemberStatus, zone: &Name) -> Option<Lag> {
-        let Ok(Reply::Served(there)) = self.ask_member(member, Inquiry::Served(zone.clone())).await else {
-            return None;
-        };
-        let here = served(&self.zones, zone).filter(|here| Some(*here) != there)?;
+        let there = self.ask_member(member, ServedZone(zone.clone())).await.ok()?;
+        let here = served(&self.cluster.zones, zone).filter(|here| Some(*here) != there)?;
         let is_newer_there = there.is_some_and(|there| serial_gt(there.serial, here.serial));
         let (node, edits) = match there {
             Some(there) if is_newer_there => (&node_status.name, there.serial.wrapping_sub(here.serial)),
@@ -38,7 +36,7 @@ impl Admin {
             None => (&member.name, 0),
         };
         let mut age = None;
-        if !is_newer_there && let Ok(page) = self.read_history(Some(zone), None, MAX_ENTRIES).await {
+        if !is_newer_there && let Ok(page) = self.cluster.read_history(Some(zone), None, MAX_ENTRIES).await {
             let is_missing = |serial: u64| there.is_none_or(|there| serial_gt(served_serial(serial), there.serial));
             let missing = page.entries.iter().take_while(|(_, entry)| entry.after.is_some_and(is_missing));
             age = missing.last().map(|(_, entry)| Duration::from_millis(wall_ms().saturating_sub(entry.at_ms)));

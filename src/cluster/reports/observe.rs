@@ -3,12 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use super::observation::{Sample, epoch_of};
 use crate::admin::Admin;
-use crate::cluster::members::{ANSWER_TIME, inquire};
-use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
+use crate::cluster::members::ANSWER_TIME;
+use crate::inquiry::{
+    AddressConflicts, AskError, Capabilities, CurrentVitals, FailingSecondaries, FullReport, LegacyHealth,
+    ListHeldFiles, ListStates, MemberRequest, RouterSessions, ServiceStates, UsedSettings, WallClock,
+};
 use crate::node::{MemberStatus, NodeStatus, PROTOCOL};
 use crate::report::{DEFAULT_SITE, NodeDetails, NodeReport, NodeVitals};
 use crate::service_address::RouterState;
@@ -52,29 +55,36 @@ impl Admin {
         }
     }
 
-    /// The reply of a member that answers from memory.
-    pub(super) async fn ask_member(&self, member: &MemberStatus, inquiry: Inquiry) -> Result<Reply, String> {
-        let answer = timeout(ANSWER_TIME, inquire(&self.members, member.gossip, inquiry)).await;
-        answer.unwrap_or_else(|_| Err("no answer in time".to_owned()))
+    /// The response of a member that answers from memory.
+    pub(super) async fn ask_member<Q: MemberRequest>(
+        &self,
+        member: &MemberStatus,
+        request: Q,
+    ) -> Result<Q::Response, AskError> {
+        self.cluster.members.ask(member.gossip, request, ANSWER_TIME).await
+    }
+
+    /// The same, with the default if its release does not know the request. `None` if it does not answer.
+    async fn ask_old<Q: MemberRequest<Response: Default>>(
+        &self,
+        member: &MemberStatus,
+        request: Q,
+    ) -> Option<Q::Response> {
+        match self.ask_member(member, request).await {
+            Err(AskError::Unsupported) => Some(Default::default()),
+            response => response.ok(),
+        }
     }
 
     async fn request_report(&self, member: &MemberStatus) -> Option<Arc<NodeReport>> {
-        match self.ask_member(member, Inquiry::Report).await {
-            Ok(Reply::Report(report)) if report.is_valid() => Some(report.into()),
-            _ => None,
-        }
+        self.ask_member(member, FullReport).await.ok().filter(|report| report.is_valid()).map(Arc::from)
     }
 
     async fn request_sample(&self, member: &MemberStatus) -> Option<Sample> {
         let began = Instant::now();
         let vitals = match member.protocol <= PROTOCOL {
-            true => self.ask_member(member, Inquiry::Clock).await,
-            false => self.ask_member(member, Inquiry::Vitals).await,
-        };
-        let vitals = match vitals.ok()? {
-            Reply::Vitals(vitals) => vitals,
-            Reply::Clock(wall_ms) => NodeVitals { wall_ms, queries: 0 },
-            _ => return None,
+            true => NodeVitals { wall_ms: self.ask_member(member, WallClock).await.ok()?, queries: 0 },
+            false => self.ask_member(member, CurrentVitals).await.ok()?,
         };
         let latency = began.elapsed();
         Some(Sample { vitals, latency, at: began + latency / 2, at_ms: wall_ms(), epoch: epoch_of(member) })
@@ -82,48 +92,36 @@ impl Admin {
 
     /// Assembles the report of a member of protocol 5 from its answers to single inquiries.
     async fn observe_old(&self, member: &MemberStatus) -> Option<(Option<Arc<NodeReport>>, Option<Sample>)> {
-        let health = match self.ask_member(member, Inquiry::Health).await {
-            Ok(Reply::Health(health)) => health,
-            // Its zones are compared all the same.
-            Err(reason) if reason == OTHER_VERSION => Default::default(),
-            _ => return None,
-        };
+        let health = self.ask_old(member, LegacyHealth).await?;
         let mut sample = self.request_sample(member).await;
         sample.iter_mut().for_each(|sample| sample.vitals.queries = health.queries);
-        let mut details =
-            NodeDetails { dns: health.dns, problems: health.problems, warnings: health.warnings, ..Default::default() };
-        let mut capabilities = Vec::new();
-        let inquiries = [
-            Inquiry::Held,
-            Inquiry::Mirrors,
-            Inquiry::Settings,
-            Inquiry::Lists,
-            Inquiry::Service,
-            Inquiry::OtherMachines,
-            Inquiry::Routers,
-            Inquiry::Abilities,
-        ];
-        for reply in futures_util::future::join_all(inquiries.map(|inquiry| self.ask_member(member, inquiry))).await {
-            match reply {
-                Ok(Reply::Held(files)) => details.files = files,
-                Ok(Reply::Mirrors(mirrors)) => details.mirrors = mirrors,
-                Ok(Reply::Settings(settings)) => details.settings = settings,
-                Ok(Reply::Lists(lists)) => details.lists = lists,
-                Ok(Reply::Service(service)) => details.service = service,
-                Ok(Reply::OtherMachines(machines)) => details.other_machines = machines,
-                Ok(Reply::Routers(routers)) => {
-                    let state = |session| RouterState { session, interface: None, prefixes: Vec::new() };
-                    details.routers = routers.into_iter().map(state).collect();
-                }
-                Ok(Reply::Abilities(known)) => capabilities = known,
-                Err(reason) if reason != OTHER_VERSION => return None,
-                _ => {}
-            }
-        }
+        let (files, mirrors, settings, lists, service, other_machines, routers, capabilities) = tokio::join!(
+            self.ask_old(member, ListHeldFiles),
+            self.ask_old(member, FailingSecondaries),
+            self.ask_old(member, UsedSettings),
+            self.ask_old(member, ListStates),
+            self.ask_old(member, ServiceStates),
+            self.ask_old(member, AddressConflicts),
+            self.ask_old(member, RouterSessions),
+            self.ask_old(member, Capabilities),
+        );
+        let state = |session| RouterState { session, interface: None, prefixes: Vec::new() };
+        let details = NodeDetails {
+            dns: health.dns,
+            problems: health.problems,
+            warnings: health.warnings,
+            files: files?,
+            mirrors: mirrors?,
+            settings: settings?,
+            lists: lists?,
+            service: service?,
+            other_machines: other_machines?,
+            routers: routers?.into_iter().map(state).collect(),
+        };
         let report = NodeReport {
             site: DEFAULT_SITE.to_owned(),
             release: health.version,
-            capabilities,
+            capabilities: capabilities?,
             started_ms: health.started_ms,
             is_healthy: details.is_healthy(),
             details: Some(details),

@@ -68,7 +68,7 @@ impl Admin {
 
     pub(super) async fn ask_node(&self, question: Inspection) -> Option<InspectionResult> {
         let (reply, answer) = oneshot::channel();
-        self.questions.send((question, reply)).await.ok()?;
+        self.cluster.questions.send((question, reply)).await.ok()?;
         answer.await.ok()?.ok()
     }
 

@@ -24,7 +24,7 @@ const MEMBERS_PER_ROUND: usize = 100;
 /// Observes the members until `stop` is cancelled.
 pub async fn watch_members(admin: Admin, stop: CancellationToken) {
     let watch = async {
-        let (mut zones, mut differed) = (RecentStatus::new(admin.status_handle.clone()), HashSet::new());
+        let (mut zones, mut differed) = (RecentStatus::new(admin.cluster.status_handle.clone()), HashSet::new());
         loop {
             let mut rounds = 1;
             if let Some(InspectionResult::Members(node_status)) = admin.ask_node(Inspection::Members).await {

@@ -80,7 +80,7 @@ pub fn expression_strings(pattern: &NamePattern) -> [&str; 2] {
 }
 
 /// The rules with expressions that a policy zone has, in the order in which they count.
-pub fn read_expressions(zone: &Zone) -> Vec<NamePattern> {
+pub(crate) fn read_expressions(zone: &Zone) -> Vec<NamePattern> {
     read_all(zone).0
 }
 

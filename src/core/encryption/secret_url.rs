@@ -5,7 +5,7 @@ use std::ops::Range;
 /// What stands for a secret.
 pub const HIDDEN: &str = "…";
 /// The same in records, whose texts have other letters than these as numbers.
-pub const HIDDEN_IN_RECORDS: &str = "...";
+pub(crate) const HIDDEN_IN_RECORDS: &str = "...";
 /// Words in the names of parameters that have a secret, in lower case and without punctuation.
 const SECRET_WORDS: [&str; 8] =
     ["token", "secret", "password", "passwd", "passphrase", "apikey", "signature", "credential"];

@@ -167,10 +167,6 @@ pub const SIGNING: &str = "signing";
 /// The member records all edits of a command as one change.
 pub const WHOLE_CHANGES: &str = "whole-changes";
 
-/// The reason if a member's program does not know an inquiry, or this one does not know the answer. During an upgrade,
-/// that is normal.
-pub const OTHER_VERSION: &str = "it runs another version of grapevine, which does not know this request";
-
 /// The answer to an [`Inquiry`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Reply {
@@ -283,4 +279,21 @@ pub struct ServedVersion {
     pub serial: u32,
     /// The short hash of the version vector.
     pub version: [u8; 8],
+}
+
+/// Why a request to a member has no response. Except for `Unsupported`, the member may have carried it out.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum AskError {
+    /// One of the two releases does not know the request or its response. That is normal during an upgrade.
+    #[error("it runs another version of grapevine, which does not know this request")]
+    Unsupported,
+    /// The time limit has passed.
+    #[error("no answer in time")]
+    TimedOut,
+    /// The connection failed, for this reason.
+    #[error("{0}")]
+    Connection(String),
+    /// This node is shutting down.
+    #[error("the node is stopping")]
+    Stopping,
 }

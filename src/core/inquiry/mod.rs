@@ -6,9 +6,11 @@ mod edits;
 #[cfg(test)]
 mod golden;
 mod message;
+mod requests;
 
 pub use edits::{By, EditId, KnownEdit};
 pub use message::{
-    ALIASES, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, OTHER_VERSION, Reply, SEALED_URLS, SEVERAL_RECORDS,
+    ALIASES, AskError, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, Reply, SEALED_URLS, SEVERAL_RECORDS,
     SIGNING, ServedVersion, WHOLE_CHANGES,
 };
+pub use requests::*;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::version_search::{SearchResult, VersionSearch};
 use super::{Applied, Command, CommandError, NoVersion};
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::{AskError, Inquiry, Reply};
 use crate::replica::{FoundVersion, Write};
 use crate::report::NodeReport;
 use crate::zone::{Name, Zone, ZoneSet};
@@ -19,6 +19,19 @@ pub struct Ticket(pub u64);
 /// Identifies a request to a peer until its [`Event::Response`]. The node chooses it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RequestId(pub u64);
+
+impl RequestId {
+    const INQUIRY: u64 = 1 << 62;
+
+    pub(super) fn for_inquiry(self) -> RequestId {
+        RequestId(self.0 | RequestId::INQUIRY)
+    }
+
+    /// Whether the request is an inquiry. Inquiries have a budget of their own, so that they never delay replication.
+    pub fn is_inquiry(self) -> bool {
+        self.0 & RequestId::INQUIRY != 0
+    }
+}
 
 /// Identifies an [`Effect::Persist`] until its [`Event::Persisted`]. The node chooses it. Results come in the order of
 /// the effects.
@@ -162,7 +175,7 @@ pub enum Effect {
         /// Which inquiry.
         ticket: Ticket,
         /// The answer, or why there is none.
-        result: Result<Reply, String>,
+        result: Result<Reply, AskError>,
     },
     /// Store these writes, all or none, after all earlier ones, and report back with [`Event::Persisted`].
     Persist {

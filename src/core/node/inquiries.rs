@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::state::NodeState;
 use super::wire::{self, MAX_RUMOUR, MemberQuestion, Request, Response};
 use super::{Effect, InboundId, RequestId, Ticket};
-use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
+use crate::inquiry::{AskError, Inquiry, Reply};
 
 /// How long to wait for the answer to a datagram. The resolver has asked its upstreams long before.
 const DATAGRAM_TIME: Duration = Duration::from_secs(2);
@@ -49,9 +49,7 @@ impl Inquiries {
         }
         let now = state.out.now().mono;
         while let Some(lost) = self.by_datagram.first_entry().filter(|first| first.get().deadline <= now) {
-            state
-                .out
-                .push(Effect::Inquired { ticket: lost.remove().ticket, result: Err("it did not answer".to_owned()) });
+            state.out.push(Effect::Inquired { ticket: lost.remove().ticket, result: Err(AskError::TimedOut) });
         }
         let RequestId(id) = state.next_request();
         let question = MemberQuestion::Ask { from: state.config.gossip, id, inquiry: inquiry.clone() };
@@ -64,7 +62,7 @@ impl Inquiries {
     }
 
     fn ask_by_stream(&mut self, state: &mut NodeState, ticket: Ticket, to: SocketAddr, inquiry: Inquiry) {
-        let id = state.next_request();
+        let id = state.next_request().for_inquiry();
         self.by_stream.insert(id, (to, ticket));
         state.out.push(Effect::SendRequest { id, to, payload: wire::encode(&Request::Inquiry(inquiry)) });
     }
@@ -117,12 +115,12 @@ impl Inquiries {
         result: Result<Vec<u8>, String>,
     ) -> Option<Result<Vec<u8>, String>> {
         let Some((from, ticket)) = self.by_stream.remove(&id) else { return Some(result) };
-        let result = result.and_then(|bytes| match wire::decode(&bytes) {
+        let result = result.map_err(AskError::Connection).and_then(|bytes| match wire::decode(&bytes) {
             Ok(Response::Reply(reply)) => Ok(reply),
-            Ok(_) => Err(OTHER_VERSION.to_owned()),
+            Ok(_) => Err(AskError::Unsupported),
             Err(error) => {
                 state.not_understood(from, &error);
-                Err(OTHER_VERSION.to_owned())
+                Err(AskError::Unsupported)
             }
         });
         state.out.push(Effect::Inquired { ticket, result });

@@ -36,7 +36,9 @@ const MAX_PENDING: usize = 100_000;
 /// A secondary and one of its zones.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
 pub struct Recipient {
+    /// Its address.
     pub secondary: SocketAddr,
+    /// The zone.
     pub zone: Name,
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::access::{Credential, CredentialKind, CredentialUse, RefusedAttempts, Rule, TsigKey};
 use crate::admin::{Ctx, HandlerState};
 use crate::cluster::{ANSWER_TIME, MemberReply};
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::{LastUses, ListRefusals, MemberRequest};
 use crate::tables::{Author, Kind, Row};
 use crate::users::Token;
 
@@ -102,7 +102,7 @@ pub(crate) async fn credentials(State(shared): Ctx) -> Json<CredentialsReport> {
         let last_use = uses.last(kind, &name, made.as_ref());
         CredentialReport { kind, name, made, last_use }
     };
-    let decisions = shared.admin.decisions();
+    let decisions = shared.cluster.decisions();
     let tables = decisions.tables();
     let tokens = tables.all::<Token>().map(|row| report(CredentialKind::Token, row.key(), MadeBy::of(&row)));
     let keys = tables.all::<TsigKey>().map(|row| report(CredentialKind::Key, row.key(), MadeBy::of(&row)));
@@ -112,9 +112,8 @@ pub(crate) async fn credentials(State(shared): Ctx) -> Json<CredentialsReport> {
 }
 
 pub(crate) async fn refused(State(shared): Ctx) -> Json<RefusedReport> {
-    let (replies, unknown_on) = shared.ask_everybody(&Inquiry::RefusedAttempts).await;
-    let of_node = |(node, reply): (String, Reply)| {
-        let attempts = if let Reply::RefusedAttempts(attempts) = reply { attempts } else { Vec::new() };
+    let (replies, unknown_on) = shared.ask_everybody(ListRefusals, shared.admin.audit.refusals()).await;
+    let of_node = |(node, attempts): (String, Vec<RefusedAttempts>)| {
         attempts.into_iter().map(move |attempts| RefusedOn { node: node.clone(), attempts })
     };
     let mut refused: Vec<RefusedOn> = replies.into_iter().flat_map(of_node).collect();
@@ -147,10 +146,9 @@ impl KnownUses {
 impl HandlerState {
     /// Asks all members when they last accepted each token, key and rule.
     pub(crate) async fn credential_uses(&self) -> KnownUses {
-        let (replies, silent) = self.ask_everybody(&Inquiry::CredentialUses).await;
+        let (replies, silent) = self.ask_everybody(LastUses, self.admin.audit.uses()).await;
         let mut last = BTreeMap::<Credential, LastUse>::new();
-        for (node, reply) in replies {
-            let uses = if let Reply::CredentialUses(uses) = reply { uses } else { Vec::new() };
+        for (node, uses) in replies {
             for CredentialUse { credential, at_ms, client } in uses {
                 let is_newer = last.get(&credential).is_none_or(|known| known.at_ms < at_ms);
                 if is_newer {
@@ -163,20 +161,23 @@ impl HandlerState {
 
     /// The answers of all members, this node included, and the members without an answer. Those that are down are among
     /// them.
-    async fn ask_everybody(&self, inquiry: &Inquiry) -> (Vec<(String, Reply)>, Vec<SilentMember>) {
-        let node_status = self.node_status().await;
-        let mut replies = Vec::new();
-        if let Ok(own) = self.admin.answer(inquiry.clone()).await {
-            replies.push((node_status.name.clone(), own));
-        }
+    async fn ask_everybody<Q: MemberRequest>(
+        &self,
+        request: Q,
+        own: Q::Response,
+    ) -> (Vec<(String, Q::Response)>, Vec<SilentMember>) {
+        let node_status = self.cluster.node_status().await;
+        let mut replies = vec![(node_status.name.clone(), own)];
         let mut silent: Vec<SilentMember> = node_status
             .missing()
             .map(|member| SilentMember { node: member.name.clone(), reason: "it is down".to_owned() })
             .collect();
-        for MemberReply { node, reply, .. } in self.ask_each(&node_status, inquiry, ANSWER_TIME).await {
+        for MemberReply { node, reply, .. } in
+            self.cluster.members.ask_each(&node_status, |_| request.clone(), ANSWER_TIME).await
+        {
             match reply {
                 Ok(reply) => replies.push((node, reply)),
-                Err(reason) => silent.push(SilentMember { node, reason }),
+                Err(error) => silent.push(SilentMember { node, reason: error.to_string() }),
             }
         }
         (replies, silent)

@@ -1,7 +1,5 @@
 //! The TSIG keys of the cluster, and the rules about what clients may do.
 
-use std::time::Duration;
-
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
@@ -12,9 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::revocation::Confirmation;
 use crate::access::{AccessRule, Rule, RuleError, TsigKey};
 use crate::admin::{ApiError, Caller, Ctx, HandlerState};
-use crate::cluster::source_of;
 use crate::cluster_state::EntryChange;
-use crate::node::{Command, Decide};
 use crate::tables::{Irreversible, RowChange};
 use crate::wall_clock::wall_ms;
 use crate::zone::Name;
@@ -59,7 +55,7 @@ impl From<&TsigKey> for SharedKey {
 
 pub(crate) async fn keys(State(shared): Ctx) -> Json<Vec<SharedKey>> {
     let mut keys: Vec<SharedKey> =
-        shared.admin.decisions().tables().all::<TsigKey>().map(|key| key.value.into()).collect();
+        shared.cluster.decisions().tables().all::<TsigKey>().map(|key| key.value.into()).collect();
     keys.sort_by(|a, b| a.name.cmp(&b.name));
     // Of keys that were added concurrently, the first one applies.
     keys.dedup_by(|a, b| a.name == b.name);
@@ -85,7 +81,7 @@ pub(crate) async fn add_keys(
         keys.push(TsigKey::generate(name, algorithm.transpose()?, rand::random()));
     }
     let added = keys.iter().map(SharedKey::from).collect();
-    shared.decide_for_all(EntryChange::AddKeys(keys), &caller).await?;
+    shared.cluster.decide_for_all(EntryChange::AddKeys(keys), &caller).await?;
     Ok(Json(added))
 }
 
@@ -101,14 +97,14 @@ pub(crate) async fn remove_key(
 }
 
 pub(crate) async fn rules(State(shared): Ctx) -> Json<Vec<String>> {
-    Json(shared.admin.decisions().rules())
+    Json(shared.cluster.decisions().rules())
 }
 
 pub(crate) async fn add_rule(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<AddedRule>, ApiError> {
     let rule = parse_rule(&read::<String>(&body)?)?;
-    shared.decide_for_all(EntryChange::add_rule(&rule), &caller).await?;
-    let key = rule.key().filter(|name| shared.admin.decisions().key(name).is_none());
-    let zone = rule.zone().filter(|zone| shared.admin.zones.load().get(zone).is_none());
+    shared.cluster.decide_for_all(EntryChange::add_rule(&rule), &caller).await?;
+    let key = rule.key().filter(|name| shared.cluster.decisions().key(name).is_none());
+    let zone = rule.zone().filter(|zone| shared.cluster.zones.load().get(zone).is_none());
     let missing = key.map(|key| format!("key {key}")).into_iter().chain(zone.map(|zone| format!("zone {zone}")));
     Ok(Json(AddedRule { rule: rule.to_string(), missing: missing.collect() }))
 }
@@ -139,16 +135,9 @@ fn parse_rule(text: &str) -> Result<AccessRule, ApiError> {
 }
 
 impl HandlerState {
-    /// Changes something that the cluster has decided.
-    pub(crate) async fn decide_for_all(&self, change: EntryChange, caller: &Caller) -> Result<(), ApiError> {
-        let source = source_of(caller);
-        let decide = Decide { change: change.into(), wait: None, source };
-        self.carry_out(Command::Decide(decide), Duration::ZERO).await.map(drop)
-    }
-
     /// Puts a command that has been carried out, and cannot be undone, into the history.
     pub(crate) async fn record_irreversible(&self, what: String, caller: &Caller) -> Result<(), ApiError> {
         let change = RowChange::put(&Irreversible { what: what.clone(), at_ms: wall_ms() }).into();
-        self.decide_for_all(change, caller).await.map_err(|error| error.after(&what))
+        self.cluster.decide_for_all(change, caller).await.map_err(|error| error.after(&what))
     }
 }

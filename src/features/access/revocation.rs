@@ -17,9 +17,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::access::{Removal, Revocations};
 use crate::admin::{Admin, ApiError, Caller, HandlerState};
-use crate::cluster::{inquire, others, served};
+use crate::cluster::{others, served};
 use crate::cluster_state::EntryChange;
-use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
+use crate::inquiry::{ApplyRevocations, AskError, ServedZone, StoreRemoval};
 use crate::node::{Command, CommandError, Decide, MemberStatus, NodeStatus};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::ChangeRefused;
@@ -87,16 +87,16 @@ impl IntoResponseParts for Confirmation {
 impl HandlerState {
     /// Makes a change that can revoke credentials or sessions.
     pub(crate) async fn revoke(&self, change: EntryChange, caller: &Caller) -> Result<Confirmation, ApiError> {
-        let mut revocations = change.revocations(&self.admin.zones.load());
+        let mut revocations = change.revocations(&self.cluster.zones.load());
         let Some(removal) = change.as_removal() else {
-            self.decide_for_all(change, caller).await?;
+            self.cluster.decide_for_all(change, caller).await?;
             return Ok(self.confirm(revocations).await);
         };
         // This node's disk may be slow. But a user with a new entry should not lack one meanwhile.
         if !matches!(removal, Removal::UserEntry { .. }) {
-            self.admin.zones.revoke(&revocations);
+            self.cluster.zones.revoke(&revocations);
         }
-        let mut storing = pin!(timeout(DISK_TIME, self.decide_for_all(change, caller)));
+        let mut storing = pin!(timeout(DISK_TIME, self.cluster.decide_for_all(change, caller)));
         let stored = match timeout(STORE_TIME, &mut storing).await {
             Ok(stored) => stored,
             // The other members must not wait for a slow disk or a long edit either.
@@ -146,7 +146,7 @@ impl HandlerState {
         if revocations.is_empty() {
             return Confirmation::default();
         }
-        self.admin.zones.revoke(&revocations);
+        self.cluster.zones.revoke(&revocations);
         let mut node_status = self.quick_status().await;
         // A node that has just restarted does not know its members yet.
         let deadline = Instant::now() + CONFIRM_TIME;
@@ -172,15 +172,9 @@ impl HandlerState {
 
     /// The present status, or the last one if the node is in a long step.
     async fn quick_status(&self) -> Arc<NodeStatus> {
-        timeout(STORE_TIME, self.admin.status_handle.now()).await.unwrap_or_else(|_| self.admin.status_handle.last())
-    }
-
-    /// Sends an inquiry, also if the node is in a long step.
-    async fn ask_urgently(&self, member: &MemberStatus, inquiry: Inquiry) -> Result<Reply, String> {
-        tokio::select! {
-            reply = inquire(&self.admin.members, member.gossip, inquiry.clone()) => reply,
-            Ok(reply) = inquire(&self.admin.urgent_inquiries, member.gossip, inquiry) => Ok(reply),
-        }
+        timeout(STORE_TIME, self.cluster.status_handle.now())
+            .await
+            .unwrap_or_else(|_| self.cluster.status_handle.last())
     }
 
     /// Makes several attempts that overlap, because a long step can begin on either node while a request is under way.
@@ -198,16 +192,18 @@ impl HandlerState {
 
     /// Repeats the request until the member confirms. Returns `false` if it never will.
     async fn confirmed_by(&self, member: &MemberStatus, revocations: &Revocations) -> bool {
-        let ask = |inquiry| self.ask_urgently(member, inquiry);
+        let (members, to) = (&self.cluster.members, member.gossip);
         loop {
-            match ask(Inquiry::Revoke(revocations.clone())).await {
-                Ok(Reply::Revoked) => return true,
+            match members.ask_urgently(to, ApplyRevocations(revocations.clone()), CONFIRM_TIME).await {
+                Ok(()) => return true,
                 // An earlier release knows no logouts, and applies the rest once it serves the same catalog.
-                Err(reason) if reason == OTHER_VERSION && !revocations.sessions.is_empty() => return false,
-                Err(reason) if reason == OTHER_VERSION => {
-                    let here = served(&self.admin.zones, &catalog_name());
-                    let is_stored_here = revocations.pending(self.admin.zones.load().state().tables()).is_empty();
-                    if is_stored_here && ask(Inquiry::Served(catalog_name())).await == Ok(Reply::Served(here)) {
+                Err(AskError::Unsupported) if !revocations.sessions.is_empty() => return false,
+                Err(AskError::Unsupported) => {
+                    let here = served(&self.cluster.zones, &catalog_name());
+                    let is_stored_here = revocations.pending(self.cluster.zones.load().state().tables()).is_empty();
+                    if is_stored_here
+                        && members.ask_urgently(to, ServedZone(catalog_name()), CONFIRM_TIME).await == Ok(here)
+                    {
                         return true;
                     }
                 }
@@ -222,12 +218,12 @@ impl HandlerState {
         /// Further members would take longer than a client waits.
         const MAX_TRIED: usize = 5;
         let node_status = self.quick_status().await;
-        let inquiry = Inquiry::Remove { removal, who: caller.who().to_owned() };
+        let request = StoreRemoval(removal, caller.who().to_owned());
         let mut members: Vec<&MemberStatus> = others(&node_status).collect();
         members.sort_by_key(|member| !member.in_sync);
         for member in members.into_iter().take(MAX_TRIED) {
-            let reply = timeout(CONFIRM_TIME, self.ask_urgently(member, inquiry.clone())).await;
-            if let Ok(Ok(Reply::Removed(Ok(revocations)))) = reply {
+            let reply = self.cluster.members.ask_urgently(member.gossip, request.clone(), CONFIRM_TIME).await;
+            if let Ok(Ok(revocations)) = reply {
                 if !revocations.is_empty() {
                     tracing::warn!(member = member.name, "this node cannot store a revocation, so another member has");
                 }
@@ -243,10 +239,10 @@ pub async fn store_logouts(admin: Admin, stop: CancellationToken) {
     const EVERY: Duration = Duration::from_secs(5);
     let work = async {
         loop {
-            let before = admin.zones.load().state().revoked().sessions.clone();
+            let before = admin.cluster.zones.load().state().revoked().sessions.clone();
             // Usually they are on their way to the disk.
             sleep(EVERY).await;
-            let waiting = &before & &admin.zones.load().state().revoked().sessions;
+            let waiting = &before & &admin.cluster.zones.load().state().revoked().sessions;
             for ended in waiting {
                 let user = ended.user.clone();
                 if admin.store_removal(Removal::Sessions(ended), user).await.is_err() {
@@ -262,22 +258,22 @@ impl Admin {
     /// Applies the revocations of another member.
     pub(crate) async fn apply_revocations(&self, revocations: &Revocations) {
         let end = Instant::now() + STORE_TIME;
-        while Instant::now() < end && !revocations.pending(self.zones.load().state().tables()).is_empty() {
+        while Instant::now() < end && !revocations.pending(self.cluster.zones.load().state().tables()).is_empty() {
             sleep(AGAIN).await;
         }
-        self.zones.revoke(revocations);
+        self.cluster.zones.revoke(revocations);
     }
 
     /// Stores a revocation for another member.
     pub(crate) async fn store_removal(&self, removal: Removal, who: String) -> Result<Revocations, String> {
-        let change = EntryChange::of_removal(removal, self.decisions().tables(), wall_ms() / 1000)
+        let change = EntryChange::of_removal(removal, self.cluster.decisions().tables(), wall_ms() / 1000)
             .ok_or("it is not understood")?;
-        let revocations = change.revocations(&self.zones.load());
+        let revocations = change.revocations(&self.cluster.zones.load());
         let source = EditSource { who, ..EditSource::new(EditOrigin::Api) };
         let (reply, result) = oneshot::channel();
         let stopping = "the node is stopping";
         let command = Command::Decide(Decide { change: change.into(), wait: None, source });
-        self.commands.send((command, reply)).await.map_err(|_| stopping)?;
+        self.cluster.commands.send((command, reply)).await.map_err(|_| stopping)?;
         match result.await.map_err(|_| stopping)? {
             // It was removed earlier, which the other member could not store either.
             Ok(_) | Err(CommandError::Decision(ChangeRefused::Unknown(_))) => Ok(revocations),

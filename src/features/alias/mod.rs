@@ -4,5 +4,5 @@ mod jobs;
 mod notices;
 mod target;
 
-pub use jobs::AliasFollower;
+pub(crate) use jobs::{AliasCleanupJob, AliasJob};
 pub(crate) use notices::{alias_comments, all_foreign_aliases, foreign_aliases};

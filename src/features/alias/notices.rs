@@ -84,7 +84,7 @@ pub(crate) fn alias_comments(zones: &ZoneSet, zone: &Zone) -> String {
 impl HandlerState {
     /// A notice about each alias in any zone whose target has a problem.
     pub(crate) fn alias_notices(&self) -> Vec<String> {
-        let zones = self.admin.zones.load().zones().clone();
+        let zones = self.cluster.zones.load().zones().clone();
         let with = zones.iter().filter(|zone| zone.has_aliases() && !zone.is_hidden());
         with.flat_map(|zone| {
             let notes = alias_notes(&zones, zone.origin());
@@ -114,7 +114,7 @@ impl HandlerState {
         let added: BTreeSet<Name> = changes.iter().filter_map(owner).collect();
         let began = Instant::now();
         loop {
-            let zones = self.admin.zones.load().zones().clone();
+            let zones = self.cluster.zones.load().zones().clone();
             let Some(zone) = zones.get(origin).filter(|_| !added.is_empty()) else { return Vec::new() };
             let notes = alias_notes(&zones, origin);
             let is_open = |owner: &&Name| {

@@ -23,8 +23,8 @@ const START_TIME: Duration = Duration::from_secs(3);
 
 pub(crate) async fn backup(State(shared): State<Arc<HandlerState>>) -> Result<Response, ApiError> {
     // An empty backup could replace the last good one.
-    if timeout(START_TIME, shared.admin.status_handle.wait_for(|node_status| node_status.initialised)).await.is_err()
-        && !shared.node_status().await.initialised
+    if timeout(START_TIME, shared.cluster.status_handle.wait_for(|node_status| node_status.initialised)).await.is_err()
+        && !shared.cluster.node_status().await.initialised
     {
         let message =
             "this node has not received its cluster's zones yet, so the backup would be empty; use another node";

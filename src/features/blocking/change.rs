@@ -248,7 +248,7 @@ pub(crate) async fn pause(
 impl HandlerState {
     pub(crate) fn group_change(&self, request: GroupRequest) -> Result<BlockingChange, ApiError> {
         let GroupRequest { name, clients, add, remove, exempt } = request;
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let present = zones.state().blocking().group(&name.to_ascii_lowercase());
         let clients = match clients {
             Some(_) if !add.is_empty() || !remove.is_empty() => {
@@ -292,7 +292,7 @@ impl HandlerState {
         if origin.to_string() == POLICY_ZONE {
             return ForWhom::Everybody;
         }
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         // `group` is a domain of the Internet too.
         let is_ordinary = zones.get(&origin).is_some() && !zones.state().is_private(&origin);
         match group_of(&origin).filter(|_| !is_ordinary) {
@@ -305,7 +305,7 @@ impl HandlerState {
     pub(super) fn zone_at(&self, place: &ForWhom) -> Result<Name, ApiError> {
         let change = BlockingChange::Names { place: place.clone(), names: Vec::new(), action: None, hours: None };
         if let ForWhom::Group(group) = place
-            && self.admin.zones.load().state().blocking().group(group).is_none()
+            && self.cluster.zones.load().state().blocking().group(group).is_none()
         {
             let message = format!("there is no group {group}; make it with `grapevine group set {group} ADDRESS...`");
             return Err(ApiError::new(StatusCode::CONFLICT, message));
@@ -318,7 +318,7 @@ impl HandlerState {
         let ListRequest { name, source, allow, groups, hours } = request;
         let hours = hours.as_ref().map(HoursRequest::read).transpose()?;
         let source = checked_source(&source).map_err(bad)?;
-        let readable = self.readable_url(&source);
+        let readable = self.admin.urls.readable_url(&source);
         let purpose = if allow { ListPurpose::Allow } else { ListPurpose::Block };
         Ok((BlockingChange::SetList { name, source, purpose, groups, hours }, readable))
     }
@@ -353,7 +353,7 @@ impl HandlerState {
 
     /// The address of a client of a group.
     pub(super) fn client_of_group(&self, group: &str) -> Option<IpAddr> {
-        self.admin.zones.load().state().client_of(group, |hardware| self.admin.devices.addresses_of(hardware))
+        self.cluster.zones.load().state().client_of(group, |hardware| self.admin.devices.addresses_of(hardware))
     }
 
     /// What to do if a name is not there that a person wanted to remove: something else can block it.
@@ -401,8 +401,8 @@ impl HandlerState {
         }?;
         let applied =
             applied.detail.as_ref().and_then(|detail| detail.parts.first()).map_or(&applied, |(_, part)| part);
-        if let Some(zone) = leftover.filter(|zone| self.admin.zones.load().get(zone).is_some()) {
-            match self.command(Command::Delete { zone, source: source.clone() }, Duration::ZERO).await? {
+        if let Some(zone) = leftover.filter(|zone| self.cluster.zones.load().get(zone).is_some()) {
+            match self.cluster.command(Command::Delete { zone, source: source.clone() }, Duration::ZERO).await? {
                 Ok(_) | Err(CommandError::NoSuchZone(_)) => {}
                 Err(error) => return Err(ApiError::from(error).after("it was removed")),
             }
@@ -413,7 +413,7 @@ impl HandlerState {
             edited.spread = self.spread_of_zone(zone.clone(), &source, wait).await;
         }
         let missing =
-            Vec::from_iter(self.admin.status_handle.last().missing().map(|member| member.name.clone())).join(", ");
+            Vec::from_iter(self.cluster.status_handle.last().missing().map(|member| member.name.clone())).join(", ");
         if edited.changed && !missing.is_empty() {
             edited.warnings.push(format!("members that are down get the change when they return: {missing}"));
         }
@@ -444,6 +444,9 @@ impl HandlerState {
             })
         };
         let parts = zones.into_iter().map(declare).collect();
-        self.carry_out(Command::Together(Together { parts, dry_run: false, source }), Duration::ZERO).await.map(drop)
+        self.cluster
+            .carry_out(Command::Together(Together { parts, dry_run: false, source }), Duration::ZERO)
+            .await
+            .map(drop)
     }
 }

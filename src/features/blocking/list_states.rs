@@ -8,7 +8,7 @@ use crate::admin::{ApiError, Caller, Ctx, HandlerState};
 use crate::blocking::{ListState, list_origin};
 use crate::cluster::{Answers, ClusterFacts};
 use crate::encryption::without_root;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::ListStates;
 use crate::node::NodeStatus;
 use crate::wall_clock::wall_ms;
 
@@ -16,13 +16,13 @@ use crate::wall_clock::wall_ms;
 const QUIET_MS: u64 = 3 * 86_400_000;
 
 pub(crate) async fn lists(State(shared): Ctx, caller: Caller) -> Result<Json<Vec<ListState>>, ApiError> {
-    let node_status = shared.node_status().await;
+    let node_status = shared.cluster.node_status().await;
     Ok(Json(shared.list_states(&node_status, caller.sees_secrets()).await))
 }
 
 /// The whole URL of a list, which is sealed in the policy zone if it has a secret.
 pub(crate) async fn url(State(shared): Ctx, Path(list): Path<String>) -> Result<Json<String>, ApiError> {
-    let zones = shared.admin.zones.load();
+    let zones = shared.cluster.zones.load();
     let known = zones.state().blocking().list(&list);
     let known = known.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("there is no list {list}")))?;
     let sealed = || ApiError::new(StatusCode::CONFLICT, without_root(&list));
@@ -33,18 +33,15 @@ impl HandlerState {
     /// The state of each list. Only administrators get quotations: others could not fetch what the node has fetched.
     pub(super) async fn list_states(&self, node_status: &NodeStatus, with_quotes: bool) -> Vec<ListState> {
         let own = self.admin.lists.borrow().to_vec();
-        let Answers { replies, .. } = self.inquire_all(node_status, &Inquiry::Lists).await;
-        let others = replies.into_iter().flat_map(|(_, reply)| match reply {
-            Reply::Lists(lists) => lists,
-            _ => Vec::new(),
-        });
+        let Answers { replies, .. } = self.cluster.members.ask_all(node_status, ListStates).await;
+        let others = replies.into_iter().flat_map(|(_, lists)| lists);
         let states = own.into_iter().chain(others);
         newest(states.map(|state| if with_quotes { state } else { state.without_quotes() }).collect())
     }
 
     /// The lists that block nothing, or not what their publishers block today.
     pub(crate) fn failing_lists(&self, facts: &ClusterFacts) -> Vec<String> {
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let is_there = |name: &str| list_origin(name).is_some_and(|origin| zones.get(&origin).is_some());
         let states = facts.details().flat_map(|(_, details)| &details.lists).cloned();
         let states = newest(states.map(ListState::without_quotes).collect());

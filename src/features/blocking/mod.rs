@@ -12,5 +12,5 @@ mod sources;
 pub(crate) use change::{ChangeAnswer, ChangeOptions};
 pub use change::{GroupRequest, HoursRequest, ListGroupsRequest, ListRequest, NamesRequest, PauseRequest};
 pub(crate) use commands::policy_zone::{client_of_group, told};
-pub use lists::refresh::{ListRefresher, RefreshPorts};
+pub(crate) use lists::refresh::{ApproveFilesJob, ListJob};
 pub use report::BlockingReport;

@@ -86,9 +86,9 @@ pub struct ListReport {
 }
 
 pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<BlockingReport> {
-    let node_status = shared.node_status().await;
+    let node_status = shared.cluster.node_status().await;
     let states = shared.list_states(&node_status, caller.sees_secrets()).await;
-    let zones = shared.admin.zones.load();
+    let zones = shared.cluster.zones.load();
     let blocking = zones.state().blocking();
     // The SOA and the NS record are no rules.
     let records = |zone: &Name| zones.get(zone).map(|zone| zone.record_count().saturating_sub(2));
@@ -142,7 +142,7 @@ fn network_of(client: &GroupMember) -> Option<IpNet> {
 /// The names that a policy zone blocks and allows. Without the zone, there are none.
 pub(crate) async fn names(State(shared): Ctx, Path(origin): Path<String>) -> Result<Json<Vec<ListedName>>, ApiError> {
     let place = shared.place(parse_origin(&origin)?);
-    let zone = shared.admin.zones.load().get(&shared.zone_at(&place)?).cloned();
+    let zone = shared.cluster.zones.load().get(&shared.zone_at(&place)?).cloned();
     let names = versions::blocking(move || zone.map(|zone| listed_names(&zone)));
     Ok(Json(names.await?.unwrap_or_default()))
 }

@@ -26,33 +26,33 @@ impl HandlerState {
         command: Command,
         patience: Duration,
     ) -> Result<Result<Applied, CommandError>, ApiError> {
-        let reach = command.policy_reach(self.admin.zones.load().state().tables());
+        let reach = command.policy_reach(self.cluster.zones.load().state().tables());
         let Some(PolicyReach { files, subscribed, zones, is_dry_run }) = reach else {
-            return self.command(command, patience).await;
+            return self.cluster.command(command, patience).await;
         };
         zones.iter().try_for_each(|zone| self.check_takeover(caller, zone))?;
         let named = self.newly_approved(caller, files, &subscribed).await?;
         if is_dry_run {
-            return self.command(command, patience).await;
+            return self.cluster.command(command, patience).await;
         }
         let sources = || -> BTreeSet<String> {
-            self.admin.zones.load().state().blocking().lists.iter().map(|list| list.source.clone()).collect()
+            self.cluster.zones.load().state().blocking().lists.iter().map(|list| list.source.clone()).collect()
         };
         let mut candidates = sources();
         if !named.is_empty() {
             candidates.extend(named.iter().cloned());
             let approvals = named.into_iter().map(|source| RowChange::put(&ListFile { source }));
-            self.decide_for_all(EntryChange::Rows(approvals.collect()), caller).await?;
+            self.cluster.decide_for_all(EntryChange::Rows(approvals.collect()), caller).await?;
         }
-        let result = self.command(command, patience).await?;
+        let result = self.cluster.command(command, patience).await?;
         if result.as_ref().is_ok_and(|applied| !applied.is_served) {
             return Ok(result);
         }
-        let (in_use, decisions) = (sources(), self.admin.decisions());
+        let (in_use, decisions) = (sources(), self.cluster.decisions());
         let unused = candidates.difference(&in_use).filter(|source| decisions.is_approved_file(source));
         let remove: Vec<RowChange> = unused.map(|source| RowChange::discard::<ListFile>(source)).collect();
         if !remove.is_empty()
-            && let Err(error) = self.decide_for_all(EntryChange::Rows(remove), caller).await
+            && let Err(error) = self.cluster.decide_for_all(EntryChange::Rows(remove), caller).await
         {
             tracing::warn!(error = error.message(), "the file of a removed blocklist stays approved");
         }
@@ -62,7 +62,7 @@ impl HandlerState {
     /// The zone of a group or a list is hidden from clients, overwritten, and deleted with its owner. An ordinary zone can
     /// have such a name too, and then that takes the right to edit it.
     fn check_takeover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         match zones.get(origin) {
             Some(zone) if !zones.state().is_restricted(zone) => self.check_right(caller, Needs::Editor, Some(origin)),
             _ => Ok(()),
@@ -71,7 +71,7 @@ impl HandlerState {
 
     /// The zone of a removed group is deleted. If a user has written it, that takes the right to delete it.
     pub(super) fn check_leftover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
-        match self.admin.zones.load().get(origin) {
+        match self.cluster.zones.load().get(origin) {
             Some(zone) if group_of(origin).is_some() && !is_generated(zone) => {
                 self.check_right(caller, Needs::Editor, Some(origin))
             }
@@ -89,10 +89,10 @@ impl HandlerState {
         let mut approved = BTreeSet::new();
         for (list, source) in files {
             let is_new =
-                self.admin.zones.load().state().blocking().list(&list).is_none_or(|known| known.source != source);
+                self.cluster.zones.load().state().blocking().list(&list).is_none_or(|known| known.source != source);
             if caller.may(Needs::Admin, None) {
                 // A deployment repeats the records of others.
-                if (is_new || subscribed.contains(&list)) && !self.admin.decisions().is_approved_file(&source) {
+                if (is_new || subscribed.contains(&list)) && !self.cluster.decisions().is_approved_file(&source) {
                     self.refuse_secret_file(&source).await?;
                     approved.insert(source);
                 }
@@ -105,7 +105,7 @@ impl HandlerState {
 
     /// Refuses a secret file of this node early. The node that reads a file checks it too.
     async fn refuse_secret_file(&self, source: &str) -> Result<(), ApiError> {
-        let node_status = self.admin.status_handle.last();
+        let node_status = self.cluster.status_handle.last();
         let Some((_, path)) = file_of(source).filter(|(node, _)| *node == node_status.name) else { return Ok(()) };
         let (path, secrets) = (Path::new(path).to_owned(), self.admin.secret_files.clone());
         let check = move || match std::fs::metadata(&path) {

@@ -95,7 +95,7 @@ pub(crate) async fn zones(
     };
     let is_wanted: Box<dyn Fn(&ZoneStatus) -> bool + Send> = match query.kind.as_deref().unwrap_or_default() {
         "" | "all" => Box::new(|_| true),
-        "signed" => Box::new(|zone| zone.signed || shared.admin.has_signatures(&zone.origin)),
+        "signed" => Box::new(|zone| zone.signed || shared.admin.dnssec.has_signatures(&zone.origin)),
         "mirrored" => Box::new(|zone| zone.mirrored),
         "reverse" => Box::new(|zone| zone.origin.labels().last() == Some(b"arpa")),
         "attention" => Box::new(needs_somebody),
@@ -136,9 +136,9 @@ pub(crate) async fn zones(
                 .first()
                 .map(|(_, it)| LastChange::of(it)),
         };
-        let may_read = caller.may_read(&shared.admin.zones.load(), &zone.origin);
+        let may_read = caller.may_read(&shared.cluster.zones.load(), &zone.origin);
         let last = last.map(|last| if may_read { last } else { LastChange { note: String::new(), ..last } });
-        let has_signatures = zone.signed || shared.admin.has_signatures(&zone.origin);
+        let has_signatures = zone.signed || shared.admin.dnssec.has_signatures(&zone.origin);
         rows.push(ZoneRow { zone: zone.clone(), has_signatures, last });
     }
     Ok(Json(ZonesPage { zones: rows, found: count, total }))
@@ -258,7 +258,7 @@ pub(crate) async fn find(
     let nodes = nearest(nodes.collect(), &text, Clone::clone);
     let devices = if caller.may(Needs::QueryReader, None) { shared.found_devices(has_text) } else { Vec::new() };
     let devices = nearest(devices, &text, |device| device.name.clone().unwrap_or_default().to_lowercase());
-    let snapshot = shared.admin.zones.load().clone();
+    let snapshot = shared.cluster.zones.load().clone();
     let names = blocking(move || names(&snapshot, &wanted, |zone| caller.may_read(&snapshot, zone))).await?;
     let names = nearest(names, &text, |found| found.name.to_string());
     Ok(Json(FoundReport { zones, names, devices, nodes }))

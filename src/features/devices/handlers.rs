@@ -17,7 +17,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::devices::{DeviceIndex, Sighting};
 use crate::features::access::read;
 use crate::features::blocking::{ChangeAnswer, ChangeOptions};
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::ListDevices;
 use crate::net::{HardwareAddress, reverse_zones};
 use crate::netlink::gateways;
 use crate::ports::DeviceLookup;
@@ -64,18 +64,16 @@ pub struct NameDevice {
 
 pub(crate) async fn devices(State(shared): Ctx) -> Result<Json<DevicesReport>, ApiError> {
     let (own, own_problems) = (shared.admin.devices.all(), shared.admin.devices.problems());
-    let node_status = shared.node_status().await;
-    let Answers { replies, silent } = shared.inquire_all(&node_status, &Inquiry::Devices).await;
+    let node_status = shared.cluster.node_status().await;
+    let Answers { replies, silent } = shared.cluster.members.ask_all(&node_status, ListDevices).await;
     let (mut sightings, mut notes) =
         (own, own_problems.into_iter().map(|it| format!("{}: {it}", node_status.name)).collect::<Vec<_>>());
-    for (node, reply) in replies {
-        if let Reply::Devices { seen, problems } = reply {
-            sightings.extend(seen);
-            notes.extend(problems.into_iter().map(|problem| format!("{node}: {problem}")));
-        }
+    for (node, (seen, problems)) in replies {
+        sightings.extend(seen);
+        notes.extend(problems.into_iter().map(|problem| format!("{node}: {problem}")));
     }
     notes.extend(silent.into_iter().map(|node| format!("{node} has not answered; it may have seen some later")));
-    let zones = shared.admin.zones.load();
+    let zones = shared.cluster.zones.load();
     let known = KnownSightings::new(sightings);
     let report = known.report(&zones, |hardware| shared.admin.devices.is_shared(hardware));
     notes.extend(report.1);
@@ -128,7 +126,7 @@ impl HandlerState {
     /// What a device is known by, the best first: its hardware address if no other device has it, and its addresses. `text` is one
     /// of them, or a name that it has. Empty if it is not known.
     fn marks_of(&self, text: &str) -> Vec<GroupMember> {
-        let (zones, devices) = (self.admin.zones.load(), &self.admin.devices);
+        let (zones, devices) = (self.cluster.zones.load(), &self.admin.devices);
         let of_hardware = |hardware: HardwareAddress| {
             let addresses = if devices.is_shared(hardware) { Vec::new() } else { devices.addresses_of(hardware) };
             let addresses = addresses.into_iter().map(|address| GroupMember::Network(address.into()));
@@ -172,7 +170,7 @@ impl HandlerState {
         texts: &[String],
         present: Option<&ClientGroup>,
     ) -> Result<Vec<GroupMember>, ApiError> {
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let has = |member: &GroupMember| present.is_some_and(|group| group.has(member));
         let read = |text: &String| {
             let wrong = || {
@@ -234,7 +232,7 @@ impl HandlerState {
     pub(crate) fn known_devices(&self) -> Vec<DeviceReport> {
         let devices = &self.admin.devices;
         let known = KnownSightings::new(devices.all());
-        known.report(&self.admin.zones.load(), |hardware| devices.is_shared(hardware)).0
+        known.report(&self.cluster.zones.load(), |hardware| devices.is_shared(hardware)).0
     }
 
     /// The names of all devices that this node knows.

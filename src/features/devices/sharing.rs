@@ -14,12 +14,12 @@ use tokio_util::sync::CancellationToken;
 use super::known_devices::KnownDevices;
 use super::leases::follow_leases;
 use super::neighbour_table::follow_neighbours;
-use crate::cluster::inquire;
+use crate::cluster::MemberClient;
 use crate::daemon::{Ended, Supervisor};
 use crate::devices::Sighting;
-use crate::inquiry::{Inquiry, Reply};
-use crate::node::NodeStatus;
-use crate::ports::{OutgoingInquiry, RecentStatus, StatusHandle};
+use crate::inquiry::{ListDevices, ShareDevices};
+use crate::node::{NodeStatus, REQUEST_TIMEOUT};
+use crate::ports::{RecentStatus, StatusHandle};
 
 /// The most devices in one message.
 const MAX_TOLD: usize = 1000;
@@ -48,7 +48,7 @@ pub(crate) fn start(
 /// Passes on what this node sees.
 pub(crate) struct DeviceSharing {
     pub(crate) status_handle: StatusHandle,
-    pub(crate) members: mpsc::Sender<OutgoingInquiry>,
+    pub(crate) members: MemberClient,
     pub(crate) news: mpsc::Receiver<Sighting>,
     pub(crate) devices: Arc<KnownDevices>,
 }
@@ -60,39 +60,36 @@ impl DeviceSharing {
         let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
         loop {
             tokio::select! {
-                () = stop.cancelled() => return Ok("the devices of clients"),
-                Some(_) = told.join_next() => {}
-                Some(answered) = asked.join_next() => {
-                    let all: Option<Vec<Sighting>> = answered.ok().flatten();
-                    ask_at = Instant::now() + if all.is_some() { ASK_EVERY } else { ASK_AGAIN };
-                    self.devices.learn(&all.unwrap_or_default());
-                }
-                () = sleep_until(ask_at), if asked.is_empty() => {
-                    ask_at = Instant::now() + ASK_AGAIN;
-                    let node_status = node_status.get().await;
-                    if let Some(member) = others(&node_status).choose(&mut rand::rng()) {
-                        let members = self.members.clone();
-                        asked.spawn(async move {
-                            match inquire(&members, member, Inquiry::Devices).await {
-                                Ok(Reply::Devices { seen, .. }) => Some(seen),
-                                _ => None,
+                            () = stop.cancelled() => return Ok("the devices of clients"),
+                            Some(_) = told.join_next() => {}
+                            Some(answered) = asked.join_next() => {
+                                let all: Option<Vec<Sighting>> = answered.ok().flatten();
+                                ask_at = Instant::now() + if all.is_some() { ASK_EVERY } else { ASK_AGAIN };
+                                self.devices.learn(&all.unwrap_or_default());
                             }
-                        });
-                    }
-                }
-                count = self.news.recv_many(&mut batch, MAX_TOLD), if told.len() < MAX_WAITING => {
-                    if count == 0 {
-                        return Ok("the devices of clients");
-                    }
-                    let node_status = node_status.get().await;
-                    for member in others(&node_status) {
-                        let (members, seen) = (self.members.clone(), Inquiry::SeenDevices(batch.clone()));
-                        // A member that misses it asks for everything later.
-                        told.spawn(async move { inquire(&members, member, seen).await.is_ok() });
-                    }
-                    batch.clear();
-                }
-            }
+                            () = sleep_until(ask_at), if asked.is_empty() => {
+                                ask_at = Instant::now() + ASK_AGAIN;
+                                let node_status = node_status.get().await;
+                                if let Some(member) = others(&node_status).choose(&mut rand::rng()) {
+                                    let members = self.members.clone();
+                                    asked.spawn(async move {
+                                        members.ask(member, ListDevices, REQUEST_TIMEOUT).await.ok().map(|(seen, _)| seen)
+            });
+                                }
+                            }
+                            count = self.news.recv_many(&mut batch, MAX_TOLD), if told.len() < MAX_WAITING => {
+                                if count == 0 {
+                                    return Ok("the devices of clients");
+                                }
+                                let node_status = node_status.get().await;
+                                for member in others(&node_status) {
+                                    let (members, seen) = (self.members.clone(), ShareDevices(batch.clone()));
+                                    // A member that misses it asks for everything later.
+                                    told.spawn(async move { members.ask(member, seen, REQUEST_TIMEOUT).await.is_ok() });
+                                }
+                                batch.clear();
+                            }
+                        }
         }
     }
 }

@@ -6,10 +6,12 @@ use axum::http::StatusCode;
 use tokio::time::{Instant, sleep};
 
 use super::handlers::{now_s, refused, unusable};
-use crate::admin::{Admin, ApiError, Caller, HandlerState};
+use super::state::Dnssec;
+use crate::admin::{ApiError, Caller};
 use crate::cluster::{SIGNED, TAKEN_OVER, UNSIGNED};
 use crate::cluster_state::EntryChange;
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
+use crate::features::zones::take_over;
 use crate::node::{Command, Decide, DirectEdit, Edit, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms, signing_plans};
 use crate::tables::{Kind, RowChange, Trouble};
@@ -21,10 +23,10 @@ const LOOK_AGAIN: Duration = Duration::from_millis(20);
 /// The most plans of a zone that are kept, for secondaries that have older versions.
 pub(super) const KEPT: usize = 10;
 
-impl Admin {
+impl Dnssec {
     /// All plans that this node can decrypt, each with the key of its row.
     pub(super) fn sealed_plans(&self) -> Vec<(SigningPlan, String)> {
-        let decisions = self.decisions();
+        let decisions = self.cluster.decisions();
         let rows = decisions.tables().all::<SigningKeys>();
         let (texts, keys): (Vec<String>, Vec<String>) = rows.map(|row| (row.plan.clone(), row.key())).unzip();
         self.signing.read(&texts).into_iter().zip(keys).filter_map(|(plan, key)| Some((plan?, key))).collect()
@@ -46,7 +48,7 @@ impl Admin {
 
     /// The signed zones whose keys this node cannot open, such as after a backup was restored into another cluster.
     pub(super) fn closed_zones(&self) -> Vec<Name> {
-        let zones = self.zones.load();
+        let zones = self.cluster.zones.load();
         let tables = zones.state().tables();
         let is_locked = tables.with_trouble(Trouble::Locked).any(|id| id.schema().is::<SigningKeys>());
         if !is_locked && tables.all::<SigningKeys>().count() == self.sealed_plans().len() {
@@ -58,12 +60,12 @@ impl Admin {
 
     /// The plans for the present versions of all signed zones.
     pub(crate) fn present_plans(&self) -> Vec<SigningPlan> {
-        self.signing.plans(&self.zones.load())
+        self.signing.plans(&self.cluster.zones.load())
     }
 
     /// The plan for the present version of a zone, if the cluster signs it.
     pub(crate) fn present_plan(&self, origin: &Name) -> Result<Option<SigningPlan>, ApiError> {
-        self.signing.plan(&self.zones.load(), origin).map_err(|ClosedPlan| {
+        self.signing.plan(&self.cluster.zones.load(), origin).map_err(|ClosedPlan| {
             refused(format!(
                 "this node cannot open the keys of {origin}; `grapevine status` says why. If they are lost, end the signing with \
                  `grapevine dnssec unsign {origin} --now`, and sign the zone again"
@@ -72,7 +74,7 @@ impl Admin {
     }
 }
 
-impl HandlerState {
+impl Dnssec {
     /// Signs a zone by this plan from now on. `step` describes the command for the history. With [`TAKEN_OVER`], a secondary zone or
     /// one that is signed elsewhere is taken over in that moment.
     pub(super) async fn put_plan(
@@ -84,19 +86,19 @@ impl HandlerState {
         let source = source_of(&plan, step, caller);
         let plan = self.publish_plan(plan, source.clone()).await?;
         if step == TAKEN_OVER {
-            self.take_over(plan.origin.clone(), caller).await?;
+            take_over(&self.cluster, plan.origin.clone(), caller).await?;
         }
         self.activate_plan(plan, source).await
     }
 
     /// Makes an automatic step from the plan `base`. Returns `false` if it yields to a concurrent change, which it would overwrite.
     pub(super) async fn step_plan(&self, base: &SigningPlan, next: SigningPlan) -> Result<bool, ApiError> {
-        if self.admin.is_superseded(base, &next) {
+        if self.is_superseded(base, &next) {
             return Ok(false);
         }
         let source = source_of(&next, "", &Caller::default());
         let next = self.publish_plan(next, source.clone()).await?;
-        if self.admin.is_superseded(base, &next) {
+        if self.is_superseded(base, &next) {
             return Ok(false);
         }
         self.activate_plan(next, source).await.map(|_| true)
@@ -107,7 +109,7 @@ impl HandlerState {
     async fn publish_plan(&self, plan: SigningPlan, source: EditSource) -> Result<SigningPlan, ApiError> {
         let origin = &plan.origin.clone();
         let gone = || ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}"));
-        let serial = self.admin.zones.load().get(origin).map(|zone| zone.serial()).ok_or_else(gone)?;
+        let serial = self.cluster.zones.load().get(origin).map(|zone| zone.serial()).ok_or_else(gone)?;
         if !plan.denial.fits(origin) {
             return Err(unusable(format!(
                 "{origin} is too long for NSEC3: the names of its records would have more than 255 bytes; sign it with \
@@ -116,10 +118,10 @@ impl HandlerState {
         }
         if !plan.keys.is_empty() {
             // Otherwise the keys of the plan that cannot be opened would go.
-            self.admin.present_plan(origin)?;
+            self.present_plan(origin)?;
         }
         let plan = SigningPlan { from_serial: served_serial(serial + 1), ..plan };
-        let mut known = self.admin.sealed_plans();
+        let mut known = self.sealed_plans();
         known.retain(|(plan, _)| plan.origin == *origin);
         known.sort_by_key(|(known, _)| std::cmp::Reverse(plan.from_serial.wrapping_sub(known.from_serial)));
         let surplus = (known.len() + 1).saturating_sub(KEPT);
@@ -128,9 +130,9 @@ impl HandlerState {
         rows.push(RowChange::put(&SigningKeys { plan: plan.to_string() }));
         self.in_zone(&plan)?;
         let decide = Decide { change: EntryChange::Rows(rows).into(), wait: None, source };
-        self.carry_out(Command::Decide(decide), Duration::ZERO).await?;
+        self.cluster.carry_out(Command::Decide(decide), Duration::ZERO).await?;
         let (since, mut silent) = (Instant::now(), Vec::new());
-        while !self.is_served_everywhere(&catalog_name(), &mut silent).await && since.elapsed() < SPREAD_TIME {
+        while !self.cluster.is_served_everywhere(&catalog_name(), &mut silent).await && since.elapsed() < SPREAD_TIME {
             sleep(LOOK_AGAIN).await;
         }
         Ok(plan)
@@ -140,7 +142,7 @@ impl HandlerState {
     fn in_zone(&self, plan: &SigningPlan) -> Result<Vec<u8>, ApiError> {
         let without_key =
             || ApiError::new(StatusCode::CONFLICT, "the cluster has no key to seal those of zones".to_owned());
-        Ok(plan.in_zone(&self.admin.sealer.seal_text(&plan.to_string()).ok_or_else(without_key)?))
+        Ok(plan.in_zone(&self.sealer.seal_text(&plan.to_string()).ok_or_else(without_key)?))
     }
 
     /// Switches the zone to a published plan.
@@ -156,9 +158,9 @@ impl HandlerState {
             prerequisites: None,
             terms: EditTerms::default(),
         });
-        let touched = self.carry_out(touch, SPREAD_TIME).await;
+        let touched = self.cluster.carry_out(touch, SPREAD_TIME).await;
         // The answer can be late although the edit was made.
-        let has_plan = self.admin.zones.load().get(origin).is_some_and(|zone| signing_plans(zone).contains(&in_zone));
+        let has_plan = self.cluster.zones.load().get(origin).is_some_and(|zone| signing_plans(zone).contains(&in_zone));
         if has_plan { Ok(plan) } else { touched.map(|_| plan) }
     }
 }

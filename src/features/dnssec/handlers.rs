@@ -7,7 +7,8 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::report::SignedZone;
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
+use super::state::Dnssec;
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::TAKEN_OVER;
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::features::access::read;
@@ -55,12 +56,12 @@ pub struct UnsignZone {
     pub only_if_safe: bool,
 }
 
-pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<SignedZone>> {
-    Json(shared.reports(shared.admin.present_plans()).await)
+pub(crate) async fn list(State(dnssec): State<Dnssec>) -> Json<Vec<SignedZone>> {
+    Json(dnssec.reports(dnssec.present_plans()).await)
 }
 
 pub(crate) async fn sign(
-    State(shared): Ctx,
+    State(dnssec): State<Dnssec>,
     caller: Caller,
     Path(origin): Path<String>,
     body: Bytes,
@@ -70,23 +71,23 @@ pub(crate) async fn sign(
     let problem = || unusable("missing names are proved with nsec or nsec3".to_owned());
     let denial = request.denial.as_deref().map(|text| text.parse::<Denial>().map_err(|()| problem())).transpose()?;
     let algorithm = parse_algorithm(request.algorithm.as_deref())?;
-    let node_status = shared.node_status().await;
+    let node_status = dnssec.cluster.node_status().await;
     let Some(zone) = node_status.zones.iter().find(|zone| zone.origin == origin) else {
         return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}")));
     };
     let now_s = now_s();
-    if let Some(known) = shared.admin.present_plan(&origin)? {
+    if let Some(known) = dnssec.present_plan(&origin)? {
         if !request.keys.is_empty() || algorithm.is_some() || request.zone_key {
             return Err(refused(format!(
                 "{origin} has keys already; `grapevine dnssec roll {origin}` gives it a new one"
             )));
         }
-        let plan = if known.is_ending() { shared.continued(&known).await } else { known.clone() };
+        let plan = if known.is_ending() { dnssec.continued(&known).await } else { known.clone() };
         let plan = SigningPlan { denial: denial.unwrap_or(known.denial), ..plan };
         return if plan == known {
-            Ok(Json(shared.report(known).await))
+            Ok(Json(dnssec.report(known).await))
         } else {
-            shared
+            dnssec
                 .change(plan, if known.is_ending() { "the keys stay" } else { "denial of existence changed" }, &caller)
                 .await
         };
@@ -107,7 +108,7 @@ pub(crate) async fn sign(
             keys.into_iter().map(|key| PlannedKey { is_for: KeyUse::Next, key }).collect()
         }
         _ => {
-            let given = shared.given_keys(&origin, &request)?;
+            let given = dnssec.given_keys(&origin, &request)?;
             left_out = given.left_out;
             given.keys
         }
@@ -117,9 +118,9 @@ pub(crate) async fn sign(
         keys.iter_mut().for_each(|planned| planned.is_for = KeyUse::Next);
     }
     // A zone that comes here keeps its way to deny names, unless somebody wants another one.
-    let was_hashed = shared.admin.zones.load().get(&origin).is_some_and(|zone| zone.has_nsec3());
+    let was_hashed = dnssec.cluster.zones.load().get(&origin).is_some_and(|zone| zone.has_nsec3());
     let denial = denial.unwrap_or(if was_hashed { Denial::Nsec3 } else { Denial::Nsec });
-    let Json(mut report) = shared
+    let Json(mut report) = dnssec
         .change(SigningPlan::new(origin, now_s, keys, denial), if is_foreign { TAKEN_OVER } else { "" }, &caller)
         .await?;
     report.notes.extend(left_out);
@@ -127,16 +128,16 @@ pub(crate) async fn sign(
 }
 
 pub(crate) async fn roll(
-    State(shared): Ctx,
+    State(dnssec): State<Dnssec>,
     caller: Caller,
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<Json<SignedZone>, ApiError> {
     let origin = parse_origin(&origin)?;
     let request = read::<Option<RollKey>>(&body)?.unwrap_or_default();
-    let (plan, algorithm) = (shared.signed_plan(&origin)?, parse_algorithm(request.algorithm.as_deref())?);
+    let (plan, algorithm) = (dnssec.signed_plan(&origin)?, parse_algorithm(request.algorithm.as_deref())?);
     if let Some(days) = request.every_days {
-        return shared
+        return dnssec
             .change(
                 SigningPlan { roll_days: Some(days).filter(|days| *days > 0), ..plan },
                 "rollover interval changed",
@@ -164,7 +165,7 @@ pub(crate) async fn roll(
             )));
         }
     };
-    shared
+    dnssec
         .change(
             plan.with_keys(keys, now_s()),
             if request.finish { "key rollover finished" } else { "key rollover started" },
@@ -175,7 +176,7 @@ pub(crate) async fn roll(
 
 /// Ends the signing now if the parent zone has no DS record, and otherwise later.
 pub(crate) async fn unsign(
-    State(shared): Ctx,
+    State(dnssec): State<Dnssec>,
     caller: Caller,
     Path(origin): Path<String>,
     body: Bytes,
@@ -183,15 +184,15 @@ pub(crate) async fn unsign(
     let origin = parse_origin(&origin)?;
     let request = read::<Option<UnsignZone>>(&body)?.unwrap_or_default();
     // That is also possible without the keys.
-    let is_closed = request.now && shared.admin.present_plan(&origin).is_err();
+    let is_closed = request.now && dnssec.present_plan(&origin).is_err();
     let plan = match is_closed {
         true => SigningPlan::new(origin.clone(), now_s(), Vec::new(), Denial::Nsec),
-        false => shared.signed_plan(&origin)?,
+        false => dnssec.signed_plan(&origin)?,
     };
     if plan.is_ending() && !request.now {
-        return Ok(Json(Some(shared.report(plan).await)));
+        return Ok(Json(Some(dnssec.report(plan).await)));
     }
-    let reason = shared.reason_to_stay_signed(&origin).await;
+    let reason = dnssec.reason_to_stay_signed(&origin).await;
     if let Some(reason) = reason.as_ref().filter(|_| request.only_if_safe) {
         let way_out = match request.now {
             true => format!("`grapevine dnssec unsign {origin} --now --yes` removes the signatures all the same"),
@@ -203,11 +204,11 @@ pub(crate) async fn unsign(
     }
     if reason.is_some() && !request.now {
         let ending = plan.with_keys(end(&plan), now_s());
-        return shared.change(ending, "end of signing requested", &caller).await.map(|Json(report)| Json(Some(report)));
+        return dnssec.change(ending, "end of signing requested", &caller).await.map(|Json(report)| Json(Some(report)));
     }
-    let ended = shared.put_plan(plan.with_keys(Vec::new(), now_s()), "", &caller).await?;
+    let ended = dnssec.put_plan(plan.with_keys(Vec::new(), now_s()), "", &caller).await?;
     let Some(reason) = reason else { return Ok(Json(None)) };
-    Ok(Json(Some(SignedZone { next: format!("{}.", capitalised(&reason)), ..shared.report(ended).await })))
+    Ok(Json(Some(SignedZone { next: format!("{}.", capitalised(&reason)), ..dnssec.report(ended).await })))
 }
 
 pub(super) fn refused(message: String) -> ApiError {
@@ -233,10 +234,10 @@ pub(super) fn now_s() -> u32 {
     (wall_ms() / 1000) as u32
 }
 
-impl HandlerState {
+impl Dnssec {
     /// The plan of a zone that the cluster signs.
     fn signed_plan(&self, origin: &Name) -> Result<SigningPlan, ApiError> {
-        let plan = self.admin.present_plan(origin)?;
+        let plan = self.present_plan(origin)?;
         plan.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("the cluster does not sign {origin}")))
     }
 
@@ -255,8 +256,8 @@ impl HandlerState {
         step: &str,
         caller: &Caller,
     ) -> Result<Json<SignedZone>, ApiError> {
-        let node_status = self.node_status().await;
-        if let Some(silent) = self.member_without(&node_status, SIGNING).await {
+        let node_status = self.cluster.node_status().await;
+        if let Some(silent) = self.cluster.member_without(&node_status, SIGNING).await {
             return Err(refused(format!(
                 "{silent} runs a release that cannot sign zones, or does not answer; update it first"
             )));

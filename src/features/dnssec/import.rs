@@ -1,7 +1,8 @@
 //! Takes the keys of a zone that another server signs.
 
 use super::handlers::{SignZone, now_s, unusable};
-use crate::admin::{ApiError, HandlerState};
+use super::state::Dnssec;
+use crate::admin::ApiError;
 use crate::dnssec::{KeyStage, KeyUse, PlannedKey, ZoneKey, is_revoked, key_tag, public_key, read_key};
 use crate::zone::{Name, RecordType};
 
@@ -22,11 +23,11 @@ struct PublishedKeys<'z> {
     is_signed: bool,
 }
 
-impl HandlerState {
+impl Dnssec {
     /// The keys in the files of a request. If the zone is signed, these must be all of its keys. If it has no DNSKEY records, the
     /// files have to say what each key is for, unless there is only one.
     pub(super) fn given_keys(&self, origin: &Name, request: &SignZone) -> Result<GivenKeys, ApiError> {
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let zone = zones.get(origin);
         let dnskeys = zone.and_then(|zone| zone.apex().get(RecordType::DNSKEY));
         let dnskeys: Vec<&[u8]> = dnskeys.iter().flat_map(|keys| keys.rdatas()).collect();

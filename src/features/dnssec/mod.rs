@@ -12,10 +12,12 @@ mod parent_watch;
 mod renewal;
 mod report;
 pub(crate) mod signed_zones;
+mod state;
 mod undo;
 
 pub use handlers::{RollKey, SignZone, UnsignZone};
 pub use parent_watch::ParentWatch;
-pub use renewal::keep_signed;
+pub(crate) use renewal::RenewalJob;
 pub use report::SignedZone;
 pub(crate) use report::ds_text;
+pub use state::Dnssec;

@@ -5,18 +5,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::handlers::now_s;
-use crate::admin::{Admin, HandlerState};
+use super::state::Dnssec;
 use crate::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
 use crate::node::{Command, Configure};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation, observations};
 use crate::text::span;
 use crate::zone::{Name, RecordType, Zone, is_wire_occluded};
 
-impl Admin {
+impl Dnssec {
     /// The last known DS records of all zones that are or were signed.
     pub(super) fn parent_notes(&self) -> HashMap<Name, ParentNote> {
         let mut notes = HashMap::<Name, ParentNote>::new();
-        for text in observations(&self.zones.load(), Observation::Parent) {
+        for text in observations(&self.cluster.zones.load(), Observation::Parent) {
             let Ok(note) = text.parse::<ParentNote>() else { continue };
             let known = notes.remove(&note.origin);
             let joined = ParentNote::joined(known.into_iter().chain([note]));
@@ -27,18 +27,19 @@ impl Admin {
 
     /// Whether clients get signatures for a zone, made here or elsewhere.
     pub(crate) fn has_signatures(&self, origin: &Name) -> bool {
-        self.signing.signed(origin).is_some() || self.zones.load().get(origin).is_some_and(|zone| zone.is_signed())
+        self.signing.signed(origin).is_some()
+            || self.cluster.zones.load().get(origin).is_some_and(|zone| zone.is_signed())
     }
 
     /// The TTL of a zone's keys, made here or elsewhere.
     fn key_ttl(&self, origin: &Name) -> u32 {
-        let zone = self.signing.signed(origin).or_else(|| self.zones.load().get(origin).cloned());
+        let zone = self.signing.signed(origin).or_else(|| self.cluster.zones.load().get(origin).cloned());
         zone.and_then(|zone| Some(zone.apex().get(RecordType::DNSKEY)?.ttl)).unwrap_or_default()
     }
 
     /// The zones whose signatures come from other programs.
     pub(super) fn zones_signed_elsewhere(&self) -> Vec<Name> {
-        let zones = self.zones.load();
+        let zones = self.cluster.zones.load();
         zones.iter().filter(|zone| zone.is_signed()).map(|zone| zone.origin().clone()).collect()
     }
 
@@ -60,10 +61,10 @@ pub(crate) fn missing_signatures(origin: &Name) -> String {
     )
 }
 
-impl HandlerState {
+impl Dnssec {
     /// The DS records of a zone at its parent now. `None` if nobody can tell.
     pub(super) async fn parent_records(&self, origin: &Name) -> Option<ParentRecords> {
-        let known = self.admin.parent_notes().remove(origin);
+        let known = self.parent_notes().remove(origin);
         let (note, records) = self.look_at_parent(origin, known.as_ref()).await?;
         if known.as_ref() != Some(&note) {
             self.replace_notes(vec![(origin.clone(), Some(note))]).await;
@@ -78,10 +79,10 @@ impl HandlerState {
         known: Option<&ParentNote>,
     ) -> Option<(ParentNote, ParentRecords)> {
         let found = self.find_parent_records(origin).await?;
-        let next = ParentNote::next(known, origin, &found, self.admin.key_ttl(origin), now_s());
+        let next = ParentNote::next(known, origin, &found, self.key_ttl(origin), now_s());
         let is_new = next.as_ref().is_some_and(|next| known.is_none_or(|known| known.since_s != next.since_s));
         let note = next.or_else(|| known.cloned())?;
-        let seen_s = self.admin.parents.seen_s(&note, is_new);
+        let seen_s = self.parents.seen_s(&note, is_new);
         let records = note.records(found.is_direct, now_s(), seen_s);
         Some((note, records))
     }
@@ -89,18 +90,18 @@ impl HandlerState {
     /// Replaces what is known about the parents of these zones, for all members.
     pub(super) async fn replace_notes(&self, notes: Vec<(Name, Option<ParentNote>)>) {
         // The note of a node with a wrong clock would mislead others.
-        if notes.is_empty() || self.check_clock(&*self.node_status().await).await.is_err() {
+        if notes.is_empty() || self.check_clock(&*self.cluster.node_status().await).await.is_err() {
             return;
         }
         let notes: HashMap<Name, Option<ParentNote>> = notes.into_iter().collect();
-        let mut remove = observations(&self.admin.zones.load(), Observation::Parent);
+        let mut remove = observations(&self.cluster.zones.load(), Observation::Parent);
         // Entries of a later release stay.
         remove.retain(|text| text.parse().is_ok_and(|note: ParentNote| notes.contains_key(&note.origin)));
         let add = notes.into_values().flatten().map(|note| note.to_string()).collect();
         let source = EditSource::new(EditOrigin::System);
         let configure =
             Command::Configure(Configure { edit: EntryEdit { kind: Observation::Parent, remove, add }, source });
-        if let Err(error) = self.carry_out(configure, Duration::ZERO).await {
+        if let Err(error) = self.cluster.carry_out(configure, Duration::ZERO).await {
             tracing::warn!(error = error.message(), "the DS records of parent zones are not noted");
         }
     }
@@ -109,7 +110,7 @@ impl HandlerState {
     pub(super) fn local_parent(&self, origin: &Name) -> Option<Arc<Zone>> {
         // A zone further up can have delegated the parent to other servers.
         let is_parent = |zone: &&Arc<Zone>| !is_wire_occluded(zone, origin.as_wire());
-        self.admin.zones.load().find(origin.parent()?.as_wire()).filter(is_parent).cloned()
+        self.cluster.zones.load().find(origin.parent()?.as_wire()).filter(is_parent).cloned()
     }
 
     /// The DS records at the parent of a zone, from this cluster or from the parent's own servers.
@@ -120,7 +121,7 @@ impl HandlerState {
             let (ttl, data) = (ds.map(|ds| ds.ttl), ds.iter().flat_map(|ds| ds.rdatas().map(<[u8]>::to_vec)));
             return Some(ParentAnswer { ds: data.collect(), ttl, is_direct: true });
         }
-        self.admin.resolver.get()?.ds_records(origin).await
+        self.resolver.get()?.ds_records(origin).await
     }
 
     /// Why a zone must keep its signatures for now. `None` if they can leave.

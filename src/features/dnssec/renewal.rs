@@ -1,16 +1,17 @@
 //! Renews signatures before they expire, and goes on with changes of keys.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
+use tokio::time::Instant;
 
 use super::handlers::{now_s, refused};
 
-use crate::admin::{Admin, ApiError, HandlerState};
+use super::state::Dnssec;
+use crate::admin::ApiError;
+use crate::cluster::jobs::{Job, Owner};
+use crate::cluster_state::ClusterSnapshot;
 use crate::dnssec::{KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step};
 use crate::node::NodeStatus;
 use crate::rendezvous::choose_member;
@@ -34,7 +35,7 @@ const WATCHED_S: u32 = 7 * 86_400;
 const MAX_CLOCK_DIFFERENCE_MS: i64 = 600_000;
 
 /// What this node saw of a zone with signatures.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Observed {
     /// The last change of the keys. The moment is missing if the change was before the node looked.
     keys: Option<(u32, Option<Instant>)>,
@@ -59,19 +60,23 @@ impl Observed {
     }
 }
 
-impl HandlerState {
+impl Dnssec {
     /// Looks after the zones that this node is responsible for. Returns when the next step of one is due.
-    async fn look_after_signed_zones(&self, observed: &mut HashMap<Name, Observed>) -> Duration {
-        let plans = self.admin.present_plans();
+    async fn look_after_signed_zones(
+        &self,
+        observed: &mut HashMap<Name, Observed>,
+        failed: &mut Option<StepFailed>,
+    ) -> Duration {
+        let plans = self.present_plans();
         plans.iter().for_each(|plan| observed.entry(plan.origin.clone()).or_default().see(plan));
-        let node_status = self.node_status().await;
+        let node_status = self.cluster.node_status().await;
         let is_mine = |zone: &Name| choose_member(zone, node_status.names_alive()) == Some(&node_status.name);
         let parents = self.ask_parents(&plans, &is_mine, observed).await;
         if plans.is_empty() {
             return LOOK_EVERY;
         }
-        let is_complete =
-            node_status.missing().next().is_none() && self.is_served_everywhere(&catalog_name(), &mut Vec::new()).await;
+        let is_complete = node_status.missing().next().is_none()
+            && self.cluster.is_served_everywhere(&catalog_name(), &mut Vec::new()).await;
         for plan in plans {
             let Some(observed) = observed.get_mut(&plan.origin) else { continue };
             let situation = Situation {
@@ -96,7 +101,10 @@ impl HandlerState {
             match changed.await {
                 Ok(true) => tracing::info!(zone = %plan.origin, "{what}"),
                 Ok(false) => observed.step = Some(Instant::now() + CHECK_EVERY),
-                Err(error) => tracing::error!(zone = %plan.origin, "{what}, but this failed: {}", error.message()),
+                Err(error) => {
+                    tracing::error!(zone = %plan.origin, "{what}, but this failed: {error}");
+                    failed.get_or_insert(StepFailed { zone: plan.origin, error });
+                }
             }
         }
         let steps = observed.values().filter_map(|observed| observed.step);
@@ -110,13 +118,13 @@ impl HandlerState {
         is_mine: &(dyn Fn(&Name) -> bool + Sync),
         observed: &mut HashMap<Name, Observed>,
     ) -> HashMap<Name, ParentRecords> {
-        let (notes, now_s) = (self.admin.parent_notes(), now_s());
+        let (notes, now_s) = (self.parent_notes(), now_s());
         let changing = plans.iter().filter(|plan| plan.keys.iter().any(|planned| planned.is_for != KeyUse::Current));
         let unsettled = notes.values().filter(|note| note.settled_s > now_s || note.unsigned_s.is_some());
         let urgent: HashSet<&Name> =
             changing.map(|plan| &plan.origin).chain(unsettled.map(|note| &note.origin)).collect();
         let own = plans.iter().map(|plan| plan.origin.clone());
-        let all: BTreeSet<Name> = self.admin.zones_signed_elsewhere().into_iter().chain(own).collect();
+        let all: BTreeSet<Name> = self.zones_signed_elsewhere().into_iter().chain(own).collect();
         observed.retain(|zone, _| all.contains(zone) || notes.contains_key(zone));
         let is_due = |zone: &Name| observed.get(zone).is_none_or(|observed| observed.is_due(urgent.contains(zone)));
         let due = all.iter().chain(notes.keys()).filter(|zone| is_mine(zone) && is_due(zone));
@@ -146,12 +154,12 @@ impl HandlerState {
     /// The note with the moment since when the zone has had no signatures. It leaves with the DS records of the parent, or with a
     /// zone that was deleted long ago.
     fn with_signatures(&self, note: ParentNote, parent: Option<&ParentRecords>) -> Option<ParentNote> {
-        if self.admin.has_signatures(&note.origin) {
+        if self.has_signatures(&note.origin) {
             return Some(ParentNote { unsigned_s: None, ..note });
         }
         let since_s = note.unsigned_s.unwrap_or_else(now_s);
         let is_old = now_s().saturating_sub(since_s) > WATCHED_S;
-        let has_moved = is_old && self.admin.zones.load().get(&note.origin).is_none();
+        let has_moved = is_old && self.cluster.zones.load().get(&note.origin).is_none();
         let is_over = has_moved || parent.is_some_and(|parent| parent.ds.is_empty());
         (!is_over).then_some(ParentNote { unsigned_s: Some(since_s), ..note })
     }
@@ -161,7 +169,7 @@ impl HandlerState {
         if plan.keys.iter().all(|planned| planned.is_for == KeyUse::Current) {
             return Memory::default();
         }
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let Some(zone) = zones.get(&plan.origin) else { return Memory::default() };
         let ttls = zone.iter().flat_map(|entry| entry.rrsets().map(|rrset| rrset.ttl));
         let caches_s = ttls.max().unwrap_or_default().min(MAX_TTL);
@@ -170,7 +178,7 @@ impl HandlerState {
 
     /// An error if this node's clock differs from most others. Its signatures could be invalid.
     pub(super) async fn check_clock(&self, node_status: &NodeStatus) -> Result<(), ApiError> {
-        let clocks = self.clocks(node_status).await;
+        let clocks = self.cluster.clocks(node_status).await;
         let agreeing = clocks.values().filter(|ahead| ahead.abs() <= MAX_CLOCK_DIFFERENCE_MS).count();
         // Of two clocks nobody knows which one is wrong, and without new signatures the zone fails.
         if 2 * agreeing >= clocks.len() {
@@ -183,18 +191,59 @@ impl HandlerState {
     }
 }
 
-/// Looks after the signed zones until `stop`.
-pub async fn keep_signed(admin: Admin, stop: CancellationToken) {
-    let (shared, mut observed) = (Arc::new(HandlerState::new(admin, 0, stop.clone())), HashMap::new());
-    let catalog = || shared.admin.zones.load().get(&catalog_name()).map(|catalog| catalog.version());
-    let (mut seen, mut next_look) = (None, Instant::now());
-    while stop.run_until_cancelled(sleep(CHECK_EVERY)).await.is_some() {
-        let now = catalog();
-        if seen == now && Instant::now() < next_look {
-            continue;
-        }
-        seen = now;
-        let Some(pause) = stop.run_until_cancelled(shared.look_after_signed_zones(&mut observed)).await else { return };
-        next_look = Instant::now() + pause.max(CHECK_EVERY);
+/// Renews signatures and advances key rollovers. Each member runs it for all zones, because it takes over a step that the
+/// responsible member has missed.
+pub(crate) struct RenewalJob(pub(crate) Dnssec);
+
+/// What the job remembers between its runs.
+#[derive(Clone, Default)]
+pub(crate) struct Renewal {
+    observed: HashMap<Name, Observed>,
+    /// The version of the catalog at the last run, and the end of that run.
+    seen: Option<(Option<[u8; 8]>, Instant)>,
+    pause: Duration,
+}
+
+/// The first step of a run that failed. The zone keeps its plan.
+#[derive(Debug, thiserror::Error)]
+#[error("{zone}: {error}")]
+pub(crate) struct StepFailed {
+    zone: Name,
+    error: ApiError,
+}
+
+impl Job for RenewalJob {
+    type Key = ();
+    type State = Renewal;
+    type Error = StepFailed;
+    const NAME: &'static str = "DNSSEC renewal";
+    const DELAY: Duration = CHECK_EVERY;
+
+    fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
+        vec![()]
     }
+
+    fn owner(&self, (): &()) -> Owner {
+        Owner::Every
+    }
+
+    fn has_changed(&self, (): &(), state: &Renewal, zones: &ClusterSnapshot) -> bool {
+        state.seen.is_some_and(|(version, at)| version != catalog_version(zones) && at.elapsed() >= CHECK_EVERY)
+    }
+
+    /// One failing zone must not delay the steps of others.
+    fn retry_after(state: &Renewal) -> Option<Duration> {
+        Some(state.pause.max(CHECK_EVERY))
+    }
+
+    async fn run(&self, (): &(), state: &mut Renewal) -> Result<Duration, StepFailed> {
+        let (version, mut failed) = (catalog_version(&self.0.cluster.zones.load()), None);
+        state.pause = self.0.look_after_signed_zones(&mut state.observed, &mut failed).await.max(CHECK_EVERY);
+        state.seen = Some((version, Instant::now()));
+        failed.map_or(Ok(state.pause), Err)
+    }
+}
+
+fn catalog_version(zones: &ClusterSnapshot) -> Option<[u8; 8]> {
+    zones.get(&catalog_name()).map(|catalog| catalog.version())
 }

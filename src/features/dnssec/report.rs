@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::handlers::now_s;
 use super::parent::date;
-use crate::admin::{Admin, HandlerState};
+use super::state::Dnssec;
 use crate::dnssec::{KeyUse, ParentRecords, SigningPlan, Situation, key_tag, next_step};
 use crate::text::span;
 use crate::wall_clock::wall_ms;
@@ -62,7 +62,7 @@ pub struct ZoneKeyReport {
     pub state: String,
 }
 
-impl HandlerState {
+impl Dnssec {
     /// The states of signed zones.
     pub(super) async fn reports(&self, plans: Vec<SigningPlan>) -> Vec<SignedZone> {
         stream::iter(plans).map(|plan| self.report(plan)).buffered(REPORTS_AT_ONCE).collect().await
@@ -77,7 +77,7 @@ impl HandlerState {
             named: planned.key.is_named(),
             state: planned.is_for.word().to_owned(),
         });
-        let node_status = self.node_status().await;
+        let node_status = self.cluster.node_status().await;
         let missing: Vec<&str> = node_status.missing().map(|member| &member.name[..]).collect();
         let now_s = now_s();
         let situation = Situation {
@@ -116,7 +116,7 @@ impl HandlerState {
 
     /// Says which keys of other providers the zone has.
     fn other_keys(&self, plan: &SigningPlan) -> Option<String> {
-        let keys = plan.other_keys(self.admin.zones.load().get(&plan.origin)?);
+        let keys = plan.other_keys(self.cluster.zones.load().get(&plan.origin)?);
         let tags: Vec<String> = keys.iter().map(|dnskey| key_tag(dnskey.as_wire()).to_string()).collect();
         let origin = &plan.origin;
         (!tags.is_empty()).then(|| {
@@ -128,7 +128,7 @@ impl HandlerState {
     }
 }
 
-impl Admin {
+impl Dnssec {
     /// The zones whose signatures are not renewed, or cannot be made.
     pub(crate) fn late_renewals(&self) -> Vec<String> {
         let now_s = wall_ms() / 1000;

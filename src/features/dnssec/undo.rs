@@ -2,13 +2,14 @@
 
 use super::change::KEPT;
 use super::handlers::now_s;
-use crate::admin::{ApiError, Caller, HandlerState};
+use super::state::Dnssec;
+use crate::admin::{ApiError, Caller};
 use crate::dnssec::SigningPlan;
 use crate::features::history::refused;
 use crate::replica::HistoryEntry;
 use crate::zone::{Name, RecordType, ZoneDelta, serial_gt};
 
-impl HandlerState {
+impl Dnssec {
     /// Undoes the command that led to this serial of a zone at this time.
     pub(crate) async fn undo_dnssec_command(
         &self,
@@ -36,7 +37,7 @@ impl HandlerState {
             false => (entry.cause.made().is_none() || entry.delta.as_ref().is_none_or(concerns_ds)).then_some(false),
         };
         let has_ds = parent.get(zone.as_wire()).is_some_and(|entry| entry.get(RecordType::DS).is_some());
-        Ok(!has_ds && self.admin.search_history(Some(parent.origin()), None, visit).await? == Some(true))
+        Ok(!has_ds && self.cluster.search_history(Some(parent.origin()), None, visit).await? == Some(true))
     }
 
     async fn plan_before(&self, zone: &Name, serial: u32, at_ms: u64) -> Result<SigningPlan, ApiError> {
@@ -46,9 +47,8 @@ impl HandlerState {
                  dnssec sign`, `roll` and `unsign` change it safely"
             ))
         };
-        let plans = Vec::from_iter(
-            self.admin.sealed_plans().into_iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *zone),
-        );
+        let plans =
+            Vec::from_iter(self.sealed_plans().into_iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *zone));
         let earlier = plans.iter().filter(|plan| serial_gt(serial, plan.from_serial));
         let before = earlier.min_by_key(|plan| serial.wrapping_sub(plan.from_serial));
         let Some(after) =
@@ -61,7 +61,7 @@ impl HandlerState {
         }
         let is_unchanged =
             |now: &SigningPlan| (&now.keys, now.denial, now.roll_days) == (&after.keys, after.denial, after.roll_days);
-        let Some(now) = self.admin.present_plan(zone)?.filter(is_unchanged) else {
+        let Some(now) = self.present_plan(zone)?.filter(is_unchanged) else {
             return Err(refuse("its signing has changed since"));
         };
         match before.filter(|before| !before.keys.is_empty()) {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::admin::ClusterKeys;
+use super::cluster_keys::ClusterKeys;
 use crate::config::Config;
 use crate::encryption::{KeyChange, KeySealer, KeyStep, KeyText};
 use crate::gossip::{ClusterKey, KeyError, Keyring, Secrets};

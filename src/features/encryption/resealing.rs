@@ -1,33 +1,110 @@
-//! Encrypts the secrets in the cluster's tables again when the cluster key changes, so that the old key can be removed.
+//! The jobs that encrypt stored secrets: again after a key rotation, and for the first time once all members can read them.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{mpsc, oneshot};
-use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
-
-use crate::cluster_state::EntryChange;
-use crate::node::{Command, Decide};
-use crate::ports::{CommandRequest, Published};
+use super::sealed_urls::{UrlSealer, readable, readable_setting};
+use crate::blocking::{POLICY_ZONE, policy_zone};
+use crate::cluster::jobs::{Job, Owner};
+use crate::cluster::{Cluster, CommandFailed};
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
+use crate::inquiry::SEALED_URLS;
+use crate::node::{Command, Decide, Edit};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::Trouble;
 
-/// The interval between checks.
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+/// The wait before the first attempt, in which the members receive the key or the edit.
+const DELAY: Duration = Duration::from_secs(5);
+/// The interval between attempts while a secret still needs one.
+const INTERVAL: Duration = Duration::from_secs(10);
 
-/// Encrypts secrets again until `stop`. All nodes do it, and make the same edit.
-pub async fn keep_sealed(zones: Arc<Published>, commands: mpsc::Sender<CommandRequest>, stop: CancellationToken) {
-    while stop.run_until_cancelled(sleep(LOOK_EVERY)).await.is_some() {
-        if zones.load().state().tables().with_trouble(Trouble::OldKey).next().is_none() {
-            continue;
-        }
-        let source = EditSource { note: "keys sealed again".to_owned(), ..EditSource::new(EditOrigin::System) };
-        let command =
-            Command::Decide(Decide { change: EntryChange::Reseal(Trouble::OldKey).into(), wait: None, source });
-        let (reply, result) = oneshot::channel();
-        if commands.send((command, reply)).await.is_ok() && matches!(result.await, Ok(Ok(_))) {
-            tracing::info!("the stored secrets are sealed with the cluster's new key; the old one can be removed");
-        }
+/// Re-encrypts the secrets in the tables with the new cluster key, so that the old one can be removed.
+pub(crate) struct ResealJob(pub(crate) Cluster);
+
+impl Job for ResealJob {
+    type Key = ();
+    type State = ();
+    type Error = CommandFailed;
+    const NAME: &'static str = "re-encryption of secrets";
+    const DELAY: Duration = DELAY;
+
+    fn keys(&self, zones: &ClusterSnapshot) -> Vec<()> {
+        zones.state().tables().with_trouble(Trouble::OldKey).take(1).map(drop).collect()
     }
+
+    /// Each node gets the key by itself, and all make the same edit.
+    fn owner(&self, (): &()) -> Owner {
+        Owner::Every
+    }
+
+    async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, CommandFailed> {
+        self.0.execute(reseal(Trouble::OldKey, "keys sealed again")).await?;
+        tracing::info!("the stored secrets are sealed with the cluster's new key; the old one can be removed");
+        Ok(INTERVAL)
+    }
+}
+
+/// Where URLs with secrets are stored.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum UrlStore {
+    /// Users and programs can also write URLs into its zone file.
+    PolicyZone,
+    Tables,
+}
+
+/// Encrypts the passwords and tokens in stored URLs.
+pub(crate) struct SealUrlsJob(pub(crate) UrlSealer);
+
+impl Job for SealUrlsJob {
+    type Key = UrlStore;
+    /// The last obstacle, so that each is logged once.
+    type State = Option<String>;
+    type Error = CommandFailed;
+    const NAME: &'static str = "encryption of URLs";
+    const DELAY: Duration = DELAY;
+    const CAPABILITY: Option<&'static str> = Some(SEALED_URLS);
+
+    fn keys(&self, zones: &ClusterSnapshot) -> Vec<UrlStore> {
+        let in_zone = zones.get(&policy_zone()).is_some_and(|zone| !self.0.sealer.seal_lists(zone, false).is_empty());
+        let in_tables = zones.state().tables().with_trouble(Trouble::Unsealed).next().is_some();
+        in_zone.then_some(UrlStore::PolicyZone).into_iter().chain(in_tables.then_some(UrlStore::Tables)).collect()
+    }
+
+    fn owner(&self, _: &UrlStore) -> Owner {
+        Owner::hashed(&POLICY_ZONE)
+    }
+
+    async fn run(&self, store: &UrlStore, logged: &mut Option<String>) -> Result<Duration, CommandFailed> {
+        const NOTE: &str = "URLs sealed";
+        let UrlSealer { cluster, sealer, .. } = &self.0;
+        let obstacle = self.0.obstacle_to_sealing().await;
+        if let Some(why) = obstacle.as_deref().filter(|_| obstacle != *logged) {
+            let warning = if *store == UrlStore::Tables { readable_setting(why) } else { readable(why) };
+            tracing::warn!("{warning}");
+        }
+        *logged = obstacle;
+        let command = match store {
+            UrlStore::Tables => logged.is_none().then(|| reseal(Trouble::Unsealed, NOTE)),
+            UrlStore::PolicyZone => {
+                let (zones, zone) = (Arc::clone(&cluster.zones.load()), policy_zone());
+                // A URL that is encrypted with an old key can get the new one despite an obstacle.
+                let changes = zones.get(&zone).map(|policy| sealer.seal_lists(policy, logged.is_some()));
+                let changes = changes.filter(|changes| !changes.is_empty());
+                changes.map(|changes| Command::Edit(Edit { zone, changes, serial: None, source: source(NOTE) }))
+            }
+        };
+        if let Some(command) = command {
+            cluster.execute(command).await?;
+            tracing::info!("passwords and tokens in stored URLs are sealed with the cluster's key");
+        }
+        Ok(INTERVAL)
+    }
+}
+
+fn reseal(trouble: Trouble, note: &str) -> Command {
+    Command::Decide(Decide { change: EntryChange::Reseal(trouble).into(), wait: None, source: source(note) })
+}
+
+fn source(note: &str) -> EditSource {
+    EditSource { note: note.to_owned(), ..EditSource::new(EditOrigin::System) }
 }

@@ -14,10 +14,10 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use crate::admin::{Admin, ApiError, Caller, Ctx, HandlerState};
-use crate::cluster::{MemberReply, others};
+use crate::cluster::others;
 use crate::encryption::{KeyChange, KeyStep};
 use crate::features::access::read;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::ChangeClusterKey;
 use crate::tables::Trouble;
 
 /// The longest time for which an invitation is valid.
@@ -42,7 +42,7 @@ pub struct KeyRotation {
 /// Makes an invitation. The body is the number of seconds for which it is valid.
 pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<String>, ApiError> {
     let valid = Duration::from_secs(read(&body)?).min(MAX_VALID);
-    let node_status = shared.node_status().await;
+    let node_status = shared.cluster.node_status().await;
     let names: Vec<String> =
         others(&node_status).map(|member| &member.name).chain([&node_status.name]).map(ToOwned::to_owned).collect();
     // The report is empty until this node takes part, some seconds after its start.
@@ -57,10 +57,10 @@ pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> R
 /// the old ones go: so the members understand each other at every moment.
 pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<KeyRotation>, ApiError> {
     // Right after a restart, the node does not yet list the members that are down, and would lock them out.
-    while shared.node_status().await.rejoining {
+    while shared.cluster.node_status().await.rejoining {
         sleep(LOOK_AGAIN).await;
     }
-    let by = shared.node_status().await.name.clone();
+    let by = shared.cluster.node_status().await.name.clone();
     let key = shared.admin.keys.generate().map_err(refused)?;
     let change = |step| KeyChange { by: by.clone(), key: key.clone(), step };
     if let Err(reason) = shared.change_keys(&change(KeyStep::Accept)).await {
@@ -96,21 +96,17 @@ impl Admin {
 impl HandlerState {
     /// Carries out one step on all members, and returns their names. It fails if one of them is away or refuses.
     async fn change_keys(&self, change: &KeyChange) -> Result<Vec<String>, String> {
-        let node_status = self.node_status().await;
+        let node_status = self.cluster.node_status().await;
         if let Some(away) = node_status.missing().next() {
             let name = &away.name;
             let remedy = format!("start it, or remove it with `grapevine members forget {name}`");
             return Err(format!("{name} is down and would not get the new key: {remedy}"));
         }
-        let inquiry = Inquiry::ChangeKeys(change.clone());
-        let (own, replies) =
-            tokio::join!(self.admin.change_own_keys(change.clone()), self.ask_each(&node_status, &inquiry, WRITE_TIME));
+        let others = self.cluster.members.ask_each(&node_status, |_| ChangeClusterKey(change.clone()), WRITE_TIME);
+        let (own, replies) = tokio::join!(self.admin.change_own_keys(change.clone()), others);
         let mut results = vec![(node_status.name.clone(), own)];
-        results.extend(replies.into_iter().map(|MemberReply { node, reply, .. }| match reply {
-            Ok(Reply::KeysChanged(result)) => (node, result),
-            Ok(_) => (node, Err("it answered another question".to_owned())),
-            Err(reason) => (node, Err(reason)),
-        }));
+        results
+            .extend(replies.into_iter().map(|it| (it.node, it.reply.unwrap_or_else(|error| Err(error.to_string())))));
         results.sort();
         let named = |(node, result): (String, Result<(), String>)| match result {
             Ok(()) => Ok(node),
@@ -122,7 +118,9 @@ impl HandlerState {
     /// Waits until no sealed key needs the cluster's old key any more.
     async fn await_sealed(&self) -> Result<(), String> {
         let since = Instant::now();
-        while self.admin.decisions().tables().with_trouble(Trouble::OldKey).next().is_some() || self.has_old_seal() {
+        while self.cluster.decisions().tables().with_trouble(Trouble::OldKey).next().is_some()
+            || self.admin.urls.has_old_seal()
+        {
             if since.elapsed() > SEAL_TIME {
                 return Err(
                     "the TSIG keys, the keys of signed zones and the URLs with passwords are not sealed with the new key yet"

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::admin::{ApiError, Caller, Ctx, parse_question};
 use crate::cluster::MemberReply;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::{ClientQuery, LocalQuery};
 use crate::master::record_to_text;
 use crate::report::OwnAnswer;
 use crate::resolver::{blocked_by, explained};
@@ -88,22 +88,21 @@ pub(crate) async fn ask(
     Query(query): Query<AskQuery>,
 ) -> Result<Json<AskReport>, ApiError> {
     let (name, rtype, client) = (parse_question(&name)?, query.rtype()?, shared.client_of(&query, &caller).await?);
-    let node_status = shared.node_status().await;
-    // Members of an earlier release know only the first question.
-    let inquiry = match client {
-        None => Inquiry::Ask(name.clone(), rtype),
-        Some(client) => Inquiry::AskAs { name: name.clone(), rtype, client },
+    let node_status = shared.cluster.node_status().await;
+    let members = &shared.cluster.members;
+    let others = async {
+        // Members of an earlier release know only the first request.
+        match client {
+            None => members.ask_each(&node_status, |_| LocalQuery(name.clone(), rtype), ASK_TIME).await,
+            Some(client) => {
+                members.ask_each(&node_status, |_| ClientQuery(name.clone(), rtype, client), ASK_TIME).await
+            }
+        }
     };
-    let own = shared.admin.ask_itself(&name, rtype, client);
-    let (own, replies) = tokio::join!(own, shared.ask_each(&node_status, &inquiry, ASK_TIME));
+    let (own, replies) = tokio::join!(shared.admin.ask_itself(&name, rtype, client), others);
     let mut answers = vec![read(node_status.name.clone(), own)];
     answers.extend(replies.into_iter().map(|MemberReply { node, reply, .. }| {
-        let answer = match reply {
-            Ok(Reply::Asked(answer)) => answer,
-            Ok(_) => OwnAnswer { message: Err("it answered another question".to_owned()), took_us: 0 },
-            Err(reason) => OwnAnswer { message: Err(reason), took_us: 0 },
-        };
-        read(node, answer)
+        read(node, reply.unwrap_or_else(|error| OwnAnswer { message: Err(error.to_string()), took_us: 0 }))
     }));
     answers.sort_by(|a, b| a.node.cmp(&b.node));
     let is_same = answers.windows(2).all(|pair| pair[0].is_like(&pair[1]));

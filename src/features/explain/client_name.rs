@@ -34,7 +34,7 @@ impl HandlerState {
         }
         let wrong = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
         let name: Name = text.parse().map_err(|_| wrong(format!("{text:?} is neither an address nor a name")))?;
-        let clients = clients_named(&self.admin.zones.load(), &name);
+        let clients = clients_named(&self.cluster.zones.load(), &name);
         match clients.len() {
             1 => Ok(clients.into_values().next().expect("there is one")),
             0 => self

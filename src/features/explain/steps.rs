@@ -81,7 +81,7 @@ pub(crate) async fn explain(
     Query(query): Query<AskQuery>,
 ) -> Result<Json<ExplainReport>, ApiError> {
     let (name, rtype, client) = (parse_question(&name)?, query.rtype()?, shared.client_of(&query, &caller).await?);
-    let node = shared.node_status().await.name.clone();
+    let node = shared.cluster.node_status().await.name.clone();
     let answer = read(node, shared.admin.ask_itself(&name, rtype, client).await);
     let (mut steps, mut names, mut first_outside) = (Vec::<ExplainStep>::new(), VecDeque::from([name]), None);
     let mut is_subject = true;
@@ -89,11 +89,11 @@ pub(crate) async fn explain(
         if steps.len() >= MAX_STEPS || steps.iter().any(|step| step.name == name) {
             break;
         }
-        let traced = trace(&shared.admin.zones.load(), &name, rtype);
+        let traced = trace(&shared.cluster.zones.load(), &name, rtype);
         for step in traced {
             // An alias, even one in a zone that the caller may read, can lead to any name.
             let is_withheld = match &step.zone {
-                Some(zone) => !caller.may_read(&shared.admin.zones.load(), zone),
+                Some(zone) => !caller.may_read(&shared.cluster.zones.load(), zone),
                 None => caller.is_public_reader() && shared.admin.resolver.get().is_some(),
             };
             if is_withheld {
@@ -195,7 +195,7 @@ impl HandlerState {
         rtype: RecordType,
         client: Option<IpAddr>,
     ) -> (String, Option<PolicyRule>) {
-        match trace(&self.admin.zones.load(), name, rtype).first() {
+        match trace(&self.cluster.zones.load(), name, rtype).first() {
             Some(step) if step.zone.is_some() => (describe(step, rtype).2, None),
             _ => {
                 let step = self.outside_step(name.clone(), rtype, client, (true, true));
@@ -246,13 +246,13 @@ impl HandlerState {
             (Some(zone), Some(owner)) => self.written_by(zone, owner, used).await?,
             _ => Vec::new(),
         };
-        let serial = step.zone.as_ref().and_then(|zone| Some(self.admin.zones.load().get(zone)?.soa().serial));
+        let serial = step.zone.as_ref().and_then(|zone| Some(self.cluster.zones.load().get(zone)?.soa().serial));
         Ok(ExplainStep { name: step.name, zone: step.zone, serial, why, records, rule: None })
     }
 
     /// The target of an alias that a name has its addresses from.
     fn followed(&self, zone: &Name, owner: &Name) -> Option<Name> {
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let note = alias_notes(&zones, zone).remove(owner)?;
         let alias = zones.get(zone)?.get(owner.as_wire())?.alias()?;
         (!note.addresses.is_empty()).then_some(alias.target)
@@ -302,7 +302,7 @@ impl HandlerState {
     /// The served records of an RRset with the edits that they come from.
     async fn written_by(&self, zone: &Name, owner: Name, rtype: RecordType) -> Result<Vec<BlamedRecord>, ApiError> {
         let question = Inspection::Standings { zone: zone.clone(), owner: Some(owner) };
-        let InspectionResult::Standings(mut standings) = self.inspect(question).await? else {
+        let InspectionResult::Standings(mut standings) = self.cluster.inspect(question).await? else {
             return Err(ApiError::stopping());
         };
         standings.retain(|standing| standing.served && (standing.record.rtype == rtype || rtype == RecordType::ANY));

@@ -262,7 +262,7 @@ impl HandlerState {
         let request = RecordsRequest { verb, lines, ttl, ..RecordsRequest::default() };
         let (edit, whole) = request.edit(&zone, caller.who())?;
         let mut changes = self.permitted(caller, &zone, edit.changes)?;
-        warnings.extend(self.seal_urls(&zone, &mut changes).await);
+        warnings.extend(self.admin.urls.seal_urls(&zone, &mut changes).await);
         Ok(Part::Records { zone, changes, serial: edit.serial, terms: EditTerms { whole, expect, seen: Vec::new() } })
     }
 
@@ -282,7 +282,7 @@ impl HandlerState {
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
         warnings.extend(unfit);
-        warnings.extend(self.seal_zone(&mut content).await);
+        warnings.extend(self.admin.urls.seal_zone(&mut content).await);
         let source = EditSource::new(EditOrigin::Api);
         let (content, dry_run, wait, compared_with) = (Box::new(content), false, None, None);
         Ok(Part::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with, expect, source }))
@@ -342,8 +342,9 @@ impl HandlerState {
         let (timeout, source) = (wait?.timeout, EditSource { request: None, ..source.clone() });
         let spread = |waited: Result<Applied, ApiError>| waited.ok()?.detail.as_ref()?.spread;
         let nothing = Decide { change: EntryChange::Rows(Vec::new()).into(), wait, source: source.clone() };
-        let of_tables =
-            OptionFuture::from((zone == policy_zone()).then(|| self.carry_out(Command::Decide(nothing), timeout)));
+        let of_tables = OptionFuture::from(
+            (zone == policy_zone()).then(|| self.cluster.carry_out(Command::Decide(nothing), timeout)),
+        );
         let (of_zone, of_tables) = tokio::join!(self.await_members(zone, source, wait), of_tables);
         spread(of_zone).into_iter().chain(of_tables.and_then(spread)).min_by_key(|spread| spread.seen)
     }
@@ -354,7 +355,7 @@ impl HandlerState {
             Part::Decide(ClusterChange::Blocking(change)) => Some(change.zone()),
             _ => None,
         };
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         parts.iter().filter_map(policy).filter(|zone| zones.get(zone).is_none()).collect()
     }
 }

@@ -1,14 +1,14 @@
 //! The requests about conflicts that a person must resolve: shadowed records, and incarnations that are not served.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use serde::Deserialize;
-use tokio::sync::oneshot;
 
 use super::reports::{ConflictsReport, Dropped, IncarnationReport, ShadowedReport, ZoneConflictsReport};
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, ask, parse_origin};
+use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
 use crate::cluster::{EditIndex, contested_report, edits_of, standing};
 use crate::master::rdata_to_text;
 use crate::node::{Command, Incarnation, Inspection, InspectionResult, ZoneConflicts};
@@ -17,13 +17,13 @@ use crate::text::shell_word;
 use crate::zone::Name;
 
 pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json<ConflictsReport>, ApiError> {
-    let InspectionResult::Conflicts(found) = shared.inspect(Inspection::Conflicts).await? else {
+    let InspectionResult::Conflicts(found) = shared.cluster.inspect(Inspection::Conflicts).await? else {
         return Err(ApiError::stopping());
     };
     let mut zones = Vec::new();
     for conflicts in found {
         let mut report = report(&shared, conflicts).await?;
-        if !caller.may_read(&shared.admin.zones.load(), &report.origin) {
+        if !caller.may_read(&shared.cluster.zones.load(), &report.origin) {
             report.shadowed.clear();
             report.contested.clear();
         }
@@ -98,13 +98,12 @@ pub(crate) async fn drop_incarnation(
 ) -> Result<Json<Dropped>, ApiError> {
     let origin = parse_origin(&origin)?;
     let question = Inspection::Incarnation { zone: origin.clone(), id: query.incarnation };
-    let InspectionResult::Incarnation(Incarnation { id, .. }) = shared.inspect(question).await? else {
+    let InspectionResult::Incarnation(Incarnation { id, .. }) = shared.cluster.inspect(question).await? else {
         return Err(ApiError::stopping());
     };
     let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
-    let (reply, result) = oneshot::channel();
     let command = Command::Drop { zone: origin.clone(), incarnation: id, source };
-    ask(shared.admin.commands.send((command, reply)), result).await??;
+    shared.cluster.carry_out(command, Duration::ZERO).await?;
     tracing::info!(zone = %origin, incarnation = %id, "incarnation dropped by command");
     shared.record_irreversible(format!("an incarnation of {origin} dropped"), &caller).await?;
     Ok(Json(Dropped { origin, incarnation: id.to_string() }))

@@ -6,18 +6,17 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
-use tokio::sync::oneshot;
 
 use crate::cluster::{EditIndex, by, change_id, edits_of, set_of};
 use crate::features::alias::alias_comments;
 
 use super::reports::{BlameReport, DiffReport, LogEntry, LogReport, RollbackReport, VersionReport};
 use super::undo::zone_undo::ZoneUndo;
-use crate::admin::{Admin, ApiError, Caller, Ctx, HandlerState, ask, parse_origin};
+use crate::admin::{Admin, ApiError, Caller, Ctx, HandlerState, parse_origin};
 use crate::cluster::{blocking, delta_lines, difference, versions};
 use crate::master::{record_to_text, render};
 use crate::node::{CommandError, Inspection, InspectionResult};
-use crate::replica::{HistoryEntry, HistoryPage, HistoryQuery, is_following, without_alias_addresses};
+use crate::replica::{HistoryEntry, HistoryPage, is_following, without_alias_addresses};
 use crate::zone::catalog_name;
 
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
@@ -44,7 +43,7 @@ pub(crate) async fn log(
     let origin = parse_origin(&origin)?;
     let limit = query.limit.unwrap_or(DEFAULT_LOG).min(MAX_LOG);
     let page = shared.admin.read_changes(Some(&origin), query.older_than, limit).await?;
-    if page.entries.is_empty() && query.older_than.is_none() && shared.admin.zones.load().get(&origin).is_none() {
+    if page.entries.is_empty() && query.older_than.is_none() && shared.cluster.zones.load().get(&origin).is_none() {
         return Err(CommandError::NoSuchZone(origin).into());
     }
     let most = query.changes.unwrap_or(usize::MAX);
@@ -139,7 +138,7 @@ pub(crate) async fn show(
     Query(query): Query<ShowQuery>,
 ) -> Result<Json<VersionReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    if let Some(signed) = shared.admin.signing.signed(&origin).filter(|_| query.signed) {
+    if let Some(signed) = shared.admin.dnssec.signing.signed(&origin).filter(|_| query.signed) {
         return blocking(move || {
             let lines = signed_lines(&signed);
             Json(VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text: lines.concat() })
@@ -150,7 +149,7 @@ pub(crate) async fn show(
         Some(id) => incarnation(&shared, &origin, id).await?,
         None => versions(&shared.admin, &origin, &[query.at]).await?.remove(0),
     };
-    let zones = shared.admin.zones.load().zones().clone();
+    let zones = shared.cluster.zones.load().zones().clone();
     blocking(move || {
         let comments = alias_comments(&zones, &zone);
         let zone = without_alias_addresses(&zones, &Arc::new(zone));
@@ -161,7 +160,7 @@ pub(crate) async fn show(
 }
 
 async fn incarnation(shared: &HandlerState, origin: &Name, id: String) -> Result<Zone, ApiError> {
-    match shared.inspect(Inspection::Incarnation { zone: origin.clone(), id }).await? {
+    match shared.cluster.inspect(Inspection::Incarnation { zone: origin.clone(), id }).await? {
         InspectionResult::Incarnation(found) => match found.zone {
             Some(zone) => Ok((*zone).clone()),
             None => {
@@ -189,7 +188,7 @@ pub(crate) async fn rollback(
     Query(query): Query<RollbackQuery>,
 ) -> Result<Json<RollbackReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    if shared.admin.zones.load().get(&origin).is_none() {
+    if shared.cluster.zones.load().get(&origin).is_none() {
         let message = format!(
             "there is no zone {origin} to roll back; to create it from an older version: `grapevine zone show {origin} \
              --at {} > {origin}zone`, and put that file into the zone directory",
@@ -232,7 +231,7 @@ pub(crate) async fn blame(
     let zone = parse_origin(&origin)?;
     let owner = query.name.as_deref().map(parse_origin).transpose()?;
     let InspectionResult::Standings(standings) =
-        shared.inspect(Inspection::Standings { zone: zone.clone(), owner }).await?
+        shared.cluster.inspect(Inspection::Standings { zone: zone.clone(), owner }).await?
     else {
         return Err(ApiError::stopping());
     };
@@ -251,7 +250,7 @@ impl Admin {
     ) -> Result<HistoryPage, ApiError> {
         let mut found = HistoryPage::default();
         loop {
-            let page = self.read_history(zone, older_than, limit.max(1)).await?;
+            let page = self.cluster.read_history(zone, older_than, limit.max(1)).await?;
             older_than = page.entries.last().map(|(number, _)| *number);
             let listed = self.listed_for_policy_zone(&page.entries).await?;
             let is_change = |(number, entry): &(u64, HistoryEntry)| {
@@ -266,26 +265,5 @@ impl Admin {
                 return Ok(found);
             }
         }
-    }
-
-    /// Reads entries of the history from the store.
-    pub(crate) async fn read_history(
-        &self,
-        zone: Option<&Name>,
-        older_than: Option<u64>,
-        limit: usize,
-    ) -> Result<HistoryPage, ApiError> {
-        let (reply, answer) = oneshot::channel();
-        let query = HistoryQuery { zone: zone.cloned(), older_than, limit };
-        let page = ask(self.history.send((query, reply)), answer).await?;
-        page.map_err(|message| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message))
-    }
-}
-
-impl HandlerState {
-    /// Sends a question to the node.
-    pub(crate) async fn inspect(&self, question: Inspection) -> Result<InspectionResult, ApiError> {
-        let (reply, answer) = oneshot::channel();
-        Ok(ask(self.admin.questions.send((question, reply)), answer).await??)
     }
 }

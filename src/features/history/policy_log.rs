@@ -33,7 +33,7 @@ impl Admin {
         most: usize,
     ) -> Result<Vec<LogEntry>, ApiError> {
         let mut logged = Vec::from_iter(entries.iter().map(|(number, entry)| log_entry(*number, entry, most)));
-        let (zone, tables) = (policy_zone(), self.zones.load().state().tables().clone());
+        let (zone, tables) = (policy_zone(), self.cluster.zones.load().state().tables().clone());
         let add = |index: usize, rows: HistoryEntry| {
             rows.delta.iter().for_each(|delta| add_rows(&mut logged[index], delta, &tables, most))
         };
@@ -72,7 +72,7 @@ impl Admin {
             }
             (indexes.is_empty() || is_past).then_some(())
         };
-        self.search_history(Some(zone), Some(start), step).await.map(drop)
+        self.cluster.search_history(Some(zone), Some(start), step).await.map(drop)
     }
 }
 

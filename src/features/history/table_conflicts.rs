@@ -16,7 +16,7 @@ use crate::users::User;
 impl HandlerState {
     /// All conflicts in the tables.
     pub(super) fn configuration_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
-        let decisions = self.admin.decisions();
+        let decisions = self.cluster.decisions();
         let of_row = |(trouble, id): (Trouble, &RowId)| ConfigurationConflict {
             kind: id.schema().noun.to_owned(),
             name: caller.has(id.schema().read_by).then(|| id.key.clone()),
@@ -35,7 +35,7 @@ impl HandlerState {
 
     /// The problems for the status. It is public, so rows are only counted.
     pub(crate) fn table_problems(&self, node_status: &NodeStatus) -> Vec<String> {
-        let decisions = self.admin.decisions();
+        let decisions = self.cluster.decisions();
         let tables = decisions.tables();
         let mut problems = Vec::from_iter(self.setting_conflicts(decisions.settings()).into_iter().map(|(_, why)| why));
         problems.extend(counted(tables, &[Trouble::Conflict, Trouble::Invalid]).map(|(noun, count)| {
@@ -65,7 +65,7 @@ impl HandlerState {
 
     /// The members for which the cluster still writes its configuration in the forms of the last release.
     pub(crate) fn upgrade_waits_for(&self, node_status: &NodeStatus) -> Vec<String> {
-        let decisions = self.admin.decisions();
+        let decisions = self.cluster.decisions();
         let tables = decisions.tables();
         // The release of a member that this node has not reached since its start is unknown.
         let is_upgrading = || old_members(node_status).any(|member| member.state.is_active()) || tables.has_old_forms();

@@ -20,6 +20,6 @@ pub(crate) async fn rows(
     if !caller.has(schema.read_by) {
         return Err(shared.lacks(&caller, &format!("listing the table {name}"), "admin"));
     }
-    let state = shared.admin.zones.load().state().clone();
+    let state = shared.cluster.zones.load().state().clone();
     blocking(move || Json(state.listing(schema))).await
 }

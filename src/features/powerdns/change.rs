@@ -43,7 +43,7 @@ pub(crate) async fn patch(
     let deadline = Deadline::start();
     let zone = shared.power_zone(&id)?;
     let request: PowerChanges = read(&body)?;
-    let before = Comments::read(&shared.admin.zones.load(), zone.origin());
+    let before = Comments::read(&shared.cluster.zones.load(), zone.origin());
     let (EditLines { mut changes, serial, .. }, after) = read_changes(&zone, &request.rrsets, &before)?;
     // A request may change comments alone.
     let named =
@@ -98,7 +98,7 @@ impl HandlerState {
             wait: Some(deadline.wait()),
             source: source(caller),
         };
-        let stored = self.carry_out(Command::Annotate(annotate), deadline.wait().timeout);
+        let stored = self.cluster.carry_out(Command::Annotate(annotate), deadline.wait().timeout);
         Ok(pending(&deadline.meet("comments and settings are not stored", stored).await?))
     }
 }

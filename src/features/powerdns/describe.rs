@@ -33,7 +33,7 @@ pub(crate) struct ZoneQuery {
 }
 
 pub(crate) async fn list(State(shared): Ctx, Query(query): Query<ListQuery>) -> Result<Json<Vec<Value>>, ApiError> {
-    let zones = shared.admin.zones.load();
+    let zones = shared.cluster.zones.load();
     let invalid = |name| refusal(format!("DNS Name '{name}' is not valid"));
     let wanted = query.zone.map(|name| name.parse::<Name>().map_err(|_| invalid(name))).transpose()?;
     let is_wanted = |zone: &Zone| !zone.is_hidden() && wanted.as_ref().is_none_or(|wanted| wanted == zone.origin());
@@ -52,7 +52,7 @@ pub(crate) async fn zone(
     Query(query): Query<ZoneQuery>,
 ) -> Result<Json<Value>, ApiError> {
     let zone = shared.power_zone(&id)?;
-    let mut described = with_rrsets(&zone, &shared.admin.zones.load(), &query);
+    let mut described = with_rrsets(&zone, &shared.cluster.zones.load(), &query);
     described["dnssec"] = json!(shared.is_signed(zone.origin()));
     Ok(Json(described))
 }
@@ -149,7 +149,7 @@ impl HandlerState {
     /// A zone by the id that PowerDNS gives it.
     pub(super) fn power_zone(&self, id: &str) -> Result<Arc<Zone>, ApiError> {
         let name = name_of(id);
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let found = name.parse().ok().and_then(|origin| zones.get(&origin)).filter(|zone| !zone.is_hidden());
         let missing = || ApiError::new(StatusCode::NOT_FOUND, format!("Could not find domain '{name}'"));
         // Its clients deploy aliases, and not the addresses that these have.

@@ -25,7 +25,7 @@ pub(crate) async fn search(State(shared): Ctx, caller: Caller, Query(query): Que
     let (wanted, max) = (query.q.to_ascii_lowercase(), query.max.unwrap_or(100).min(MAX_FOUND));
     let wants = |kind: &str| query.object_type.as_ref().is_none_or(|wanted| wanted == "all" || wanted == kind);
     let mut found = Vec::new();
-    let zones = shared.admin.zones.load();
+    let zones = shared.cluster.zones.load();
     for zone in zones.iter().filter(|zone| !zone.is_hidden()) {
         let zone_name = zone.origin().to_string();
         let zone_id = id_of(&zone_name);

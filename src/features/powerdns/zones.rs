@@ -60,7 +60,7 @@ pub(crate) async fn create(
     let not_canonical = || refusal(format!("DNS Name '{}' is not canonical", request.name));
     let origin = whole_name(&request.name).ok_or_else(not_canonical)?;
     let kept = request.settings.applied_to(KeptSettings::default(), None)?;
-    let zones = shared.admin.zones.load().zones().clone();
+    let zones = shared.cluster.zones.load().zones().clone();
     if zones.get(&origin).is_some() {
         return Err(ApiError::new(StatusCode::CONFLICT, format!("Domain '{origin}' already exists")));
     }
@@ -78,7 +78,7 @@ pub(crate) async fn create(
     let spread = shared.change_records(edit, (old, notes), &caller, deadline).await;
     let headers = spread.map_err(|error| error.after("the zone is created"))?;
     let zone = shared.power_zone(&id_of(&origin.to_string()))?;
-    let described = with_rrsets(&zone, &shared.admin.zones.load(), &ZoneQuery::default());
+    let described = with_rrsets(&zone, &shared.cluster.zones.load(), &ZoneQuery::default());
     Ok((StatusCode::CREATED, headers, Json(described)))
 }
 
@@ -159,7 +159,7 @@ pub(crate) async fn configure(
     let (origin, mut request): (&Name, ChangedPowerZone) = (zone.origin(), read(&body)?);
     // Tools send back what they have read.
     request.settings.dnssec &= !shared.is_signed(origin);
-    let zones = Arc::clone(&shared.admin.zones.load());
+    let zones = Arc::clone(&shared.cluster.zones.load());
     let old = KeptSettings::read(&zones, origin);
     let kept = request.settings.applied_to(old.clone(), mirrors(&zones).get(origin))?;
     let mut notes =
@@ -188,7 +188,7 @@ pub(crate) async fn delete(State(shared): Ctx, caller: Caller, Path(id): Path<St
         Ok(zone) => zone.origin().clone(),
         // A mirrored zone can be deleted before its first transfer.
         Err(missing) => {
-            let mirrored = all_mirrored_zones(&shared.admin.zones.load());
+            let mirrored = all_mirrored_zones(&shared.cluster.zones.load());
             mirrored.into_iter().map(|mirror| mirror.origin).find(|origin| is_id_of(&id, origin)).ok_or(missing)?
         }
     };

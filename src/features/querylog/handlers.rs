@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::admin::{Admin, ApiError, Ctx, HandlerState};
 use crate::cluster::{MemberReply, blocking};
 use crate::features::devices::DeviceNames;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::{QueryStatistics, SearchQueries};
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::querylog::{
@@ -226,7 +226,7 @@ pub(crate) async fn queries(
     let QueriesQuery { name, client, answers, from, until, .. } = query;
     let wanted = shared.query_search(&FiguresQuery { name, client, answers, from, until })?;
     let wanted = QuerySearch { limit, is_settled: after.is_some(), ..wanted };
-    let node_status = shared.node_status().await;
+    let node_status = shared.cluster.node_status().await;
     // A node that was away begins with what it has answered since the last one.
     let latest = after.as_ref().and_then(|after| after.values().max().copied());
     let search = |node: &str| {
@@ -235,7 +235,7 @@ pub(crate) async fn queries(
     };
     let (own, others) = tokio::join!(
         shared.admin.search_queries(search(&node_status.name)),
-        shared.ask_each_its_own(&node_status, |node| Inquiry::Queries(search(node)), SEARCH_TIME)
+        shared.cluster.members.ask_each(&node_status, |node| SearchQueries(search(node)), SEARCH_TIME)
     );
     let mut nodes = absent(&node_status);
     let (mut found, mut newest) = (Vec::new(), BTreeMap::new());
@@ -247,9 +247,8 @@ pub(crate) async fn queries(
     add(node_status.name.clone(), own?, Duration::ZERO, &mut nodes);
     for MemberReply { node, reply, took } in others {
         match reply {
-            Ok(Reply::Queries(answer)) => add(node, answer, took, &mut nodes),
-            Ok(_) => nodes.push(unheard(node, "it has answered something else".to_owned())),
-            Err(problem) => nodes.push(unheard(node, problem)),
+            Ok(answer) => add(node, answer, took, &mut nodes),
+            Err(error) => nodes.push(unheard(node, error.to_string())),
         }
     }
     found.sort_by(|(a, at_a), (b, at_b)| b.at_ms.cmp(&a.at_ms).then_with(|| at_a.cmp(at_b)));
@@ -274,10 +273,12 @@ pub(crate) async fn figures(
     if query.from.is_none() {
         wanted.from_ms = wanted.until_ms.min(wall_ms()).saturating_sub(HOUR_MS);
     }
-    let node_status = shared.node_status().await;
-    let inquiry = Inquiry::Figures(wanted.clone());
-    let (own, others) =
-        tokio::join!(shared.admin.query_figures(wanted), shared.ask_each(&node_status, &inquiry, SEARCH_TIME));
+    let node_status = shared.cluster.node_status().await;
+    let request = QueryStatistics(wanted.clone());
+    let (own, others) = tokio::join!(
+        shared.admin.query_figures(wanted),
+        shared.cluster.members.ask_each(&node_status, |_| request.clone(), SEARCH_TIME)
+    );
     let NodeFigures { mut sum, traffic, kept } = own?;
     let mut parts = BTreeMap::<u64, (u64, u64)>::new();
     let mut nodes = absent(&node_status);
@@ -291,9 +292,8 @@ pub(crate) async fn figures(
     nodes.push(kept_on(&node_status.name, kept, Duration::ZERO));
     for MemberReply { node, reply, took } in others {
         let figures = match reply {
-            Ok(Reply::Figures(bytes)) => NodeFigures::decode(&bytes).map_err(|error| error.to_string()),
-            Ok(_) => Err("it has answered something else".to_owned()),
-            Err(problem) => Err(problem),
+            Ok(bytes) => NodeFigures::decode(&bytes).map_err(|error| error.to_string()),
+            Err(error) => Err(error.to_string()),
         };
         match figures {
             Ok(NodeFigures { sum: other, traffic, kept }) => {

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 
 use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
 use crate::cluster::Answers;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::FlushCache;
 use crate::resolution::{CachedAnswer, FlushReport, ResolverReport};
 use crate::resolver::Resolver;
 
@@ -23,17 +23,15 @@ pub(crate) async fn cached(State(shared): Ctx, Path(name): Path<String>) -> Resu
 /// Removes the answers about a name and all names below it, on every member.
 pub(crate) async fn flush(State(shared): Ctx, Path(name): Path<String>) -> Result<Json<FlushReport>, ApiError> {
     let name = parse_origin(&name)?;
-    let node_status = shared.node_status().await;
+    let node_status = shared.cluster.node_status().await;
     let resolver = shared.admin.resolver.get();
     // The other members go first, because this one could get an old answer from them again.
-    let Answers { replies, silent } = shared.inquire_all(&node_status, &Inquiry::Flush(name.clone())).await;
-    let here = resolver.map(|resolver| (node_status.name.clone(), Reply::Flushed(resolver.flush(&name))));
+    let Answers { replies, silent } = shared.cluster.members.ask_all(&node_status, FlushCache(name.clone())).await;
+    let here = resolver.map(|resolver| (node_status.name.clone(), resolver.flush(&name)));
     let mut report = FlushReport { answers: 0, members: Vec::new(), silent };
-    for (member, reply) in here.into_iter().chain(replies) {
-        if let Reply::Flushed(count) = reply {
-            report.answers += count;
-            report.members.push(member);
-        }
+    for (member, count) in here.into_iter().chain(replies) {
+        report.answers += count;
+        report.members.push(member);
     }
     Ok(Json(report))
 }

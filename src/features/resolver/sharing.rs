@@ -10,12 +10,12 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::inquire;
+use crate::cluster::MemberClient;
 use crate::daemon::Ended;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::SharedResolution;
 use crate::metrics::Metrics;
-use crate::node::{MemberStatus, NodeStatus};
-use crate::ports::{OutgoingInquiry, RecentStatus, StatusHandle};
+use crate::node::{MemberStatus, NodeStatus, REQUEST_TIMEOUT};
+use crate::ports::{RecentStatus, StatusHandle};
 use crate::rendezvous::{choose_member, weight};
 use crate::resolver::{OwnerRequest, QuestionOwners, SharingMembers};
 
@@ -32,7 +32,7 @@ const TRY_AGAIN: u32 = 64;
 /// Passes on the questions of this node's resolver.
 pub(crate) struct CacheSharing {
     pub(crate) status_handle: StatusHandle,
-    pub(crate) members: mpsc::Sender<OutgoingInquiry>,
+    pub(crate) members: MemberClient,
     pub(crate) questions: mpsc::Receiver<OwnerRequest>,
     pub(crate) owners: QuestionOwners,
     pub(crate) metrics: Arc<Metrics>,
@@ -125,19 +125,15 @@ fn owner(node_status: &NodeStatus, sharers: &[MemberStatus], request: &OwnerRequ
 }
 
 /// Asks the owner, unless the resolver stops waiting. Returns the owner's distance if the answer was in its memory.
-async fn ask(
-    members: mpsc::Sender<OutgoingInquiry>,
-    owner: SocketAddr,
-    request: OwnerRequest,
-) -> Option<(SocketAddr, u32)> {
+async fn ask(members: MemberClient, owner: SocketAddr, request: OwnerRequest) -> Option<(SocketAddr, u32)> {
     let OwnerRequest { question, upstreams, relay_attempt, mut reply, .. } = request;
-    let inquiry = Inquiry::ResolveWith { question, upstreams, is_relay: relay_attempt.is_some() };
+    let request = SharedResolution(question, upstreams, relay_attempt.is_some());
     let began = Instant::now();
     let answer = tokio::select! {
         () = reply.closed() => return None,
-        answer = inquire(&members, owner, inquiry) => answer,
+        answer = members.ask(owner, request, REQUEST_TIMEOUT) => answer,
     };
-    let Ok(Reply::Resolved(Some(answer))) = answer else { return None };
+    let Ok(Some(answer)) = answer else { return None };
     let was_cached = answer.age_ms > CACHED_MS;
     // The resolver may have stopped waiting.
     let _ = reply.send(answer);

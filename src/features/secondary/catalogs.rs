@@ -9,61 +9,61 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{mpsc, oneshot};
-use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
+use tokio::time::Instant;
 
 use crate::access::{ClientAction, Requester};
+use crate::cluster::jobs::{Job, Owner};
+use crate::cluster::{Cluster, CommandFailed};
+use crate::cluster_state::ClusterSnapshot;
 use crate::node::{Command, Declare, Edit};
-use crate::ports::{CommandRequest, Published, PublishedZones, RecentStatus, StatusHandle};
-use crate::rendezvous::choose_member;
+use crate::ports::PublishedZones;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secondary::member_owner;
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent};
 
-/// How often the lists are compared with the zones.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// The TTL of the records. Nobody resolves them.
 const TTL: u32 = 0;
 
-/// Keeps the catalogs right.
-pub struct Catalogs {
-    /// The zones that are served.
-    pub zones: Arc<Published>,
-    /// The node's status.
-    pub status_handle: StatusHandle,
-    /// Receives commands for the node.
-    pub commands: mpsc::Sender<CommandRequest>,
-}
+/// The least time between two comparisons of a catalog with the zones, and the most.
+const LEAST_PAUSE: Duration = Duration::from_millis(900);
+const LONGEST_PAUSE: Duration = Duration::from_secs(3600);
 
-impl Catalogs {
-    /// Runs until `stop`.
-    pub async fn run(self, stop: CancellationToken) {
-        let (mut seen, mut members) = (None, RecentStatus::new(self.status_handle));
-        while stop.run_until_cancelled(sleep(LOOK_EVERY)).await.is_some() {
-            let generation = self.zones.load().generation();
-            let catalogs = self.zones.load().state().decisions().catalogs();
-            if catalogs.is_empty() || seen == Some(generation) {
-                continue;
-            }
-            let node_status = members.get().await;
-            if choose_member(&"catalogs", node_status.names_alive()) != Some(&node_status.name) {
-                continue;
-            }
-            for origin in &catalogs {
-                let command = command_for(origin, &catalogs, &self.zones.load());
-                if let Some(command) = command {
-                    let (reply, result) = oneshot::channel();
-                    if self.commands.send((command, reply)).await.is_err() {
-                        return;
-                    }
-                    if let Ok(Err(error)) = result.await {
-                        tracing::warn!(catalog = %origin, %error, "a catalog was not brought up to date");
-                    }
-                }
-            }
-            seen = Some(generation);
+/// Keeps the member lists of the catalog zones up to date.
+pub(crate) struct CatalogJob(pub(crate) Cluster);
+
+impl Job for CatalogJob {
+    type Key = Name;
+    /// The generation of the zones at the last comparison, and its time.
+    type State = Option<(u64, Instant)>;
+    type Error = CommandFailed;
+    const NAME: &'static str = "catalog update";
+
+    fn keys(&self, zones: &ClusterSnapshot) -> Vec<Name> {
+        zones.state().decisions().catalogs().into_iter().collect()
+    }
+
+    fn owner(&self, _: &Name) -> Owner {
+        Owner::hashed(&"catalogs")
+    }
+
+    fn label(catalog: &Name) -> Option<String> {
+        Some(catalog.to_string())
+    }
+
+    fn has_changed(&self, _: &Name, seen: &Self::State, _: &ClusterSnapshot) -> bool {
+        seen.is_some_and(|(generation, at)| {
+            generation != self.0.zones.load().generation() && at.elapsed() >= LEAST_PAUSE
+        })
+    }
+
+    async fn run(&self, origin: &Name, seen: &mut Self::State) -> Result<Duration, CommandFailed> {
+        let zones = Arc::clone(&self.0.zones.load());
+        *seen = Some((zones.generation(), Instant::now()));
+        let catalogs = zones.state().decisions().catalogs();
+        if let Some(command) = command_for(origin, &catalogs, &zones).filter(|_| catalogs.contains(origin)) {
+            self.0.execute(command).await?;
         }
+        Ok(LONGEST_PAUSE)
     }
 }
 

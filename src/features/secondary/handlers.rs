@@ -1,6 +1,7 @@
 //! Zones that follow a primary outside the cluster.
 
 use std::sync::Arc;
+use std::time::UNIX_EPOCH;
 
 use axum::Json;
 use axum::body::Bytes;
@@ -8,12 +9,16 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
+use super::notices::long_silent;
 use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
+use crate::cluster::{Cluster, not_refreshed};
 use crate::cluster_state::EntryChange;
 use crate::features::access::read;
 use crate::features::alias::foreign_aliases;
+use crate::inquiry::FailingSecondaries;
+use crate::node::NodeStatus;
 use crate::replica::following_zones;
-use crate::secondary::{CatalogZone, MirroredZone, all_mirrored_zones, member_owner};
+use crate::secondary::{CatalogZone, MirrorState, MirroredZone, all_mirrored_zones, member_owner};
 use crate::tables::{Kind, RowChange, Trouble};
 use crate::zone::Name;
 
@@ -57,7 +62,7 @@ pub(crate) async fn mirror(
     let text = format!("{origin} {}{key}{catalog}", request.primaries.join(","));
     let mirror: MirroredZone =
         text.parse().map_err(|problem: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem))?;
-    shared.decide_for_all(EntryChange::Follow(mirror), &caller).await.map(Json)
+    shared.cluster.decide_for_all(EntryChange::Follow(mirror), &caller).await.map(Json)
 }
 
 /// Keeps a catalog of the cluster's zones, or stops to.
@@ -74,7 +79,7 @@ pub(crate) async fn catalog(
     }
     let zone = CatalogZone { origin };
     let change = if is_kept { RowChange::put(&zone) } else { RowChange::discard::<CatalogZone>(&zone.key()) };
-    shared.decide_for_all(change.into(), &caller).await.map(Json)
+    shared.cluster.decide_for_all(change.into(), &caller).await.map(Json)
 }
 
 /// The command that makes a zone follow its primaries.
@@ -86,8 +91,8 @@ pub(crate) fn follow_command(mirror: &MirroredZone) -> String {
 }
 
 pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
-    let states = shared.not_refreshed(&*shared.node_status().await).await;
-    let zones = shared.admin.zones.load();
+    let states = shared.not_refreshed(&*shared.cluster.node_status().await).await;
+    let zones = shared.cluster.zones.load();
     let report = |mirror: MirroredZone| MirrorReport {
         serial: zones.get(&mirror.origin).map(|zone| zone.soa().serial),
         problem: states.iter().find(|state| state.origin == mirror.origin).and_then(|state| state.problem.clone()),
@@ -99,19 +104,38 @@ pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
 }
 
 impl HandlerState {
-    /// Removes the settings by which a zone follows its primary. Returns whether it followed one.
-    pub(crate) async fn stop_following(&self, origin: &Name, caller: &Caller) -> Result<bool, ApiError> {
-        let zones = Arc::clone(&self.admin.zones.load());
-        let known = zones.state().decisions();
-        let is_noted = known.silent().contains_key(origin) || known.expired().contains(origin);
-        if is_noted
-            || known.mirror(origin).is_some()
-            || known.tables().has_trouble::<MirroredZone>(&origin.to_string(), Trouble::Invalid)
-        {
-            self.decide_for_all(EntryChange::StopFollowing(origin.clone()), caller).await?;
+    /// The mirrored zones that were not refreshed, with the reasons. One node follows each of them.
+    pub(crate) async fn not_refreshed(&self, node_status: &NodeStatus) -> Vec<MirrorState> {
+        if all_mirrored_zones(&self.cluster.zones.load()).is_empty() {
+            return Vec::new();
         }
-        // A zone that has left its catalog follows no primary, but still has the form of one that does.
-        let is_listed = || all_mirrored_zones(&zones).iter().any(|mirror| mirror.origin == *origin);
-        Ok(following_zones(&zones).contains(origin) || is_listed())
+        let answers = self.cluster.members.ask_all(node_status, FailingSecondaries).await;
+        let elsewhere = answers.replies.into_iter().flat_map(|(_, states)| states);
+        self.with_silent_mirrors(not_refreshed(&self.admin.mirrors).into_iter().chain(elsewhere).collect())
     }
+
+    /// One state for each secondary zone that was not refreshed, from those that the nodes report.
+    pub(crate) fn with_silent_mirrors(&self, mut states: Vec<MirrorState>) -> Vec<MirrorState> {
+        // The node that follows a zone may not answer. What it has noted for all nodes comes last.
+        states.extend(long_silent(&self.cluster.zones.load(), UNIX_EPOCH.elapsed().unwrap_or_default()));
+        states.sort_by(|a, b| a.origin.cmp(&b.origin));
+        states.dedup_by(|a, b| a.origin == b.origin);
+        states
+    }
+}
+
+/// Removes the settings by which a zone follows its primary. Returns whether it followed one.
+pub(crate) async fn stop_following(cluster: &Cluster, origin: &Name, caller: &Caller) -> Result<bool, ApiError> {
+    let zones = Arc::clone(&cluster.zones.load());
+    let known = zones.state().decisions();
+    let is_noted = known.silent().contains_key(origin) || known.expired().contains(origin);
+    if is_noted
+        || known.mirror(origin).is_some()
+        || known.tables().has_trouble::<MirroredZone>(&origin.to_string(), Trouble::Invalid)
+    {
+        cluster.decide_for_all(EntryChange::StopFollowing(origin.clone()), caller).await?;
+    }
+    // A zone that has left its catalog follows no primary, but still has the form of one that does.
+    let is_listed = || all_mirrored_zones(&zones).iter().any(|mirror| mirror.origin == *origin);
+    Ok(following_zones(&zones).contains(origin) || is_listed())
 }

@@ -14,9 +14,9 @@ mod primary;
 mod refresh;
 mod refresh_job;
 
-pub use catalogs::Catalogs;
-pub(crate) use handlers::follow_command;
+pub(crate) use catalogs::CatalogJob;
 pub use handlers::{MirrorReport, MirrorRequest};
-pub(crate) use notices::{long_silent, mirror_notices};
+pub(crate) use handlers::{follow_command, stop_following};
+pub(crate) use notices::mirror_notices;
 pub use notifier::Notifier;
-pub use refresh_job::Mirrors;
+pub(crate) use refresh_job::RefreshJob;

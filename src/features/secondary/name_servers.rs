@@ -4,7 +4,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use moka::sync::Cache;
+use quick_cache::sync::Cache;
+use tokio::time::Instant;
 
 use crate::resolver::{ResolverSlot, by_system, resolved};
 use crate::zone::{Name, NameEntry, RecordType, Rrset, Zone, ZoneSet};
@@ -12,15 +13,18 @@ use crate::zone::{Name, NameEntry, RecordType, Rrset, Zone, ZoneSet};
 /// How long an address from outside the node's zones is used.
 const ADDRESS_AGE: Duration = Duration::from_secs(60);
 /// The most names whose addresses are kept.
-const MAX_KEPT: u64 = 10_000;
+const MAX_KEPT: usize = 10_000;
 /// The most name servers of one zone that are notified.
 const MAX_NAMES: usize = 32;
+
+/// The addresses of a name, and when they were resolved.
+type Resolved = (Arc<[IpAddr]>, Instant);
 
 /// Finds the addresses of name servers.
 #[derive(Clone, Debug)]
 pub(super) struct NameServers {
     resolver: Arc<ResolverSlot>,
-    kept: Cache<Name, Arc<[IpAddr]>>,
+    kept: Arc<Cache<Name, Resolved>>,
 }
 
 /// The names of a zone's name servers, except the one that the SOA calls the primary.
@@ -51,12 +55,12 @@ fn rdatas(node: NameEntry<'_>, rtype: RecordType) -> impl Iterator<Item = &[u8]>
 impl NameServers {
     /// Uses this node's resolver, or the system's if there is none.
     pub(super) fn new(resolver: Arc<ResolverSlot>) -> NameServers {
-        NameServers { resolver, kept: Cache::builder().max_capacity(MAX_KEPT).time_to_live(ADDRESS_AGE).build() }
+        NameServers { resolver, kept: Arc::new(Cache::new(MAX_KEPT)) }
     }
 
     /// The addresses of a name outside the node's zones. There are none if it cannot be resolved now.
     pub(super) async fn outside_addresses(&self, name: &Name) -> Arc<[IpAddr]> {
-        if let Some(known) = self.kept.get(name) {
+        if let Some((known, _)) = self.kept.get(name).filter(|(_, at)| at.elapsed() < ADDRESS_AGE) {
             return known;
         }
         let found: Arc<[IpAddr]> = match self.resolver.get() {
@@ -67,7 +71,7 @@ impl NameServers {
             }
             None => by_system(name).await.unwrap_or_default().into(),
         };
-        self.kept.insert(name.clone(), found.clone());
+        self.kept.insert(name.clone(), (found.clone(), Instant::now()));
         found
     }
 }

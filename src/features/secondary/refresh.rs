@@ -3,15 +3,13 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use tokio::sync::{mpsc, oneshot};
-
 use super::incoming_zone::{Received, SkippedRecords};
 use super::primary::Primary;
 use crate::access::{CredentialKind, TsigKey};
 use crate::audit::AuditJournal;
+use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
 use crate::node::{Command, Configure};
-use crate::ports::{CommandRequest, Published};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation, WholeSource};
 use crate::secondary::{CatalogUpdate, MirroredZone, is_catalog, lists};
 use crate::zone::{Name, Zone};
@@ -19,10 +17,21 @@ use crate::zone::{Name, Zone};
 /// The way to the primaries and to this node.
 #[derive(Clone)]
 pub(super) struct Refresher {
-    pub(super) zones: Arc<Published>,
-    pub(super) commands: mpsc::Sender<CommandRequest>,
+    pub(super) cluster: Cluster,
     pub(super) metrics: Arc<Metrics>,
     pub(super) audit: Arc<AuditJournal>,
+}
+
+/// Why a secondary zone was not refreshed. It keeps its last version.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RefreshError {
+    #[error("its key {0} does not exist; see `grapevine tsig list`")]
+    UnknownKey(Name),
+    /// The failure at each primary.
+    #[error("{}", .0.join("; "))]
+    Primaries(Vec<String>),
+    #[error(transparent)]
+    NotStored(#[from] CommandFailed),
 }
 
 /// The result of a successful look.
@@ -38,11 +47,11 @@ pub(super) struct Refreshed {
 
 impl Refresher {
     /// Looks for a new version, and lets the node serve it. If its content begins anew, it may have any serial.
-    pub(super) async fn refresh(self, mirror: MirroredZone, begins_anew: bool) -> Result<Refreshed, String> {
+    pub(super) async fn refresh(&self, mirror: &MirroredZone, begins_anew: bool) -> Result<Refreshed, RefreshError> {
         // Like BIND, the cluster takes any version of a zone that has expired.
-        let is_expired = self.zones.load().state().decisions().expired().contains(&mirror.origin);
+        let is_expired = self.cluster.zones.load().state().decisions().expired().contains(&mirror.origin);
         let begins_anew = begins_anew || is_expired;
-        let Some((Received { zone, left_out }, from)) = self.newest(&mirror, begins_anew).await? else {
+        let Some((Received { zone, left_out }, from)) = self.newest(mirror, begins_anew).await? else {
             return Ok(Refreshed::default());
         };
         self.metrics.transfers_received.inc();
@@ -53,9 +62,13 @@ impl Refresher {
     }
 
     /// The newest version that a primary has, with its address. `None` if that is served already.
-    async fn newest(&self, mirror: &MirroredZone, begins_anew: bool) -> Result<Option<(Received, SocketAddr)>, String> {
+    async fn newest(
+        &self,
+        mirror: &MirroredZone,
+        begins_anew: bool,
+    ) -> Result<Option<(Received, SocketAddr)>, RefreshError> {
         let (origin, key) = (&mirror.origin, self.key(mirror)?);
-        let served = self.zones.load().get(origin).filter(|_| !begins_anew).cloned();
+        let served = self.cluster.zones.load().get(origin).filter(|_| !begins_anew).cloned();
         let (mut newest, mut has_answer, mut problems) = (None::<(Received, SocketAddr)>, false, Vec::new());
         for &address in &mirror.primaries {
             let primary = Primary { address, key: key.clone() };
@@ -80,19 +93,19 @@ impl Refresher {
                 Err(error) => problems.push(format!("{address}: {error}")),
             }
         }
-        if has_answer { Ok(newest) } else { Err(problems.join("; ")) }
+        if has_answer { Ok(newest) } else { Err(RefreshError::Primaries(problems)) }
     }
 
-    fn key(&self, mirror: &MirroredZone) -> Result<Option<TsigKey>, String> {
+    fn key(&self, mirror: &MirroredZone) -> Result<Option<TsigKey>, RefreshError> {
         let Some(name) = &mirror.key else { return Ok(None) };
-        let key = self.zones.load().state().decisions().key(name).cloned();
-        key.map(Some).ok_or_else(|| format!("its key {name} does not exist; see `grapevine tsig list`"))
+        let key = self.cluster.zones.load().state().decisions().key(name).cloned();
+        key.map(Some).ok_or_else(|| RefreshError::UnknownKey(name.clone()))
     }
 
     /// Deletes the zones that have left the followed catalogs (RFC 9432 §5.4). This comes before the new version of the catalog
     /// is served: after a crash in between, the next attempt deletes the rest.
     async fn update_members(&self, catalog: &Zone, from: SocketAddr) -> Refreshed {
-        let mut update = CatalogUpdate::of(&self.zones.load(), catalog);
+        let mut update = CatalogUpdate::of(&self.cluster.zones.load(), catalog);
         let mut look_at: Vec<(Name, bool)> = update.renewed.drain(..).map(|zone| (zone, true)).collect();
         for (zone, successor) in update.awaited.drain(..) {
             tracing::info!(%zone, %successor, "a zone left its catalog, and stays until the next catalog lists it");
@@ -110,8 +123,8 @@ impl Refresher {
                 edit: EntryEdit { kind: Observation::Member, remove: update.outdated, add: update.taken },
                 source,
             };
-            if let Err(error) = self.carry_out(Command::Configure(configure)).await {
-                tracing::warn!(catalog = %catalog.origin(), error, "the owner of zones in several catalogs was not noted");
+            if let Err(error) = self.cluster.execute(Command::Configure(configure)).await {
+                tracing::warn!(catalog = %catalog.origin(), %error, "the owner of zones in several catalogs was not noted");
             }
         }
         let source = EditSource {
@@ -128,7 +141,7 @@ impl Refresher {
 
     /// Keeps the zones that another followed catalog lists by now. The order in which catalogs arrive does not matter.
     async fn find_elsewhere(&self, update: &mut CatalogUpdate, left: &Name, look_at: &mut Vec<(Name, bool)>) {
-        let decisions = Arc::clone(self.zones.load().state().decisions());
+        let decisions = Arc::clone(self.cluster.zones.load().state().decisions());
         for other in decisions.mirrors().filter(|other| other.is_catalog && other.origin != *left) {
             match self.newest(other, false).await {
                 Ok(Some((Received { zone, .. }, _))) => {
@@ -139,7 +152,7 @@ impl Refresher {
                 Err(problem) => {
                     let zones: Vec<String> = std::mem::take(&mut update.gone).iter().map(Name::to_string).collect();
                     let zones = zones.join(" ");
-                    tracing::warn!(zones, catalog = %other.origin, problem, "zones left their catalog, and stay, because \
+                    tracing::warn!(zones, catalog = %other.origin, %problem, "zones left their catalog, and stay, because \
                         another catalog may list them");
                 }
             }
@@ -147,14 +160,14 @@ impl Refresher {
     }
 
     async fn delete(&self, zone: &Name, source: &EditSource) {
-        match self.carry_out(Command::Delete { zone: zone.clone(), source: source.clone() }).await {
-            Err(error) => tracing::error!(%zone, error, "a zone left the mirrored catalog, and cannot be deleted"),
+        match self.cluster.execute(Command::Delete { zone: zone.clone(), source: source.clone() }).await {
+            Err(error) => tracing::error!(%zone, %error, "a zone left the mirrored catalog, and cannot be deleted"),
             Ok(_) => tracing::info!(%zone, reason = source.note, "a mirrored zone was deleted"),
         }
     }
 
     /// Lets the cluster serve a new version.
-    async fn replace(&self, zone: Zone, source: WholeSource, from: SocketAddr) -> Result<(), String> {
+    async fn replace(&self, zone: Zone, source: WholeSource, from: SocketAddr) -> Result<(), RefreshError> {
         let (origin, serial) = (zone.origin().clone(), zone.soa().serial);
         let command = Command::Replace {
             content: Box::new(zone),
@@ -163,17 +176,9 @@ impl Refresher {
             wait: None,
             source: EditSource { who: from.to_string(), ..EditSource::new(EditOrigin::Transfer) },
         };
-        if self.carry_out(command).await? {
+        if self.cluster.execute(command).await?.changed {
             tracing::info!(zone = %origin, serial, %from, "a new version was transferred");
         }
         Ok(())
-    }
-
-    /// Returns whether the command has changed anything.
-    async fn carry_out(&self, command: Command) -> Result<bool, String> {
-        let (reply, result) = oneshot::channel();
-        self.commands.send((command, reply)).await.map_err(|_| "the node is stopping")?;
-        let applied = result.await.map_err(|_| "the node is stopping")?.map_err(|error| error.to_string())?;
-        Ok(applied.changed)
     }
 }

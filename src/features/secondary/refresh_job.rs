@@ -11,27 +11,25 @@
 
 use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
+use tokio::time::Instant;
 
 use super::incoming_zone::SkippedRecords;
-use super::refresh::{Refreshed, Refresher};
+use super::refresh::{RefreshError, Refreshed, Refresher};
 use crate::audit::AuditJournal;
+use crate::cluster::jobs::{Job, Owner};
+use crate::cluster::{Cluster, CommandFailed};
+use crate::cluster_state::ClusterSnapshot;
+use crate::jobs::{Backoff, Limits};
 use crate::metrics::Metrics;
-use crate::node::{Command, Configure};
-use crate::ports::{CommandRequest, Published, RecentStatus, StatusHandle};
-use crate::rendezvous::choose_member;
+use crate::node::{Command, CommandError, Configure};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation};
 use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones};
 use crate::zone::Name;
 
-/// How often the node looks for work.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// The most transfers at once, and from one primary. Primaries allow few: BIND 10 to all secondaries together. One that does
 /// not answer leaves room for the zones of others.
 const MAX_TRANSFERS: usize = 16;
@@ -46,178 +44,86 @@ const LAST_RETRY: Duration = Duration::from_secs(30);
 /// How long a transfer can take that began before a zone left its catalog.
 const LONGEST_TRANSFER: Duration = Duration::from_secs(3600);
 
-/// Follows the primaries of the mirrored zones.
-pub struct Mirrors {
-    /// The zones that are served.
-    pub zones: Arc<Published>,
-    /// The node's status.
-    pub status_handle: StatusHandle,
-    /// Receives commands for the node.
-    pub commands: mpsc::Sender<CommandRequest>,
-    /// Zones whose primary has announced a change.
-    pub notified: mpsc::Receiver<Name>,
-    /// Receives the state of the zones that this node follows.
-    pub states: watch::Sender<Arc<Vec<MirrorState>>>,
-    /// The counters.
-    pub metrics: Arc<Metrics>,
-    /// Notes the use of keys.
-    pub audit: Arc<AuditJournal>,
+/// Refreshes the secondary zones.
+pub(crate) struct RefreshJob {
+    cluster: Cluster,
+    refresher: Refresher,
+    /// The zones for which a NOTIFY has arrived, and those that a catalog zone has changed.
+    requests: tokio::sync::Mutex<(mpsc::Receiver<Name>, mpsc::UnboundedReceiver<Name>)>,
+    by_catalog: mpsc::UnboundedSender<Name>,
+    /// The zones whose next version may have any serial (RFC 9432 §5.6).
+    renewed: Mutex<HashSet<Name>>,
+    gone: Arc<Mutex<Gone>>,
+    states: watch::Sender<Arc<Vec<MirrorState>>>,
 }
 
-/// One zone that this node follows.
-struct Followed {
-    next: Instant,
-    /// Whether the primary has announced a change since the last transfer began.
-    is_notified: bool,
-    /// Whether the next version may have any serial.
-    begins_anew: bool,
-    is_running: bool,
-    /// When a primary last answered, or this node began to follow the zone.
-    contact: Instant,
-    /// How long no primary had answered before that.
-    silent_before: Duration,
+/// What the owner of a secondary zone remembers.
+#[derive(Clone, Default)]
+pub(crate) struct Followed {
+    /// When a primary last answered or this node took the zone over, and how long no primary had answered before that.
+    contact: Option<(Instant, Duration)>,
     /// The records that were left out last.
     left_out: Option<SkippedRecords>,
-    state: MirrorState,
+    serial: Option<u32>,
+    problem: Option<String>,
+    retry: Option<Duration>,
 }
 
-/// The zones that left their catalogs and do not stay, with the times, and what the history says about that.
-type Gone = HashMap<Name, (Instant, EditSource)>;
+/// The zones that have left their catalogs.
+#[derive(Default)]
+struct Gone {
+    /// Each with the time, and the source for its deletion.
+    zones: HashMap<Name, (Instant, EditSource)>,
+    /// The generation of the served zones that they were last compared with.
+    seen: Option<u64>,
+}
 
-/// A zone and the result of a look at its primaries.
-type Looked = (MirroredZone, Result<Refreshed, String>);
+/// Deletes zones that arrive after they have left their catalogs, because their transfer had already begun.
+pub(crate) struct LateZonesJob {
+    cluster: Cluster,
+    gone: Arc<Mutex<Gone>>,
+}
 
-impl Mirrors {
-    /// Runs until `stop`.
-    pub async fn run(mut self, stop: CancellationToken) {
-        let mut followed = HashMap::<MirroredZone, Followed>::new();
-        let mut wanted = HashMap::<Name, bool>::new();
-        let (mut running, mut members) = (JoinSet::<Looked>::new(), RecentStatus::new(self.status_handle.clone()));
-        let (mut mirrors, mut gone, mut seen) = (HashSet::new(), Gone::new(), None);
-        loop {
-            tokio::select! {
-                () = stop.cancelled() => return,
-                Some(zone) = self.notified.recv() => {
-                    wanted.entry(zone).or_default();
-                }
-                Some(Ok((mirror, mut result))) = running.join_next(), if !running.is_empty() => {
-                    if let Ok(refreshed) = &mut result && !refreshed.gone.is_empty() {
-                        let (now, left) = (Instant::now(), std::mem::take(&mut refreshed.gone));
-                        gone.extend(left.into_iter().map(|(zone, source)| (zone, (now, source))));
-                        seen = None;
-                    }
-                    wanted.extend(self.note_result(&mut followed, &mirror, result));
-                }
-                () = sleep(LOOK_EVERY) => {}
-            };
-            let generation = self.zones.load().generation();
-            if seen != Some(generation) {
-                mirrors = all_mirrored_zones(&self.zones.load()).into_iter().collect();
-                seen = Some(generation);
-                gone.retain(|_, (at, _)| at.elapsed() < LONGEST_TRANSFER);
-                self.delete_late(&mut gone, &mirrors);
-            }
-            if mirrors.is_empty() && followed.is_empty() {
-                continue;
-            }
-            let node_status = members.get().await;
-            let is_mine = |mirror: &MirroredZone| {
-                choose_member(&mirror.origin, node_status.names_alive()) == Some(&node_status.name)
-            };
-            let count = followed.len();
-            followed.retain(|mirror, followed| {
-                followed.is_running || mirrors.contains(mirror) && (followed.is_notified || is_mine(mirror))
-            });
-            if followed.len() < count {
-                self.show(&followed);
-            }
-            for mirror in &mirrors {
-                let is_wanted = wanted.get(&mirror.origin).copied();
-                if is_wanted.is_some() || !followed.contains_key(mirror) && is_mine(mirror) {
-                    let entry = followed.entry(mirror.clone()).or_insert_with(|| self.follow(&mirror.origin));
-                    entry.is_notified |= is_wanted.is_some();
-                    entry.begins_anew |= is_wanted == Some(true);
-                }
-            }
-            wanted.clear();
-            self.start_due(&mut followed, &mut running);
-        }
+impl RefreshJob {
+    /// `states` receives the states of the zones that this node refreshes.
+    pub(crate) fn new(
+        cluster: Cluster,
+        (metrics, audit): (Arc<Metrics>, Arc<AuditJournal>),
+        notified: mpsc::Receiver<Name>,
+        states: watch::Sender<Arc<Vec<MirrorState>>>,
+    ) -> (RefreshJob, LateZonesJob) {
+        let refresher = Refresher { cluster: cluster.clone(), metrics, audit };
+        let ((by_catalog, requests), gone) = (mpsc::unbounded_channel(), Arc::<Mutex<Gone>>::default());
+        let late = LateZonesJob { cluster: cluster.clone(), gone: Arc::clone(&gone) };
+        let (requests, renewed) = ((notified, requests).into(), Mutex::default());
+        (RefreshJob { cluster, refresher, requests, by_catalog, renewed, gone, states }, late)
     }
 
-    /// Deletes zones that came after they had left their catalogs: a transfer had begun before that, here or on another node.
-    fn delete_late(&self, gone: &mut Gone, mirrors: &HashSet<MirroredZone>) {
-        if gone.is_empty() {
-            return;
+    /// Passes on what a new version of a catalog zone means for other zones.
+    fn note_members(&self, Refreshed { look_at, gone, .. }: Refreshed) {
+        if !gone.is_empty() {
+            let mut known = lock(&self.gone);
+            known.zones.extend(gone.into_iter().map(|(zone, source)| (zone, (Instant::now(), source))));
+            known.seen = None;
         }
-        // One that is listed again may leave in another way.
-        mirrors.iter().for_each(|mirror| drop(gone.remove(&mirror.origin)));
-        for zone in abandoned_zones(&self.zones.load()) {
-            if let Some((_, source)) = gone.get(&zone) {
-                tracing::info!(%zone, reason = source.note, "a zone that was on its way is deleted");
-                // If the node is busy, the next version of any zone repeats it.
-                let command = Command::Delete { zone, source: source.clone() };
-                let _ = self.commands.try_send((command, oneshot::channel().0));
-            }
-        }
-    }
-
-    fn follow(&self, origin: &Name) -> Followed {
-        let serial = self.zones.load().get(origin).map(|zone| zone.soa().serial);
-        Followed {
-            next: Instant::now(),
-            is_notified: false,
-            begins_anew: false,
-            is_running: false,
-            contact: Instant::now(),
-            silent_before: self.silence(origin),
-            left_out: None,
-            state: MirrorState { origin: origin.clone(), serial, problem: None },
-        }
-    }
-
-    /// Looks at the primaries of the zones that are due, those first that have waited longest.
-    fn start_due(&self, followed: &mut HashMap<MirroredZone, Followed>, running: &mut JoinSet<Looked>) {
-        let (now, zones) = (Instant::now(), self.zones.load());
-        let mut at_primary = HashMap::<Option<SocketAddr>, usize>::new();
-        let mut due = Vec::new();
-        for (mirror, entry) in followed {
-            // A zone that was deleted and is listed again has no version to wait with.
-            let is_lost = entry.state.serial.is_some() && zones.get(&mirror.origin).is_none();
-            if entry.is_running {
-                *at_primary.entry(mirror.primaries.first().copied()).or_default() += 1;
-            } else if entry.is_notified || is_lost || entry.next <= now {
-                due.push((mirror, entry));
-            }
-        }
-        due.sort_by_key(|(_, entry)| entry.next);
-        for (mirror, entry) in due {
-            let at_primary = at_primary.entry(mirror.primaries.first().copied()).or_default();
-            if running.len() >= MAX_TRANSFERS || *at_primary >= MAX_FROM_PRIMARY {
-                continue;
-            }
-            *at_primary += 1;
-            (entry.is_running, entry.is_notified) = (true, false);
-            let refresher = Refresher {
-                zones: self.zones.clone(),
-                commands: self.commands.clone(),
-                audit: self.audit.clone(),
-                metrics: self.metrics.clone(),
-            };
-            let (mirror, begins_anew) = (mirror.clone(), entry.begins_anew);
-            running.spawn(async move { (mirror.clone(), refresher.refresh(mirror, begins_anew).await) });
+        for (zone, is_renewed) in look_at {
+            lock(&self.renewed).extend(is_renewed.then(|| zone.clone()));
+            // The job owns the receiver.
+            let _ = self.by_catalog.send(zone);
         }
     }
 
     /// How long no primary of a zone has answered, according to the node that has followed it so far.
     fn silence(&self, zone: &Name) -> Duration {
-        let since = self.zones.load().state().decisions().silent().get(zone).and_then(|since| since.first().copied());
+        let since =
+            self.cluster.zones.load().state().decisions().silent().get(zone).and_then(|since| since.first().copied());
         since.map_or(Duration::ZERO, |since| unix_time().saturating_sub(Duration::from_secs(since)))
     }
 
     /// Notes for all nodes how long no primary of a zone has answered, and whether the zone has expired by that (RFC 1034
     /// §4.3.5).
     fn note_silence(&self, zone: &Name, silence: Option<Duration>, is_expired: bool) {
-        let decisions = Arc::clone(self.zones.load().state().decisions());
+        let decisions = Arc::clone(self.cluster.zones.load().state().decisions());
         let noted = decisions.silent().get(zone).into_iter().flatten();
         let noted: Vec<String> = noted.map(|since| format!("{zone} {since}")).collect();
         match silence {
@@ -241,60 +147,149 @@ impl Mirrors {
         let source = EditSource::new(EditOrigin::System);
         let command = Command::Configure(Configure { edit: EntryEdit { kind, remove, add }, source });
         // If the node is busy, the next look at the primary repeats it.
-        let _ = self.commands.try_send((command, oneshot::channel().0));
+        let _ = self.cluster.commands.try_send((command, oneshot::channel().0));
+    }
+}
+
+impl Job for RefreshJob {
+    type Key = MirroredZone;
+    type State = Followed;
+    type Error = RefreshError;
+    const NAME: &'static str = "secondary zone refresh";
+    const LIMITS: Limits = Limits { total: MAX_TRANSFERS, per_lane: MAX_FROM_PRIMARY };
+    const BACKOFF: Backoff = Backoff { first: FIRST_RETRY, longest: LAST_RETRY };
+    const HAS_OWN_NOTICE: bool = true;
+
+    fn keys(&self, zones: &ClusterSnapshot) -> Vec<MirroredZone> {
+        all_mirrored_zones(zones)
     }
 
-    /// Returns the zones to look at now.
-    fn note_result(
-        &self,
-        followed: &mut HashMap<MirroredZone, Followed>,
-        mirror: &MirroredZone,
-        result: Result<Refreshed, String>,
-    ) -> Vec<(Name, bool)> {
-        let zones = self.zones.load();
-        let soa = zones.get(&mirror.origin).map(|zone| zone.soa());
-        let seconds = |seconds: u32| Duration::from_secs(seconds.into()).clamp(LEAST_REFRESH, MOST_REFRESH);
-        let waited = followed.get(mirror).map_or(Duration::ZERO, |entry| entry.contact.elapsed());
-        let pause = match &result {
-            Ok(_) => soa.map_or(LEAST_REFRESH, |soa| seconds(soa.refresh)),
-            Err(_) => soa.map_or(waited.clamp(FIRST_RETRY, LAST_RETRY), |soa| seconds(soa.retry)),
+    fn owner(&self, zone: &MirroredZone) -> Owner {
+        Owner::hashed(&zone.origin)
+    }
+
+    fn lane(zone: &MirroredZone) -> Option<SocketAddr> {
+        zone.primaries.first().copied()
+    }
+
+    /// A zone that was deleted and is listed again has no version to serve meanwhile.
+    fn has_changed(&self, zone: &MirroredZone, state: &Followed, zones: &ClusterSnapshot) -> bool {
+        state.serial.is_some() && zones.get(&zone.origin).is_none()
+    }
+
+    fn retry_after(state: &Followed) -> Option<Duration> {
+        state.retry
+    }
+
+    async fn requested(&self) -> Vec<MirroredZone> {
+        let (notified, by_catalog) = &mut *self.requests.lock().await;
+        let first = tokio::select! {
+            Some(zone) = notified.recv() => zone,
+            Some(zone) = by_catalog.recv() => zone,
         };
-        if let Some(entry) = followed.get_mut(mirror) {
-            if let Ok(refreshed) = &result {
-                (entry.contact, entry.silent_before) = (Instant::now(), Duration::ZERO);
-                // It may have been requested once more meanwhile.
-                entry.begins_anew &= entry.is_notified;
-                if let Some(left_out) = refreshed.left_out.as_ref().filter(|new| entry.left_out.as_ref() != Some(*new))
-                {
-                    tracing::warn!(zone = %mirror.origin, %left_out, "records that no zone can have were left out");
-                    entry.left_out = Some(left_out.clone());
-                }
-            }
-            let silence = result.is_err().then(|| entry.silent_before + entry.contact.elapsed());
-            let expire = soa.map(|soa| Duration::from_secs(soa.expire.into()));
-            self.note_silence(
-                &mirror.origin,
-                silence,
-                silence.zip(expire).is_some_and(|(silence, expire)| silence >= expire),
-            );
-            let problem = result.as_ref().err().cloned();
-            if let Some(problem) = problem.as_ref().filter(|problem| entry.state.problem.as_ref() != Some(*problem)) {
-                let served = if soa.is_some() { "its last version is served" } else { "it is not served yet" };
-                tracing::warn!(zone = %mirror.origin, problem, "a mirrored zone was not refreshed; {served}");
-            }
-            entry.state = MirrorState { serial: soa.map(|soa| soa.serial), problem, ..entry.state.clone() };
-            (entry.next, entry.is_running) = (Instant::now() + pause, false);
-        }
-        self.show(followed);
-        result.map(|refreshed| refreshed.look_at).unwrap_or_default()
+        let more = std::iter::from_fn(|| notified.try_recv().or_else(|_| by_catalog.try_recv()).ok());
+        let wanted: HashSet<Name> = more.chain([first]).collect();
+        all_mirrored_zones(&self.cluster.zones.load())
+            .into_iter()
+            .filter(|zone| wanted.contains(&zone.origin))
+            .collect()
     }
 
-    /// Tells people about the zones that this node follows.
-    fn show(&self, followed: &HashMap<MirroredZone, Followed>) {
-        let mut states: Vec<MirrorState> = followed.values().map(|followed| followed.state.clone()).collect();
+    fn publish(&self, states: Vec<(&MirroredZone, &Followed)>) {
+        let state = |(zone, state): (&MirroredZone, &Followed)| MirrorState {
+            origin: zone.origin.clone(),
+            serial: state.serial,
+            problem: state.problem.clone(),
+        };
+        let mut states: Vec<MirrorState> = states.into_iter().map(state).collect();
         states.sort_by(|a, b| a.origin.cmp(&b.origin));
         self.states.send_replace(Arc::new(states));
     }
+
+    async fn run(&self, zone: &MirroredZone, state: &mut Followed) -> Result<Duration, RefreshError> {
+        let origin = &zone.origin;
+        let (contact, silent_before) = *state.contact.get_or_insert_with(|| (Instant::now(), self.silence(origin)));
+        let is_renewed = lock(&self.renewed).remove(origin);
+        let result = self.refresher.refresh(zone, is_renewed).await;
+        let soa = self.cluster.zones.load().get(origin).map(|zone| zone.soa().clone());
+        let bounded = |seconds: u32| Duration::from_secs(seconds.into()).clamp(LEAST_REFRESH, MOST_REFRESH);
+        (state.serial, state.retry) = soa.as_ref().map(|soa| (soa.serial, bounded(soa.retry))).unzip();
+        match result {
+            Ok(mut refreshed) => {
+                (state.contact, state.problem) = (Some((Instant::now(), Duration::ZERO)), None);
+                if let Some(left_out) = refreshed.left_out.take().filter(|new| state.left_out.as_ref() != Some(new)) {
+                    tracing::warn!(zone = %origin, %left_out, "records that no zone can have were left out");
+                    state.left_out = Some(left_out);
+                }
+                self.note_silence(origin, None, false);
+                self.note_members(refreshed);
+                Ok(soa.map_or(LEAST_REFRESH, |soa| bounded(soa.refresh)))
+            }
+            Err(error) => {
+                lock(&self.renewed).extend(is_renewed.then(|| origin.clone()));
+                let (silence, problem) = (silent_before + contact.elapsed(), error.to_string());
+                let is_expired = soa.as_ref().is_some_and(|soa| silence >= Duration::from_secs(soa.expire.into()));
+                self.note_silence(origin, Some(silence), is_expired);
+                if state.problem.replace(problem.clone()).as_ref() != Some(&problem) {
+                    let served = if soa.is_some() { "its last version is served" } else { "it is not served yet" };
+                    tracing::warn!(zone = %origin, problem, "a mirrored zone was not refreshed; {served}");
+                }
+                Err(error)
+            }
+        }
+    }
+}
+
+impl LateZonesJob {
+    /// The commands that delete them.
+    fn deletions(&self) -> Vec<Command> {
+        let (mut gone, zones) = (lock(&self.gone), self.cluster.zones.load());
+        gone.zones.retain(|_, (at, _)| at.elapsed() < LONGEST_TRANSFER);
+        if gone.zones.is_empty() || gone.seen.replace(zones.generation()) == Some(zones.generation()) {
+            return Vec::new();
+        }
+        // One that is listed again may leave in another way.
+        all_mirrored_zones(&zones).iter().for_each(|zone| drop(gone.zones.remove(&zone.origin)));
+        let delete = |zone: Name| {
+            let (_, source) = gone.zones.get(&zone)?;
+            tracing::info!(%zone, reason = source.note, "a zone that was on its way is deleted");
+            Some(Command::Delete { zone, source: source.clone() })
+        };
+        abandoned_zones(&zones).into_iter().filter_map(delete).collect()
+    }
+}
+
+impl Job for LateZonesJob {
+    type Key = ();
+    type State = ();
+    type Error = CommandFailed;
+    const NAME: &'static str = "removal of former catalog members";
+
+    fn keys(&self, zones: &ClusterSnapshot) -> Vec<()> {
+        zones.state().decisions().mirrors().filter(|zone| zone.is_catalog).take(1).map(drop).collect()
+    }
+
+    /// Only the node that has transferred a catalog knows which zones have left it.
+    fn owner(&self, (): &()) -> Owner {
+        Owner::Every
+    }
+
+    async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, CommandFailed> {
+        for command in self.deletions() {
+            match self.cluster.execute(command).await {
+                Ok(_) | Err(CommandFailed::Refused(CommandError::NoSuchZone(_))) => {}
+                Err(error) => {
+                    lock(&self.gone).seen = None;
+                    return Err(error);
+                }
+            }
+        }
+        Ok(Duration::from_millis(250))
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The time since 1970.

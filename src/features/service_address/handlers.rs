@@ -12,10 +12,10 @@ use futures_util::future::join_all;
 
 use crate::address_holder::refusal;
 use crate::admin::{Admin, ApiError, Ctx, HandlerState};
-use crate::cluster::{ClusterFacts, MemberReply, Refresh, inquire, others};
+use crate::cluster::{ClusterFacts, MemberReply, Refresh, others};
 use crate::features::access::read;
-use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
-use crate::node::NodeStatus;
+use crate::inquiry::{SetDrained, StartDrain, ValidateAddresses};
+use crate::node::{NodeStatus, REQUEST_TIMEOUT};
 use crate::service_address::{
     Absence, AbsentNode, AddressHolder, Drain, NodeSession, OtherMachine, RouterState, ServiceAddress, ServicePlan,
     ServiceReport, absences,
@@ -26,7 +26,7 @@ const TRIAL_TIME: Duration = Duration::from_secs(3);
 const MAX_TRIED: usize = 32;
 
 pub(crate) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAddress>> {
-    let node_status = shared.node_status().await;
+    let node_status = shared.cluster.node_status().await;
     // Commands wait on this for a handover.
     let refresh =
         if shared.admin.service.report.borrow().addresses.is_empty() { Refresh::Nobody } else { Refresh::Everybody };
@@ -94,7 +94,7 @@ pub(crate) fn addresses(node_status: &NodeStatus, facts: &ClusterFacts, plan: &S
 impl HandlerState {
     /// Drains a member or this node. `None` ends the drain.
     async fn drain(&self, member: Option<String>, drain: Option<Drain>) -> Result<Json<()>, ApiError> {
-        let node_status = self.node_status().await;
+        let node_status = self.cluster.node_status().await;
         let Some(name) = member.filter(|name| *name != node_status.name) else {
             let drained = self.admin.service.drain(drain).await;
             return drained.map(Json).map_err(|reason| ApiError::new(StatusCode::CONFLICT, reason));
@@ -104,19 +104,21 @@ impl HandlerState {
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         };
         let options = drain.filter(|drain| *drain != Drain::default());
-        let inquiry = options.map_or(Inquiry::Drain(drain.is_some()), Inquiry::DrainWith);
-        let (status, reason) = match inquire(&self.admin.members, member.gossip, inquiry).await {
-            Ok(Reply::Drained(Ok(()))) => return Ok(Json(())),
-            Ok(Reply::Drained(Err(reason))) => (StatusCode::CONFLICT, reason),
-            Ok(_) => (StatusCode::BAD_GATEWAY, OTHER_VERSION.to_owned()),
-            Err(reason) => (StatusCode::BAD_GATEWAY, reason),
+        let drained = match options {
+            Some(options) => self.cluster.members.ask(member.gossip, StartDrain(options), REQUEST_TIMEOUT).await,
+            None => self.cluster.members.ask(member.gossip, SetDrained(drain.is_some()), REQUEST_TIMEOUT).await,
+        };
+        let (status, reason) = match drained {
+            Ok(Ok(())) => return Ok(Json(())),
+            Ok(Err(reason)) => (StatusCode::CONFLICT, reason),
+            Err(error) => (StatusCode::BAD_GATEWAY, error.to_string()),
         };
         Err(ApiError::new(status, format!("{name}: {reason}")))
     }
 
     /// Checks new service addresses. An error says why one of them cannot be used.
     pub(crate) async fn try_service_addresses(&self, new: Vec<IpAddr>) -> Result<(), String> {
-        let node_status = self.node_status().await;
+        let node_status = self.cluster.node_status().await;
         let members = node_status.members.iter().map(|member| (member.name.clone(), member.gossip.ip()));
         let members: Vec<(String, IpAddr)> = members.collect();
         let (announces, plan) = (self.admin.routes.has_routers(), self.admin.service.plan.borrow().clone());
@@ -127,9 +129,9 @@ impl HandlerState {
         }
         // An address can be in the LAN of another site.
         for MemberReply { node, reply, .. } in
-            self.ask_each(&node_status, &Inquiry::TryAddresses(new), TRIAL_TIME).await
+            self.cluster.members.ask_each(&node_status, |_| ValidateAddresses(new.clone()), TRIAL_TIME).await
         {
-            if let Ok(Reply::AddressesTried(Err(reason))) = reply {
+            if let Ok(Err(reason)) = reply {
                 return Err(format!("on {node}: {reason}"));
             }
         }

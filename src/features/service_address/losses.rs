@@ -24,7 +24,7 @@ impl HandlerState {
             PREFIXES => ServicePlan { prefixes: texts.filter_map(|it| it.parse().ok()).collect(), ..old.clone() },
             _ => return Vec::new(),
         };
-        let node_status = self.node_status().await;
+        let node_status = self.cluster.node_status().await;
         let facts = self.admin.cluster_facts(&node_status, Refresh::Differing).await;
         let reports: Vec<&NodeReport> = facts.reports.values().map(|report| &**report).collect();
         let sites: BTreeSet<&str> = node_status.members.iter().map(|member| member.site.as_str()).collect();

@@ -131,7 +131,7 @@ pub(crate) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> R
 
 pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ChangedSetting>, ApiError> {
     let UndoSetting { key, accept_loss } = read(&body)?;
-    let decisions = shared.admin.decisions();
+    let decisions = shared.cluster.decisions();
     // Earlier releases also noted commands that changed nothing.
     let changes_something = |entry: &&SettingChange| entry.is_difference() || entry.change.value != entry.change.before;
     let last = decisions.settings().stored(key.as_deref()).find(changes_something).ok_or_else(|| {
@@ -208,7 +208,7 @@ impl HandlerState {
     pub(crate) fn undone(&self, entry: &SettingChange, present: Option<&String>) -> Option<Option<String>> {
         let ClusterSetting { key, changed_ms, node, .. } = &entry.change;
         // The value that this change has overtaken was not undone.
-        if let Some(RivalSettings { counts, overtaken }) = self.admin.decisions().settings().rival(key)
+        if let Some(RivalSettings { counts, overtaken }) = self.cluster.decisions().settings().rival(key)
             && (counts.changed_ms, &counts.node) == (*changed_ms, node)
             && (overtaken.is_single() || overtaken.value.is_none())
         {
@@ -217,7 +217,7 @@ impl HandlerState {
         let from_default = || entry.starting_from(self.default_of(key).unwrap_or_else(|| list(&[])));
         let value = entry.undone(present).or_else(|| from_default()?.undone(present))?;
         // Another user has removed these too, and has not undone that.
-        let removed = self.admin.decisions().tables().removed_twice::<Setting>(key);
+        let removed = self.cluster.decisions().tables().removed_twice::<Setting>(key);
         let mut restored = elements(value.as_deref()).into_iter().flatten();
         (!restored.any(|element| removed.contains(&serde_json::Value::String(element).to_string()))).then_some(value)
     }
@@ -235,7 +235,7 @@ impl HandlerState {
     /// The cluster's value of a setting, as the nodes use it.
     pub(crate) fn value_of_cluster(&self, key: &str) -> Option<String> {
         let is_valid = |value: &str| self.admin.settings.check(key, Some(&[value.to_owned()]), None).is_ok();
-        self.admin.decisions().settings().usable_value(key, is_valid)
+        self.cluster.decisions().settings().usable_value(key, is_valid)
     }
 
     /// Changes a setting, and waits until the nodes use it. `wanted` sees the result of every earlier change on this node.
@@ -248,7 +248,7 @@ impl HandlerState {
         let guard = self.settings_lock.lock().await;
         let CheckedSetting { change, entry, warning, .. } = self.check_setting(wanted()?, accept_loss, caller).await?;
         if let Some(entry) = entry {
-            self.decide_for_all(entry, caller).await?;
+            self.cluster.decide_for_all(entry, caller).await?;
         }
         drop(guard);
         Ok(ChangedSetting { warnings: warning.into_iter().collect(), ..self.spread_of(change).await })
@@ -270,7 +270,7 @@ impl HandlerState {
             let message = format!("the value of {key} is longer than {MAX_VALUE} bytes; set it in the nodes' files");
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
-        let decisions = self.admin.decisions();
+        let decisions = self.cluster.decisions();
         let log = decisions.settings();
         let last = log.last(key);
         let is_known = self.admin.settings.known().iter().any(|(known, _)| *known == key);
@@ -288,7 +288,7 @@ impl HandlerState {
             losses = checked.losses;
             value = words.is_some().then(|| elements(Some(&checked.value)).map_or(checked.value, distinct));
         }
-        let node_status = self.node_status().await;
+        let node_status = self.cluster.node_status().await;
         let (who, node) = (caller.who().to_owned(), node_status.name.clone());
         let changed_ms = decisions.tables().next_change_ms(wall_ms());
         let change = ClusterSetting { key: key.to_owned(), value, before, changed_ms, who, node, unites: true };
@@ -302,7 +302,7 @@ impl HandlerState {
             let tried = self.try_service_addresses(new).await;
             tried.map_err(|reason| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, reason))?;
         }
-        let warning = self.readable_secret(&change).await;
+        let warning = self.admin.urls.readable_secret(&change).await;
         let entry = Some(EntryChange::Set { change: change.clone(), default, seals: warning.is_none() });
         Ok(CheckedSetting { change, entry, warning, losses })
     }
@@ -311,7 +311,7 @@ impl HandlerState {
     pub(crate) async fn spread_of(&self, change: ClusterSetting) -> ChangedSetting {
         let deadline = Instant::now() + SPREAD_TIME;
         loop {
-            let node_status = self.node_status().await;
+            let node_status = self.cluster.node_status().await;
             let SettingsOfNodes { nodes, older, silent } = self.settings_of_nodes(&node_status).await;
             let old = |node| {
                 let problem = "it runs an earlier release, which has no settings of the cluster".to_owned();

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
@@ -11,9 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::change::SERVICE;
 use crate::admin::{Admin, Caller, Ctx, HandlerState};
 use crate::cluster::{ANSWER_TIME, ClusterFacts, MemberReply};
-use crate::cluster_state::Decisions;
 use crate::encryption::without_secrets;
-use crate::inquiry::{Inquiry, OTHER_VERSION, Reply};
+use crate::inquiry::{AskError, UsedSettings};
 use crate::node::NodeStatus;
 use crate::settings::{ClusterSetting, NodeSetting, ValueSource, strings};
 
@@ -67,9 +65,9 @@ pub(super) struct SettingsOfNodes {
 }
 
 pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<SettingsReport> {
-    let node_status = shared.node_status().await;
+    let node_status = shared.cluster.node_status().await;
     let SettingsOfNodes { nodes, older, silent } = shared.settings_of_nodes(&node_status).await;
-    let decisions = shared.admin.decisions();
+    let decisions = shared.cluster.decisions();
     let log = decisions.settings();
     let own = shared.admin.settings.own();
     let known = shared.admin.settings.known();
@@ -93,7 +91,7 @@ pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<Setting
 }
 
 pub(crate) async fn log(State(shared): Ctx, caller: Caller) -> Json<Vec<ClusterSetting>> {
-    let decisions = shared.admin.decisions();
+    let decisions = shared.cluster.decisions();
     Json(decisions.settings().changes().into_iter().map(|change| shown_change(&caller, change)).collect())
 }
 
@@ -107,11 +105,6 @@ fn shown_change(caller: &Caller, change: ClusterSetting) -> ClusterSetting {
 }
 
 impl Admin {
-    /// What people decided for all nodes, besides blocking.
-    pub(crate) fn decisions(&self) -> Arc<Decisions> {
-        Arc::clone(self.zones.load().state().decisions())
-    }
-
     /// The settings that this node does not use with their default values.
     pub(crate) fn chosen_settings(&self) -> Vec<NodeSetting> {
         let is_chosen = |setting: &&NodeSetting| setting.source != ValueSource::Default || setting.problem.is_some();
@@ -122,7 +115,7 @@ impl Admin {
 impl HandlerState {
     /// The service addresses that the cluster wants, whether a node holds them yet or not.
     pub(crate) fn service_addresses_wanted(&self) -> Vec<IpAddr> {
-        let decisions = self.admin.decisions();
+        let decisions = self.cluster.decisions();
         addresses(decisions.settings().value(SERVICE).as_deref())
     }
 
@@ -130,10 +123,12 @@ impl HandlerState {
     pub(super) async fn settings_of_nodes(&self, node_status: &NodeStatus) -> SettingsOfNodes {
         let nodes = ByNode::from([(node_status.name.clone(), self.admin.chosen_settings())]);
         let mut found = SettingsOfNodes { nodes, older: Vec::new(), silent: Vec::new() };
-        for MemberReply { node, reply, .. } in self.ask_each(node_status, &Inquiry::Settings, ANSWER_TIME).await {
+        for MemberReply { node, reply, .. } in
+            self.cluster.members.ask_each(node_status, |_| UsedSettings, ANSWER_TIME).await
+        {
             match reply {
-                Ok(Reply::Settings(settings)) => drop(found.nodes.insert(node, settings)),
-                Err(reason) if reason == OTHER_VERSION => found.older.push(node),
+                Ok(settings) => drop(found.nodes.insert(node, settings)),
+                Err(AskError::Unsupported) => found.older.push(node),
                 _ => found.silent.push(node),
             }
         }

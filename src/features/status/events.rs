@@ -192,7 +192,7 @@ impl HandlerState {
 
     /// Changes as a client may see them.
     fn shown_changes(&self, caller: &Caller, changes: Vec<ZoneChange>) -> Vec<ZoneChange> {
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let shown = |ZoneChange { origin, entry }| ZoneChange { entry: caller.shown(&zones, &origin, entry), origin };
         changes.into_iter().map(shown).collect()
     }

@@ -1,16 +1,16 @@
 //! The requests about the node itself: its status, its members, its metrics and its health.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
-use tokio::sync::oneshot;
 
 use super::exposition;
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, ask};
+use crate::admin::{ApiError, Caller, Ctx, HandlerState};
 use crate::cluster::{Overview, Refresh, Status};
 use crate::membership::MemberEvent;
 use crate::node::{Command, Inspection, InspectionResult, MemberStatus};
@@ -36,7 +36,7 @@ pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Que
 }
 
 pub(crate) async fn members(State(shared): Ctx) -> Json<Vec<MemberStatus>> {
-    Json(shared.node_status().await.members.clone())
+    Json(shared.cluster.node_status().await.members.clone())
 }
 
 /// The number of events in an answer, unless the request has a limit.
@@ -56,12 +56,12 @@ pub(crate) async fn member_events(
     State(shared): Ctx,
     Query(query): Query<MemberEventsQuery>,
 ) -> Result<Json<Vec<MemberEvent>>, ApiError> {
-    let InspectionResult::MemberEvents(mut events) = shared.inspect(Inspection::MemberEvents).await? else {
+    let InspectionResult::MemberEvents(mut events) = shared.cluster.inspect(Inspection::MemberEvents).await? else {
         return Err(ApiError::stopping());
     };
     if let Some(name) = &query.member {
         events.retain(|event| event.member == *name);
-        if events.is_empty() && !shared.node_status().await.members.iter().any(|member| member.name == *name) {
+        if events.is_empty() && !shared.cluster.node_status().await.members.iter().any(|member| member.name == *name) {
             let message = format!("no member is named {name:?}; `grapevine members` lists them");
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         }
@@ -77,16 +77,14 @@ pub(crate) async fn forget(
     caller: Caller,
     Path(member): Path<String>,
 ) -> Result<Json<()>, ApiError> {
-    let (reply, result) = oneshot::channel();
-    ask(shared.admin.commands.send((Command::Forget { member: member.clone() }, reply)), result).await??;
+    shared.cluster.carry_out(Command::Forget { member: member.clone() }, Duration::ZERO).await?;
     shared.record_irreversible(format!("member {member} forgotten"), &caller).await?;
     Ok(Json(()))
 }
 
 /// Starts a cluster from the zone files of a node that waits for one.
 pub(crate) async fn new_cluster(State(shared): Ctx) -> Result<Json<()>, ApiError> {
-    let (reply, result) = oneshot::channel();
-    ask(shared.admin.commands.send((Command::NewCluster, reply)), result).await??;
+    shared.cluster.carry_out(Command::NewCluster, Duration::ZERO).await?;
     Ok(Json(()))
 }
 
@@ -95,7 +93,7 @@ pub(crate) async fn metrics(State(shared): Ctx) -> Response {
     let page = exposition::render(
         &shared.admin.metrics,
         &shared.whole_status(Refresh::Nobody).await.0,
-        &shared.admin.present_plans(),
+        &shared.admin.dnssec.present_plans(),
         resolver.as_ref(),
     );
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], page).into_response()
@@ -108,7 +106,7 @@ pub(crate) async fn live() -> &'static str {
 
 /// Whether the node should get queries.
 pub(crate) async fn ready(State(shared): Ctx) -> (StatusCode, String) {
-    let node_status = shared.node_status().await;
+    let node_status = shared.cluster.node_status().await;
     match node_status.initialised {
         true => (StatusCode::OK, "ok\n".to_owned()),
         false => (StatusCode::SERVICE_UNAVAILABLE, format!("{} has not reached its cluster yet\n", node_status.name)),
@@ -118,7 +116,7 @@ pub(crate) async fn ready(State(shared): Ctx) -> (StatusCode, String) {
 impl HandlerState {
     /// A held file as a client may see it. What is wrong with its lines can quote them.
     pub(crate) fn shown_held(&self, caller: &Caller, mut held: HeldOn) -> HeldOn {
-        if !caller.may_read(&self.admin.zones.load(), &held.held.origin) {
+        if !caller.may_read(&self.cluster.zones.load(), &held.held.origin) {
             held.held.diagnostics.clear();
         }
         held
@@ -126,7 +124,7 @@ impl HandlerState {
 
     /// The status of the cluster, and its overview for callers without the scope `read`.
     pub(crate) async fn whole_status(&self, refresh: Refresh) -> (Status, Overview) {
-        let node_status = Arc::unwrap_or_clone(self.node_status().await);
+        let node_status = Arc::unwrap_or_clone(self.cluster.node_status().await);
         let mut facts = self.admin.cluster_facts(&node_status, refresh).await;
         let held_on = |node: &str, files: &[HeldFile]| -> Vec<HeldOn> {
             files.iter().map(|held| HeldOn { node: node.to_owned(), held: held.clone() }).collect()

@@ -19,7 +19,7 @@ const ANSWER_TIME: Duration = Duration::from_secs(5);
 impl Admin {
     /// The node's health, for members of protocol 5.
     pub(crate) async fn health(&self) -> MemberHealth {
-        let (process, node_status) = (&self.process, self.status_handle.now().await);
+        let (process, node_status) = (&self.process, self.cluster.status_handle.now().await);
         MemberHealth {
             version: process.version.clone(),
             started_ms: process.started_ms,
@@ -39,7 +39,7 @@ impl Admin {
     /// The warnings about addresses, upstreams and the certificate.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let others = self.expiring_certificate().into_iter().chain(self.service.drain_file_problem.borrow().clone());
-        [self.missing_addresses(), self.failing_upstreams(), others.collect()].concat()
+        [self.missing_addresses(), self.failing_upstreams(), others.collect(), self.jobs.warnings()].concat()
     }
 
     fn expiring_certificate(&self) -> Option<String> {

@@ -40,12 +40,12 @@ impl HandlerState {
         notices.extend(members_away(node_status));
         notices.extend(node_status.zones.iter().flat_map(of_zone));
         let now = UNIX_EPOCH.elapsed().unwrap_or_default();
-        notices.extend(mirror_notices(&status.not_refreshed, &self.admin.zones.load(), now));
+        notices.extend(mirror_notices(&status.not_refreshed, &self.cluster.zones.load(), now));
         notices.extend(self.alias_notices());
         notices.extend(unused);
         notices.extend(self.without_servers());
         notices.extend(self.expiring_signatures());
-        notices.extend(self.admin.late_renewals());
+        notices.extend(self.admin.dnssec.late_renewals());
         notices.extend(lists);
         notices.extend(differing(&clocks));
         for (node, report) in &health {
@@ -81,7 +81,7 @@ impl HandlerState {
 
     /// Adds the pauses and the remarks that a caller may read.
     fn with_blocking(&self, mut overview: Overview, caller: &Caller) -> Overview {
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let pauses = zones.state().blocking().pauses(wall_ms() / 1000);
         let pauses = pauses.filter(|(_, group)| group.is_none() || !caller.is_public_reader());
         overview.summary.extend(pauses.map(|(pause, _)| format!("; {pause}")));
@@ -106,7 +106,7 @@ impl HandlerState {
 
     /// Zones with the invented name server, which have lost their last one or never had one.
     fn without_servers(&self) -> Vec<String> {
-        let (zones, invented) = (self.admin.zones.load(), no_server());
+        let (zones, invented) = (self.cluster.zones.load(), no_server());
         let is_invented = |zone: &crate::zone::Zone| {
             let servers = zone.apex().get(RecordType::NS);
             servers.is_some_and(|servers| servers.rdatas().any(|rdata| rdata == invented.as_wire()))
@@ -123,7 +123,7 @@ impl HandlerState {
 
     /// Signed zones whose signatures expire soon. Their SOA is signed with every new version.
     fn expiring_signatures(&self) -> Vec<String> {
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let now = std::time::SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let soonest = |zone: &crate::zone::Zone| {
             let expirations = zone.apex().signatures(RecordType::SOA).filter_map(|rdata| {

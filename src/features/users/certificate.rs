@@ -8,18 +8,16 @@ use axum::http::StatusCode;
 
 use crate::admin::{Admin, ApiError, Ctx};
 use crate::features::settings::SERVICE;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::ConsoleHostNames;
 use crate::netlink;
 
 /// The authority that signs the certificates of nodes without their own.
 pub(crate) async fn authority(State(shared): Ctx) -> Result<Json<String>, ApiError> {
-    let node_status = shared.node_status().await;
+    let node_status = shared.cluster.node_status().await;
     let (mut hosts, mut answered) = (shared.admin.console_hosts(), Vec::new());
-    for (node, reply) in shared.inquire_all(&node_status, &Inquiry::ConsoleHosts).await.replies {
-        if let Reply::ConsoleHosts(theirs) = reply {
-            hosts.extend(theirs);
-            answered.push(node);
-        }
+    for (node, theirs) in shared.cluster.members.ask_all(&node_status, ConsoleHostNames).await.replies {
+        hosts.extend(theirs);
+        answered.push(node);
     }
     // These members are down or run an earlier release. Most consoles are at the gossip address.
     let others = node_status.members.iter().filter(|member| !member.this_node && !member.is_forgotten());

@@ -51,7 +51,7 @@ pub struct SetUser {
 
 pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<UserReport>> {
     let uses = shared.credential_uses().await;
-    let decisions = shared.admin.decisions();
+    let decisions = shared.cluster.decisions();
     let report = |person: Row<'_, User>| {
         let made = MadeBy::of(&person);
         // Another password does not make another person.
@@ -113,11 +113,12 @@ impl HandlerState {
             let rights = rights.map_or_else(|| "admin".parse(), Ok).map_err(refuse)?;
             let user = User { name, rights, hash: hash.unwrap_or_default() };
             return self
+                .cluster
                 .decide_for_all(RowChange::insert(&user).into(), caller)
                 .await
                 .map(|()| Confirmation::default());
         }
-        if self.admin.decisions().user(&name).is_none() {
+        if self.cluster.decisions().user(&name).is_none() {
             let unknown = ApiError::new(StatusCode::NOT_FOUND, format!("there is no user {name}"));
             let removal = Removal::UserEntry { name, rights: rights.map(|rights| rights.to_string()), hash };
             return self.revoke_elsewhere(removal, caller).await.ok_or(unknown);

@@ -13,11 +13,10 @@ use super::password::{hash_password, is_right};
 use crate::access::{CredentialKind, RefusalReason};
 use crate::admin::{ApiError, Caller, Ctx, HandlerState, Needs, Sessions};
 use crate::audit::RefusedClient;
-use crate::cluster::MemberReply;
 use crate::cluster_state::EntryChange;
 use crate::features::access::{Confirmation, read};
 use crate::features::console::RELEASE;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::LoginFailures;
 use crate::users::{FailedLogins, User};
 use crate::wall_clock::wall_ms;
 
@@ -73,7 +72,7 @@ impl HandlerState {
             edits: may(Needs::PolicyEditor),
             sees_queries: may(Needs::QueryReader),
             is_admin: may(Needs::Admin),
-            has_people: self.admin.decisions().tables().all::<User>().next().is_some(),
+            has_people: self.cluster.decisions().tables().all::<User>().next().is_some(),
             takes_passwords: caller.is_protected(),
             page: RELEASE.clone(),
         }
@@ -83,14 +82,10 @@ impl HandlerState {
     async fn failed_logins(&self, caller: &Caller, name: &str) -> FailedLogins {
         let Some(client) = caller.address() else { return FailedLogins::default() };
         let own = self.admin.logins.failed(wall_ms(), client, name);
-        let node_status = self.node_status().await;
-        let inquiry = Inquiry::FailedLogins { client, name: name.to_owned() };
-        let elsewhere = self.ask_each(&node_status, &inquiry, ASK_TIME).await.into_iter();
-        let counted = elsewhere.filter_map(|MemberReply { reply, .. }| match reply {
-            Ok(Reply::FailedLogins(failed)) => Some(failed),
-            _ => None,
-        });
-        counted.fold(own, FailedLogins::and)
+        let node_status = self.cluster.node_status().await;
+        let elsewhere =
+            self.cluster.members.ask_each(&node_status, |_| LoginFailures(client, name.to_owned()), ASK_TIME).await;
+        elsewhere.into_iter().filter_map(|member| member.reply.ok()).fold(own, FailedLogins::and)
     }
 
     /// The person with this name and this password.
@@ -109,7 +104,7 @@ impl HandlerState {
             refusal.headers_mut().insert(header::RETRY_AFTER, seconds.into());
             return Err(refusal);
         }
-        let people: Vec<User> = self.admin.decisions().users_named(name).cloned().collect();
+        let people: Vec<User> = self.cluster.decisions().users_named(name).cloned().collect();
         let check = move || match people.is_empty() {
             true => is_right(&password, None).then_some(None)?,
             false => people.into_iter().find(|person| is_right(&password, Some(&person.hash))),
@@ -135,7 +130,7 @@ impl HandlerState {
     /// Begins a session in the client's browser, or renews the one with this login time.
     fn begin_session(&self, person: &User, caller: &Caller, login_ms: Option<u64>) -> Response {
         let now_ms = wall_ms();
-        let login_ms = login_ms.unwrap_or_else(|| self.admin.decisions().next_login_ms(&person.name, now_ms));
+        let login_ms = login_ms.unwrap_or_else(|| self.cluster.decisions().next_login_ms(&person.name, now_ms));
         let session = self.admin.logins.sessions.begin(person, login_ms, now_ms / 1000, self.admin.keys.is_secret());
         let Some(session) = session else { return ApiError::stopping().into_response() };
         with_cookie(&session, Json(self.session_of(&caller.with_user(person))))
@@ -150,7 +145,7 @@ fn with_cookie(cookie: &str, answer: impl IntoResponse) -> Response {
 
 /// Says what the client may do. A session that is in use goes on.
 pub(crate) async fn session(State(shared): Ctx, caller: Caller) -> Response {
-    match shared.admin.decisions().user(caller.who()).filter(|_| caller.has_old_session()) {
+    match shared.cluster.decisions().user(caller.who()).filter(|_| caller.has_old_session()) {
         Some(person) => shared.begin_session(person, &caller, caller.login_ms()),
         None => ([(header::CACHE_CONTROL, "no-store")], Json(shared.session_of(&caller))).into_response(),
     }
@@ -192,7 +187,7 @@ pub(crate) async fn log_out(State(shared): Ctx, caller: Caller) -> Response {
 /// Changes the password of the person who has logged in. Its other sessions end.
 pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Response, ApiError> {
     let NewPassword { old, new } = read(&body)?;
-    let is_person = shared.admin.decisions().user(caller.who()).is_some();
+    let is_person = shared.cluster.decisions().user(caller.who()).is_some();
     if !is_person || caller.address().is_none() {
         return Err(ApiError::new(StatusCode::FORBIDDEN, "log in with your present password first"));
     }

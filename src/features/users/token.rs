@@ -71,8 +71,8 @@ pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Resu
     }
     let secret = PREFIX.to_owned() + &BASE64URL_NOPAD.encode(&random);
     let token = Token::new(name, scope, &secret);
-    shared.decide_for_all(RowChange::insert(&token).into(), &caller).await?;
-    let made = shared.admin.decisions().tables().find::<Token>(&token.hash).and_then(|row| MadeBy::of(&row));
+    shared.cluster.decide_for_all(RowChange::insert(&token).into(), &caller).await?;
+    let made = shared.cluster.decisions().tables().find::<Token>(&token.hash).and_then(|row| MadeBy::of(&row));
     let Token { name, scope, .. } = token;
     Ok(Json(TokenReport { name, scope, token: Some(secret), made, last_use: None, unknown_on: Vec::new() }))
 }
@@ -85,7 +85,7 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<TokenReport>> {
         let (name, scope) = (stored.name.clone(), stored.scope.clone());
         TokenReport { name, scope, token: None, made, last_use, unknown_on: uses.unknown_on() }
     };
-    Json(shared.admin.decisions().tables().all().map(report).collect())
+    Json(shared.cluster.decisions().tables().all().map(report).collect())
 }
 
 pub(crate) async fn remove(

@@ -9,8 +9,10 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
+use crate::admin::{ApiError, Caller, Ctx, parse_origin};
+use crate::cluster::Cluster;
 use crate::features::access::read;
+use crate::features::secondary::stop_following;
 use crate::node::Command;
 use crate::replica::{EditOrigin, EditSource};
 use crate::zone::{Change, Name, served_serial};
@@ -47,8 +49,8 @@ pub(crate) async fn adopt(
 ) -> Result<Json<Adopted>, ApiError> {
     let origin = parse_origin(&origin)?;
     let request = read::<Option<AdoptZone>>(&body)?.unwrap_or_default();
-    let is_signed = shared.admin.zones.load().get(&origin).is_some_and(|zone| zone.is_signed());
-    let warning = if is_signed { shared.reason_to_stay_signed(&origin).await } else { None };
+    let is_signed = shared.cluster.zones.load().get(&origin).is_some_and(|zone| zone.is_signed());
+    let warning = if is_signed { shared.admin.dnssec.reason_to_stay_signed(&origin).await } else { None };
     if let Some(reason) = warning.as_ref().filter(|_| request.only_if_safe) {
         let message = format!(
             "{origin} stays as it is, because its signatures would be removed: {reason}. `grapevine dnssec sign {origin} --key \
@@ -57,36 +59,34 @@ pub(crate) async fn adopt(
         );
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
-    Ok(Json(Adopted { warning, ..shared.take_over(origin, &caller).await? }))
+    Ok(Json(Adopted { warning, ..take_over(&shared.cluster, origin, &caller).await? }))
 }
 
-impl HandlerState {
-    /// Ends the following of a primary, and removes all records of signing.
-    pub(crate) async fn take_over(&self, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
-        let zones = self.admin.zones.load();
-        if zones.get(&origin).is_none() && zones.state().decisions().mirror(&origin).is_some() {
-            let message = format!("zone {origin} was not transferred yet; `grapevine zone mirror` shows why");
-            return Err(ApiError::new(StatusCode::CONFLICT, message));
-        }
-        drop(zones);
-        let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
-        let was_mirrored = self.stop_following(&origin, caller).await?;
-        if was_mirrored {
-            let command = Command::Unmirror { zone: origin.clone(), source: source.clone() };
-            self.carry_out(command, Duration::ZERO).await?;
-        }
-        let command = Command::Adopt { zone: origin.clone(), source };
-        let applied = self.carry_out(command, Duration::ZERO).await?;
-        let mut removed = BTreeMap::new();
-        for change in applied.detail.iter().flat_map(|detail| &detail.changes) {
-            if let Change::Remove(key) = change {
-                *removed.entry(key.rtype.to_string()).or_default() += 1;
-            }
-        }
-        let serial = served_serial(applied.serial);
-        if applied.changed {
-            tracing::info!(zone = %origin, serial, "the zone is edited here from now on");
-        }
-        Ok(Adopted { origin, serial, changed: applied.changed || was_mirrored, removed, warning: None })
+/// Ends the following of a primary, and removes all records of signing.
+pub(crate) async fn take_over(cluster: &Cluster, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
+    let zones = cluster.zones.load();
+    if zones.get(&origin).is_none() && zones.state().decisions().mirror(&origin).is_some() {
+        let message = format!("zone {origin} was not transferred yet; `grapevine zone mirror` shows why");
+        return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
+    drop(zones);
+    let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
+    let was_mirrored = stop_following(cluster, &origin, caller).await?;
+    if was_mirrored {
+        let command = Command::Unmirror { zone: origin.clone(), source: source.clone() };
+        cluster.carry_out(command, Duration::ZERO).await?;
+    }
+    let command = Command::Adopt { zone: origin.clone(), source };
+    let applied = cluster.carry_out(command, Duration::ZERO).await?;
+    let mut removed = BTreeMap::new();
+    for change in applied.detail.iter().flat_map(|detail| &detail.changes) {
+        if let Change::Remove(key) = change {
+            *removed.entry(key.rtype.to_string()).or_default() += 1;
+        }
+    }
+    let serial = served_serial(applied.serial);
+    if applied.changed {
+        tracing::info!(zone = %origin, serial, "the zone is edited here from now on");
+    }
+    Ok(Adopted { origin, serial, changed: applied.changed || was_mirrored, removed, warning: None })
 }

@@ -6,9 +6,9 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 
 use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
-use crate::cluster::{DecisionReport, inquire, others};
-use crate::inquiry::{DecisionOutcome, Inquiry, OTHER_VERSION, Reply};
-use crate::node::NodeStatus;
+use crate::cluster::{DecisionReport, others};
+use crate::inquiry::{ApproveFile, DecisionOutcome, RejectFile};
+use crate::node::{NodeStatus, REQUEST_TIMEOUT};
 use crate::working_copy::Decision;
 use crate::zone::Name;
 
@@ -41,7 +41,7 @@ pub(crate) async fn reject(
 impl HandlerState {
     async fn decide(&self, origin: &Name, decision: Decision, query: DecideQuery) -> Result<DecisionReport, ApiError> {
         let may_delete = query.delete.is_some_and(|value| value != "false");
-        let node_status = self.node_status().await;
+        let node_status = self.cluster.node_status().await;
         let node = match query.node {
             Some(node) => node,
             None if self.admin.files.held(origin).is_some() => node_status.name.clone(),
@@ -56,7 +56,7 @@ impl HandlerState {
             DecisionOutcome::Done(outcome) => Ok(DecisionReport { origin: origin.clone(), node, outcome }),
             DecisionOutcome::Refused(reason) => Err(ApiError::new(StatusCode::CONFLICT, reason)),
             DecisionOutcome::WouldDelete => {
-                let records = self.admin.zones.load().get(origin).map_or(0, |zone| zone.record_count());
+                let records = self.cluster.zones.load().get(origin).map_or(0, |zone| zone.record_count());
                 let message = format!(
                     "the file of zone {origin} is missing on {node}; approving that deletes the zone and its {records} \
                      records on every node"
@@ -102,16 +102,14 @@ impl HandlerState {
             let message = format!("no live member is named {node:?}; `grapevine members` lists them");
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         };
-        let inquiry = match decision {
-            Decision::Approve => Inquiry::Approve { zone: origin.clone(), may_delete },
-            Decision::Reject => Inquiry::Reject(origin.clone()),
+        let (members, to) = (&self.cluster.members, member.gossip);
+        let decided = match decision {
+            Decision::Approve => members.ask(to, ApproveFile(origin.clone(), may_delete), REQUEST_TIMEOUT).await,
+            Decision::Reject => members.ask(to, RejectFile(origin.clone()), REQUEST_TIMEOUT).await,
         };
-        let reason = match inquire(&self.admin.members, member.gossip, inquiry).await {
-            Ok(Reply::Decided(decided)) => return Ok(decided),
-            Ok(_) => OTHER_VERSION.to_owned(),
-            Err(reason) => reason,
-        };
-        let message = format!("{node} did not answer ({reason}); look with `grapevine status` whether it happened");
-        Err(ApiError::new(StatusCode::GATEWAY_TIMEOUT, message))
+        decided.map_err(|error| {
+            let message = format!("{node} did not answer ({error}); look with `grapevine status` whether it happened");
+            ApiError::new(StatusCode::GATEWAY_TIMEOUT, message)
+        })
     }
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
 use super::records::{Edited, answer, apply_saves, parse_wait, report, who};
-use crate::admin::{ApiError, Caller, HandlerState, ask_within, parse_origin};
+use crate::admin::{ApiError, Caller, HandlerState, parse_origin};
 use crate::cluster::{blocking, source_of};
 use crate::master::{ZoneFile, all_doubts, signature_doubts};
 use crate::node::{Applied, Command, CommandError, Declare, DirectEdit, Edit, NodeStatus, Wait, WaitFor};
@@ -67,7 +67,7 @@ pub(crate) async fn declare(
         note: request.note.unwrap_or_default(),
         ..source_of(&caller)
     };
-    let readable = shared.seal_zone(&mut content).await;
+    let readable = shared.admin.urls.seal_zone(&mut content).await;
     if request.only_create && !request.dry_run {
         shared.refuse_mere_editor(&caller, &origin, "the creation")?;
         // The new file keeps the comments of the text.
@@ -138,23 +138,8 @@ impl HandlerState {
         let is_twice = |node_status: &NodeStatus| {
             node_status.zones.iter().any(|known| known.origin == zone && known.conflicts > 0)
         };
-        let overtaken = wait.is_some() && is_twice(&*self.node_status().await);
+        let overtaken = wait.is_some() && is_twice(&*self.cluster.node_status().await);
         Ok(Edited { changed: true, created: true, overtaken, ..report(&zone, &waited, false) })
-    }
-
-    /// Gives the node a command that may take this long besides the usual time.
-    pub(crate) async fn carry_out(&self, command: Command, patience: Duration) -> Result<Applied, ApiError> {
-        Ok(self.command(command, patience).await??)
-    }
-
-    /// The same for a client that tells the node's refusals apart.
-    pub(crate) async fn command(
-        &self,
-        command: Command,
-        patience: Duration,
-    ) -> Result<Result<Applied, CommandError>, ApiError> {
-        let (reply, result) = oneshot::channel();
-        ask_within(patience, self.commands().send((command, reply)), result).await
     }
 
     /// Waits until other members have a zone as it is on this node. An edit without changes does that.
@@ -167,7 +152,7 @@ impl HandlerState {
         let edit = Edit { zone, changes: Vec::new(), serial: None, source };
         let terms = EditTerms::default();
         let nothing = DirectEdit { edit, wait, dry_run: false, prerequisites: None, terms };
-        self.carry_out(Command::Direct(nothing), wait.map_or(Duration::ZERO, |wait| wait.timeout)).await
+        self.cluster.carry_out(Command::Direct(nothing), wait.map_or(Duration::ZERO, |wait| wait.timeout)).await
     }
 }
 

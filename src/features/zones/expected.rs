@@ -12,12 +12,12 @@ impl HandlerState {
     /// Waits until this node has the serial that a client has seen at another one. The edit would not be based on it
     /// otherwise.
     pub(super) async fn catch_up(&self, zone: &Name, expect: Option<u32>, wait: Option<Wait>) -> Result<(), ApiError> {
-        let served = || self.admin.zones.load().get(zone).map(|zone| zone.soa().serial);
+        let served = || self.cluster.zones.load().get(zone).map(|zone| zone.soa().serial);
         let is_behind = |expected: &u32| served().is_some_and(|served| serial_gt(*expected, served));
         let Some(serial) = expect.filter(is_behind) else { return Ok(()) };
         let condition = Condition { serial: Some(serial), ..Condition::default() };
         let limit = wait.map_or(DEFAULT_WAIT, |wait| wait.timeout);
-        let arrived = self.admin.status_handle.wait_for(|node_status| condition.holds(node_status, zone));
+        let arrived = self.cluster.status_handle.wait_for(|node_status| condition.holds(node_status, zone));
         if tokio::time::timeout(limit, arrived).await.is_ok() {
             return Ok(());
         }
@@ -33,7 +33,7 @@ impl HandlerState {
     /// Refuses an edit of a client that has seen another serial than the one served.
     pub(super) fn check_serial(&self, zone: &Name, expect: Option<u32>) -> Result<(), CommandError> {
         let Some(expected) = expect else { return Ok(()) };
-        match self.admin.zones.load().get(zone).map(|zone| zone.soa().serial) {
+        match self.cluster.zones.load().get(zone).map(|zone| zone.soa().serial) {
             None => Err(CommandError::NoSuchZone(zone.clone())),
             Some(served) if served != expected => Err(CommandError::Outdated { zone: zone.clone(), expected, served }),
             Some(_) => Ok(()),

@@ -1,30 +1,30 @@
 //! The requests about zones as a whole: their list, one of them, and its deletion.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use tokio::sync::oneshot;
 
-use crate::admin::{ApiError, Caller, Ctx, ask, parse_origin};
+use crate::admin::{ApiError, Caller, Ctx, parse_origin};
 use crate::blocking::policy_zone;
 use crate::cluster::{Deleted, SoaReport, ZoneReport, source_of};
-use crate::features::secondary::follow_command;
+use crate::features::secondary::{follow_command, stop_following};
 use crate::node::{Command, CommandError, ZoneStatus};
 use crate::secondary::{all_mirrored_zones, mirrored_catalog_of};
 use crate::working_copy::HeldOn;
 use crate::zone::{NameEntry, served_serial};
 
 pub(crate) async fn zones(State(shared): Ctx) -> Json<Vec<ZoneStatus>> {
-    Json(shared.node_status().await.zones.clone())
+    Json(shared.cluster.node_status().await.zones.clone())
 }
 
 pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Result<Json<ZoneReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let node_status = shared.node_status().await;
+    let node_status = shared.cluster.node_status().await;
     let summary = node_status.zones.iter().find(|zone| zone.origin == origin).cloned();
-    let served = shared.admin.zones.load().get(&origin).cloned();
+    let served = shared.cluster.zones.load().get(&origin).cloned();
     let (Some(summary), Some(served)) = (summary, served) else {
         return Err(CommandError::NoSuchZone(origin).into());
     };
@@ -51,22 +51,24 @@ pub(crate) async fn delete(
     Path(origin): Path<String>,
 ) -> Result<Json<Deleted>, ApiError> {
     let origin = parse_origin(&origin)?;
-    if let Some(catalog) = mirrored_catalog_of(&shared.admin.zones.load(), &origin) {
+    if let Some(catalog) = mirrored_catalog_of(&shared.cluster.zones.load(), &origin) {
         let message = format!(
             "zone {origin} would return, because the mirrored catalog {catalog} lists it; remove it from the catalog at the \
              primary, or end the mirroring: `grapevine zone adopt {catalog}`"
         );
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
-    let expected =
-        if shared.admin.has_signatures(&origin) { shared.reason_to_stay_signed(&origin).await } else { None };
-    let followed = all_mirrored_zones(&shared.admin.zones.load()).into_iter().find(|mirror| mirror.origin == origin);
+    let expected = if shared.admin.dnssec.has_signatures(&origin) {
+        shared.admin.dnssec.reason_to_stay_signed(&origin).await
+    } else {
+        None
+    };
+    let followed = all_mirrored_zones(&shared.cluster.zones.load()).into_iter().find(|mirror| mirror.origin == origin);
     let caller = if followed.is_some() { caller.in_one_change() } else { caller };
-    shared.stop_following(&origin, &caller).await?;
-    let (reply, result) = oneshot::channel();
+    stop_following(&shared.cluster, &origin, &caller).await?;
     let source = source_of(&caller);
     let command = Command::Delete { zone: origin.clone(), source };
-    let (serial, still_served) = match ask(shared.admin.commands.send((command, reply)), result).await? {
+    let (serial, still_served) = match shared.cluster.command(command, Duration::ZERO).await? {
         // No version has arrived from the primary.
         Err(CommandError::NoSuchZone(_)) if followed.is_some() => (0, false),
         applied => applied.map(|applied| (served_serial(applied.serial), !applied.is_served))?,

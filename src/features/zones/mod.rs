@@ -6,11 +6,13 @@ pub(crate) mod decide;
 pub(crate) mod declare;
 mod expected;
 pub(crate) mod handlers;
+mod held_files;
 pub(crate) mod record_pages;
 pub(crate) mod records;
 mod text_search;
 pub(crate) mod wait;
 
+pub(crate) use adopt::take_over;
 pub use adopt::{AdoptZone, Adopted};
 pub(crate) use commands::files::{ZoneFileArgs, include, origin_by_name, read};
 pub(crate) use commands::record::{exit_of, in_zone, level, outcome, person, render_changes, unsettled};

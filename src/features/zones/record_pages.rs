@@ -173,7 +173,7 @@ pub(crate) async fn records(
     Query(query): Query<RecordsQuery>,
 ) -> Result<Json<RecordsPage>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let zones = shared.admin.zones.load().zones().clone();
+    let zones = shared.cluster.zones.load().zones().clone();
     let zone = zones.get(&origin).cloned().ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
     let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
     let types = query.types.iter().flat_map(|types| types.split(',')).map(str::trim).filter(|rtype| !rtype.is_empty());
@@ -210,7 +210,7 @@ type Authors = HashMap<RecordKey, (Option<By>, u64)>;
 
 impl HandlerState {
     async fn standings(&self, zone: &Name, owner: Option<Name>) -> Result<Vec<Standing>, ApiError> {
-        match self.inspect(Inspection::Standings { zone: zone.clone(), owner }).await? {
+        match self.cluster.inspect(Inspection::Standings { zone: zone.clone(), owner }).await? {
             InspectionResult::Standings(standings) => Ok(standings),
             _ => Err(ApiError::stopping()),
         }

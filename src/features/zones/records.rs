@@ -156,7 +156,7 @@ pub(crate) async fn edit(
     shared.catch_up(&origin, request.expect, wait).await?;
     edit.changes =
         shared.permitted(&caller, &origin, edit.changes).map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
-    let readable = shared.seal_urls(&origin, &mut edit.changes).await;
+    let readable = shared.admin.urls.seal_urls(&origin, &mut edit.changes).await;
     let terms = EditTerms { whole, expect: request.expect, seen: request.seen_records(&origin)? };
     let direct = DirectEdit { edit, wait, dry_run: request.dry_run, prerequisites: None, terms };
     let held = apply_saves(&shared, &origin, wait.filter(|_| !request.dry_run)).await?;
@@ -178,7 +178,7 @@ pub(crate) async fn edit(
 
 /// The refusal if there is no such zone. A person may have written the name of a record instead.
 fn no_zone(shared: &HandlerState, origin: &Name) -> Option<ApiError> {
-    let zones = shared.admin.zones.load();
+    let zones = shared.cluster.zones.load();
     let nearest = match zones.find(origin.as_wire()) {
         Some(zone) if zone.origin() == origin => return None,
         nearest => nearest,
@@ -198,12 +198,12 @@ fn no_zone(shared: &HandlerState, origin: &Name) -> Option<ApiError> {
 impl HandlerState {
     /// What is probably not meant in the records that an edit has added to the zone as it is served.
     pub(crate) fn doubts(&self, origin: &Name, applied: &Applied) -> Vec<String> {
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let (Some(zone), Some(detail)) = (zones.get(origin), &applied.detail) else { return Vec::new() };
         let added = |change: &Change| if let Change::Add(record) = change { Some(record.clone()) } else { None };
         let added: Vec<Record> = detail.changes.iter().filter_map(added).collect();
         let mut found = doubts(zone, &added.iter().collect::<Vec<_>>());
-        if let Ok(Some(plan)) = self.admin.present_plan(origin) {
+        if let Ok(Some(plan)) = self.admin.dnssec.present_plan(origin) {
             let mut of_signing = added.iter().filter(|record| record.rtype.belongs_to_signing());
             found.extend(of_signing.find_map(|record| unserved(&plan, zone, record)));
         }

@@ -101,7 +101,7 @@ pub(crate) async fn wait(
         Ok(Err(Stopped)) => return Err(ApiError::stopping()),
         Err(_) => (false, Vec::new()),
     };
-    let zone = shared.node_status().await.zones.iter().find(|zone| zone.origin == origin).cloned();
+    let zone = shared.cluster.node_status().await.zones.iter().find(|zone| zone.origin == origin).cloned();
     Ok(Json(WaitReport { reached, zone, held, silent: if reached { Vec::new() } else { silent } }))
 }
 
@@ -112,7 +112,7 @@ async fn until(
     origin: &Name,
     silent: &mut Vec<String>,
 ) -> Result<Option<HeldOn>, Stopped> {
-    let reached = || shared.admin.status_handle.wait_for(|node_status| condition.holds(node_status, origin));
+    let reached = || shared.cluster.status_handle.wait_for(|node_status| condition.holds(node_status, origin));
     if !condition.converged {
         if condition.serial.is_some() {
             // The serial may come with a save that is held.
@@ -133,7 +133,7 @@ async fn until(
     let mut pause = FIRST_PAUSE;
     loop {
         reached().await;
-        if shared.is_served_everywhere(origin, silent).await {
+        if shared.cluster.is_served_everywhere(origin, silent).await {
             return Ok(None);
         }
         sleep(pause).await;

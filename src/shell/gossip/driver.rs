@@ -226,7 +226,7 @@ pub struct Driver<C> {
     replies: BTreeMap<InboundId, oneshot::Sender<Vec<u8>>>,
     last_id: u64,
     next_status: Instant,
-    status_old: bool,
+    is_status_stale: bool,
     /// The latest time at which the driver ends, once the daemon stops.
     ending: Option<Instant>,
 }
@@ -241,7 +241,7 @@ enum Wake {
     NodeStatus(StatusReply),
     /// Something changed that needs no event: the store has room, or a datagram was dropped.
     Nothing,
-    ViewOld,
+    StatusStale,
     Stop,
     Ended(DriverError),
 }
@@ -336,7 +336,7 @@ impl<C: Core> Driver<C> {
             replies: BTreeMap::new(),
             last_id: 0,
             next_status: Instant::now(),
-            status_old: true,
+            is_status_stale: true,
             ending: None,
         };
         (driver, ports)
@@ -379,13 +379,13 @@ impl<C: Core> Driver<C> {
                     self.feed(Event::FindVersion { ticket, zone, serial, version })?;
                 }
                 Wake::NodeStatus(reply) => {
-                    if self.status_old {
-                        self.copy_status();
+                    if self.is_status_stale {
+                        self.publish_status();
                     }
                     let _ = reply.send(Arc::clone(&self.node_status.borrow()));
                 }
                 Wake::Nothing => {}
-                Wake::ViewOld => self.copy_status(),
+                Wake::StatusStale => self.publish_status(),
                 Wake::Stop => {
                     self.ending = Some(Instant::now() + DRAIN_TIME);
                     self.commands.close();
@@ -394,7 +394,7 @@ impl<C: Core> Driver<C> {
                 Wake::Ended(error) => return Err(error),
             }
             if self.drained() {
-                self.copy_status();
+                self.publish_status();
                 self.tunnel.flush().await;
                 return Ok(());
             }
@@ -457,7 +457,7 @@ impl<C: Core> Driver<C> {
             () = self.shutdown.cancelled(), if ending.is_none() => Wake::Stop,
             () = at(ending) => Wake::Nothing,
             () = at(tick) => Wake::Event(Event::Tick),
-            () = at(node_status) => Wake::ViewOld,
+            () = at(node_status) => Wake::StatusStale,
             received = self.datagrams.receive() => Wake::datagram(received),
             received = self.tunnel.receive() => Wake::datagram(Some(received)),
             Some(event) = self.passed_on.recv() => Wake::Event(event),
@@ -519,9 +519,9 @@ impl<C: Core> Driver<C> {
         for effect in self.core.handle(event, self.clock.now()) {
             self.perform(effect)?;
         }
-        self.status_old = true;
+        self.is_status_stale = true;
         if self.is_status_wanted() && Instant::now() >= self.next_status {
-            self.copy_status();
+            self.publish_status();
         }
         Ok(())
     }
@@ -534,7 +534,11 @@ impl<C: Core> Driver<C> {
             Effect::SendRequest { id, to, payload } => {
                 let peers = self.peers.clone();
                 self.requests.spawn(async move {
-                    let response = peers.request(to, &payload).await;
+                    let response = if id.is_inquiry() {
+                        peers.inquire(to, &payload).await
+                    } else {
+                        peers.request(to, &payload).await
+                    };
                     (id, response.map_err(|error| error.to_string()))
                 });
             }
@@ -601,14 +605,14 @@ impl<C: Core> Driver<C> {
 
     /// Whether a task waits for a change and there was one since the last status.
     fn is_status_wanted(&self) -> bool {
-        self.status_old && self.node_status.receiver_count() > 0
+        self.is_status_stale && self.node_status.receiver_count() > 0
     }
 
-    fn copy_status(&mut self) {
+    fn publish_status(&mut self) {
         let began = Instant::now();
         self.node_status.send_replace(Arc::new(self.core.node_status(self.clock.now())));
         self.next_status = Instant::now() + pause_after(began.elapsed(), VIEW_PERIOD);
-        self.status_old = false;
+        self.is_status_stale = false;
     }
 
     /// Whether the daemon stops and the driver has nothing left to wait for, or no time left.

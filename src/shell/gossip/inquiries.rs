@@ -7,7 +7,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::{AskError, Inquiry, Reply};
 use crate::node::{Event, InboundId, REQUEST_TIMEOUT, Ticket};
 use crate::ports::{IncomingInquiry, OutgoingInquiry};
 
@@ -17,7 +17,7 @@ const MAX_WAITING: usize = 64;
 /// All inquiries without an answer.
 pub(super) struct InquiryChannels {
     outgoing: mpsc::Receiver<OutgoingInquiry>,
-    asked: BTreeMap<Ticket, oneshot::Sender<Result<Reply, String>>>,
+    asked: BTreeMap<Ticket, oneshot::Sender<Result<Reply, AskError>>>,
     last_ticket: u64,
     incoming: mpsc::Sender<IncomingInquiry>,
     /// Replies that the shell is preparing.
@@ -53,7 +53,7 @@ impl InquiryChannels {
     }
 
     /// Passes on a member's answer, or the reason why there is none.
-    pub(super) fn answered(&mut self, ticket: Ticket, result: Result<Reply, String>) {
+    pub(super) fn answered(&mut self, ticket: Ticket, result: Result<Reply, AskError>) {
         // The client may have stopped waiting.
         self.asked.remove(&ticket).map(|reply| reply.send(result));
     }

@@ -18,7 +18,7 @@ use super::datagram::Datagrams;
 use super::tunnel::Tunnel;
 use crate::access::Revocations;
 use crate::clock::Now;
-use crate::inquiry::Reply;
+use crate::inquiry::{AskError, Reply};
 use crate::node::{Effect, Event, SharedMembership};
 use crate::ports::{OutgoingInquiry, Published};
 
@@ -40,7 +40,7 @@ pub(super) struct UrgentWork {
     zones: Arc<Published>,
     /// Inquiries that the driver has got too. They are sent only while it is busy.
     outgoing: mpsc::Receiver<OutgoingInquiry>,
-    asked: BTreeMap<u32, oneshot::Sender<Result<Reply, String>>>,
+    asked: BTreeMap<u32, oneshot::Sender<Result<Reply, AskError>>>,
     last_number: u32,
     /// Revocations of members that are not applied yet, each with its confirmation.
     received: Vec<(Revocations, Effect)>,

@@ -13,8 +13,9 @@ use super::noise::{NoiseStream, StreamError};
 use super::secrets::Secrets;
 use crate::node::REQUEST_TIMEOUT;
 
-/// The most requests at once. More wait, within their time limit.
+/// The most requests at once for replication and membership, and the most inquiries. More wait, within their time limit.
 const MAX_REQUESTS: usize = 64;
+const MAX_INQUIRIES: usize = 64;
 
 /// The most idle connections to one peer. When many cached names expire together, each miss is a request of its own, and
 /// a new connection costs more than the answer.
@@ -53,6 +54,7 @@ type PeerStream = NoiseStream<TcpStream>;
 pub(super) struct ConnectionPool {
     secrets: Arc<Secrets>,
     permits: Semaphore,
+    inquiry_permits: Semaphore,
     /// Idle connections, each with the time since which it has been idle. Locked for look-ups only, never across an
     /// await.
     idle: Mutex<HashMap<SocketAddr, Vec<(PeerStream, Instant)>>>,
@@ -60,14 +62,33 @@ pub(super) struct ConnectionPool {
 
 impl ConnectionPool {
     pub(super) fn new(secrets: Arc<Secrets>) -> ConnectionPool {
-        ConnectionPool { secrets, permits: Semaphore::new(MAX_REQUESTS), idle: Mutex::default() }
+        ConnectionPool {
+            secrets,
+            permits: Semaphore::new(MAX_REQUESTS),
+            inquiry_permits: Semaphore::new(MAX_INQUIRIES),
+            idle: Mutex::default(),
+        }
     }
 
     /// Sends a request to a peer. A connection from the pool may have been closed in the meantime, so the request is
     /// then tried once more on a new one. Requests may arrive twice without harm.
     pub(super) async fn request(&self, to: SocketAddr, payload: &[u8]) -> Result<Vec<u8>, RequestError> {
+        self.request_within(&self.permits, to, payload).await
+    }
+
+    /// The same for an inquiry, which does not count against the limit for other requests.
+    pub(super) async fn inquire(&self, to: SocketAddr, payload: &[u8]) -> Result<Vec<u8>, RequestError> {
+        self.request_within(&self.inquiry_permits, to, payload).await
+    }
+
+    async fn request_within(
+        &self,
+        permits: &Semaphore,
+        to: SocketAddr,
+        payload: &[u8],
+    ) -> Result<Vec<u8>, RequestError> {
         let attempt = async {
-            let _permit = self.permits.acquire().await.expect("the semaphore is never closed");
+            let _permit = permits.acquire().await.expect("the semaphore is never closed");
             if let Some(stream) = self.take_idle(to)
                 && let Ok(response) = self.exchange(to, stream, payload).await
             {

@@ -5,12 +5,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, oneshot};
 
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::{AskError, Inquiry, Reply};
 use crate::node::{Applied, Command, CommandError, Inspection, InspectionResult, NoVersion};
 use crate::replica::{FoundVersion, HistoryPage, HistoryQuery, VersionName};
-use crate::working_copy::{Decision, FileRemarks, HeldFile};
 use crate::zone::Name;
 
 /// A command for the node.
@@ -27,7 +26,7 @@ pub type HistoryRequest = (HistoryQuery, oneshot::Sender<Result<HistoryPage, Str
 pub type BackupRequest = mpsc::Sender<io::Result<Bytes>>;
 
 /// A question for another member, with its gossip address.
-pub type OutgoingInquiry = (SocketAddr, Inquiry, oneshot::Sender<Result<Reply, String>>);
+pub type OutgoingInquiry = (SocketAddr, Inquiry, oneshot::Sender<Result<Reply, AskError>>);
 
 /// A question from another member.
 pub type IncomingInquiry = (Inquiry, oneshot::Sender<Reply>);

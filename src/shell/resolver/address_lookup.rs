@@ -21,6 +21,7 @@ const MAX_ANSWER: usize = 16 << 10;
 /// What a name has of one type.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct FoundAddresses {
+    /// The addresses in the answer.
     pub addresses: Vec<IpAddr>,
     /// The least TTL on the way to them, in seconds. `None` without addresses.
     pub ttl: Option<u32>,

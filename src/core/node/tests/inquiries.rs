@@ -1,7 +1,7 @@
 //! Inquiries between nodes.
 
 use super::*;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::{AskError, Inquiry, Reply};
 use crate::resolution::{OutsideQuestion, SharedAnswer};
 
 const TICKET: Ticket = Ticket(7);
@@ -18,7 +18,7 @@ fn inquire(node: &mut Node) -> (RequestId, Vec<u8>) {
 }
 
 /// The event that follows this response.
-fn told(node: &mut Node, id: RequestId, result: Result<Vec<u8>, String>) -> Result<Reply, String> {
+fn told(node: &mut Node, id: RequestId, result: Result<Vec<u8>, String>) -> Result<Reply, AskError> {
     let effects = handle(node, Event::Response { id, result });
     let told = effects.into_iter().find_map(|effect| match effect {
         Effect::Inquired { ticket: TICKET, result } => Some(result),
@@ -45,7 +45,9 @@ fn an_inquiry_without_a_proper_answer_fails() {
     let mut node = started(false);
     for response in [Err("cut".to_owned()), Ok(Vec::new()), Ok(wire::encode(&Response::Gone))] {
         let (id, _) = inquire(&mut node);
-        assert!(told(&mut node, id, response).is_err());
+        let expected = response.clone().map_or_else(AskError::Connection, |_| AskError::Unsupported);
+        assert!(id.is_inquiry());
+        assert_eq!(told(&mut node, id, response), Err(expected));
     }
 }
 

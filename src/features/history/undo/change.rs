@@ -8,8 +8,8 @@ use axum::http::StatusCode;
 use super::fetch::FetchedVersions;
 use crate::admin::{Admin, ApiError, HandlerState};
 use crate::blocking::{list_of, policy_zone};
-use crate::cluster::{STRIDE, by, change_id, is_dnssec_command, set_of};
-use crate::inquiry::{ChangeName, ChangeOutline, Inquiry, Reply, WHOLE_CHANGES};
+use crate::cluster::{by, change_id, is_dnssec_command, set_of};
+use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange, WHOLE_CHANGES};
 use crate::node::MemberStatus;
 use crate::ports::PublishedZones;
 use crate::replica::{Authorship, Cause, EditOrigin, HistoryEntry};
@@ -127,33 +127,16 @@ pub(crate) fn refused(message: impl std::fmt::Display) -> ApiError {
 }
 
 impl Admin {
-    /// Visits the entries of the history, the newest first, until `visit` returns a result.
-    pub(crate) async fn search_history<T>(
-        &self,
-        zone: Option<&Name>,
-        mut older_than: Option<u64>,
-        mut visit: impl FnMut(u64, HistoryEntry) -> Option<T>,
-    ) -> Result<Option<T>, ApiError> {
-        loop {
-            let page = self.read_history(zone, older_than, STRIDE).await?;
-            older_than = page.entries.last().map(|(number, _)| *number);
-            let found = page.entries.into_iter().find_map(|(number, entry)| visit(number, entry));
-            if found.is_some() || !page.more || older_than.is_none() {
-                return Ok(found);
-            }
-        }
-    }
-
     /// One entry of the selected change.
     async fn find_entry(&self, selector: &Selector) -> Result<HistoryEntry, ApiError> {
-        let (by_users, catalog) = (UserChanges::new(Arc::clone(&self.zones.load())), catalog_name());
+        let (by_users, catalog) = (UserChanges::new(Arc::clone(&self.cluster.zones.load())), catalog_name());
         let (zone, older_than) = match selector {
             Selector::Number(number) => (None, number.checked_add(1)),
             Selector::CatalogEdit(..) => (Some(&catalog), None),
             Selector::Deletion(zone) => (Some(zone), None),
             Selector::Newest | Selector::Id(_) | Selector::Set(_) => (None, None),
         };
-        let found = self.search_history(zone, older_than, |number, entry| match selector {
+        let found = self.cluster.search_history(zone, older_than, |number, entry| match selector {
             Selector::Newest => by_users.may_include(&entry).then_some(Some(entry)),
             Selector::Number(wanted) => Some((number == *wanted).then_some(entry)),
             Selector::Id(id) => (change_id(&entry).as_ref() == Some(id)).then_some(Some(entry)),
@@ -186,7 +169,7 @@ impl Admin {
             change.entries.push(entry);
             return Ok(change);
         }
-        let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.zones.load())), change.made.hlc.wall_ms());
+        let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.cluster.zones.load())), change.made.hlc.wall_ms());
         let visit = |_, entry: HistoryEntry| {
             let is_past = entry.at_ms.saturating_add(CLOCK_OFFSET_MS) <= made_ms && !change.entries.is_empty();
             change.is_followed_by_gap |=
@@ -196,12 +179,12 @@ impl Admin {
             }
             is_past.then_some(())
         };
-        self.search_history(None, None, visit).await?;
+        self.cluster.search_history(None, None, visit).await?;
         change.entries.reverse();
         Ok(change)
     }
 
-    /// Answers [`Inquiry::Change`]. The other member treats an error like an unknown change.
+    /// Answers [`OutlineChange`]. The other member treats an error like an unknown change.
     pub(crate) async fn outline_of_change(&self, id: Option<String>) -> Option<ChangeOutline> {
         if let Some(id) = id {
             return Some(self.find_change(&Selector::Id(id)).await.ok()?.outline());
@@ -219,8 +202,8 @@ impl Admin {
 
     /// The number of a change that a user made after this one. After a partition, changes arrive in another order.
     async fn made_after(&self, change: &RecordedChange) -> Result<Option<u64>, ApiError> {
-        let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.zones.load())), change.made.hlc.wall_ms());
-        let found = self.search_history(None, None, |number, entry| {
+        let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.cluster.zones.load())), change.made.hlc.wall_ms());
+        let found = self.cluster.search_history(None, None, |number, entry| {
             let is_later = entry.cause.made().is_some_and(|made| made.hlc.wall_ms() > made_ms)
                 && change_id(&entry).as_ref() != Some(&change.id)
                 && by_users.may_include(&entry);
@@ -233,10 +216,8 @@ impl Admin {
 impl HandlerState {
     /// The outlines of a change, by the names of the live members that have it.
     async fn outlines(&self, id: Option<String>) -> Vec<(String, ChangeOutline)> {
-        let replies = self.inquire_all(&*self.node_status().await, &Inquiry::Change(id)).await.replies.into_iter();
-        replies
-            .filter_map(|(node, reply)| if let Reply::Change(outline) = reply { Some((node, outline?)) } else { None })
-            .collect()
+        let answers = self.cluster.members.ask_all(&*self.cluster.node_status().await, OutlineChange(id)).await;
+        answers.replies.into_iter().filter_map(|(node, outline)| Some((node, outline?))).collect()
     }
 
     /// Refuses if this node or another member has a later change by a user. An undo without a number must not skip that one.
@@ -276,7 +257,7 @@ impl HandlerState {
     }
 
     async fn check_is_complete(&self, change: &RecordedChange) -> Result<Option<String>, ApiError> {
-        let (author, node_status) = (&change.made.source.node, self.node_status().await);
+        let (author, node_status) = (&change.made.source.node, self.cluster.node_status().await);
         let is_old = |member: &MemberStatus| {
             !member.this_node && member.report.as_ref().is_some_and(|report| !report.has(WHOLE_CHANGES))
         };

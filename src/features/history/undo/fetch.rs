@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use super::change::{RecordedChange, Selector};
 use crate::admin::{Admin, HandlerState};
-use crate::cluster::{inquire, others, versions};
+use crate::cluster::{others, versions};
 use crate::codec;
-use crate::inquiry::{ChangeName, Inquiry, Reply, WHOLE_CHANGES};
+use crate::inquiry::{ChangeName, FetchChange, WHOLE_CHANGES};
 use crate::node::MemberStatus;
 use crate::replica::{Authorship, Cause, HistoryEntry};
 use crate::zone::{Name, Rdata, Record, RecordType, Zone, ZoneContent, catalog_name, served_serial};
@@ -51,7 +51,7 @@ impl FetchedVersions {
 }
 
 impl Admin {
-    /// Answers [`Inquiry::WholeChange`]. `None` unless this node is sure to have all of the change.
+    /// Answers [`FetchChange`]. `None` unless this node is sure to have all of the change.
     pub(crate) async fn whole_change(&self, name: ChangeName) -> Option<Vec<u8>> {
         let selector = match name {
             ChangeName::Id(id) => Selector::Id(id),
@@ -59,7 +59,7 @@ impl Admin {
         };
         let RecordedChange { id, made, entries, is_followed_by_gap, .. } = self.find_change(&selector).await.ok()?;
         // On other nodes, a zone can have arrived with later edits in it.
-        let is_author = made.source.node == self.status_handle.now().await.name;
+        let is_author = made.source.node == self.cluster.status_handle.now().await.name;
         if !is_author && (is_followed_by_gap || entries.iter().any(|entry| matches!(entry.cause, Cause::Created(_)))) {
             return None;
         }
@@ -97,19 +97,18 @@ impl HandlerState {
     /// The whole change from a member that serves the same zones as this node. `author` is asked first.
     pub(super) async fn fetch_change(&self, name: ChangeName, author: Option<&str>) -> Option<RecordedChange> {
         // Right after another edit, the members are briefly behind.
-        let (mut node_status, deadline) = (self.node_status().await, Instant::now() + FETCH_TIME);
+        let (mut node_status, deadline) = (self.cluster.node_status().await, Instant::now() + FETCH_TIME);
         while others(&node_status).any(|member| !member.in_sync) && Instant::now() < deadline {
             sleep(FETCH_TIME / 60).await;
-            node_status = self.node_status().await;
+            node_status = self.cluster.node_status().await;
         }
         let can_send =
             |member: &&MemberStatus| member.in_sync && member.report.as_ref().is_some_and(|it| it.has(WHOLE_CHANGES));
         let mut members: Vec<&MemberStatus> = others(&node_status).filter(can_send).collect();
         members.sort_by_key(|member| Some(member.name.as_str()) != author);
         for member in members.into_iter().take(MAX_ASKED) {
-            let reply =
-                timeout(FETCH_TIME, inquire(&self.admin.members, member.gossip, Inquiry::WholeChange(name.clone())));
-            if let Ok(Ok(Reply::WholeChange(Some(bytes)))) = reply.await
+            if let Ok(Some(bytes)) =
+                self.cluster.members.ask(member.gossip, FetchChange(name.clone()), FETCH_TIME).await
                 && let Ok(SentChange { id, made, entries }) = codec::decode(&bytes)
             {
                 let with_versions = |(entry, records)| {

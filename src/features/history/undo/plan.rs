@@ -50,7 +50,7 @@ pub(super) struct Planner<'a> {
 
 /// Refuses a client that may not undo every part of a change. This comes first, because other refusals describe the change.
 pub(super) fn check_rights(shared: &HandlerState, caller: &Caller, change: &RecordedChange) -> Result<(), ApiError> {
-    let zones = shared.admin.zones.load();
+    let zones = shared.cluster.zones.load();
     let tables = zones.state().tables();
     let owned =
         &zones_of::<Subscription>(change, tables, list_origin) | &zones_of::<Group>(change, tables, group_origin);
@@ -117,7 +117,7 @@ impl Planner<'_> {
             fetched: None,
         };
         let secondaries = planner.rows(rows.clone(), change.description()).await?;
-        let downloads = zones_of::<Subscription>(change, shared.admin.zones.load().state().tables(), list_origin);
+        let downloads = zones_of::<Subscription>(change, shared.cluster.zones.load().state().tables(), list_origin);
         for (index, entry) in change.entries.iter().enumerate().filter(|(_, entry)| entry.zone != catalog_name()) {
             planner.fetched = change.fetched.as_ref().map(|versions| versions[index].as_ref());
             if downloads.contains(&entry.zone) && !matches!(entry.cause, Cause::Edit(_)) {
@@ -134,7 +134,7 @@ impl Planner<'_> {
     async fn check_removed_groups(&self, change: &RecordedChange) -> Result<(), ApiError> {
         /// The SOA and the NS record.
         const EMPTY_ZONE: usize = 2;
-        let zones = self.shared.admin.zones.load();
+        let zones = self.shared.cluster.zones.load();
         let parts = BTreeMap::from_iter(self.plan.parts.iter().map(|part| (part.zone(), part)));
         let keeps_rules = |zone: &Arc<Zone>| match parts.get(zone.origin()) {
             Some(Part::Delete(_)) => false,
@@ -148,7 +148,7 @@ impl Planner<'_> {
             let is_older =
                 |_, entry: HistoryEntry| Some(entry.cause.made().is_some_and(|made| made.hlc < change.made.hlc));
             if zones.get(zone).is_some_and(keeps_rules)
-                && self.shared.admin.search_history(Some(zone), None, is_older).await? != Some(true)
+                && self.shared.cluster.search_history(Some(zone), None, is_older).await? != Some(true)
             {
                 return Err(refused(format_args!(
                     "the group {name} has rules by now; `grapevine group remove {name}` removes both"
@@ -160,7 +160,7 @@ impl Planner<'_> {
 
     async fn zone(&mut self, entry: &HistoryEntry) -> Result<(), ApiError> {
         let zone = &entry.zone;
-        let serial_now = self.shared.admin.zones.load().get(zone).map(|zone| zone.serial());
+        let serial_now = self.shared.cluster.zones.load().get(zone).map(|zone| zone.serial());
         match (&entry.cause, entry.before, entry.after) {
             (Cause::Edit(_), ..) if serial_now.is_none() => {
                 Err(refused(format_args!("zone {zone} has been deleted since; undo its deletion first")))
@@ -178,7 +178,7 @@ impl Planner<'_> {
                 self.edit(zone, served_serial(before), served_serial(after)).await
             }
             (Cause::Created(Some(made)), ..) if made.source.origin == EditOrigin::Api => {
-                let node_status = self.shared.node_status().await;
+                let node_status = self.shared.cluster.node_status().await;
                 let incarnation = entry.incarnation.map(|id| id.to_string());
                 let is_other = |it: &ZoneStatus| it.conflicts > 0 || Some(&it.incarnation) != incarnation.as_ref();
                 if node_status.zones.iter().any(|it| it.origin == *zone && is_other(it)) {
@@ -187,10 +187,10 @@ impl Planner<'_> {
                     )));
                 }
                 if serial_now.is_some() {
-                    let version = self.shared.admin.zones.load().get(zone).map(|zone| zone.version());
+                    let version = self.shared.cluster.zones.load().get(zone).map(|zone| zone.version());
                     self.plan.deleted.push((zone.clone(), version != Some(entry.version)));
-                    if self.shared.admin.has_signatures(zone) {
-                        self.plan.still_signed.extend(self.shared.reason_to_stay_signed(zone).await);
+                    if self.shared.admin.dnssec.has_signatures(zone) {
+                        self.plan.still_signed.extend(self.shared.admin.dnssec.reason_to_stay_signed(zone).await);
                     }
                     self.plan.parts.push(Part::Delete(zone.clone()));
                 }
@@ -211,7 +211,7 @@ impl Planner<'_> {
 
     /// Whether the served zone is the one that an entry edited, or is restored from it.
     async fn is_same_zone(&self, entry: &HistoryEntry) -> bool {
-        let (node_status, zones) = (self.shared.node_status().await, self.shared.admin.zones.load());
+        let (node_status, zones) = (self.shared.cluster.node_status().await, self.shared.cluster.zones.load());
         let Some(edited) = entry.incarnation.map(|id| id.to_string()) else { return false };
         let deletions = zones.state().tables().with_prefix::<DeletedZone>(&format!("{} ", entry.zone));
         let mut since = deletions.iter().skip_while(|deleted| deleted.incarnation != edited).peekable();
@@ -252,7 +252,7 @@ impl Planner<'_> {
     /// Refuses to break later changes of blocking, and deletes the rules of the lists that the undo removes. The change has led
     /// to `serial` of the zone `rpz`.
     fn blocking(&mut self, edit: &[Change], revert: &[Change], serial: u32) -> Result<(), ApiError> {
-        let zones = self.shared.admin.zones.load();
+        let zones = self.shared.cluster.zones.load();
         let Some(zone) = zones.get(&policy_zone()) else { return Ok(()) };
         let (now, undo) = (zones.state().blocking(), BlockingUndo { rows: self.rows, edit, revert });
         if let Some(row) = zones.state().moved_rows(zone, undo).first() {
@@ -279,7 +279,7 @@ impl Planner<'_> {
     /// Restores the rules of a removed list if the history has them, because its source may be unreachable.
     async fn download(&mut self, entry: &HistoryEntry) {
         let (Cause::Deleted(_), Some(serial)) = (&entry.cause, entry.before) else { return };
-        if self.shared.admin.zones.load().get(&entry.zone).is_none()
+        if self.shared.cluster.zones.load().get(&entry.zone).is_none()
             && self.deletion(entry, served_serial(serial)).await.is_err()
         {
             self.plan.warnings.push(format!(
@@ -309,7 +309,7 @@ impl Planner<'_> {
                 "zone {zone} was signed elsewhere; add it as a secondary zone again, or import it from there"
             )));
         }
-        let newest = self.shared.admin.search_history(Some(zone), None, |_, newest| Some(newest)).await?;
+        let newest = self.shared.cluster.search_history(Some(zone), None, |_, newest| Some(newest)).await?;
         let is_last =
             newest.is_none_or(|newest| newest.cause.made().is_none_or(|made| Some(made) == entry.cause.made()));
         self.plan.parts.push(if is_last { Part::Restore } else { Part::Create }(Box::new(content)));

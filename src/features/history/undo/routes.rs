@@ -131,7 +131,7 @@ pub(crate) async fn restore(
     Path(origin): Path<String>,
 ) -> Result<Json<RestoredZone>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let served = || shared.admin.zones.load().get(&origin).map(|zone| (zone.soa().serial, zone.record_count()));
+    let served = || shared.cluster.zones.load().get(&origin).map(|zone| (zone.soa().serial, zone.record_count()));
     if served().is_some() {
         let message = format!("zone {origin} exists; `grapevine zone rollback` leads back to an earlier version");
         return Err(ApiError::new(StatusCode::CONFLICT, message));
@@ -151,7 +151,7 @@ impl HandlerState {
         let mut change = self.find_or_fetch(selector).await?;
         if let Selector::Deletion(zone) = selector {
             self.check_right(caller, Needs::Editor, Some(zone))?;
-            keep_deletion(&mut change, zone, self.admin.zones.load().state().tables())?;
+            keep_deletion(&mut change, zone, self.cluster.zones.load().state().tables())?;
         }
         check_rights(self, caller, &change)?;
         if matches!(selector, Selector::Newest) {
@@ -169,7 +169,7 @@ impl HandlerState {
                     "{zone} was a secondary zone or signed elsewhere, and cannot return to that; delete it, and add it again"
                 )));
             }
-            self.undo_dnssec_command(zone, served_serial(*serial), *at_ms, dry_run, caller).await?;
+            self.admin.dnssec.undo_dnssec_command(zone, served_serial(*serial), *at_ms, dry_run, caller).await?;
             let (description, result) =
                 (format!("DNSSEC step for {zone}"), ChangedSet { changed: true, dry_run, ..ChangedSet::default() });
             return Ok((
@@ -199,11 +199,12 @@ impl HandlerState {
             request,
             ..EditSource::new(EditOrigin::Api)
         };
-        let before = self.admin.zones.load().state().tables().clone();
+        let before = self.cluster.zones.load().state().tables().clone();
         let mut result =
             self.make_together(caller, Together { parts, dry_run, source }, None, Some(settings_guard)).await?;
         result.warnings.extend(warnings);
-        let revocations = self.admin.zones.load().get(&catalog_name()).map(|after| Revocations::until(&before, after));
+        let revocations =
+            self.cluster.zones.load().get(&catalog_name()).map(|after| Revocations::until(&before, after));
         let confirmation = self.confirm(revocations.unwrap_or_default()).await;
         for setting in settings.into_iter().filter(|_| !dry_run) {
             self.spread_of(setting).await;

@@ -17,7 +17,7 @@ use crate::zone::Name;
 impl Planner<'_> {
     /// Returns the deleted secondary zones that get their primaries back, and their content by a transfer.
     pub(super) async fn rows(&mut self, rows: RowDelta, what: String) -> Result<Vec<Name>, ApiError> {
-        let tables = self.shared.admin.zones.load().state().tables().clone();
+        let tables = self.shared.cluster.zones.load().state().tables().clone();
         if rows.writes::<Irreversible>(&tables) {
             return Err(refused("key rotations, forgotten members and dropped incarnations cannot be undone"));
         }
@@ -54,7 +54,9 @@ impl Planner<'_> {
                          adopt` makes it a primary zone"
                     )));
                 }
-                (None, Some(MirroredZone { origin, .. })) if self.shared.admin.zones.load().get(&origin).is_some() => {
+                (None, Some(MirroredZone { origin, .. }))
+                    if self.shared.cluster.zones.load().get(&origin).is_some() =>
+                {
                     return Err(refused(format_args!(
                         "zone {origin} exists, and cannot become a secondary zone again; delete it, and use `grapevine zone mirror`"
                     )));
@@ -104,6 +106,6 @@ impl Planner<'_> {
             Cause::Deleted(_) => Some(false),
             _ => None,
         };
-        Ok(self.shared.admin.search_history(Some(zone), None, creator).await?.unwrap_or(false))
+        Ok(self.shared.cluster.search_history(Some(zone), None, creator).await?.unwrap_or(false))
     }
 }

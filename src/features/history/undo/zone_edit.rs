@@ -13,7 +13,7 @@ use crate::node::CommandError;
 use crate::replica::HistoryEntry;
 
 use crate::blocking::policy_zone;
-use crate::inquiry::{By, EditId, Inquiry, KnownEdit, Reply};
+use crate::inquiry::{By, EditId, FindSerial, KnownEdit};
 use crate::zone::{Change, Name, TakenBack, Zone, served_serial};
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
@@ -56,7 +56,7 @@ impl HandlerState {
         caller: &Caller,
     ) -> Result<(Vec<Change>, Vec<String>), ApiError> {
         let zone = &before.origin().clone();
-        let now = self.admin.zones.load().get(zone).cloned().ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?;
+        let now = self.cluster.zones.load().get(zone).cloned().ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?;
         let TakenBack { changes, stays } = blocking(move || now.taken_back(&before, &after)).await?;
         let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).collect();
         Ok((self.permitted(caller, zone, changes)?, stays))
@@ -84,7 +84,7 @@ impl Admin {
             let [before, after] = [entry.before, entry.after].map(|serial| serial.map(served_serial));
             Some(PastEdit { made, before, after }).filter(&is_wanted)
         };
-        self.search_history(Some(zone), None, visit).await
+        self.cluster.search_history(Some(zone), None, visit).await
     }
 
     /// The edit that led to this serial on this node.
@@ -99,14 +99,11 @@ impl HandlerState {
     /// The serials on this node before and after an edit. The request names the edit by the serial that it led to.
     async fn find_edit(&self, zone: &Name, serial: u32, log_of: Option<&str>) -> Result<(u32, u32), ApiError> {
         let here = self.admin.past_edit(zone, |edit| edit.after == Some(serial)).await?;
-        let node_status = self.node_status().await;
-        let inquiry = Inquiry::EditWithSerial { zone: zone.clone(), serial };
-        let replies = self.inquire_all(&node_status, &inquiry).await.replies.into_iter();
-        let elsewhere: Vec<(String, KnownEdit)> = replies
-            .filter_map(
-                |(node, reply)| if let Reply::Edits(mut known) = reply { Some((node, known.pop()?)) } else { None },
-            )
-            .collect();
+        let node_status = self.cluster.node_status().await;
+        let replies =
+            self.cluster.members.ask_all(&node_status, FindSerial(zone.clone(), serial)).await.replies.into_iter();
+        let elsewhere: Vec<(String, KnownEdit)> =
+            replies.filter_map(|(node, mut known)| Some((node, known.pop()?))).collect();
         let refuse = |status, message: String| Err(ApiError::new(status, message));
         let chosen = match log_of {
             Some(node) if node != node_status.name => match elsewhere.iter().find(|(name, _)| name == node) {

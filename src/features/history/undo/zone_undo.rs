@@ -84,7 +84,7 @@ impl HandlerState {
         serial: u32,
         edit: &[Change],
     ) -> Result<(), ApiError> {
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let Some(zone) = zones.get(&undo.zone).filter(|_| undo.zone == policy_zone()) else { return Ok(()) };
         let rows = self.admin.rows_of_edit(serial).await?.ok_or_else(|| refused(NOT_IN_HISTORY))?;
         let mut reversals = rows.inverse_by_row(zones.state().tables());
@@ -106,7 +106,7 @@ impl HandlerState {
         }
         let rows = self.admin.rows_since(serial).await?;
         undo.add(
-            rows.ok_or_else(|| refused(NOT_IN_HISTORY))?.rollback(self.admin.zones.load().state().tables()),
+            rows.ok_or_else(|| refused(NOT_IN_HISTORY))?.rollback(self.cluster.zones.load().state().tables()),
             &self.admin.sealer,
         );
         self.check_rows(undo, caller).await
@@ -118,7 +118,7 @@ impl HandlerState {
             return Ok(Vec::new());
         }
         Ok(match (self.admin.rows_since(from).await?, self.admin.rows_since(to).await?) {
-            (Some(from), Some(to)) => from.difference(&to, self.admin.zones.load().state().tables()),
+            (Some(from), Some(to)) => from.difference(&to, self.cluster.zones.load().state().tables()),
             _ => vec![format!("; {NOT_IN_HISTORY}")],
         })
     }
@@ -128,7 +128,7 @@ impl HandlerState {
         if !undo.rows.is_empty() {
             self.check_right(caller, Needs::Editor, Some(&undo.zone))?;
         }
-        let zones = self.admin.zones.load();
+        let zones = self.cluster.zones.load();
         let now: &Blocking = zones.state().blocking();
         let after = zones.state().blocking_after(&undo.rows, &undo.records).map_err(refused)?;
         undo.report.warnings.extend([after.broken_since(now), after.stale_since(now)].concat());
@@ -137,7 +137,7 @@ impl HandlerState {
         {
             let deletion =
                 |_, entry: HistoryEntry| Some(change_id(&entry).filter(|_| matches!(entry.cause, Cause::Deleted(_))));
-            if let Some(id) = self.admin.search_history(Some(&group.zone), None, deletion).await?.flatten() {
+            if let Some(id) = self.cluster.search_history(Some(&group.zone), None, deletion).await?.flatten() {
                 undo.report.warnings.push(format!(
                     "the group {} returns without its rules, which are in another zone; `grapevine undo --id {id}` restores them",
                     group.name
@@ -175,7 +175,7 @@ impl Admin {
     async fn rows_of_edit(&self, serial: u32) -> Result<Option<RowDelta>, ApiError> {
         let has_serial =
             |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after.map(served_serial) == Some(serial));
-        let edit = self.search_history(Some(&policy_zone()), None, has_serial).await?;
+        let edit = self.cluster.search_history(Some(&policy_zone()), None, has_serial).await?;
         let Some((id, edit)) = edit.and_then(|edit| Some((set_id(&edit)?, edit))) else {
             return Ok(Some(RowDelta::default()));
         };
@@ -198,7 +198,7 @@ impl Admin {
             missing.extend(set_id(&entry).filter(|_| !has_records(&entry)));
             None
         };
-        self.search_history(Some(&policy_zone()), None, visit).await?;
+        self.cluster.search_history(Some(&policy_zone()), None, visit).await?;
         let is_later = |number, entry: &HistoryEntry| match set_id(entry) {
             Some(id) => later.contains(&id) || number > start && Some(id) != last_kept,
             None => number > start,
@@ -226,7 +226,7 @@ impl Admin {
             entries.extend(Some(entry).filter(|entry| is_selected(number, entry)));
             is_past.then_some(())
         };
-        self.search_history(Some(&catalog_name()), None, visit).await?;
+        self.cluster.search_history(Some(&catalog_name()), None, visit).await?;
         entries.reverse();
         Ok(entries)
     }

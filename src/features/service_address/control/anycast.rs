@@ -6,18 +6,18 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use ipnet::IpNet;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use super::members::Members;
 use super::part::ServicePart;
 use crate::address_holder::{AnycastHandle, AnycastOrders, HolderState, RouteProbe};
 use crate::bgp::{AnnouncerEffect, COVER_MS, Candidate, RouteOffer, Situation};
-use crate::cluster::inquire;
-use crate::inquiry::{Inquiry, Reply};
+use crate::cluster::MemberClient;
+use crate::inquiry::{KeepAnnouncing, KeepAnnouncingFor, MemberRequest};
 use crate::netlink::route_to;
-use crate::ports::{OutgoingInquiry, publish};
+use crate::ports::publish;
 use crate::route_announcer::{AnnouncerPorts, Offers, RouteAnnouncer, RouteState, RouterLinks};
 use crate::service_address::Role;
 use crate::wall_clock::wall_ms;
@@ -38,7 +38,7 @@ pub(super) struct Anycast {
     machine: AnycastHandle,
     to_sessions: watch::Sender<Option<Offers>>,
     links: watch::Receiver<RouterLinks>,
-    inquiries: mpsc::Sender<OutgoingInquiry>,
+    inquiries: MemberClient,
     /// The node's own DNS addresses that other nodes have too.
     static_anycast: Vec<IpAddr>,
     dns_port: u16,
@@ -104,9 +104,9 @@ impl Anycast {
                 AnnouncerEffect::Ask(member, addresses, impairment) => {
                     // Members of protocol 5 have no report, and announce no covering prefix.
                     if members.live.iter().any(|it| it.gossip == member && it.offers.is_some()) {
-                        self.ask((member, addresses.clone()), Inquiry::StayFor(addresses, impairment));
+                        self.ask((member, addresses.clone()), KeepAnnouncingFor(addresses, impairment));
                     } else if self.offers.contains_key(&addresses[0].into()) {
-                        self.ask((member, addresses.clone()), Inquiry::Stay(addresses));
+                        self.ask((member, addresses.clone()), KeepAnnouncing(addresses));
                     }
                 }
                 AnnouncerEffect::Probe(address) => self.probe(address, members, &links),
@@ -146,15 +146,14 @@ impl Anycast {
         self.served.retain(|_, (_, last)| last.elapsed() < AFTERGLOW);
     }
 
-    fn ask(&mut self, request: Request, inquiry: Inquiry) {
+    fn ask(&mut self, request: Request, inquiry: impl MemberRequest<Response = bool> + 'static) {
         if self.asked.len() >= MAX_ASKED || !self.asked.insert(request.clone()) {
             return;
         }
         let (inquiries, routes, asked_ms) = (self.inquiries.clone(), self.routes.clone(), self.routes.now_ms());
         self.replies.spawn(async move {
             let (member, addresses) = &request;
-            let reply = inquire(&inquiries, *member, inquiry);
-            if let Ok(Ok(Reply::Stays(true))) = timeout(Duration::from_millis(COVER_MS), reply).await {
+            if inquiries.ask(*member, inquiry, Duration::from_millis(COVER_MS)).await == Ok(true) {
                 routes.with(|announcer, _| announcer.note_promise(*member, addresses, asked_ms));
             }
             request

@@ -6,19 +6,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::part::ServicePart;
 use crate::address_holder::{HolderState, NO_PERMISSION};
 use crate::bgp::{Candidate, HOLD_DOWN};
-use crate::cluster::inquire;
+use crate::cluster::MemberClient;
 use crate::daemon::CATCH_UP_TIME;
-use crate::inquiry::{Inquiry, Reply};
+use crate::inquiry::ServiceStates;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus, PROTOCOL};
-use crate::ports::{OutgoingInquiry, RecentStatus, StatusHandle, publish};
+use crate::ports::{RecentStatus, StatusHandle, publish};
 use crate::service_address::{Freshness, MemberLans, ServiceReport, ServiceState, SyncFacts};
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -51,7 +51,7 @@ pub(super) struct Members {
 
 pub(super) struct MemberWatch {
     status_handle: StatusHandle,
-    inquiries: mpsc::Sender<OutgoingInquiry>,
+    inquiries: MemberClient,
     handle: HolderState,
     freshness: Freshness,
     started: Instant,
@@ -122,7 +122,7 @@ impl MemberWatch {
         };
         let inquiries = &self.inquiries;
         let ask = async |member: &MemberStatus| {
-            (member.name.clone(), timeout(ANSWER_TIME, inquire(inquiries, member.gossip, Inquiry::Service)).await)
+            (member.name.clone(), inquiries.ask(member.gossip, ServiceStates, ANSWER_TIME).await)
         };
         let mut asked = Vec::new();
         for member in live(node_status).filter(is_due).filter(|_| !addresses.is_empty()) {
@@ -132,7 +132,7 @@ impl MemberWatch {
         let has_asked = !replies.is_empty();
         for (name, reply) in replies {
             let last = self.replies.remove(&name).map(|(_, last)| last).unwrap_or_default();
-            let report = if let Ok(Ok(Reply::Service(report))) = reply { report } else { last };
+            let report = reply.unwrap_or(last);
             self.replies.insert(name, (Instant::now(), report));
         }
         has_asked

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 
 use crate::address_holder::{HolderState, StateFiles};
+use crate::cluster::MemberClient;
 use crate::gossip::Secrets;
 use crate::metrics::Metrics;
-use crate::ports::{OutgoingInquiry, Published, StatusHandle};
+use crate::ports::{Published, StatusHandle};
 use crate::resolver::ResolverSlot;
 use crate::route_announcer::RouteState;
 use crate::serve::LaterListeners;
@@ -27,7 +28,7 @@ pub(crate) struct ServicePart {
     pub(crate) status_handle: StatusHandle,
     pub(crate) zones: Arc<Published>,
     pub(crate) resolver: Arc<ResolverSlot>,
-    pub(crate) members: mpsc::Sender<OutgoingInquiry>,
+    pub(crate) members: MemberClient,
     /// The addresses where the node answers DNS, and the port of the service addresses.
     pub(crate) dns: Vec<SocketAddr>,
     pub(crate) dns_port: u16,

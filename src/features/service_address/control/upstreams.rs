@@ -4,14 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::sync::{mpsc, watch};
-use tokio::time::{sleep, timeout};
+use tokio::sync::watch;
+use tokio::time::sleep;
 
 use super::members::Members;
 use crate::address_holder::HolderState;
-use crate::cluster::inquire;
-use crate::inquiry::{Inquiry, Reply};
-use crate::ports::OutgoingInquiry;
+use crate::cluster::MemberClient;
+use crate::inquiry::ProbeUpstreams;
 use crate::resolver::ResolverSlot;
 use crate::service_address::{UpstreamTest, unresolved};
 
@@ -27,7 +26,7 @@ pub(super) async fn watch(
     resolver: Arc<ResolverSlot>,
     handle: HolderState,
     members: watch::Receiver<Arc<Members>>,
-    inquiries: mpsc::Sender<OutgoingInquiry>,
+    inquiries: MemberClient,
 ) {
     let is_failing = || resolver.get().is_some_and(|resolver| resolver.is_failing());
     for round in 0.. {
@@ -39,9 +38,7 @@ pub(super) async fn watch(
                 Vec::from_iter((0..TESTED.min(all.len())).map(|at| *all[(round + at) % all.len()]))
             });
             let test = |(member, is_relay)| async move {
-                let reply = timeout(TEST_TIME, inquire(inquiries, member, Inquiry::TestUpstreams)).await;
-                let has_passed =
-                    if let Ok(Ok(Reply::UpstreamsTested(has_passed))) = reply { Some(has_passed) } else { None };
+                let has_passed = inquiries.ask(member, ProbeUpstreams, TEST_TIME).await.ok();
                 UpstreamTest { is_relay, has_passed }
             };
             tests = join_all(chosen.map(test)).await;

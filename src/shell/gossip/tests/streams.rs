@@ -240,3 +240,21 @@ async fn an_invitation_is_valid_until_its_time_whatever_others_are_made() {
     }
     server.stop().await;
 }
+
+#[tokio::test]
+async fn inquiries_to_a_hanging_member_do_not_delay_replication() {
+    let server = Server::start(secrets("home", &[1])).await;
+    let hanging = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (peers, to) = (Arc::new(ConnectionPool::new(secrets("home", &[1]))), hanging.local_addr().unwrap());
+    let mut inquiries = tokio::task::JoinSet::new();
+    for _ in 0..200 {
+        let peers = Arc::clone(&peers);
+        inquiries.spawn(async move { peers.inquire(to, b"ab").await });
+    }
+    let mut open = Vec::new();
+    while open.len() < 64 {
+        open.push(hanging.accept().await.unwrap());
+    }
+    assert_eq!(peers.request(server.addr, b"ab").await.unwrap(), b"ba");
+    assert!(inquiries.try_join_next().is_none(), "the request has not waited for an inquiry to time out");
+}

@@ -1,0 +1,190 @@
+//! The handle through which features read the cluster's state, change it, and reach other members.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::StatusCode;
+use futures_util::future::join_all;
+use tokio::sync::{mpsc, oneshot};
+
+use super::authorship::source_of;
+use super::files::served;
+use super::members::{ANSWER_TIME, MemberClient, others};
+use crate::admin::{ApiError, Caller};
+use crate::cluster_state::{Decisions, EntryChange};
+use crate::inquiry::{Capabilities, SIGNING, ServedZone, ServiceStates};
+use crate::membership::MemberState;
+use crate::node::{Applied, Command, CommandError, Decide, Inspection, InspectionResult, MemberStatus, NodeStatus};
+use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle};
+use crate::replica::{HistoryEntry, HistoryPage, HistoryQuery};
+use crate::zone::Name;
+
+/// This node's access to the cluster.
+#[derive(Clone, Debug)]
+pub struct Cluster {
+    /// The node's status.
+    pub status_handle: StatusHandle,
+    /// The served zones and the configuration.
+    pub zones: Arc<Published>,
+    /// Receives commands for the node.
+    pub commands: mpsc::Sender<CommandRequest>,
+    /// Receives requests for details of the node's state.
+    pub questions: mpsc::Sender<InspectionRequest>,
+    /// Receives requests for entries of the history.
+    pub history: mpsc::Sender<HistoryRequest>,
+    /// Sends requests to other members.
+    pub members: MemberClient,
+}
+
+/// Why a command of a background job was not carried out.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CommandFailed {
+    /// The node refused it, and nothing has changed.
+    #[error(transparent)]
+    Refused(#[from] CommandError),
+    /// The node is shutting down. It may have stored the change.
+    #[error("the node is stopping")]
+    Stopping,
+}
+
+impl Cluster {
+    /// Carries out a command of a background job. Unlike a client, it waits without a time limit.
+    pub(crate) async fn execute(&self, command: Command) -> Result<Applied, CommandFailed> {
+        let (reply, result) = oneshot::channel();
+        self.commands.send((command, reply)).await.map_err(|_| CommandFailed::Stopping)?;
+        Ok(result.await.map_err(|_| CommandFailed::Stopping)??)
+    }
+
+    /// The node's present status. If the node does not answer in time, its last one.
+    pub(crate) async fn node_status(&self) -> Arc<NodeStatus> {
+        let now = tokio::time::timeout(COMMAND_TIMEOUT, self.status_handle.now());
+        now.await.unwrap_or_else(|_| self.status_handle.last())
+    }
+
+    /// What people decided for all nodes, besides blocking.
+    pub(crate) fn decisions(&self) -> Arc<Decisions> {
+        Arc::clone(self.zones.load().state().decisions())
+    }
+
+    /// Gives the node a command that may take this long besides the usual time.
+    pub(crate) async fn carry_out(&self, command: Command, patience: Duration) -> Result<Applied, ApiError> {
+        Ok(self.command(command, patience).await??)
+    }
+
+    /// The same for a client that tells the node's refusals apart.
+    pub(crate) async fn command(
+        &self,
+        command: Command,
+        patience: Duration,
+    ) -> Result<Result<Applied, CommandError>, ApiError> {
+        let (reply, result) = oneshot::channel();
+        ask_within(patience, self.commands.send((command, reply)), result).await
+    }
+
+    /// Changes something that the cluster has decided.
+    pub(crate) async fn decide_for_all(&self, change: EntryChange, caller: &Caller) -> Result<(), ApiError> {
+        let source = source_of(caller);
+        let decide = Decide { change: change.into(), wait: None, source };
+        self.carry_out(Command::Decide(decide), Duration::ZERO).await.map(drop)
+    }
+
+    /// Sends a question to the node.
+    pub(crate) async fn inspect(&self, question: Inspection) -> Result<InspectionResult, ApiError> {
+        let (reply, answer) = oneshot::channel();
+        Ok(ask(self.questions.send((question, reply)), answer).await??)
+    }
+
+    /// Reads entries of the history from the store.
+    pub(crate) async fn read_history(
+        &self,
+        zone: Option<&Name>,
+        older_than: Option<u64>,
+        limit: usize,
+    ) -> Result<HistoryPage, ApiError> {
+        let (reply, answer) = oneshot::channel();
+        let query = HistoryQuery { zone: zone.cloned(), older_than, limit };
+        let page = ask(self.history.send((query, reply)), answer).await?;
+        page.map_err(|message| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message))
+    }
+
+    /// Visits the entries of the history, the newest first, until `visit` returns a result.
+    pub(crate) async fn search_history<T>(
+        &self,
+        zone: Option<&Name>,
+        mut older_than: Option<u64>,
+        mut visit: impl FnMut(u64, HistoryEntry) -> Option<T>,
+    ) -> Result<Option<T>, ApiError> {
+        loop {
+            let page = self.read_history(zone, older_than, STRIDE).await?;
+            older_than = page.entries.last().map(|(number, _)| *number);
+            let found = page.entries.into_iter().find_map(|(number, entry)| visit(number, entry));
+            if found.is_some() || !page.more || older_than.is_none() {
+                return Ok(found);
+            }
+        }
+    }
+
+    /// The first live member that lacks a capability or is suspected.
+    pub(crate) async fn member_without(&self, status: &NodeStatus, capability: &str) -> Option<String> {
+        let lacks = async |member: &MemberStatus| {
+            let is_suspected = member.report.is_some() && member.state != MemberState::Alive;
+            (is_suspected || !self.has_capability(member, capability).await).then(|| member.name.clone())
+        };
+        join_all(others(status).map(lacks)).await.into_iter().flatten().next()
+    }
+
+    /// Whether a member has a capability. It is asked only if it has no report.
+    pub(super) async fn has_capability(&self, member: &MemberStatus, capability: &str) -> bool {
+        match &member.report {
+            Some(report) => report.has(capability),
+            // Releases of protocol 5 that sign zones do not list it, but they know this request.
+            None if capability == SIGNING => self.members.ask(member.gossip, ServiceStates, ANSWER_TIME).await.is_ok(),
+            None => {
+                let known = self.members.ask(member.gossip, Capabilities, ANSWER_TIME).await;
+                known.is_ok_and(|known| known.iter().any(|known| known == capability))
+            }
+        }
+    }
+
+    /// Whether every live member serves the same version of a zone. `silent` receives the members that did not answer.
+    pub(crate) async fn is_served_everywhere(&self, zone: &Name, silent: &mut Vec<String>) -> bool {
+        let Some(version) = served(&self.zones, zone) else { return false };
+        let answers = self.members.ask_all(&*self.node_status().await, ServedZone(zone.clone())).await;
+        *silent = answers.silent;
+        silent.is_empty() && answers.replies.iter().all(|(_, there)| *there == Some(version))
+    }
+}
+
+/// How long the node may take for a command. No disk should need as long.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Sends a request to another task and waits for its answer.
+pub(crate) async fn ask<T, A>(
+    send: impl Future<Output = Result<(), mpsc::error::SendError<T>>>,
+    answer: oneshot::Receiver<A>,
+) -> Result<A, ApiError> {
+    ask_within(Duration::ZERO, send, answer).await
+}
+
+/// Like [`ask`], with another time limit.
+pub(crate) async fn ask_within<T, A>(
+    longer: Duration,
+    send: impl Future<Output = Result<(), mpsc::error::SendError<T>>>,
+    answer: oneshot::Receiver<A>,
+) -> Result<A, ApiError> {
+    let exchange = async {
+        send.await.map_err(|_| ApiError::stopping())?;
+        answer.await.map_err(|_| ApiError::stopping())
+    };
+    tokio::time::timeout(COMMAND_TIMEOUT + longer, exchange).await.unwrap_or_else(|_| {
+        let message = format!(
+            "the edit is not stored yet after {} s, but may be soon: `grapevine zone log` then shows it; \
+             a large edit can keep the node busy, and `grapevine status` says whether its disk fails",
+            COMMAND_TIMEOUT.as_secs()
+        );
+        Err(ApiError::new(StatusCode::GATEWAY_TIMEOUT, message))
+    })
+}
+
+/// How many entries of the history are read at once in a search.
+pub(crate) const STRIDE: usize = 200;

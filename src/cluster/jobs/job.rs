@@ -1,0 +1,90 @@
+//! The declaration of a background job.
+
+use std::fmt::Display;
+use std::hash::Hash;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use crate::cluster_state::ClusterSnapshot;
+use crate::jobs::{Backoff, Limits};
+use crate::rendezvous::HashedTask;
+
+/// The member that runs a key.
+pub(crate) enum Owner {
+    /// One live member, chosen by rendezvous hashing.
+    Hashed(HashedTask),
+    /// The member with this name.
+    Member(String),
+    /// Each member.
+    Every,
+}
+
+impl Owner {
+    /// All releases must hash the same value for a key, or they choose different owners.
+    pub(crate) fn hashed(task: &impl Hash) -> Owner {
+        Owner::Hashed(HashedTask::of(task))
+    }
+}
+
+/// Recurring work with one unit for each key. Two members can run a key at once, as in a partition, so that must be harmless.
+pub(crate) trait Job: Send + Sync + 'static {
+    /// A unit of the work, such as a zone.
+    type Key: Clone + Eq + Hash + Send + Sync + 'static;
+    /// What the owner remembers between the runs of a key.
+    type State: Clone + Default + Send + Sync + 'static;
+    /// Why a run failed. Anonymous clients can read it in `status`, unless the job has its own notice.
+    type Error: Display + Send;
+
+    /// Its name in messages.
+    const NAME: &'static str;
+    const LIMITS: Limits = Limits { total: 1, per_lane: 1 };
+    const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), longest: Duration::from_secs(60) };
+    /// The wait before the first run of a key.
+    const DELAY: Duration = Duration::ZERO;
+    /// Only members with this capability own keys.
+    const CAPABILITY: Option<&'static str> = None;
+    /// Whether the job logs and reports its failures itself.
+    const HAS_OWN_NOTICE: bool = false;
+    /// Whether a run is cancelled when its key disappears.
+    const IS_CANCELLABLE: bool = false;
+
+    /// All keys. They are read again after each change of the zones or the configuration.
+    fn keys(&self, zones: &ClusterSnapshot) -> Vec<Self::Key>;
+
+    fn owner(&self, key: &Self::Key) -> Owner;
+
+    /// Does the work, and returns the pause until the next run.
+    fn run(
+        &self,
+        key: &Self::Key,
+        state: &mut Self::State,
+    ) -> impl Future<Output = Result<Duration, Self::Error>> + Send;
+
+    /// The key in messages.
+    fn label(_key: &Self::Key) -> Option<String> {
+        None
+    }
+
+    /// The remote server of a key, for [`Limits::per_lane`].
+    fn lane(_key: &Self::Key) -> Option<SocketAddr> {
+        None
+    }
+
+    /// Whether the input of a key has changed since its last run, so that it runs early. It is polled about once a second.
+    fn has_changed(&self, _key: &Self::Key, _state: &Self::State, _zones: &ClusterSnapshot) -> bool {
+        false
+    }
+
+    /// The pause after a failure, in place of the back-off.
+    fn retry_after(_state: &Self::State) -> Option<Duration> {
+        None
+    }
+
+    /// Waits for keys that this node must run now, whoever owns them. The future must be safe to cancel.
+    fn requested(&self) -> impl Future<Output = Vec<Self::Key>> + Send {
+        std::future::pending()
+    }
+
+    /// Receives the states of the keys that have run on this node, whenever they change.
+    fn publish(&self, _states: Vec<(&Self::Key, &Self::State)>) {}
+}

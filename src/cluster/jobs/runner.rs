@@ -1,0 +1,223 @@
+//! Runs one job on this node.
+
+use std::collections::{HashMap, HashSet};
+use std::net::SocketAddr;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+use tokio_util::sync::CancellationToken;
+
+use super::job::{Job, Owner};
+use super::results::JobResults;
+use crate::cluster::handle::Cluster;
+use crate::jobs::Schedule;
+use crate::membership::MemberState;
+use crate::node::NodeStatus;
+use crate::pace::pause_after;
+use crate::ports::RecentStatus;
+
+/// How often the runner checks for new zones, new members and due keys.
+const TICK: Duration = Duration::from_millis(250);
+/// How often keys are checked for changed input while the zones stay the same.
+const POLL: Duration = Duration::from_secs(1);
+/// How long the capability of a member without a report is remembered.
+const CAPABILITY_AGE: Duration = Duration::from_secs(60);
+/// A key is reported after this many consecutive failures. Single ones are normal while a node starts or is busy.
+const REPORTED_FAILURES: u32 = 3;
+
+/// The result of the last run of a key.
+#[derive(Default)]
+struct LastRun<S> {
+    state: S,
+    failures: u32,
+    error: Option<String>,
+}
+
+/// A key, its state, and the pause or the error. No result means that the run was cancelled.
+type Finished<J> = (<J as Job>::Key, <J as Job>::State, Option<Result<Duration, String>>);
+
+struct Runner<J: Job> {
+    job: Arc<J>,
+    cluster: Cluster,
+    results: JobResults,
+    began: Instant,
+    status: RecentStatus,
+    /// The generation of the zones that `keys` were read from.
+    generation: Option<u64>,
+    keys: HashSet<J::Key>,
+    /// Whether the owner of any key depends on the members.
+    needs_members: bool,
+    /// The members that can own keys.
+    candidates: Vec<String>,
+    capable: HashMap<SocketAddr, (bool, Instant)>,
+    polled: Instant,
+    schedule: Schedule<J::Key>,
+    last: HashMap<J::Key, LastRun<J::State>>,
+    running: JoinSet<Finished<J>>,
+    cancellations: HashMap<J::Key, CancellationToken>,
+}
+
+/// Runs the keys of a job that this node owns, until `stop`.
+pub(crate) async fn run_job<J: Job>(job: J, cluster: Cluster, results: JobResults, stop: CancellationToken) {
+    let mut runner = Runner {
+        job: Arc::new(job),
+        status: RecentStatus::new(cluster.status_handle.clone()),
+        cluster,
+        results,
+        began: Instant::now(),
+        generation: None,
+        keys: HashSet::new(),
+        needs_members: false,
+        candidates: Vec::new(),
+        capable: HashMap::new(),
+        polled: Instant::now(),
+        schedule: Schedule::default(),
+        last: HashMap::new(),
+        running: JoinSet::new(),
+        cancellations: HashMap::new(),
+    };
+    stop.run_until_cancelled(runner.run()).await;
+}
+
+impl<J: Job> Runner<J> {
+    async fn run(&mut self) {
+        let (job, mut tick) = (Arc::clone(&self.job), Instant::now());
+        loop {
+            tokio::select! {
+                Some(Ok(finished)) = self.running.join_next() => self.finish(finished),
+                requested = job.requested() => {
+                    self.scan().await;
+                    for key in requested.iter().filter(|key| self.keys.contains(key)) {
+                        self.schedule.request(key, self.began.elapsed());
+                    }
+                }
+                () = sleep_until(tick) => tick = Instant::now() + pause_after(self.scan().await, TICK),
+            }
+            self.start_due();
+        }
+    }
+
+    /// Updates the keys and their owners. Returns the time that it took, without waiting.
+    async fn scan(&mut self) -> Duration {
+        let (began, zones) = (Instant::now(), Arc::clone(&self.cluster.zones.load()));
+        let has_new_zones = self.generation.replace(zones.generation()) != Some(zones.generation());
+        if has_new_zones {
+            self.keys = self.job.keys(&zones).into_iter().collect();
+            self.needs_members = self.keys.iter().any(|key| !matches!(self.job.owner(key), Owner::Every));
+        }
+        let reading = began.elapsed();
+        let (name, candidates) = if self.needs_members {
+            let status = self.status.get().await;
+            (status.name.clone(), self.candidates_in(&status).await)
+        } else {
+            Default::default()
+        };
+        let began = Instant::now();
+        if has_new_zones || candidates != self.candidates {
+            self.candidates = candidates;
+            self.assign(&name);
+        }
+        if has_new_zones || self.polled.elapsed() >= POLL {
+            self.polled = began;
+            // A run can have changed the zones during the wait for the members.
+            let zones = self.cluster.zones.load();
+            let has_changed =
+                |key: &J::Key| self.last.get(key).is_some_and(|last| self.job.has_changed(key, &last.state, &zones));
+            self.schedule.expedite(self.began.elapsed(), has_changed);
+        }
+        reading + began.elapsed()
+    }
+
+    /// The live members with the job's capability. There are none until this node is in a cluster, because it refuses edits.
+    async fn candidates_in(&mut self, status: &NodeStatus) -> Vec<String> {
+        self.capable.retain(|_, (_, asked)| asked.elapsed() < CAPABILITY_AGE);
+        let mut candidates = Vec::new();
+        for member in &status.members {
+            let is_candidate = match (J::CAPABILITY, self.capable.get(&member.gossip)) {
+                _ if !status.initialised => false,
+                _ if member.this_node => true,
+                _ if member.state != MemberState::Alive => false,
+                (None, _) => true,
+                (Some(_), Some((is_capable, _))) if member.report.is_none() => *is_capable,
+                (Some(capability), _) => {
+                    let is_capable = self.cluster.has_capability(member, capability).await;
+                    self.capable.insert(member.gossip, (is_capable, Instant::now()));
+                    is_capable
+                }
+            };
+            candidates.extend(is_candidate.then(|| member.name.clone()));
+        }
+        candidates
+    }
+
+    fn assign(&mut self, name: &str) {
+        let is_owned = |key: &&J::Key| match self.job.owner(key) {
+            Owner::Hashed(task) => task.owner(self.candidates.iter().map(String::as_str)) == Some(name),
+            Owner::Member(member) => member == name && self.candidates.contains(&member),
+            Owner::Every => true,
+        };
+        let owned: Vec<J::Key> = self.keys.iter().filter(is_owned).cloned().collect();
+        self.schedule.assign(&self.keys, &owned, self.began.elapsed() + J::DELAY);
+        let gone = self.cancellations.iter().filter(|(key, _)| J::IS_CANCELLABLE && !self.keys.contains(key));
+        gone.for_each(|(_, cancellation)| cancellation.cancel());
+        let count = self.last.len();
+        self.last.retain(|key, _| self.schedule.has(key) && self.keys.contains(key));
+        if self.last.len() < count {
+            self.publish();
+        }
+    }
+
+    fn start_due(&mut self) {
+        for key in self.schedule.start(self.began.elapsed(), J::LIMITS, J::lane) {
+            let mut state = self.last.get(&key).map(|last| last.state.clone()).unwrap_or_default();
+            let (job, cancellation) = (Arc::clone(&self.job), CancellationToken::new());
+            self.cancellations.insert(key.clone(), cancellation.clone());
+            self.running.spawn(async move {
+                let run = AssertUnwindSafe(job.run(&key, &mut state)).catch_unwind();
+                let result = cancellation.run_until_cancelled(run).await.map(|result| match result {
+                    Ok(result) => result.map_err(|error| error.to_string()),
+                    Err(_) => Err("an internal error; please report it with the node's log".to_owned()),
+                });
+                (key, state, result)
+            });
+        }
+    }
+
+    fn finish(&mut self, (key, state, result): Finished<J>) {
+        self.cancellations.remove(&key);
+        let before = self.last.remove(&key).unwrap_or_default();
+        let (pause, last) = match result {
+            None => (Duration::ZERO, None),
+            Some(Ok(pause)) => (pause, Some(LastRun { state, failures: 0, error: None })),
+            Some(Err(error)) => {
+                if !J::HAS_OWN_NOTICE && before.error.as_ref() != Some(&error) {
+                    tracing::warn!(job = J::NAME, key = J::label(&key), error, "a job failed and will be retried");
+                }
+                let failures = before.failures.saturating_add(1);
+                let pause = J::retry_after(&state).unwrap_or_else(|| J::BACKOFF.after(failures));
+                (pause, Some(LastRun { state, failures, error: Some(error) }))
+            }
+        };
+        self.schedule.finish(&key, self.began.elapsed(), pause);
+        if self.schedule.has(&key) {
+            self.last.extend(last.map(|last| (key, last)));
+        }
+        self.publish();
+    }
+
+    fn publish(&self) {
+        self.job.publish(self.last.iter().map(|(key, last)| (key, &last.state)).collect());
+        let failing = self.last.iter().filter(|(_, last)| !J::HAS_OWN_NOTICE && last.failures >= REPORTED_FAILURES);
+        let failing: Vec<_> = failing.filter_map(|(key, last)| Some((J::label(key), last.error.as_ref()?))).collect();
+        let warning = failing.iter().min().map(|(label, error)| {
+            let label = label.as_ref().map(|label| format!(" for {label}")).unwrap_or_default();
+            let others = if failing.len() > 1 { format!(" and {} more", failing.len() - 1) } else { String::new() };
+            format!("the job \"{}\" keeps failing{label}{others}, and is retried: {error}", J::NAME)
+        });
+        self.results.set(J::NAME, warning);
+    }
+}
