@@ -35,7 +35,11 @@ struct ReadFile {
 }
 
 /// Reads the files whenever they change, until `stop` is cancelled.
-pub async fn follow_leases(devices: &KnownDevices, mut files: watch::Receiver<Vec<PathBuf>>, stop: CancellationToken) {
+pub(crate) async fn follow_leases(
+    devices: &KnownDevices,
+    mut files: watch::Receiver<Vec<PathBuf>>,
+    stop: CancellationToken,
+) {
     let follow = async {
         let mut read = BTreeMap::<PathBuf, ReadFile>::new();
         loop {

@@ -16,7 +16,7 @@ const AGAIN: Duration = Duration::from_secs(1);
 const PLACE: &str = "neighbours";
 
 /// Follows the table until `stop` is cancelled.
-pub async fn follow_neighbours(devices: &KnownDevices, stop: CancellationToken) {
+pub(crate) async fn follow_neighbours(devices: &KnownDevices, stop: CancellationToken) {
     let follow = async {
         loop {
             let problem = match follow_until_error(devices).await {

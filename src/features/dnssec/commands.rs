@@ -30,7 +30,7 @@ pub(crate) enum DnssecCommand {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct SignArgs {
+pub(crate) struct SignArgs {
     #[command(flatten)]
     zone: ZoneArgs,
     /// A private key that signs the zone now, as BIND, PowerDNS or Knot stores it, or the directory with all of them; give
@@ -52,7 +52,7 @@ pub(super) struct SignArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct RollArgs {
+pub(crate) struct RollArgs {
     #[command(flatten)]
     zone: ZoneArgs,
     /// Removes the old key now, without a look at the parent zone
@@ -89,7 +89,7 @@ pub(super) struct ZoneArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct SignedArgs {
+pub(crate) struct SignedArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -97,7 +97,7 @@ pub(super) struct SignedArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct UnsignArgs {
+pub(crate) struct UnsignArgs {
     /// The zone
     #[arg(value_name = "ORIGIN")]
     zone: Name,

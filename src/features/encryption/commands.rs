@@ -31,7 +31,7 @@ pub(crate) enum KeysCommand {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct KeysRotateArgs {
+pub(crate) struct KeysRotateArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]

@@ -19,7 +19,7 @@ use crate::settings::{ClusterSetting, RivalSettings, Setting, SettingChange, Val
 use crate::wall_clock::wall_ms;
 
 /// The status of a refusal to make a change that takes something from clients, until the person has confirmed it.
-pub const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
+pub(crate) const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
 /// The setting whose new values are tried before they are stored.
 pub(crate) const SERVICE: &str = "dns.service";
 /// The most bytes of a value. Members send their values to each other in one message.

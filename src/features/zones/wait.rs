@@ -20,7 +20,7 @@ use crate::working_copy::HeldOn;
 use crate::zone::{Name, serial_gt};
 
 /// The longest wait. A script without a timeout must not keep a connection for ever.
-pub const MAX_WAIT: Duration = Duration::from_secs(3600);
+pub(crate) const MAX_WAIT: Duration = Duration::from_secs(3600);
 
 /// How long a wait lasts if the request states no timeout.
 const DEFAULT_WAIT: Duration = Duration::from_secs(60);

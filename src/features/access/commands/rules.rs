@@ -33,7 +33,7 @@ Examples:
   grapevine access add 192.0.2.0/24 transfer all";
 
 #[derive(clap::Args, Debug)]
-pub(super) struct RuleArgs {
+pub(crate) struct RuleArgs {
     /// The words of the rule
     #[arg(required = true, value_name = "WORD")]
     rule: Vec<String>,
@@ -42,7 +42,7 @@ pub(super) struct RuleArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct AccessListArgs {
+pub(crate) struct AccessListArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -50,7 +50,7 @@ pub(super) struct AccessListArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct AccessRefusedArgs {
+pub(crate) struct AccessRefusedArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]

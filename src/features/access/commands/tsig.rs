@@ -28,7 +28,7 @@ pub(crate) enum TsigCommand {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct TsigAddArgs {
+pub(crate) struct TsigAddArgs {
     /// The name of the key
     #[arg(required_unless_present = "from")]
     name: Option<Name>,
@@ -46,7 +46,7 @@ pub(super) struct TsigAddArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct TsigListArgs {
+pub(crate) struct TsigListArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -54,7 +54,7 @@ pub(super) struct TsigListArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct TsigNameArgs {
+pub(crate) struct TsigNameArgs {
     /// The name of the key
     name: Name,
     #[command(flatten)]
@@ -62,7 +62,7 @@ pub(super) struct TsigNameArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct TsigShowArgs {
+pub(crate) struct TsigShowArgs {
     #[command(flatten)]
     key: TsigNameArgs,
     #[command(flatten)]

@@ -33,7 +33,7 @@ pub(crate) enum BlocklistCommand {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct AddArgs {
+pub(crate) struct AddArgs {
     /// A short name for the list
     name: String,
     /// Its URL, or a file on this node, which is read again when it changes
@@ -52,7 +52,7 @@ pub(super) struct AddArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct RefreshArgs {
+pub(crate) struct RefreshArgs {
     /// The names of the lists. Without any, all are read
     #[arg(value_name = "NAME")]
     names: Vec<String>,
@@ -61,7 +61,7 @@ pub(super) struct RefreshArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct RemoveArgs {
+pub(crate) struct RemoveArgs {
     /// The name of the list
     name: String,
     #[command(flatten)]
@@ -69,7 +69,7 @@ pub(super) struct RemoveArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct ListArgs {
+pub(crate) struct ListArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -77,7 +77,7 @@ pub(super) struct ListArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct CheckArgs {
+pub(crate) struct CheckArgs {
     /// The name of a list, a URL or a file
     #[arg(value_name = "NAME|URL|FILE")]
     list: String,

@@ -23,7 +23,7 @@ pub(crate) enum GroupCommand {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct GroupSetArgs {
+pub(crate) struct GroupSetArgs {
     /// A short name for the group
     name: String,
     /// Devices by their names or hardware addresses, addresses, and networks such as 198.51.100.0/24. The device decides, and
@@ -38,7 +38,7 @@ pub(super) struct GroupSetArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct GroupAddArgs {
+pub(crate) struct GroupAddArgs {
     /// The name of the group
     name: String,
     /// Devices, addresses and networks
@@ -49,7 +49,7 @@ pub(super) struct GroupAddArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct GroupRemoveArgs {
+pub(crate) struct GroupRemoveArgs {
     /// The name of the group
     name: String,
     /// Only these clients, as `grapevine group list` shows them
@@ -60,7 +60,7 @@ pub(super) struct GroupRemoveArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct GroupListArgs {
+pub(crate) struct GroupListArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]

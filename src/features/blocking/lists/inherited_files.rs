@@ -15,7 +15,12 @@ use crate::store::Store;
 const FILE: &str = "list-files.json";
 
 /// The inherited `file://` sources that still are lists. `stored` are the zones in the store.
-pub fn inherited_files(data: &Path, store: &mut Store, node: &str, stored: &ClusterSnapshot) -> BTreeSet<String> {
+pub(crate) fn inherited_files(
+    data: &Path,
+    store: &mut Store,
+    node: &str,
+    stored: &ClusterSnapshot,
+) -> BTreeSet<String> {
     let (path, here, in_store) = (data.join(FILE), format!("file://{node}/"), store.list_files());
     let in_file = fs::read(&path);
     let note = match &in_file {

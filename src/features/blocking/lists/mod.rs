@@ -21,5 +21,3 @@ mod tests;
 pub(crate) mod trial;
 mod unpack;
 mod usable_name;
-
-pub use inherited_files::inherited_files;

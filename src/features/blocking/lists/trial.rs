@@ -8,19 +8,19 @@ use crate::zone::Name;
 
 /// How a list would be read.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ListTrial {
+pub(crate) struct ListTrial {
     /// The number of its rules.
-    pub rules: usize,
+    pub(crate) rules: usize,
     /// Its form, and what was left out.
-    pub read: String,
+    pub(crate) read: String,
     /// The lines or records that were left out, each with the reason.
-    pub left_out: Vec<String>,
+    pub(crate) left_out: Vec<String>,
     /// The number of those for which there was no room.
-    pub untold: usize,
+    pub(crate) untold: usize,
 }
 
 /// Reads a list from a URL or a file. Blocks.
-pub fn try_list(source: &str) -> Result<ListTrial, String> {
+pub(crate) fn try_list(source: &str) -> Result<ListTrial, String> {
     let text = if source.starts_with("http://") || source.starts_with("https://") {
         download(source, None)?.ok_or("the server sent nothing")?.text
     } else {

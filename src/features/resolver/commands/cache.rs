@@ -16,7 +16,7 @@ pub(crate) enum CacheCommand {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct CacheArgs {
+pub(crate) struct CacheArgs {
     /// The name, or a URL or another text with it
     #[arg(value_parser = asked_name)]
     name: Name,

@@ -39,7 +39,7 @@ pub(crate) enum ServiceCommand {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct AddressArgs {
+pub(crate) struct AddressArgs {
     /// Such as 192.0.2.53 or 2001:db8::53
     #[arg(required = true, value_name = "ADDRESS")]
     addresses: Vec<IpAddr>,
@@ -50,7 +50,7 @@ pub(super) struct AddressArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct AddArgs {
+pub(crate) struct AddArgs {
     #[command(flatten)]
     addresses: AddressArgs,
     /// Limits the addresses to the nodes of this site; repeat it for several. It replaces their earlier limit
@@ -62,7 +62,7 @@ pub(super) struct AddArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct HolderArgs {
+pub(crate) struct HolderArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]

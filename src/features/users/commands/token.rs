@@ -35,7 +35,7 @@ Examples:
   grapevine token add host7.corp.example --scope records:corp.example:self:A,AAAA";
 
 #[derive(clap::Args, Debug)]
-pub(super) struct TokenAddArgs {
+pub(crate) struct TokenAddArgs {
     /// Its name, which appears in the history of zones
     name: String,
     /// What it permits: read, records:ZONE, edit:ZONE, admin, …
@@ -48,7 +48,7 @@ pub(super) struct TokenAddArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct TokenListArgs {
+pub(crate) struct TokenListArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -56,7 +56,7 @@ pub(super) struct TokenListArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct TokenNameArgs {
+pub(crate) struct TokenNameArgs {
     /// Its name
     name: String,
     #[command(flatten)]

@@ -36,7 +36,7 @@ RIGHTS are `admin`, `edit`, `edit:ZONE,ZONE`, `records:ZONE`, `queries` or `read
 With `+queries` after them, the person also sees who asked what, such as `edit+queries`.";
 
 #[derive(clap::Args, Debug)]
-pub(super) struct PersonAddArgs {
+pub(crate) struct PersonAddArgs {
     /// The name, which appears in the history
     name: String,
     /// What the person may do
@@ -47,7 +47,7 @@ pub(super) struct PersonAddArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct PersonRightsArgs {
+pub(crate) struct PersonRightsArgs {
     /// The name
     name: String,
     /// What the person may do from now on
@@ -57,7 +57,7 @@ pub(super) struct PersonRightsArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct PersonArgs {
+pub(crate) struct PersonArgs {
     /// The name
     name: String,
     #[command(flatten)]
@@ -65,7 +65,7 @@ pub(super) struct PersonArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct PersonListArgs {
+pub(crate) struct PersonListArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]

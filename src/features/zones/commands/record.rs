@@ -43,7 +43,7 @@ pub(crate) enum RecordCommand {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct RecordListArgs {
+pub(crate) struct RecordListArgs {
     /// The zone
     origin: Name,
     /// Only the records of this name, which may be relative to the zone
@@ -55,7 +55,7 @@ pub(super) struct RecordListArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct RecordArgs {
+pub(crate) struct RecordArgs {
     /// The zone
     origin: Name,
     /// NAME [TTL] TYPE DATA, as one argument or several; names are relative to the zone. `-` reads lines from standard
