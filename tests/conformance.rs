@@ -11,6 +11,8 @@ use std::sync::Arc;
 
 use flate2::read::GzDecoder;
 use grapevine::answer::{Context, Outcome, Server, Transport, answer};
+use grapevine::ports::Published;
+use grapevine::serve::SnapshotHandler;
 use grapevine::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, ZoneSet};
 use serde::Deserialize;
 
@@ -52,11 +54,44 @@ struct Said {
 #[test]
 #[ignore = "needs data: the sample of the FerretDataset"]
 fn answers_are_those_of_the_stock_servers() {
+    compare(&|zones, query| {
+        let (server, mut response) = (Server::default(), Vec::new());
+        let context = Context::new(&server, Transport::Udp, std::net::Ipv4Addr::LOCALHOST.into());
+        assert!(matches!(answer(&zones.into(), query, &context, &mut response), Outcome::Respond));
+        response
+    });
+}
+
+#[test]
+#[ignore = "needs data: the sample of the FerretDataset"]
+fn answers_from_the_server_of_hickory_are_those_of_the_stock_servers() {
+    let (runtime, published) = (tokio::runtime::Runtime::new().expect("a runtime"), Arc::new(Published::default()));
+    let _inside = runtime.enter();
+    let socket = runtime.block_on(tokio::net::UdpSocket::bind("127.0.0.1:0")).expect("a port");
+    let client = std::net::UdpSocket::bind("127.0.0.1:0").expect("a port");
+    client.connect(socket.local_addr().expect("an address")).expect("loopback");
+    client.set_read_timeout(Some(std::time::Duration::from_secs(30))).expect("a timeout");
+    let mut server = hickory_server::Server::new(SnapshotHandler::new(Arc::clone(&published), Server::default()));
+    server.register_socket(socket);
+    compare(&|zones, query| {
+        published.publish(Arc::new(zones));
+        client.send(query).expect("loopback");
+        let mut response = vec![0; 4096];
+        let length = client.recv(&mut response).expect("a response");
+        response.truncate(length);
+        response
+    });
+}
+
+/// Answers a query from these zones.
+type Respond<'r> = &'r dyn Fn(ZoneSet, &[u8]) -> Vec<u8>;
+
+fn compare(respond: Respond<'_>) {
     let file = std::fs::File::open(DATA).unwrap_or_else(|error| panic!("{DATA}: {error}"));
     let (mut total, mut exact, mut failed) = (0, 0, Vec::new());
     for line in BufReader::new(GzDecoder::new(file)).lines() {
         let case: Case = serde_json::from_str(&line.expect("the file is whole")).expect("a case per line");
-        let (said, zone) = ask(&case);
+        let (said, zone) = ask(&case, respond);
         let needed = if NO_TWO_AGREE.contains(&case.id) { 1 } else { 2 };
         let groups: Vec<Said> = case.responses.iter().filter(|g| g.servers.len() >= needed).map(expected).collect();
         let agreeing: Vec<_> = groups.iter().filter(|group| core(group) == core(&said)).collect();
@@ -81,8 +116,8 @@ fn core(said: &Said) -> (u16, bool, &[BTreeSet<Record>]) {
     (said.rcode, said.authoritative, &said.sections[..2])
 }
 
-/// Calls `answer` with the case's question in the form in which the data was collected: over UDP and without EDNS.
-fn ask(case: &Case) -> (Said, BTreeSet<Record>) {
+/// Sends the case's query in the form in which the data was collected: over UDP and without EDNS.
+fn ask(case: &Case, respond: Respond<'_>) -> (Said, BTreeSet<Record>) {
     let records: Vec<Record> = case.zone.lines().filter(|line| !line.trim().is_empty()).map(record).collect();
     let soa = records.iter().find(|record| record.rtype == RecordType::SOA).expect("a zone has an SOA");
     let parsed = Soa::from_rdata(soa.ttl, soa.rdata.as_wire()).expect("a valid SOA");
@@ -90,17 +125,14 @@ fn ask(case: &Case) -> (Said, BTreeSet<Record>) {
     for record in records.iter().filter(|record| record.rtype != RecordType::SOA) {
         content.add(record.clone());
     }
-    let zones = ZoneSet::new([Arc::new(Zone::from_content(&content))]).into();
-    let server = Server::default();
-    let context = Context::new(&server, Transport::Udp, std::net::Ipv4Addr::LOCALHOST.into());
+    let zones = ZoneSet::new([Arc::new(Zone::from_content(&content))]);
     let qname: Name = case.qname.parse().expect("a name");
     let qtype: RecordType = case.qtype.parse().expect("a type");
     let mut query = vec![0x12, 0x34, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0];
     query.extend_from_slice(qname.as_wire());
     query.extend_from_slice(&qtype.0.to_be_bytes());
     query.extend_from_slice(&[0, 1]);
-    let mut response = Vec::new();
-    assert!(matches!(answer(&zones, &query, &context, &mut response), Outcome::Respond));
+    let response = respond(zones, &query);
     assert!(response.len() <= 512);
     (decode(&response), records.into_iter().collect())
 }

@@ -9,6 +9,7 @@ use domain::base::iana::{Opcode, Rcode};
 use tokio::time::Instant;
 
 use super::connection::asks_for_transfer;
+use super::hickory::answer_notify;
 use super::responder::{Client, Responder, Rights};
 use super::updates::Updates;
 use crate::access::{ClientAction, Requester};
@@ -94,11 +95,9 @@ impl Responder {
                 update::response(&checked.message, rcode, &reason)?
             }
             Opcode::NOTIFY => {
-                let rcode = self.updates()?.take_notification(&question_name(message)?, &checked.requester);
-                let mut response = update::response(&checked.message, rcode, "")?;
-                // AA (RFC 1996 §4.6).
-                response[2] |= 0x04;
-                response
+                answer_notify(&checked.message, (client, transport), checked.requester.clone(), self.updates()?)
+                    .await
+                    .or_else(|| update::response(&checked.message, Rcode::FORMERR, ""))?
             }
             _ => update::response(&checked.message, Rcode::NOTIMP, "")?,
         };

@@ -27,6 +27,7 @@ mod cookies;
 mod deferred;
 mod dnstap;
 mod frames;
+mod hickory;
 mod https;
 mod messages;
 mod networks;
@@ -68,3 +69,4 @@ pub use updates::Updates;
 pub fn give_back_memory_at_once() {
     sys::give_back_memory_at_once();
 }
+pub use hickory::SnapshotHandler;

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
 use domain::base::iana::Rcode;
+use hickory_server::proto::op::ResponseCode;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::access::{Access, ClientAction, CredentialKind, PermittedUpdate, RefusalReason, Requester};
@@ -85,17 +86,19 @@ impl Updates {
     }
 
     /// Takes a notification that a zone has changed (RFC 1996 §4): from its primaries, and from others that a rule allows.
-    pub fn take_notification(&self, zone: &Name, requester: &Requester) -> Rcode {
+    pub fn take_notification(&self, zone: &Name, requester: &Requester) -> ResponseCode {
         let mirrors = all_mirrored_zones(&self.zones.load());
-        let Some(mirror) = mirrors.into_iter().find(|mirror| mirror.origin == *zone) else { return Rcode::NOTAUTH };
+        let Some(mirror) = mirrors.into_iter().find(|mirror| mirror.origin == *zone) else {
+            return ResponseCode::NotAuth;
+        };
         let is_primary = mirror.primaries.iter().any(|primary| primary.ip() == requester.address);
         if !is_primary && !self.is_allowed(requester, ClientAction::Notify, zone) {
             self.metrics.notifications_refused.inc();
-            return Rcode::REFUSED;
+            return ResponseCode::Refused;
         }
         // If many are waiting, the zone is looked at soon anyway.
         let _ = self.notified.try_send(mirror.origin);
-        Rcode::NOERROR
+        ResponseCode::NoError
     }
 
     /// Whether a rule allows a client to do this in a zone. Notes the use of the rule, or that it is missing.
