@@ -55,7 +55,7 @@ use crate::config::{Config, Overrides};
 use crate::devices::Sighting;
 use crate::dnssec::Signer;
 use crate::encryption::KeySealer;
-use crate::features::blocking::lists::inherited_files;
+use crate::features::blocking::lists::inherited_files::inherited_files;
 use crate::features::devices::{KnownDevices, sharing};
 use crate::features::dnssec::{Dnssec, RenewalJob, signed_zones};
 use crate::features::encryption::UrlSealer;

@@ -54,7 +54,7 @@ pub(crate) struct Caller {
     change_key: Option<u64>,
 }
 
-/// The right to change some records.
+/// The permission to change some records.
 #[derive(Clone, Debug)]
 pub(crate) struct RecordRights {
     /// The name of the client's token.
@@ -111,7 +111,7 @@ impl Caller {
         Caller { address, is_exposed, reads, ..Caller::public_reader() }
     }
 
-    /// The same client as a person who has logged in.
+    /// The same client as a user who has logged in.
     pub(crate) fn with_user(&self, person: &User) -> Caller {
         let UserScope { scope, sees_queries } = &person.rights;
         let caller = self.with_token(&person.name, scope);

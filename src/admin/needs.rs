@@ -1,6 +1,6 @@
 //! The rights that requests need.
 
-/// The right that a client needs for a request. The zone is the first name in the path; without one, all zones are meant.
+/// The permission that a client needs for a request. The zone is the first name in the path; without one, all zones are meant.
 /// Each right includes those before it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Needs {

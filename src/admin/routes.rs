@@ -1,4 +1,4 @@
-//! The list of all requests, each with its handler and the right that it needs. The OpenAPI document is made from it.
+//! The list of all requests, each with its handler and the permission that it needs. The OpenAPI document is made from it.
 
 use std::sync::Arc;
 

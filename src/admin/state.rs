@@ -1,4 +1,4 @@
-//! The data and channels that all requests share, and the functions that ask the node's tasks.
+//! The state that HTTP handlers share.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -44,7 +44,7 @@ const MAX_WAITS: usize = 128;
 const REQUESTS_OF: usize = 2;
 const WAITS_OF: usize = 4;
 
-/// How long a status is used for pages that people look through, unless the zones change. With many zones, a new one takes long.
+/// How long a status is used for pages that users look through, unless the zones change. With many zones, a new one takes long.
 const RECENT: Duration = Duration::from_secs(3);
 
 /// The data and the channels of the interface.
@@ -143,7 +143,7 @@ pub(crate) struct HandlerState {
     pub(super) slots: Semaphore,
     pub(super) waits: Semaphore,
     pub(crate) cached_status: CachedStatus,
-    /// The last status for pages that people look through, with the number of the zones' version.
+    /// The last status for pages that users look through, with the number of the zones' version.
     recent_status: Mutex<Option<(u64, Instant, Arc<NodeStatus>)>>,
     pub(crate) started: Instant,
     stop: CancellationToken,
@@ -208,7 +208,7 @@ pub(crate) fn parse_origin(text: &str) -> Result<Name, ApiError> {
     text.parse().map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, format!("{text:?} is no zone name: {error}")))
 }
 
-/// The name that a question in a path is about. People paste URLs and other texts with it.
+/// The name that a question in a path is about. Users paste URLs and other texts with it.
 pub(crate) fn parse_question(text: &str) -> Result<Name, ApiError> {
     if text == "@" {
         return Ok(Name::root());

@@ -17,7 +17,7 @@ use crate::features::access::Confirmation;
 /// The largest answer that is read: the list of some hundred thousand zones.
 const MAX_ANSWER: usize = 256 << 20;
 
-/// The status of a refusal to approve a missing file before the person has confirmed that the zone will be deleted.
+/// The status of a refusal to approve a missing file before the user has confirmed that the zone will be deleted.
 pub const WOULD_DELETE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
 
 /// The reason why a request has no answer.

@@ -1,4 +1,4 @@
-//! The zone files of this node, for people here and on other nodes.
+//! This node's held files, failing secondary zones and served versions, as it reports them to members.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub(crate) fn cut(mut held: HeldFile) -> HeldFile {
     held
 }
 
-/// The mirrored zones that this node could not refresh, with the reasons.
+/// The secondary zones that this node could not refresh, with the reasons.
 pub(crate) fn not_refreshed(mirrors: &FollowedZones) -> Vec<MirrorState> {
     mirrors.borrow().iter().filter(|state| state.problem.is_some()).take(MAX_FILES_TOLD).cloned().collect()
 }

@@ -1,4 +1,11 @@
-//! Operations on the cluster that several features use: requests to members, node reports, and the history of zones.
+//! What features share to work with the cluster.
+//!
+//! ```text
+//! handle     Cluster: the node's status, its commands and its history
+//! members    typed requests to other members; inquiries answers theirs
+//! jobs       background work with an owner, a schedule and a status
+//! reports    each node's gossiped report, and the facts about all nodes
+//! ```
 
 mod authorship;
 mod clocks;

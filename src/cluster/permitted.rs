@@ -155,7 +155,7 @@ impl RecordRights {
     fn own_part(self: Arc<RecordRights>, served: &Zone, text: &Zone) -> Zone {
         let (origin, mut soa) = (text.origin(), text.soa().clone());
         if !self.covers(origin, origin, RecordType::SOA) {
-            // A serial can never be taken back.
+            // A serial can never be undone.
             soa.serial = served.soa().serial;
         }
         let mut own = ZoneContent::new(origin.clone(), soa);

@@ -143,7 +143,7 @@ pub struct DecisionReport {
     pub outcome: String,
 }
 
-/// The state of the cluster for people.
+/// The state of the cluster for users.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Overview {
     /// The state in one sentence.

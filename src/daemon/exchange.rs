@@ -1,4 +1,4 @@
-//! The tasks that exchange zones with other name servers and websites.
+//! Starts the background jobs, the NOTIFY sender, and the handler of dynamic updates.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! How people log in: passwords, and sessions that are valid on all nodes.
+//! How users log in: passwords, and sessions that are valid on all nodes.
 
 pub(crate) mod sessions;
 
@@ -11,7 +11,7 @@ use crate::encryption::KeySealer;
 use crate::users::{FailedLogins, User, WrongPasswords};
 pub(super) use sessions::Sessions;
 
-/// What is wrong with the name of a person.
+/// What is wrong with the name of a user.
 pub fn misnamed(name: &str) -> Option<String> {
     User::misnamed(name)
 }

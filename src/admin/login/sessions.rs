@@ -47,7 +47,7 @@ impl Sessions {
         if is_secret { &self.sealer } else { &self.own }
     }
 
-    /// The `Set-Cookie` header for a person who has logged in.
+    /// The `Set-Cookie` header for a user who has logged in.
     pub(crate) fn begin(&self, person: &User, login_ms: u64, now_s: u64, is_secret: bool) -> Option<String> {
         let text = format!("{PURPOSE} {} {now_s} {} {login_ms}", person.name, person.password_id());
         Some(cookie(&self.sealer(is_secret).seal_text(&text)?, LIFETIME.as_secs()))

@@ -1,4 +1,4 @@
-//! Who may make which request over HTTP: the right that each needs, the token that a client sends, and the refusals.
+//! Who may make which request over HTTP: the permission that each needs, the token that a client sends, and the refusals.
 
 use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr};
@@ -25,7 +25,7 @@ use crate::users::{Token, TokenScope, User};
 use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
-/// The right that a request needs.
+/// The permission that a request needs.
 struct Right {
     method: Method,
     path: &'static str,
@@ -268,7 +268,7 @@ fn host_name(host: &str) -> &str {
     }
 }
 
-/// The right that a request needs, and the zone that it is about. An unknown request needs the most.
+/// The permission that a request needs, and the zone that it is about. An unknown request needs the most.
 fn needed(rights: &[Right], method: &Method, path: &str) -> (Needs, Option<Name>) {
     let wanted = if *method == Method::HEAD { &Method::GET } else { method };
     let of_route = |right: &Right| Some((right.needs, name_in(path, right.path)?)).filter(|_| right.method == *wanted);

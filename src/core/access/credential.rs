@@ -14,7 +14,7 @@ pub enum CredentialKind {
     Key,
     /// A rule about updates, transfers and notifications.
     Rule,
-    /// A person with a password.
+    /// A user with a password.
     Person,
 }
 

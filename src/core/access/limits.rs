@@ -19,7 +19,7 @@ enum NameLimit {
     Exactly(Name),
     /// All names below this one.
     Below(Name),
-    /// All names that begin with this label. It is also kept as a person wrote it, because the stored text does not change.
+    /// All names that begin with this label. It is also kept as a user wrote it, because the stored text does not change.
     Label {
         text: String,
         label: Option<Name>,

@@ -1,4 +1,4 @@
-//! TSIG keys (RFC 8945): their text, and how they are sealed in the cluster's catalog.
+//! TSIG keys (RFC 8945) and their text form.
 
 use std::fmt;
 use std::str::FromStr;

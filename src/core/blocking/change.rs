@@ -1,4 +1,4 @@
-//! Changes of what people decide, and how those of blocking are carried out.
+//! Changes of what users decide, and how those of blocking are carried out.
 //!
 //! A change is checked when its edit is made, against everything that was decided before. The result
 //! changes single records and cells, so that concurrent changes merge.
@@ -65,7 +65,7 @@ pub enum BlockingChange {
     RemoveGroup(String),
     /// Names a device, or gives it another name.
     NameDevice {
-        /// Its hardware address, or one of its addresses.
+        /// Its MAC address, or one of its addresses.
         mark: GroupMember,
         /// Its addresses. Groups that have one of them have the device from now on.
         addresses: Vec<IpAddr>,
@@ -115,7 +115,7 @@ pub enum GroupClients {
     },
 }
 
-/// A change as records, with the words for people.
+/// A change as records, with the words for users.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct CheckedChange {
     /// The changes of records. Without any, everything is so already.

@@ -15,7 +15,7 @@ use crate::encryption::{HIDDEN, shown_url, without_root, without_secrets};
 use crate::tables::{ChangeRefused, RowId, Trouble};
 use crate::zone::Name;
 
-/// What people read if there are no lists.
+/// What users read if there are no lists.
 const NO_LISTS: &str = "no lists; add one with `grapevine blocklist add NAME URL`\n";
 
 impl BlockingDraft {

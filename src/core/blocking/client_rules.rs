@@ -30,7 +30,7 @@ pub struct ClientRules {
     prefixes: [Vec<u8>; 2],
     /// The group of devices that nobody has named or put into a group, if there is one.
     newcomers: Option<usize>,
-    /// The devices that people have named.
+    /// The devices that users have named.
     named: HashSet<GroupMember>,
     /// Whether some rules count only in some hours.
     pub has_hours: bool,
@@ -55,7 +55,7 @@ impl PolicyZone {
         PolicyZone { name: name.clone(), hours: None, part: Box::default(), expressions }
     }
 
-    /// The parts of a zone that count in some hours, and then the whole one: what people decide for an evening is an exception
+    /// The parts of a zone that count in some hours, and then the whole one: what users decide for an evening is an exception
     /// to what they decide for ever.
     pub(crate) fn with_parts(name: &Name, zones: &NameMap<Arc<ZoneRules>>) -> Vec<PolicyZone> {
         let hours = zones.get(name).into_iter().flat_map(|rules| &rules.hours);
@@ -75,7 +75,7 @@ impl PolicyZone {
 /// The rules for the clients of one group, or for those without one.
 #[derive(Clone, Debug, Default)]
 pub struct RulesOfGroup {
-    /// The zone with the names that people block and allow for the group, and its parts. It counts before all others.
+    /// The zone with the names that users block and allow for the group, and its parts. It counts before all others.
     pub own: Vec<PolicyZone>,
     /// Whether the policy zones for all clients do not count.
     pub is_exempt: bool,

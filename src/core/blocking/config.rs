@@ -21,7 +21,7 @@ pub struct Blocking {
     pub lists: Vec<Blocklist>,
     /// The groups, in the order of their names.
     pub groups: Vec<ClientGroup>,
-    /// The devices that people have named, in the order of their names.
+    /// The devices that users have named, in the order of their names.
     pub devices: Vec<NamedDevice>,
     /// Until this time nothing is blocked, in seconds since 1970.
     pub paused_until_s: u64,
@@ -46,13 +46,13 @@ pub enum ListPurpose {
 /// A list that the cluster keeps up to date.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Blocklist {
-    /// The name that a person gave it.
+    /// The name that a user gave it.
     pub name: String,
     /// The policy zone that is made of it.
     pub zone: Name,
     /// Its URL, or `file://NODE/PATH` for a file on one node. It is encrypted only if no cluster key decrypts it.
     pub source: String,
-    /// When a person last wanted it to be read, as RFC 3339 has it. Empty if nobody did.
+    /// When a user last wanted it to be read, as RFC 3339 has it. Empty if nobody did.
     pub wanted: String,
     /// Whether its names are blocked or allowed.
     pub purpose: ListPurpose,
@@ -67,14 +67,14 @@ pub struct Blocklist {
 pub struct NamedDevice {
     /// Its name.
     pub name: String,
-    /// Its hardware addresses. One that changes them has several.
+    /// Its MAC addresses. One that changes them has several.
     pub hardware: Vec<HardwareAddress>,
-    /// The addresses by which it is known, if its hardware address does not tell it from others.
+    /// The addresses by which it is known, if its MAC address does not tell it from others.
     pub addresses: Vec<IpAddr>,
 }
 
 impl NamedDevice {
-    /// Its hardware addresses and its addresses, as groups have them.
+    /// Its MAC addresses and its addresses, as groups have them.
     pub fn marks(&self) -> impl Iterator<Item = GroupMember> {
         let addresses = self.addresses.iter().map(|address| GroupMember::Network((*address).into()));
         self.hardware.iter().copied().map(GroupMember::Hardware).chain(addresses)
@@ -82,7 +82,7 @@ impl NamedDevice {
 }
 
 impl Blocklist {
-    /// Its source for people, without a password or a token.
+    /// Its source for users, without a password or a token.
     pub fn shown_source(&self) -> String {
         shown_url(&self.source)
     }

@@ -1,4 +1,4 @@
-//! The members of groups of clients, as people write them.
+//! The members of groups of clients, as users write them.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -20,7 +20,7 @@ const MAX_NAME: usize = 63;
 pub enum GroupMember {
     /// The client with this address, or all in this network. Bits behind the prefix are zero.
     Network(IpNet),
-    /// The device with this hardware address.
+    /// The device with this MAC address.
     Hardware(HardwareAddress),
     /// The device with this name.
     Device(String),
@@ -56,12 +56,12 @@ impl GroupMember {
         }
     }
 
-    /// Whether it stands for one device: a hardware address, or a single IP address.
+    /// Whether it stands for one device: a MAC address, or a single IP address.
     pub fn is_single(&self) -> bool {
         matches!(self, GroupMember::Hardware(_)) || self.address().is_some()
     }
 
-    /// The text as people write it: a single address has no prefix.
+    /// The text as users write it: a single address has no prefix.
     pub fn short_text(&self) -> String {
         self.address().map_or_else(|| self.to_string(), |address| address.to_string())
     }

@@ -30,7 +30,7 @@ pub struct LocalMinute {
 }
 
 impl Hours {
-    /// Reads the hours as people write them: `20:00`, `7:00`, and `weekdays`, `weekends`, `mon,wed` or `sun-thu`. Without days,
+    /// Reads the hours as users write them: `20:00`, `7:00`, and `weekdays`, `weekends`, `mon,wed` or `sun-thu`. Without days,
     /// all are meant. An error says what to write instead.
     pub fn read(from: &str, to: &str, days: Option<&str>) -> Result<Hours, String> {
         if from.is_empty() || to.is_empty() {

@@ -1,4 +1,4 @@
-//! The names that a policy zone blocks and allows, for people.
+//! The names that a policy zone blocks and allows, for users.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! The names that a person blocks or allows at once, as people write them.
+//! The names that a user blocks or allows at once, as users write them.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -60,7 +60,7 @@ impl Subject {
     }
 }
 
-/// Reads a name. Much that people paste instead contains one.
+/// Reads a name. Much that users paste instead contains one.
 fn read_name(text: &str) -> Result<Name, String> {
     if text.parse::<IpAddr>().is_ok() || text.parse::<IpNet>().is_ok() {
         return Err("names are blocked, and not addresses".to_owned());

@@ -41,7 +41,7 @@ pub(crate) struct Decisions {
 pub(crate) struct Edits(pub(super) Vec<(Name, Vec<Change>)>, pub(super) String);
 
 impl Decisions {
-    /// With these records in the policy zone, as an earlier release or a person wrote them.
+    /// With these records in the policy zone, as an earlier release or a user wrote them.
     pub(super) fn with(records: &str) -> Decisions {
         let text = format!("$TTL 60\n@ SOA a. b. 1 2 3 4 5\n NS a.\n{records}");
         let mut include = |_: &str| Err(String::new());
@@ -443,7 +443,7 @@ fn a_device_stays_in_its_groups_whatever_it_is_called() {
         decided.make(device("00:00:5e:00:53:01", "kitchen-tablet", &[])),
         "kitchen-tablet has that name already\n"
     );
-    // It comes back with another hardware address.
+    // It comes back with another MAC address.
     assert!(decided.make(device("02:00:5e:00:53:07", "kitchen-tablet", &[])).contains("kitchen-tablet is also 02:00"));
     decided.make(device("02:00:5e:00:53:07", "tablet", &[]));
     assert_eq!(members(&decided, "kids"), ["198.51.100.0/24", "tablet"]);

@@ -15,7 +15,7 @@ const WEEK: i64 = 7 * 24 * 60;
 /// The table. It is never read from the system.
 static TABLE: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
 
-/// The time zone in which people mean hours.
+/// The time zone in which users mean hours.
 #[derive(Clone, PartialEq, Eq)]
 pub struct TimeZone(tz::TimeZone);
 

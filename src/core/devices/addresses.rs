@@ -1,4 +1,4 @@
-//! The addresses of all devices, and the devices that share a hardware address.
+//! The addresses of all devices, and the devices that share a MAC address.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -10,7 +10,7 @@ use crate::net::HardwareAddress;
 const MAX_ADDRESSES: usize = 1 << 18;
 /// The most addresses of a device. IPv6 devices make up new ones each day, and leave the old ones.
 const MAX_OF_DEVICE: usize = 32;
-/// With more IPv4 addresses at a time than this, a hardware address belongs to a router or a repeater.
+/// With more IPv4 addresses at a time than this, a MAC address belongs to a router or a repeater.
 const MAX_IPV4: usize = 4;
 /// If a device returns to earlier IPv4 addresses as often within this time, it uses several at once.
 const RETURNS: u8 = 2;
@@ -21,7 +21,7 @@ const MAX_HOST: usize = 63;
 /// The device that has an address, and the name that it gave itself.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct KnownAddress {
-    /// The hardware address of the device that has it, if a node knows it.
+    /// The MAC address of the device that has it, if a node knows it.
     pub hardware: Option<HardwareAddress>,
     /// The name that the device has given to the network.
     pub host: Option<String>,
@@ -45,7 +45,7 @@ struct AddressesOfDevice {
     /// How often it was an earlier one again, and when for the first time.
     returns: u8,
     returning_since_s: u64,
-    /// Whether several devices are behind this hardware address.
+    /// Whether several devices are behind this MAC address.
     is_shared: bool,
 }
 
@@ -158,12 +158,12 @@ impl DeviceTable {
         Some(ClientDevice { hardware, addresses })
     }
 
-    /// Whether several devices are behind a hardware address.
+    /// Whether several devices are behind a MAC address.
     pub fn is_shared(&self, hardware: HardwareAddress) -> bool {
         self.devices.get(&hardware).is_some_and(|device| device.is_shared)
     }
 
-    /// The addresses that have this hardware address.
+    /// The addresses that have this MAC address.
     pub fn addresses_of(&self, hardware: HardwareAddress) -> &[IpAddr] {
         self.devices.get(&hardware).map(|device| &device.all[..]).unwrap_or_default()
     }
@@ -202,7 +202,7 @@ impl DeviceTable {
     }
 }
 
-/// The name that a device has given to the network, as people can read it. It can be anything.
+/// The name that a device has given to the network, as users can read it. It can be anything.
 fn shown_host(host: &str) -> String {
     let host = host.trim_end_matches('.').chars().take(MAX_HOST);
     host.map(|letter| if letter.is_ascii_alphanumeric() || "-_.".contains(letter) { letter } else { '?' }).collect()

@@ -9,9 +9,9 @@ use crate::net::HardwareAddress;
 /// A device that asks for names.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ClientDevice {
-    /// Its hardware address.
+    /// Its MAC address.
     pub hardware: HardwareAddress,
-    /// All its addresses. Without any, several devices are behind this hardware address, each a client of its own.
+    /// All its addresses. Without any, several devices are behind this MAC address, each a client of its own.
     pub addresses: Vec<IpAddr>,
 }
 
@@ -20,7 +20,7 @@ pub struct ClientDevice {
 pub struct Sighting {
     /// The address.
     pub address: IpAddr,
-    /// The device's hardware address, if the node knows it.
+    /// The device's MAC address, if the node knows it.
     pub hardware: Option<HardwareAddress>,
     /// The name that the device has given to the network.
     pub host: Option<String>,

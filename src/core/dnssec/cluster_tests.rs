@@ -256,7 +256,7 @@ impl World {
         }
     }
 
-    /// A person ends the signing. The signatures leave now only if no cache can have a DS record.
+    /// A user ends the signing. The signatures leave now only if no cache can have a DS record.
     fn end_signing(&mut self, index: usize, plan: &SigningPlan) {
         let parent = self.look_at_parent(index).filter(|parent| parent.is_direct);
         let is_safe = ParentRecords::departure(parent.as_ref()) == Departure::Safe;
@@ -266,7 +266,7 @@ impl World {
         self.put(index, plan.with_keys(keys, now_s));
     }
 
-    /// People change keys, and do at the parent zone what a node tells them.
+    /// Users change keys, and do at the parent zone what a node tells them.
     fn act(&mut self) {
         let live: Vec<usize> = (0..NODES).filter(|index| self.nodes[*index].is_up).collect();
         let Some(&index) = live.choose(&mut self.rng) else { return };

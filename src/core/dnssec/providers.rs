@@ -1,5 +1,5 @@
 //! Another provider that signs the same zone, such as for a change of providers without a gap. Each serves the keys of both, so
-//! signatures of one are valid with the keys from the other (RFC 8901 §2.1.2, RFC 6781 §4.3.5.1). A person adds its DNSKEY
+//! signatures of one are valid with the keys from the other (RFC 8901 §2.1.2, RFC 6781 §4.3.5.1). A user adds its DNSKEY
 //! records to the zone.
 
 use super::key::ds;

@@ -29,7 +29,7 @@ pub struct Situation<'s> {
     pub memory: Memory,
 }
 
-/// The next change of the keys by itself, once all members are there. `None` if there is none, or if a person has to do something
+/// The next change of the keys by itself, once all members are there. `None` if there is none, or if a user has to do something
 /// first.
 pub fn next_step(plan: &SigningPlan, situation: &Situation<'_>) -> Option<RolloverStep> {
     let age_s = situation.seen_s.unwrap_or((situation.now_s.wrapping_sub(plan.changed_s) as i32).max(0) as u32);

@@ -1,4 +1,4 @@
-//! URLs of private lists in the policy zone: first as people may see them, and then whole, sealed with the cluster's key.
+//! URLs of private lists in the policy zone: first as users may see them, and then whole, sealed with the cluster's key.
 //!
 //! ```text
 //! paid.rpz-list TXT "https://ann:...@lists.example.net/ads.txt sealed:q83vEjRWeJA"

@@ -1,4 +1,4 @@
-//! Passwords and tokens in URLs, which people must not find in logs, messages and tables.
+//! Passwords and tokens in URLs, which users must not find in logs, messages and tables.
 
 use std::ops::Range;
 
@@ -25,7 +25,7 @@ pub fn is_sealed_url(text: &str) -> bool {
     text.contains(SEAL_MARK)
 }
 
-/// A URL, sealed or not, as people may see it.
+/// A URL, sealed or not, as users may see it.
 pub fn shown_url(text: &str) -> String {
     match text.split_once(SEAL_MARK) {
         None => without_secrets(text),
@@ -87,7 +87,7 @@ fn secrets(text: &str) -> Vec<Range<usize>> {
 fn userinfo(url: &str) -> Option<(usize, Range<usize>)> {
     let authority = url.split(['/', '?', '#']).next().unwrap_or_default();
     let is_port = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    // A password with a slash should have it escaped. People forget that.
+    // A password with a slash should have it escaped. Users forget that.
     let is_cut = !authority.starts_with('[') && authority.split_once(':').is_some_and(|(_, port)| !is_port(port));
     let end = authority.rfind('@').or_else(|| url.find('@').filter(|_| is_cut))?;
     let secret = match url[..end].split_once(':') {

@@ -1,4 +1,4 @@
-//! Edits of zones, as members and people speak about them.
+//! Edits of zones, as members and users speak about them.
 
 use serde::{Deserialize, Serialize};
 
@@ -29,7 +29,7 @@ pub struct By {
     pub made_ms: u64,
     /// `file`, `update`, `api` or `system`.
     pub via: String,
-    /// The person or program, if the node could tell.
+    /// The user or program, if the node could tell.
     pub who: String,
     /// The node where the edit was made.
     pub node: String,

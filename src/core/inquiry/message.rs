@@ -41,7 +41,7 @@ pub enum Inquiry {
     Resolve(OutsideQuestion),
     /// Remove the answers about names at or below this one from the cache.
     Flush(Name),
-    /// The mirrored zones that the member could not refresh.
+    /// The secondary zones that the member could not refresh.
     Mirrors,
     /// The member's report about itself.
     Health,
@@ -94,13 +94,13 @@ pub enum Inquiry {
     SeenDevices(Vec<Sighting>),
     /// The queries that the member has kept.
     Queries(QuerySearch),
-    /// The member's figures about the queries that such a search would find, without its limit.
+    /// The member's statistics of the queries that such a search would find, without its limit.
     Figures(QuerySearch),
     /// The wrong passwords that the member has refused lately.
     FailedLogins {
         /// The client.
         client: IpAddr,
-        /// The name of the person.
+        /// The name of the user.
         name: String,
     },
     /// Hand over the member's service addresses, or take some again.
@@ -219,7 +219,7 @@ pub enum Reply {
     SeenDevices,
     /// The queries.
     Queries(FoundQueries),
-    /// The figures, encoded by `queries::NodeFigures`.
+    /// The statistics, encoded by `queries::NodeFigures`.
     Figures(#[serde(with = "serde_bytes")] Vec<u8>),
     /// The wrong passwords for this client and this name.
     FailedLogins(FailedLogins),

@@ -1,11 +1,11 @@
-//! Hardware addresses of devices (MAC addresses), as people and programs write them.
+//! MAC addresses of devices (MAC addresses), as users and programs write them.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// The hardware address of a network interface.
+/// The MAC address of a network interface.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct HardwareAddress(pub [u8; 6]);
 

@@ -1,4 +1,4 @@
-//! Networks as people write them, and the zones with the names of their addresses.
+//! Networks as users write them, and the zones with the names of their addresses.
 
 use std::net::IpAddr;
 

@@ -1,4 +1,4 @@
-//! The status of a node for people and tools.
+//! The status of a node, its members and its zones.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

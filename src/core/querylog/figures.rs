@@ -1,4 +1,4 @@
-//! Figures about queries: sums by minute, hour and day. Sums of several nodes are added, so many nodes answer as quickly as one.
+//! Statistics of queries: sums by minute, hour and day. Sums of several nodes are added, so many nodes answer as quickly as one.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -19,7 +19,7 @@ const HOUR_MS: u64 = 60 * MINUTE_MS;
 const DAY_MS: u64 = 24 * HOUR_MS;
 /// The lengths of sums, each with the time after which its sums are added to the next one.
 const LENGTHS: [(u64, u64); 3] = [(MINUTE_MS, 2 * HOUR_MS), (HOUR_MS, 2 * DAY_MS), (DAY_MS, 32 * DAY_MS)];
-/// The most upstreams in a sum. People have a few.
+/// The most upstreams in a sum. Users have a few.
 const MAX_UPSTREAMS: usize = 64;
 
 /// The queries of some time.
@@ -67,7 +67,7 @@ pub struct Traffic {
     pub blocked: u64,
 }
 
-/// The figures of one node for a time.
+/// The statistics of one node for a time.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct NodeFigures {
     /// The sum.
@@ -91,7 +91,7 @@ impl NodeFigures {
 }
 
 impl FigureSum {
-    /// Adds the figures of another time or node.
+    /// Adds the statistics of another time or node.
     pub fn merge(&mut self, other: &FigureSum) {
         self.queries += other.queries;
         self.blocked += other.blocked;
@@ -258,7 +258,7 @@ impl Figures {
         }
     }
 
-    /// The figures of a time, and the traffic in its parts. Sums that are partly in it count wholly, so it can begin earlier than wanted.
+    /// The statistics of a time, and the traffic in its parts. Sums that are partly in it count wholly, so it can begin earlier than wanted.
     pub fn between(&self, from_ms: u64, until_ms: u64) -> (FigureSum, Vec<Traffic>) {
         let (mut total, mut traffic) = (FigureSum::default(), Vec::new());
         for (sums, (length, _)) in self.sums.iter().zip(LENGTHS).rev() {

@@ -1,4 +1,4 @@
-//! The queries that a node keeps, and figures about them.
+//! The queries that a node keeps, and statistics of them.
 //!
 //! ```text
 //! answers ──► OpenBlock ──► sealed blocks, in memory or in files ──► search

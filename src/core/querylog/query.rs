@@ -16,7 +16,7 @@ use crate::zone::{Name, RecordType};
 pub struct AskingClient {
     /// Its address, or the first one of its network.
     pub address: Option<IpAddr>,
-    /// The hardware address of its device.
+    /// The MAC address of its device.
     pub hardware: Option<HardwareAddress>,
 }
 
@@ -125,7 +125,7 @@ impl QuerySearch {
 /// The clients that are searched.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct WantedClients {
-    /// Devices with these hardware addresses.
+    /// Devices with these MAC addresses.
     pub hardware: Vec<HardwareAddress>,
     /// Clients in these networks, if no other device has their address.
     pub networks: Vec<IpNet>,

@@ -1,4 +1,4 @@
-//! Blocks and figures against simple ones without columns, and the bytes that are stored and sent.
+//! Blocks and statistics against simple ones without columns, and the bytes that are stored and sent.
 
 use std::sync::Arc;
 
@@ -249,7 +249,7 @@ fn figures_are_equal_however_they_are_added() {
 
 #[test]
 fn the_sums_of_nodes_keep_the_most_frequent_values() {
-    // A flood of random names, and some that people ask for.
+    // A flood of random names, and some that users ask for.
     let flood = |seed: u64| (0..5000).map(move |number| (format!("{seed}-{number}"), 1));
     let mut sum = TopCounts::default();
     for node in 0..30 {

@@ -5,7 +5,7 @@ use std::hash::Hash;
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
-/// The most values that are kept. People look at the first ten or twenty.
+/// The most values that are kept. Users look at the first ten or twenty.
 const KEPT: usize = 200;
 
 /// How often the most frequent values occur. After a merge with others, a value can have occurred more often than its count says, by at

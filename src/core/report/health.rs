@@ -1,4 +1,4 @@
-//! What a member reports about itself for people.
+//! What a member reports about itself for users.
 
 use std::net::SocketAddr;
 

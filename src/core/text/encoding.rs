@@ -1,4 +1,4 @@
-//! Texts as people's programs save them, and files that are no texts.
+//! Texts as users' programs save them, and files that are no texts.
 
 use std::borrow::Cow;
 
@@ -43,7 +43,7 @@ pub fn text_of(bytes: &[u8]) -> String {
     String::from_utf8_lossy(&legible(bytes)).trim_start_matches('\u{feff}').to_owned()
 }
 
-/// The beginnings of packed files, and what people call them.
+/// The beginnings of packed files, and what users call them.
 const PACKED: [(&[u8], &str); 10] = [
     (b"\x1f\x8b", "gzip"),
     (b"\x1f\x9d", "compress"),

@@ -1,4 +1,4 @@
-//! Commands that a person may copy from a message, with words that come from outside.
+//! Commands that a user may copy from a message, with words that come from outside.
 
 /// The words of a text, each quoted if a shell would read something else in it.
 pub fn shell_words(text: &str) -> String {

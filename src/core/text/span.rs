@@ -1,4 +1,4 @@
-//! Lengths of time, for people.
+//! Lengths of time, for users.
 
 use std::time::Duration;
 

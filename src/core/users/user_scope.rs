@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::token_scope::TokenScope;
 
-/// The word after a scope for the right to see who asked what.
+/// The word after a scope for the permission to see who asked what.
 const QUERIES: &str = "+queries";
 
-/// What a person may do: a scope as for tokens, and perhaps seeing who asked what. Written `edit+queries`.
+/// What a user may do: a scope as for tokens, and perhaps seeing who asked what. Written `edit+queries`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 #[schemars(with = "String")]
@@ -18,7 +18,7 @@ const QUERIES: &str = "+queries";
 pub struct UserScope {
     /// The scope.
     pub scope: TokenScope,
-    /// Whether the person sees who asked what, though the scope does not say so.
+    /// Whether the user sees who asked what, though the scope does not say so.
     pub sees_queries: bool,
 }
 

@@ -1,5 +1,4 @@
-//! Keeps the addresses of names with ALIAS records. One member follows each alias for all, and writes what it finds into the zone, so
-//! every server answers with it, also those that do not know such records.
+//! The jobs that keep the addresses of ALIAS records. They write them into the zone, so secondaries without ALIAS support serve them too.
 
 use std::collections::{BTreeSet, HashSet};
 use std::net::IpAddr;
@@ -122,7 +121,7 @@ impl AliasJob {
         if texts.len() > 1 && !matches!(found, TargetLook::Addresses(..)) {
             wanted = own.clone();
         }
-        // Addresses that people have written replace those of the alias.
+        // Addresses that users have written replace those of the alias.
         let is_taken = |is_v4| served.iter().any(|address| address.is_ipv4() == is_v4 && !known.contains(address));
         let taken = [true, false].map(is_taken);
         wanted.retain(|address| !taken[usize::from(!address.is_ipv4())]);

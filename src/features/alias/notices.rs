@@ -1,4 +1,4 @@
-//! What people should know about names with ALIAS records.
+//! What users should know about names with ALIAS records.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};

@@ -106,7 +106,7 @@ pub struct ListGroupsRequest {
 pub struct GroupRequest {
     /// Its short name.
     pub name: String,
-    /// All its clients: devices by their names, hardware addresses, addresses and networks. Without them, `add` and `remove` change the present ones.
+    /// All its clients: devices by their names, MAC addresses, addresses and networks. Without them, `add` and `remove` change the present ones.
     #[serde(default)]
     pub clients: Option<Vec<String>>,
     /// Clients that come to the group.
@@ -356,7 +356,7 @@ impl HandlerState {
         self.cluster.zones.load().state().client_of(group, |hardware| self.admin.devices.addresses_of(hardware))
     }
 
-    /// What to do if a name is not there that a person wanted to remove: something else can block it.
+    /// What to do if a name is not there that a user wanted to remove: something else can block it.
     fn with_advice(&self, refused: ApiError, place: &ForWhom, names: &[Subject]) -> ApiError {
         let client = match place {
             ForWhom::Group(group) => self.client_of_group(group),

@@ -1,4 +1,4 @@
-//! What is blocked for whom, as people and programs read it.
+//! What is blocked for whom, as users and programs read it.
 
 use std::net::IpAddr;
 
@@ -47,7 +47,7 @@ pub struct GroupReport {
     /// The networks of its clients.
     #[schemars(with = "Vec<String>")]
     pub clients: Vec<IpNet>,
-    /// Its devices: their names or hardware addresses, and `new` for those that nobody has named or put into a group.
+    /// Its devices: their names or MAC addresses, and `new` for those that nobody has named or put into a group.
     #[serde(default)]
     pub devices: Vec<String>,
     /// Whether what is blocked for all clients does not count for it.

@@ -60,7 +60,7 @@ impl HandlerState {
     }
 
     /// The zone of a group or a list is hidden from clients, overwritten, and deleted with its owner. An ordinary zone can
-    /// have such a name too, and then that takes the right to edit it.
+    /// have such a name too, and then that takes the permission to edit it.
     fn check_takeover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
         match zones.get(origin) {
@@ -69,7 +69,7 @@ impl HandlerState {
         }
     }
 
-    /// The zone of a removed group is deleted. If a user has written it, that takes the right to delete it.
+    /// The zone of a removed group is deleted. If a user has written it, that takes the permission to delete it.
     pub(super) fn check_leftover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
         match self.cluster.zones.load().get(origin) {
             Some(zone) if group_of(origin).is_some() && !is_generated(zone) => {

@@ -1,4 +1,4 @@
-//! Finds zones, names, nodes and devices by a part of their text, for people who do not know where to look.
+//! Finds zones, names, nodes and devices by a part of their text, for users who do not know where to look.
 
 use std::collections::HashMap;
 use std::net::IpAddr;

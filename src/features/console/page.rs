@@ -1,6 +1,6 @@
 //! The console for browsers: static files in the program. It gets everything from the API.
 //!
-//! `index.html` comes with the first state of the cluster in it, so people see that before the page has asked for anything.
+//! `index.html` comes with the first state of the cluster in it, so users see that before the page has asked for anything.
 
 use std::sync::LazyLock;
 

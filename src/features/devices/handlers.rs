@@ -1,4 +1,4 @@
-//! The devices of clients, as all nodes together see them, and the names that people give them.
+//! The devices of clients, as all nodes together see them, and the names that users give them.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -38,11 +38,11 @@ pub struct DevicesReport {
 pub struct DeviceReport {
     /// Its name. `null` if nobody has given it one, and neither has it.
     pub name: Option<String>,
-    /// Whether a person has given it the name. Otherwise it comes from a DHCP server or a reverse zone.
+    /// Whether a user has given it the name. Otherwise it comes from a DHCP server or a reverse zone.
     pub is_named: bool,
-    /// Its hardware addresses.
+    /// Its MAC addresses.
     pub hardware: Vec<String>,
-    /// Whether it makes up its hardware address, and may come back with another one.
+    /// Whether it makes up its MAC address, and may come back with another one.
     pub is_random: bool,
     /// Its addresses, those in use last first.
     pub addresses: Vec<IpAddr>,
@@ -56,7 +56,7 @@ pub struct DeviceReport {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NameDevice {
-    /// An address of the device, its hardware address, or the name that it has.
+    /// An address of the device, its MAC address, or the name that it has.
     pub device: String,
     /// The new name.
     pub name: String,
@@ -123,7 +123,7 @@ impl HandlerState {
         Ok(BlockingChange::NameDevice { addresses: addresses.collect(), mark, name: name.clone() })
     }
 
-    /// What a device is known by, the best first: its hardware address if no other device has it, and its addresses. `text` is one
+    /// What a device is known by, the best first: its MAC address if no other device has it, and its addresses. `text` is one
     /// of them, or a name that it has. Empty if it is not known.
     fn marks_of(&self, text: &str) -> Vec<GroupMember> {
         let (zones, devices) = (self.cluster.zones.load(), &self.admin.devices);
@@ -163,7 +163,7 @@ impl HandlerState {
         self.admin.devices.all().into_iter().filter(is_meant).collect()
     }
 
-    /// The members of a group that people mean by these texts. A device that only calls itself so is meant by its hardware address,
+    /// The members of a group that users mean by these texts. A device that only calls itself so is meant by its MAC address,
     /// so that no other one can take its place.
     pub(crate) fn members(
         &self,
@@ -193,7 +193,7 @@ impl HandlerState {
         texts.iter().map(read).collect()
     }
 
-    /// The address of a device by its name or its hardware address.
+    /// The address of a device by its name or its MAC address.
     pub(crate) fn address_of_device(&self, text: &str) -> Option<IpAddr> {
         let addresses = |mark: &GroupMember| match mark {
             GroupMember::Hardware(hardware) => self.admin.devices.addresses_of(*hardware).last().copied(),
@@ -247,7 +247,7 @@ impl HandlerState {
         DeviceNames(names)
     }
 
-    /// The clients that a person means: a device with all its addresses, or a network.
+    /// The clients that a user means: a device with all its addresses, or a network.
     pub(crate) fn wanted_clients(&self, text: &str) -> Result<WantedClients, ApiError> {
         let marks = match GroupMember::read(text) {
             Some(network @ GroupMember::Network(_)) if !network.is_single() => vec![network],
@@ -344,7 +344,7 @@ fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot) -> 
             hardware.extend(blocking.device(name).into_iter().flat_map(|device| &device.hardware));
             (Some(name.clone()), true)
         }
-        // Another device cannot pass itself off as one that a person has named.
+        // Another device cannot pass itself off as one that a user has named.
         _ => {
             (own_name(&seen, zones).filter(|name| blocking.device(&short(name).to_ascii_lowercase()).is_none()), false)
         }
@@ -371,7 +371,7 @@ fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot) -> 
     }
 }
 
-/// The address by which a person has named a device.
+/// The address by which a user has named a device.
 fn blocking_address(key: &RowKey, zones: &ClusterSnapshot) -> Option<IpAddr> {
     let RowKey::Named(name) = key else { return None };
     zones.state().blocking().device(name)?.addresses.first().copied()

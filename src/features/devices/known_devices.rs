@@ -23,7 +23,7 @@ const PARTS: usize = 64;
 /// The most news that wait for the other members. They get further ones when they ask.
 const MAX_NEWS: usize = 4096;
 
-/// How long a query waits for the hardware address of its client. In a wireless network, a phone that sleeps takes a while.
+/// How long a query waits for the MAC address of its client. In a wireless network, a phone that sleeps takes a while.
 const NEIGHBOUR_TIME: Duration = Duration::from_millis(300);
 
 /// All devices, with the addresses that they have now.
@@ -139,7 +139,7 @@ impl KnownDevices {
         Ok(device)
     }
 
-    /// Finds out the hardware address of a client in a local network. If the kernel does not know it yet, this waits a moment. Clients
+    /// Finds out the MAC address of a client in a local network. If the kernel does not know it yet, this waits a moment. Clients
     /// without one are told by their addresses.
     async fn await_neighbour(&self, client: IpAddr) {
         if self.known(client).is_some() {
@@ -166,7 +166,7 @@ impl KnownDevices {
                 None
             }
         };
-        // Without a hardware address, only a query shows that somebody is there.
+        // Without a MAC address, only a query shows that somebody is there.
         let now_s = now_s();
         let seen = Sighting { address: client, hardware, host: None, seen_s: hardware.map_or(0, |_| now_s) };
         let changed = self.table().learn(&seen, now_s);

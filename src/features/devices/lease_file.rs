@@ -17,7 +17,7 @@ pub(super) fn leases(text: &str, written_s: u64, now_s: u64) -> Vec<Sighting> {
     if text.starts_with(KEA) { leases_of_kea(text, now_s) } else { leases_of_dnsmasq(text, written_s, now_s) }
 }
 
-/// `EXPIRES HARDWARE ADDRESS NAME CLIENT`. For IPv6, an id comes instead of the hardware address.
+/// `EXPIRES HARDWARE ADDRESS NAME CLIENT`. For IPv6, an id comes instead of the MAC address.
 fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> Vec<Sighting> {
     let lease = |line: &str| {
         let [expires, id, address, host, client] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
@@ -66,7 +66,7 @@ fn leases_of_kea(text: &str, now_s: u64) -> Vec<Sighting> {
     leases.into_iter().map(|(_, lease)| lease).collect()
 }
 
-/// The hardware address in the id of a DHCPv6 client, if it was made from an Ethernet address (RFC 8415 §11.2, §11.4).
+/// The MAC address in the id of a DHCPv6 client, if it was made from an Ethernet address (RFC 8415 §11.2, §11.4).
 fn hardware_of_duid(duid: &str) -> Option<HardwareAddress> {
     let bytes: Option<Vec<u8>> = duid.split(':').map(|byte| u8::from_str_radix(byte, 16).ok()).collect();
     match &bytes?[..] {

@@ -1,5 +1,5 @@
 //! Looks for single addresses in the neighbour table. Most clients that have just asked are there, because they asked for the
-//! hardware address of this machine before.
+//! MAC address of this machine before.
 
 use std::collections::HashSet;
 use std::net::IpAddr;
@@ -33,7 +33,7 @@ impl std::fmt::Debug for NeighbourLookup {
 }
 
 impl NeighbourLookup {
-    /// The hardware address of a client. `None` if it is in no local network, or if there are too many questions.
+    /// The MAC address of a client. `None` if it is in no local network, or if there are too many questions.
     pub(super) fn hardware_of(&mut self, client: IpAddr) -> Result<Option<HardwareAddress>, NotYetKnown> {
         let now = Instant::now();
         if self.read_at.is_none_or(|read_at| now - read_at > LINKS_AGE) {

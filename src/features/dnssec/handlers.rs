@@ -1,4 +1,4 @@
-//! Signs zones, changes their keys, and ends that. The plans are settings of the cluster, sealed with its key.
+//! The requests that sign a zone, start a key rollover, and unsign it.
 
 use axum::Json;
 use axum::body::Bytes;

@@ -148,7 +148,7 @@ impl Dnssec {
     }
 }
 
-/// A moment for people.
+/// A moment for users.
 pub(super) fn date(time_s: u32) -> String {
     let time = std::time::UNIX_EPOCH + Duration::from_secs(u64::from(time_s).next_multiple_of(60));
     humantime::format_rfc3339_seconds(time).to_string()

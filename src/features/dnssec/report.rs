@@ -1,4 +1,4 @@
-//! Reports about signed zones: their keys, what happens next, and what a person has to do.
+//! Reports about signed zones: their keys, what happens next, and what a user has to do.
 
 use std::time::Duration;
 
@@ -34,13 +34,13 @@ pub struct SignedZone {
     pub denial: String,
     /// After how many days the key changes by itself.
     pub roll_days: Option<u16>,
-    /// What happens next, and what a person has to do.
+    /// What happens next, and what a user has to do.
     pub next: String,
     /// When the keys change next by themselves, in seconds since 1970. Absent if they do not, or if something has to happen
     /// before.
     #[serde(default)]
     pub next_s: Option<u32>,
-    /// What else a person should know, such as keys that were left out.
+    /// What else a user should know, such as keys that were left out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
     /// When the first signatures expire, in seconds since 1970.
@@ -165,7 +165,7 @@ pub(crate) fn ds_text(ds: &[u8]) -> String {
     format!("{tag} {} {} {}", number(2), number(3), HEXUPPER.encode(digest))
 }
 
-/// Says what happens next, and what a person has to do. The report lists the right DS records after this text. `next_s` is when
+/// Says what happens next, and what a user has to do. The report lists the right DS records after this text. `next_s` is when
 /// the keys change by themselves.
 fn advice(plan: &SigningPlan, parent: Option<&ParentRecords>, next_s: Option<u32>) -> String {
     let has_named = |is_for| plan.keys_for(is_for).any(|key| key.is_named());

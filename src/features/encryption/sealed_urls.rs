@@ -1,5 +1,4 @@
-//! Seals the passwords and tokens in the URLs of lists and settings, once all members can read that. A member of an earlier
-//! release would lose them.
+//! Encrypts the passwords and tokens in the URLs of an edit, once all members can read that. An earlier release would lose them.
 
 use std::sync::Arc;
 
@@ -127,7 +126,7 @@ impl UrlSealer {
                 Some(Change::Add(Record { owner, rtype, ttl: *ttl, rdata }))
             }
             Change::AddDefault(record) => seal(record).map(Change::AddDefault),
-            // A person who removes a record knows the URL as it was before.
+            // A user who removes a record knows the URL as it was before.
             Change::Remove(record) => {
                 let is_there = self.cluster.zones.load().get(zone).is_some_and(|zone| zone.has(record));
                 seal(record).filter(|_| !is_there).map(Change::Remove)

@@ -22,7 +22,7 @@ use crate::zone::{MAX_NAME, Name, RecordType};
 const MAX_STEPS: usize = 16;
 /// The effect of a rule after which clients get the real answer.
 const ALLOWED: &str = "allowed";
-/// The reason for a caller without the right to read settings and blocking.
+/// The reason for a caller without the permission to read settings and blocking.
 const WITHHELD: &str =
     "no public zone of this cluster has it; a token with the scope `read` shows how it is resolved or blocked";
 

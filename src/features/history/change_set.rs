@@ -136,7 +136,7 @@ pub struct NamesFor {
 /// The result of several changes.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ChangedSet {
-    /// The id with which all of them can be taken back. `null` if nothing has changed.
+    /// The id with which all of them can be undone. `null` if nothing has changed.
     pub set: Option<String>,
     /// Whether anything changed, or would in a dry run.
     pub changed: bool,
@@ -191,7 +191,7 @@ pub(crate) async fn change(
 }
 
 impl HandlerState {
-    /// Checks the right to change lists, groups and devices before anything is looked up for the client. Then finds the MAC
+    /// Checks the permission to change lists, groups and devices before anything is looked up for the client. Then finds the MAC
     /// addresses of all devices at once, since each lookup can wait for a timeout.
     async fn prepare_policy_changes(&self, changes: &[OneChange], caller: &Caller) -> Result<(), ApiError> {
         let is_of_policy =

@@ -1,4 +1,4 @@
-//! The requests about conflicts that a person must resolve: shadowed records, and incarnations that are not served.
+//! The requests about conflicts that a user must resolve: shadowed records, and incarnations that are not served.
 
 use std::sync::Arc;
 use std::time::Duration;

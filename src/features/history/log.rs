@@ -241,7 +241,7 @@ pub(crate) async fn blame(
 }
 
 impl Admin {
-    /// Reads the entries that people count as changes. New addresses of an alias are none.
+    /// Reads the entries that users count as changes. New addresses of an alias are none.
     pub(crate) async fn read_changes(
         &self,
         zone: Option<&Name>,

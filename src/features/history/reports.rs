@@ -133,7 +133,7 @@ pub struct BlamedRecord {
     pub serial: Option<u32>,
 }
 
-/// The conflicts that a person must resolve.
+/// The conflicts that a user must resolve.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ConflictsReport {
     /// The conflicts of each zone.

@@ -60,7 +60,7 @@ impl Deadline {
             prerequisites: None,
             terms: EditTerms::default(),
         });
-        // A mirrored zone takes no edits, and a zone may be deleted meanwhile. What is stored here stays stored.
+        // A secondary zone takes no edits, and a zone may be deleted meanwhile. What is stored here stays stored.
         let waited = timeout_at(self.0, shared.cluster.carry_out(nothing, LIMIT)).await;
         waited.ok().and_then(Result::ok).map(|applied| pending(&applied)).unwrap_or_default()
     }

@@ -114,7 +114,7 @@ fn kind_of(text: &str, is_mirrored: bool) -> Result<String, ApiError> {
     Ok(kind.to_owned())
 }
 
-/// The primaries of a mirrored zone, with ports if they are not 53.
+/// The primaries of a secondary zone, with ports if they are not 53.
 pub(super) fn primaries(mirror: &MirroredZone) -> Vec<String> {
     let text = |address: &std::net::SocketAddr| match address.port() {
         53 => address.ip().to_string(),

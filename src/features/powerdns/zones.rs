@@ -186,7 +186,7 @@ pub(crate) async fn delete(State(shared): Ctx, caller: Caller, Path(id): Path<St
     let deadline = Deadline::start();
     let origin = match shared.power_zone(&id) {
         Ok(zone) => zone.origin().clone(),
-        // A mirrored zone can be deleted before its first transfer.
+        // A secondary zone can be deleted before its first transfer.
         Err(missing) => {
             let mirrored = all_mirrored_zones(&shared.cluster.zones.load());
             mirrored.into_iter().map(|mirror| mirror.origin).find(|origin| is_id_of(&id, origin)).ok_or(missing)?

@@ -1,4 +1,4 @@
-//! Who asked what, and figures about it: the queries that all nodes have kept, as one.
+//! Who asked what, and statistics of it: the queries that all nodes have kept, as one.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -28,9 +28,9 @@ const SEARCH_TIME: Duration = Duration::from_secs(8);
 /// The number of queries in an answer.
 const USUAL_LIMIT: u32 = 100;
 const MAX_LIMIT: u32 = 1000;
-/// The number of names and clients in figures.
+/// The number of names and clients in statistics.
 const TOP: usize = 20;
-/// A difference between clocks that people notice in a list.
+/// A difference between clocks that users notice in a list.
 const CLOCK_DIFFERENCE_MS: u64 = 2000;
 
 /// Which queries are meant.
@@ -135,7 +135,7 @@ pub struct MissingQueries {
     pub reason: String,
 }
 
-/// Figures about the queries of all nodes.
+/// Statistics of the queries of all nodes.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct FiguresReport {
     /// The number of queries.
@@ -380,7 +380,7 @@ fn wanted_answers(text: Option<&str>) -> Result<WantedAnswers, String> {
     }
 }
 
-/// The names that a person means: a word is looked for in all names.
+/// The names that a user means: a word is looked for in all names.
 fn wanted_names(text: &str) -> Result<WantedNames, String> {
     let text = text.trim();
     let is_word = !text.contains(['.', '/', ':', '\\']) && text.is_ascii();
@@ -468,7 +468,7 @@ fn shown(name: &Name) -> String {
 }
 
 impl HandlerState {
-    /// The search that a person means.
+    /// The search that a user means.
     fn query_search(&self, query: &FiguresQuery) -> Result<QuerySearch, ApiError> {
         let wrong = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
         let name = query.name.as_deref().filter(|name| !name.trim().is_empty());

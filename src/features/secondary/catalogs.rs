@@ -2,7 +2,7 @@
 //! zones in it by itself.
 //!
 //! A catalog is an ordinary zone, so it replicates and has a history. One node keeps its list of zones right. It leaves
-//! other records alone, such as the properties `group` and `coo`, which people add.
+//! other records alone, such as the properties `group` and `coo`, which users add.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;

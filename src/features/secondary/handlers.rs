@@ -34,7 +34,7 @@ pub struct MirrorRequest {
     pub catalog: bool,
 }
 
-/// A mirrored zone.
+/// A secondary zone.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct MirrorReport {
     /// The zone.
@@ -104,7 +104,7 @@ pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
 }
 
 impl HandlerState {
-    /// The mirrored zones that were not refreshed, with the reasons. One node follows each of them.
+    /// The secondary zones that were not refreshed, with the reasons. One node follows each of them.
     pub(crate) async fn not_refreshed(&self, node_status: &NodeStatus) -> Vec<MirrorState> {
         if all_mirrored_zones(&self.cluster.zones.load()).is_empty() {
             return Vec::new();

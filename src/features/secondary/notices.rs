@@ -72,7 +72,7 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
     notices
 }
 
-/// The mirrored zones whose primaries have not answered for longer than two looks at them take, at a time since 1970.
+/// The secondary zones whose primaries have not answered for longer than two looks at them take, at a time since 1970.
 pub(crate) fn long_silent(zones: &ClusterSnapshot, now: Duration) -> Vec<MirrorState> {
     let silent = zones.state().decisions().silent();
     if silent.is_empty() {

@@ -1,4 +1,4 @@
-//! One look at the primaries of a mirrored zone, and at what a new version of a followed catalog means for its zones.
+//! One look at the primaries of a secondary zone, and at what a new version of a followed catalog means for its zones.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

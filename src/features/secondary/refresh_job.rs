@@ -1,4 +1,4 @@
-//! Mirrored zones: zones that follow a primary outside the cluster.
+//! Secondary zones: zones that follow a primary outside the cluster.
 //!
 //! One node for each zone follows the timers of the SOA (RFC 1034 §4.3.5) and transfers new versions. All nodes serve
 //! them, like other whole zones. A node that receives a notification (RFC 1996) looks at the primary itself. Two nodes that

@@ -191,7 +191,7 @@ fn joined(
     found.into_values().collect()
 }
 
-/// What a person should do about the service addresses.
+/// What a user should do about the service addresses.
 pub(crate) fn notices(addresses: &[ServiceAddress]) -> Vec<String> {
     let mut notices = Vec::new();
     for address in addresses.iter().filter(|address| address.holders.is_empty()) {

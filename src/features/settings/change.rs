@@ -18,7 +18,7 @@ use crate::features::access::read;
 use crate::settings::{ClusterSetting, RivalSettings, Setting, SettingChange, ValueSource, elements, list};
 use crate::wall_clock::wall_ms;
 
-/// The status of a refusal to make a change that takes something from clients, until the person has confirmed it.
+/// The status of a refusal to make a change that takes something from clients, until the user has confirmed it.
 pub(crate) const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
 /// The setting whose new values are tried before they are stored.
 pub(crate) const SERVICE: &str = "dns.service";
@@ -60,7 +60,7 @@ impl ChangeSetting {
     }
 }
 
-/// A request to take back the last change.
+/// A request to undo the last change.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UndoSetting {
@@ -293,7 +293,7 @@ impl HandlerState {
         let changed_ms = decisions.tables().next_change_ms(wall_ms());
         let change = ClusterSetting { key: key.to_owned(), value, before, changed_ms, who, node, unites: true };
         if change.value == change.before && log.rival(key).is_none() && log.value(key) == change.before {
-            // A note about nothing would be taken back instead of the last change.
+            // A note about nothing would be undone instead of the last change.
             return Ok(CheckedSetting { change: last.unwrap_or(change), entry: None, warning: None, losses });
         }
         if key == SERVICE {

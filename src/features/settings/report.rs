@@ -135,7 +135,7 @@ impl HandlerState {
         found
     }
 
-    /// The nodes that use other settings than the cluster, for people: first what somebody should look at, then what is
+    /// The nodes that use other settings than the cluster, for users: first what somebody should look at, then what is
     /// probably meant.
     pub(crate) fn other_settings(&self, node_status: &NodeStatus, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
         let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();

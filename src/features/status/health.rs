@@ -1,4 +1,4 @@
-//! This node's report about itself, and its own answers to DNS queries, for people who ask any member.
+//! This node's report about itself, and its own answers to DNS queries, for users who ask any member.
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -88,7 +88,7 @@ impl Admin {
         failing.collect()
     }
 
-    /// The answer of the node's own DNS server to this client, or else to the person who asks.
+    /// The answer of the node's own DNS server to this client, or else to the user who asks.
     pub(crate) async fn ask_itself(&self, name: &Name, rtype: RecordType, client: Option<IpAddr>) -> OwnAnswer {
         let began = Instant::now();
         let answer = timeout(ANSWER_TIME, self.answers.answer(&query(name, rtype), client)).await;

@@ -1,4 +1,4 @@
-//! The state of the whole cluster in one sentence, and what needs a person's attention.
+//! The state of the whole cluster in one sentence, and what needs a user's attention.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, UNIX_EPOCH};
@@ -172,7 +172,7 @@ fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, la
     if let Some(lag) = lag {
         return lag.describe() + &missing;
     }
-    // Blocklists and groups of clients are zones too, but people do not know them as such.
+    // Blocklists and groups of clients are zones too, but users do not know them as such.
     let is_own = |zone: &&ZoneStatus| list_of(&zone.origin).is_none() && group_of(&zone.origin).is_none();
     let zones = node_status.zones.iter().filter(is_own).count();
     let counted = match zones {
@@ -198,7 +198,7 @@ fn members_away(node_status: &NodeStatus) -> impl Iterator<Item = String> {
     })
 }
 
-/// What a person should do about a zone.
+/// What a user should do about a zone.
 fn of_zone(zone: &ZoneStatus) -> Vec<String> {
     let origin = &zone.origin;
     let mut notices = Vec::new();

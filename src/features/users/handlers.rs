@@ -1,4 +1,4 @@
-//! The requests about people who log in with a password.
+//! The requests about users who log in with a password.
 
 use axum::Json;
 use axum::body::Bytes;
@@ -14,19 +14,19 @@ use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read}
 use crate::tables::{Kind, Row, RowChange, Trouble};
 use crate::users::{User, UserScope};
 
-/// A person who may log in.
+/// A user who may log in.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "PersonReport")]
 pub struct UserReport {
     /// The name.
     pub name: String,
-    /// What the person may do, such as `edit+queries`.
+    /// What the user may do, such as `edit+queries`.
     pub rights: UserScope,
     /// Who set the password or the rights last.
     pub made: Option<MadeBy>,
-    /// The last time the person logged in.
+    /// The last time the user logged in.
     pub last_use: Option<LastUse>,
-    /// The members that did not say when the person last logged in.
+    /// The members that did not say when the user last logged in.
     pub unknown_on: Vec<SilentMember>,
     /// Whether the scope or the password was set differently at the same time.
     #[serde(default)]
@@ -40,11 +40,11 @@ pub struct UserReport {
 pub struct SetUser {
     /// The name.
     pub name: String,
-    /// The password. A person who exists keeps the present one without it.
+    /// The password. A user who exists keeps the present one without it.
     pub password: Option<String>,
     /// The hash of the password (Argon2id, as a PHC string), in place of it.
     pub hash: Option<String>,
-    /// What the person may do: a scope as for tokens, also with `+queries`. A new person may do everything without it, and one who exists
+    /// What the user may do: a scope as for tokens, also with `+queries`. A new person may do everything without it, and one who exists
     /// keeps the present rights.
     pub rights: Option<String>,
 }
@@ -54,7 +54,7 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<UserReport>> {
     let decisions = shared.cluster.decisions();
     let report = |person: Row<'_, User>| {
         let made = MadeBy::of(&person);
-        // Another password does not make another person.
+        // Another password does not make another user.
         let last_use = uses.last(CredentialKind::Person, &person.name, None);
         let (name, rights) = (person.name.clone(), person.rights.clone());
         let has_conflict = decisions.tables().has_trouble::<User>(&person.key(), Trouble::Conflict);

@@ -20,10 +20,10 @@ use crate::inquiry::LoginFailures;
 use crate::users::{FailedLogins, User};
 use crate::wall_clock::wall_ms;
 
-/// How long other members may take to say how many wrong passwords they have seen. A member that is silent must not stop people.
+/// How long other members may take to say how many wrong passwords they have seen. A member that is silent must not stop users.
 const ASK_TIME: Duration = Duration::from_millis(500);
 
-/// A person who logs in.
+/// A user who logs in.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct LogIn {
     /// The name.
@@ -32,7 +32,7 @@ pub struct LogIn {
     pub password: String,
 }
 
-/// Another password for the person who has logged in.
+/// Another password for the user who has logged in.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct NewPassword {
     /// The present password.
@@ -44,7 +44,7 @@ pub struct NewPassword {
 /// What the client of this request may do.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct SessionReport {
-    /// The name of the person, or `token NAME`. `null` if the client has not said who it is.
+    /// The name of the user, or `token NAME`. `null` if the client has not said who it is.
     pub who: Option<String>,
     /// Whether it may read the state of the cluster.
     pub reads: bool,
@@ -88,7 +88,7 @@ impl HandlerState {
         elsewhere.into_iter().filter_map(|member| member.reply.ok()).fold(own, FailedLogins::and)
     }
 
-    /// The person with this name and this password.
+    /// The user with this name and this password.
     async fn check_password(&self, caller: &Caller, name: &str, password: String) -> Result<User, Response> {
         if !caller.is_protected() {
             let message =
@@ -184,7 +184,7 @@ pub(crate) async fn log_out(State(shared): Ctx, caller: Caller) -> Response {
     (confirmation, with_cookie(&Sessions::end(), Json(shared.session_of(&caller.anonymous())))).into_response()
 }
 
-/// Changes the password of the person who has logged in. Its other sessions end.
+/// Changes the password of the user who has logged in. Its other sessions end.
 pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Response, ApiError> {
     let NewPassword { old, new } = read(&body)?;
     let is_person = shared.cluster.decisions().user(caller.who()).is_some();

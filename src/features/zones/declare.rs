@@ -29,7 +29,7 @@ pub struct DeclareRequest {
     pub content: String,
     /// The name of the text in diagnostics.
     pub source: Option<String>,
-    /// Whether to only create the zone. Then nothing is declared, and people may change all of it.
+    /// Whether to only create the zone. Then nothing is declared, and users may change all of it.
     pub only_create: bool,
     /// Whether to remove records that were never declared, too.
     pub prune: bool,
@@ -45,7 +45,7 @@ pub struct DeclareRequest {
     pub wait: WaitFor,
     /// How long to wait, as `10s` or `2m`.
     pub timeout: Option<String>,
-    /// The person or program that deploys, for the zone's history.
+    /// The user or program that deploys, for the zone's history.
     pub who: Option<String>,
     /// The reason, for the zone's history.
     pub note: Option<String>,

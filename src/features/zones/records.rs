@@ -176,7 +176,7 @@ pub(crate) async fn edit(
     Ok(answer(edited))
 }
 
-/// The refusal if there is no such zone. A person may have written the name of a record instead.
+/// The refusal if there is no such zone. A user may have written the name of a record instead.
 fn no_zone(shared: &HandlerState, origin: &Name) -> Option<ApiError> {
     let zones = shared.cluster.zones.load();
     let nearest = match zones.find(origin.as_wire()) {

@@ -37,7 +37,7 @@ pub(super) struct ConvertedList {
     pub(super) zone: Zone,
     /// The number of its rules.
     pub(super) rules: usize,
-    /// The form of the list, and what was left out, for people.
+    /// The form of the list, and what was left out, for users.
     pub(super) read: String,
     pub(super) left_out: OmittedLines,
 }
@@ -52,7 +52,7 @@ pub(super) fn convert(
     let text = unpacked(text)?;
     let text = text_of(&text);
     let text = text.trim_start_matches('\u{feff}');
-    // People copy lines from web pages.
+    // Users copy lines from web pages.
     let text =
         &*if text.contains(NO_BREAK_SPACE) { Cow::Owned(text.replace(NO_BREAK_SPACE, " ")) } else { text.into() };
     let allows = purpose == ListPurpose::Allow;

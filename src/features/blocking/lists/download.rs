@@ -77,7 +77,7 @@ fn is_metadata(address: IpAddr) -> bool {
     }
 }
 
-/// The reason for people.
+/// The reason for users.
 fn explain(error: &ureq::Error) -> String {
     match error {
         ureq::Error::StatusCode(404) => "the server has no such file (status 404)".to_owned(),

@@ -1,4 +1,4 @@
-//! Public blocklists: downloads those that people subscribe to, and turns each into a policy zone of the cluster.
+//! Public blocklists: downloads those that users subscribe to, and turns each into a policy zone of the cluster.
 //!
 //! The subscriptions are a part of the [cluster's state](crate::cluster_state), so every node knows them. One node refreshes the
 //! list for all.

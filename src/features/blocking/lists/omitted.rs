@@ -12,7 +12,7 @@ pub(super) type LineResult = Result<(), &'static str>;
 /// A line or record that was left out.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct OmittedLine {
-    /// Its beginning. Control characters would reach people's terminals.
+    /// Its beginning. Control characters would reach users' terminals.
     pub(super) text: String,
     pub(super) reason: &'static str,
 }

@@ -18,7 +18,7 @@ use crate::ports::CommandRequest;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::{SecretFiles, file_id};
 
-/// After a person wanted a list to be read, it may be much shorter than before for so long.
+/// After a user wanted a list to be read, it may be much shorter than before for so long.
 const WANTED_FOR: Duration = Duration::from_secs(600);
 /// The most downloads at a time.
 const MAX_DOWNLOADS: usize = 16;
@@ -124,7 +124,7 @@ fn read_file(path: &Path, secrets: &SecretFiles) -> io::Result<Vec<u8>> {
     read_opened(&file, MAX_BYTES)
 }
 
-/// Whether a person wanted the list to be read a moment ago. The clocks of nodes can differ a little.
+/// Whether a user wanted the list to be read a moment ago. The clocks of nodes can differ a little.
 fn was_just_wanted(wanted: &str) -> bool {
     let Ok(wanted) = humantime::parse_rfc3339(wanted) else { return false };
     let now = SystemTime::now();

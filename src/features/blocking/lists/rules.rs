@@ -94,7 +94,7 @@ pub(super) struct NameRule {
 /// The rules of a list, and what was left out.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Rules {
-    /// The form of the list, for people.
+    /// The form of the list, for users.
     pub(super) form: &'static str,
     pub(super) names: Vec<NameRule>,
     pub(super) patterns: Vec<NamePattern>,

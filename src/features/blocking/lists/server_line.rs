@@ -105,7 +105,7 @@ pub(super) fn server_of(line: &str) -> Option<ListServer> {
 }
 
 impl ListServer {
-    /// The form of a list for this server, for people.
+    /// The form of a list for this server, for users.
     pub(super) fn form(self) -> &'static str {
         match self {
             ListServer::Unbound => "a configuration of Unbound",

@@ -1,4 +1,4 @@
-//! Reads a list once, for people who want to know what becomes of it.
+//! Reads a list once, for users who want to know what becomes of it.
 
 use super::convert::{ConvertedList, convert};
 use super::download::{MAX_BYTES, download};

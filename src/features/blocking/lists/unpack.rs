@@ -35,7 +35,7 @@ fn decompressed(bytes: &[u8]) -> Result<Vec<u8>, String> {
     if list.len() as u64 > MAX_BYTES { Err("unpacked it is too long".to_owned()) } else { Ok(list) }
 }
 
-/// The list in a tar archive. If there are several, they are for different purposes, and a person has to choose.
+/// The list in a tar archive. If there are several, they are for different purposes, and a user has to choose.
 fn only_list(archive: &[u8]) -> Result<Vec<u8>, String> {
     let (mut others, mut lists) = (Vec::new(), Vec::new());
     for file in Archive::new(archive).entries().map_err(cannot_be_unpacked)? {

@@ -4,7 +4,7 @@ use crate::cli::{CommandFailure, Exit, print};
 use crate::features::history::change_set::ChangedSet;
 use crate::features::zones::{exit_of, outcome, render_changes};
 
-/// Prints what has happened to each zone, and how all of it is taken back.
+/// Prints what has happened to each zone, and how all of it is undone.
 pub(crate) fn show(changed: &ChangedSet) -> Result<Exit, CommandFailure> {
     for edited in &changed.zones {
         let stays = edited.stays.iter().map(|records| format!("= {records} was changed later, and stays as it is\n"));

@@ -1,4 +1,4 @@
-//! `grapevine zone undo`: takes back one edit.
+//! `grapevine zone undo`: undoes one edit.
 
 use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};

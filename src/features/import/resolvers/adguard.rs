@@ -202,7 +202,7 @@ fn lists(filters: &Value, allow: bool, imported: &mut Imported) {
     }
 }
 
-/// One of the user's own rules. A list of them would be read in the same way; here, each is a decision that people see.
+/// One of the user's own rules. A list of them would be read in the same way; here, each is a decision that users see.
 fn rule(line: &str, imported: &mut Imported) {
     if line.starts_with(['!', '#']) {
         return;

@@ -151,7 +151,7 @@ impl Imported {
         }
     }
 
-    /// Blocks or allows names as people write them.
+    /// Blocks or allows names as users write them.
     pub(super) fn decide(&mut self, line: &str, subject: &str, is_allowed: bool) {
         match Subject::read(subject) {
             Ok(_) => (if is_allowed { &mut self.allow } else { &mut self.block }).push(subject.to_owned()),
@@ -166,7 +166,7 @@ impl Imported {
         self.lists.push(ListRequest { name, source, allow, groups, hours: None });
     }
 
-    /// Names a device by its hardware address.
+    /// Names a device by its MAC address.
     pub(super) fn device(&mut self, hardware: &str, title: &str) {
         if !self.devices.iter().any(|device| device.device == hardware) {
             let known = self.devices.iter().map(|device| device.name.clone()).collect();

@@ -1,4 +1,4 @@
-//! `grapevine import`: takes over what people have set in another product, as one change.
+//! `grapevine import`: takes over what users have set in another product, as one change.
 
 use std::net::{IpAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};

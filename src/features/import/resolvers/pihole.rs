@@ -356,7 +356,7 @@ fn rule(domain: &str, kind: i64, is_common: bool, groups: &[String], imported: &
     }
 }
 
-/// A name for a list: the person's remark, or the part of its address that says most.
+/// A name for a list: the user's remark, or the part of its address that says most.
 fn title_of(comment: &str, address: &str) -> String {
     // Pi-hole writes this itself.
     if !comment.is_empty() && !comment.starts_with("Migrated from") {

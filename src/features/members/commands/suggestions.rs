@@ -1,8 +1,8 @@
-//! One screen of values that a person accepts with one key, or changes line by line.
+//! One screen of values that a user accepts with one key, or changes line by line.
 
 use std::io::{BufRead, Write};
 
-/// A value that a person can change.
+/// A value that a user can change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Suggestion {
     /// The word by which it is changed.

@@ -1,4 +1,4 @@
-//! The part of the past that a person means, in the time zone of this machine.
+//! The part of the past that a user means, in the time zone of this machine.
 
 use std::time::Duration;
 

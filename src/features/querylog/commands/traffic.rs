@@ -1,4 +1,4 @@
-//! Figures about queries for people, and what is missing in them.
+//! Statistics of queries for users, and what is missing in them.
 
 use super::queries::count;
 use super::time_span::ClockTimes;
@@ -44,7 +44,7 @@ pub(super) fn took(us: Option<u64>) -> String {
     }
 }
 
-/// The figures as text. `time` says when the queries came.
+/// The statistics as text. `time` says when the queries came.
 pub(crate) fn render(report: &FiguresReport, time: &str) -> String {
     if report.queries == 0 {
         return format!("no queries {time}\n");

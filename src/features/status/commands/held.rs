@@ -1,4 +1,4 @@
-//! Held files for people: one line for each with its node, and the reason below it.
+//! Held files for users: one line for each with its node, and the reason below it.
 
 use crate::cli::{Alignment, TextTable, ago, wrap};
 use crate::working_copy::{HeldFile, HeldOn};
@@ -36,7 +36,7 @@ pub(crate) fn render(files: &[HeldOn], now_ms: u64) -> String {
     text
 }
 
-/// Tells a person who waits for a save that the file is held, and why.
+/// Tells a user who waits for a save that the file is held, and why.
 pub(crate) fn save_is_held(origin: &Name, HeldOn { node, held }: &HeldOn) -> String {
     format!("a save of {origin} is held on {node}: {}\n{}", held.path.display(), reasons(held).trim_end())
 }

@@ -5,7 +5,7 @@ use std::io::{BufRead, IsTerminal};
 use crate::cli::{CommandFailure, Exit, OrExit};
 use crate::features::users::password::hash_password;
 
-/// The new password of a person.
+/// The new password of a user.
 pub(crate) fn ask_new(name: &str) -> Result<String, CommandFailure> {
     if !std::io::stdin().is_terminal() {
         let mut line = String::new();

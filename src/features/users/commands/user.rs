@@ -1,4 +1,4 @@
-//! `grapevine person`: the people who log in to the page with a password.
+//! `grapevine person`: the users who log in to the page with a password.
 
 use std::net::SocketAddr;
 
