@@ -64,7 +64,7 @@ pub(super) fn start(
     );
     tasks.spawn_job(AliasCleanupJob(cluster.clone()), admin);
     tasks.spawn_job(ResealJob(cluster.clone()), admin);
-    tasks.spawn_job(SealUrlsJob(admin.urls.clone()), admin);
+    tasks.spawn_job(SealUrlsJob::new(admin.urls.clone()), admin);
     tasks.spawn_job(ApproveFilesJob { cluster: cluster.clone(), inherited: inherited.clone() }, admin);
     tasks.spawn_job(ListJob::new(cluster, sealer, admin.secret_files.clone(), inherited, list_states), admin);
     tasks.spawn_named("the storing of logouts", store_logouts(admin.clone(), tasks.stop()));

@@ -32,7 +32,7 @@ pub(crate) trait Job: Send + Sync + 'static {
     type Key: Clone + Eq + Hash + Send + Sync + 'static;
     /// What the owner remembers between the runs of a key.
     type State: Clone + Default + Send + Sync + 'static;
-    /// Why a run failed. Anonymous clients can read it in `status`, unless the job has its own notice.
+    /// Why a run failed.
     type Error: Display + Send;
 
     /// Its name in messages.
@@ -45,6 +45,8 @@ pub(crate) trait Job: Send + Sync + 'static {
     const CAPABILITY: Option<&'static str> = None;
     /// Whether the job logs and reports its failures itself.
     const HAS_OWN_NOTICE: bool = false;
+    /// Whether `status` shows its errors, which anonymous clients can read. Otherwise it refers to the log.
+    const HAS_PUBLIC_ERRORS: bool = false;
     /// Whether a run is cancelled when its key disappears.
     const IS_CANCELLABLE: bool = false;
 

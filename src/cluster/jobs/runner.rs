@@ -34,11 +34,27 @@ const REPORTED_FAILURES: u32 = 3;
 struct LastRun<S> {
     state: S,
     failures: u32,
-    error: Option<String>,
+    error: Option<Failure>,
+}
+
+/// Why a run failed.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
+enum Failure {
+    #[error("{0}")]
+    Error(String),
+    #[error("an internal error; please report it with the node's log")]
+    Panic,
+}
+
+impl Failure {
+    /// Whether the runner reports it. A job cannot report its own panic.
+    fn is_reported<J: Job>(&self) -> bool {
+        !J::HAS_OWN_NOTICE || *self == Failure::Panic
+    }
 }
 
 /// A key, its state, and the pause or the error. No result means that the run was cancelled.
-type Finished<J> = (<J as Job>::Key, <J as Job>::State, Option<Result<Duration, String>>);
+type Finished<J> = (<J as Job>::Key, <J as Job>::State, Option<Result<Duration, Failure>>);
 
 struct Runner<J: Job> {
     job: Arc<J>,
@@ -179,8 +195,8 @@ impl<J: Job> Runner<J> {
             self.running.spawn(async move {
                 let run = AssertUnwindSafe(job.run(&key, &mut state)).catch_unwind();
                 let result = cancellation.run_until_cancelled(run).await.map(|result| match result {
-                    Ok(result) => result.map_err(|error| error.to_string()),
-                    Err(_) => Err("an internal error; please report it with the node's log".to_owned()),
+                    Ok(result) => result.map_err(|error| Failure::Error(error.to_string())),
+                    Err(_) => Err(Failure::Panic),
                 });
                 (key, state, result)
             });
@@ -194,8 +210,8 @@ impl<J: Job> Runner<J> {
             None => (Duration::ZERO, None),
             Some(Ok(pause)) => (pause, Some(LastRun { state, failures: 0, error: None })),
             Some(Err(error)) => {
-                if !J::HAS_OWN_NOTICE && before.error.as_ref() != Some(&error) {
-                    tracing::warn!(job = J::NAME, key = J::label(&key), error, "a job failed and will be retried");
+                if error.is_reported::<J>() && before.error.as_ref() != Some(&error) {
+                    tracing::warn!(job = J::NAME, key = J::label(&key), %error, "a job failed and will be retried");
                 }
                 let failures = before.failures.saturating_add(1);
                 let pause = J::retry_after(&state).unwrap_or_else(|| J::BACKOFF.after(failures));
@@ -211,10 +227,18 @@ impl<J: Job> Runner<J> {
 
     fn publish(&self) {
         self.job.publish(self.last.iter().map(|(key, last)| (key, &last.state)).collect());
-        let failing = self.last.iter().filter(|(_, last)| !J::HAS_OWN_NOTICE && last.failures >= REPORTED_FAILURES);
-        let failing: Vec<_> = failing.filter_map(|(key, last)| Some((J::label(key), last.error.as_ref()?))).collect();
+        let failing = self.last.iter().filter(|(_, last)| last.failures >= REPORTED_FAILURES);
+        let failing: Vec<_> = failing
+            .filter_map(|(key, last)| {
+                Some((J::label(key), last.error.as_ref().filter(|error| error.is_reported::<J>())?))
+            })
+            .collect();
         let warning = failing.iter().min().map(|(label, error)| {
             let label = label.as_ref().map(|label| format!(" for {label}")).unwrap_or_default();
+            let error = match error {
+                Failure::Error(_) if !J::HAS_PUBLIC_ERRORS => "the node's log has the cause".to_owned(),
+                error => error.to_string(),
+            };
             let others = if failing.len() > 1 { format!(" and {} more", failing.len() - 1) } else { String::new() };
             format!("the job \"{}\" keeps failing{label}{others}, and is retried: {error}", J::NAME)
         });

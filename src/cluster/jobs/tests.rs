@@ -69,7 +69,7 @@ async fn a_job_that_fails_or_panics_is_reported_until_it_works_again() {
     tokio::spawn(run_job(Probe(Arc::clone(&mode)), cluster(), results.clone(), CancellationToken::new()));
     let failing = "the job \"probe\" keeps failing for a and 1 more, and is retried";
     for (next, expected) in [
-        (FAILS, vec![format!("{failing}: no route")]),
+        (FAILS, vec![format!("{failing}: the node's log has the cause")]),
         (PANICS, vec![format!("{failing}: an internal error; please report it with the node's log")]),
         (WORKS, Vec::new()),
     ] {

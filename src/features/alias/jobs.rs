@@ -60,6 +60,7 @@ impl Job for AliasJob {
     type State = FollowedAlias;
     type Error = CommandFailed;
     const NAME: &'static str = "ALIAS update";
+    const HAS_PUBLIC_ERRORS: bool = true;
     const LIMITS: Limits = Limits { total: MAX_LOOKS, per_lane: MAX_LOOKS };
     const CAPABILITY: Option<&'static str> = Some(ALIASES);
 
@@ -158,6 +159,7 @@ impl Job for AliasCleanupJob {
     type State = ();
     type Error = CommandFailed;
     const NAME: &'static str = "ALIAS cleanup";
+    const HAS_PUBLIC_ERRORS: bool = true;
     const CAPABILITY: Option<&'static str> = Some(ALIASES);
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<(Name, Name)> {

@@ -217,6 +217,7 @@ impl Job for RenewalJob {
     type State = Renewal;
     type Error = StepFailed;
     const NAME: &'static str = "DNSSEC renewal";
+    const HAS_PUBLIC_ERRORS: bool = true;
     const DELAY: Duration = CHECK_EVERY;
 
     fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {

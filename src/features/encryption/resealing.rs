@@ -1,6 +1,6 @@
 //! The jobs that encrypt stored secrets: again after a key rotation, and for the first time once all members can read them.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use super::sealed_urls::{UrlSealer, readable, readable_setting};
@@ -8,10 +8,10 @@ use crate::blocking::{POLICY_ZONE, policy_zone};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::inquiry::SEALED_URLS;
 use crate::node::{Command, Decide, Edit};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::Trouble;
+use crate::zone::Zone;
 
 /// The wait before the first attempt, in which the members receive the key or the edit.
 const DELAY: Duration = Duration::from_secs(5);
@@ -53,7 +53,27 @@ pub(crate) enum UrlStore {
 }
 
 /// Encrypts the passwords and tokens in stored URLs.
-pub(crate) struct SealUrlsJob(pub(crate) UrlSealer);
+pub(crate) struct SealUrlsJob {
+    urls: UrlSealer,
+    /// Reading a large policy zone after each edit of another zone would be wasteful.
+    scanned: Mutex<Option<PolicyScan>>,
+}
+
+/// The version of the policy zone and the generation of the keys, and whether a URL in it needs encryption.
+type PolicyScan = (([u8; 8], u64), bool);
+
+impl SealUrlsJob {
+    pub(crate) fn new(urls: UrlSealer) -> SealUrlsJob {
+        SealUrlsJob { urls, scanned: Mutex::default() }
+    }
+
+    fn needs_encryption(&self, policy: &Zone) -> bool {
+        let (sealer, mut scanned) = (&self.urls.sealer, self.scanned.lock().unwrap_or_else(PoisonError::into_inner));
+        let input = (policy.version(), sealer.generation());
+        scanned.take_if(|(known, _)| *known != input);
+        scanned.get_or_insert_with(|| (input, !sealer.seal_lists(policy, false).is_empty())).1
+    }
+}
 
 impl Job for SealUrlsJob {
     type Key = UrlStore;
@@ -62,10 +82,9 @@ impl Job for SealUrlsJob {
     type Error = CommandFailed;
     const NAME: &'static str = "encryption of URLs";
     const DELAY: Duration = DELAY;
-    const CAPABILITY: Option<&'static str> = Some(SEALED_URLS);
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<UrlStore> {
-        let in_zone = zones.get(&policy_zone()).is_some_and(|zone| !self.0.sealer.seal_lists(zone, false).is_empty());
+        let in_zone = zones.get(&policy_zone()).is_some_and(|zone| self.needs_encryption(zone));
         let in_tables = zones.state().tables().with_trouble(Trouble::Unsealed).next().is_some();
         in_zone.then_some(UrlStore::PolicyZone).into_iter().chain(in_tables.then_some(UrlStore::Tables)).collect()
     }
@@ -76,8 +95,8 @@ impl Job for SealUrlsJob {
 
     async fn run(&self, store: &UrlStore, logged: &mut Option<String>) -> Result<Duration, CommandFailed> {
         const NOTE: &str = "URLs sealed";
-        let UrlSealer { cluster, sealer, .. } = &self.0;
-        let obstacle = self.0.obstacle_to_sealing().await;
+        let UrlSealer { cluster, sealer, .. } = &self.urls;
+        let obstacle = self.urls.obstacle_to_sealing().await;
         if let Some(why) = obstacle.as_deref().filter(|_| obstacle != *logged) {
             let warning = if *store == UrlStore::Tables { readable_setting(why) } else { readable(why) };
             tracing::warn!("{warning}");

@@ -37,6 +37,7 @@ impl Job for CatalogJob {
     type State = Option<(u64, Instant)>;
     type Error = CommandFailed;
     const NAME: &'static str = "catalog update";
+    const HAS_PUBLIC_ERRORS: bool = true;
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Name> {
         zones.state().decisions().catalogs().into_iter().collect()

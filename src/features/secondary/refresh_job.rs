@@ -67,6 +67,8 @@ pub(crate) struct Followed {
     serial: Option<u32>,
     problem: Option<String>,
     retry: Option<Duration>,
+    /// Whether the next version may have any serial.
+    is_renewed: bool,
 }
 
 /// The zones that have left their catalogs.
@@ -209,14 +211,15 @@ impl Job for RefreshJob {
     async fn run(&self, zone: &MirroredZone, state: &mut Followed) -> Result<Duration, RefreshError> {
         let origin = &zone.origin;
         let (contact, silent_before) = *state.contact.get_or_insert_with(|| (Instant::now(), self.silence(origin)));
-        let is_renewed = lock(&self.renewed).remove(origin);
-        let result = self.refresher.refresh(zone, is_renewed).await;
+        state.is_renewed |= lock(&self.renewed).remove(origin);
+        let result = self.refresher.refresh(zone, state.is_renewed).await;
         let soa = self.cluster.zones.load().get(origin).map(|zone| zone.soa().clone());
         let bounded = |seconds: u32| Duration::from_secs(seconds.into()).clamp(LEAST_REFRESH, MOST_REFRESH);
         (state.serial, state.retry) = soa.as_ref().map(|soa| (soa.serial, bounded(soa.retry))).unzip();
         match result {
             Ok(mut refreshed) => {
-                (state.contact, state.problem) = (Some((Instant::now(), Duration::ZERO)), None);
+                (state.contact, state.problem, state.is_renewed) =
+                    (Some((Instant::now(), Duration::ZERO)), None, false);
                 if let Some(left_out) = refreshed.left_out.take().filter(|new| state.left_out.as_ref() != Some(new)) {
                     tracing::warn!(zone = %origin, %left_out, "records that no zone can have were left out");
                     state.left_out = Some(left_out);
@@ -226,7 +229,6 @@ impl Job for RefreshJob {
                 Ok(soa.map_or(LEAST_REFRESH, |soa| bounded(soa.refresh)))
             }
             Err(error) => {
-                lock(&self.renewed).extend(is_renewed.then(|| origin.clone()));
                 let (silence, problem) = (silent_before + contact.elapsed(), error.to_string());
                 let is_expired = soa.as_ref().is_some_and(|soa| silence >= Duration::from_secs(soa.expire.into()));
                 self.note_silence(origin, Some(silence), is_expired);
@@ -265,8 +267,9 @@ impl Job for LateZonesJob {
     type Error = CommandFailed;
     const NAME: &'static str = "removal of former catalog members";
 
-    fn keys(&self, zones: &ClusterSnapshot) -> Vec<()> {
-        zones.state().decisions().mirrors().filter(|zone| zone.is_catalog).take(1).map(drop).collect()
+    /// A zone can also arrive after its catalog was removed.
+    fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
+        vec![()]
     }
 
     /// Only the node that has transferred a catalog knows which zones have left it.
@@ -275,16 +278,17 @@ impl Job for LateZonesJob {
     }
 
     async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, CommandFailed> {
+        let mut result = Ok(Duration::from_millis(250));
         for command in self.deletions() {
             match self.cluster.execute(command).await {
                 Ok(_) | Err(CommandFailed::Refused(CommandError::NoSuchZone(_))) => {}
                 Err(error) => {
                     lock(&self.gone).seen = None;
-                    return Err(error);
+                    result = result.and(Err(error));
                 }
             }
         }
-        Ok(Duration::from_millis(250))
+        result
     }
 }
 

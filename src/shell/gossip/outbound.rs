@@ -16,6 +16,8 @@ use crate::node::REQUEST_TIMEOUT;
 /// The most requests at once for replication and membership, and the most inquiries. More wait, within their time limit.
 const MAX_REQUESTS: usize = 64;
 const MAX_INQUIRIES: usize = 64;
+/// The most inquiries to one peer, so that one that hangs leaves room for the others.
+const MAX_INQUIRIES_PER_PEER: usize = 32;
 
 /// The most idle connections to one peer. When many cached names expire together, each miss is a request of its own, and
 /// a new connection costs more than the answer.
@@ -55,6 +57,8 @@ pub(super) struct ConnectionPool {
     secrets: Arc<Secrets>,
     permits: Semaphore,
     inquiry_permits: Semaphore,
+    /// The limit for each peer with open inquiries.
+    peer_permits: Mutex<HashMap<SocketAddr, Arc<Semaphore>>>,
     /// Idle connections, each with the time since which it has been idle. Locked for look-ups only, never across an
     /// await.
     idle: Mutex<HashMap<SocketAddr, Vec<(PeerStream, Instant)>>>,
@@ -66,6 +70,7 @@ impl ConnectionPool {
             secrets,
             permits: Semaphore::new(MAX_REQUESTS),
             inquiry_permits: Semaphore::new(MAX_INQUIRIES),
+            peer_permits: Mutex::default(),
             idle: Mutex::default(),
         }
     }
@@ -73,22 +78,30 @@ impl ConnectionPool {
     /// Sends a request to a peer. A connection from the pool may have been closed in the meantime, so the request is
     /// then tried once more on a new one. Requests may arrive twice without harm.
     pub(super) async fn request(&self, to: SocketAddr, payload: &[u8]) -> Result<Vec<u8>, RequestError> {
-        self.request_within(&self.permits, to, payload).await
+        self.request_within(&[&self.permits], to, payload).await
     }
 
     /// The same for an inquiry, which does not count against the limit for other requests.
     pub(super) async fn inquire(&self, to: SocketAddr, payload: &[u8]) -> Result<Vec<u8>, RequestError> {
-        self.request_within(&self.inquiry_permits, to, payload).await
+        let of_peer = {
+            let mut all = self.peer_permits.lock().unwrap_or_else(PoisonError::into_inner);
+            all.retain(|_, permits| Arc::strong_count(permits) > 1);
+            Arc::clone(all.entry(to).or_insert_with(|| Arc::new(Semaphore::new(MAX_INQUIRIES_PER_PEER))))
+        };
+        self.request_within(&[&of_peer, &self.inquiry_permits], to, payload).await
     }
 
     async fn request_within(
         &self,
-        permits: &Semaphore,
+        limits: &[&Semaphore],
         to: SocketAddr,
         payload: &[u8],
     ) -> Result<Vec<u8>, RequestError> {
         let attempt = async {
-            let _permit = permits.acquire().await.expect("the semaphore is never closed");
+            let mut permits = Vec::new();
+            for limit in limits {
+                permits.push(limit.acquire().await.expect("the semaphore is never closed"));
+            }
             if let Some(stream) = self.take_idle(to)
                 && let Ok(response) = self.exchange(to, stream, payload).await
             {

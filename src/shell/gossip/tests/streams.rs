@@ -242,19 +242,25 @@ async fn an_invitation_is_valid_until_its_time_whatever_others_are_made() {
 }
 
 #[tokio::test]
-async fn inquiries_to_a_hanging_member_do_not_delay_replication() {
+async fn inquiries_to_hanging_members_delay_neither_replication_nor_other_members() {
     let server = Server::start(secrets("home", &[1])).await;
-    let hanging = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (peers, to) = (Arc::new(ConnectionPool::new(secrets("home", &[1]))), hanging.local_addr().unwrap());
-    let mut inquiries = tokio::task::JoinSet::new();
-    for _ in 0..200 {
-        let peers = Arc::clone(&peers);
-        inquiries.spawn(async move { peers.inquire(to, b"ab").await });
-    }
-    let mut open = Vec::new();
-    while open.len() < 64 {
-        open.push(hanging.accept().await.unwrap());
-    }
+    let peers = Arc::new(ConnectionPool::new(secrets("home", &[1])));
+    let (mut inquiries, mut open) = (tokio::task::JoinSet::new(), Vec::new());
+    let mut hang = async || {
+        let hanging = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        for _ in 0..100 {
+            let (peers, to) = (Arc::clone(&peers), hanging.local_addr().unwrap());
+            inquiries.spawn(async move { peers.inquire(to, b"ab").await });
+        }
+        for _ in 0..32 {
+            open.push(hanging.accept().await.unwrap());
+        }
+        hanging
+    };
+    let _first = hang().await;
+    assert_eq!(peers.inquire(server.addr, b"ab").await.unwrap(), b"ba");
+    // Together they use the whole budget for inquiries.
+    let _second = hang().await;
     assert_eq!(peers.request(server.addr, b"ab").await.unwrap(), b"ba");
-    assert!(inquiries.try_join_next().is_none(), "the request has not waited for an inquiry to time out");
+    assert!(inquiries.try_join_next().is_none(), "neither has waited for an inquiry to time out");
 }

@@ -42,7 +42,12 @@ impl RequestHandler for SnapshotHandler {
     async fn handle_request<R: ResponseHandler, T: Time>(&self, request: &Request, mut responder: R) -> ResponseInfo {
         let Some(response) = self.respond(request) else { return unanswered(request) };
         let sent = match Message::from_vec(&response) {
-            Ok(Message { metadata, answers, authorities, additionals, edns, .. }) => {
+            Ok(Message { metadata, answers, authorities, additionals, mut edns, .. }) => {
+                // Hickory encodes the answer again, and truncates it at the size in the response.
+                if let Some(edns) = &mut edns {
+                    edns.set_max_payload(edns.max_payload().min(request.max_payload()));
+                }
+
                 let builder = MessageResponseBuilder::new(&request.queries, edns.as_ref());
                 responder.send_response(builder.build(metadata, &answers, &authorities, [], &additionals)).await
             }
