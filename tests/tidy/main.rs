@@ -76,6 +76,8 @@ const ONLY_JSON: &[&str] = &[
     "MemberEventKind",
     "ZoneStatus",
     "ListedName",
+    "UserScope",
+    "RecordsScope",
     "ServiceAddress",
     "AddressHolder",
     "AbsentNode",
