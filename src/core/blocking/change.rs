@@ -85,7 +85,7 @@ pub enum BlockingChange {
     Resume(Option<String>),
     /// Stores the rows with late changes again.
     Rewrite {
-        /// Whether it follows [`EntryChange::SwitchBack`], and turns all rows into records.
+        /// Whether it follows `EntryChange::SwitchBack`, and turns all rows into records.
         is_for_old_nodes: bool,
     },
 }
