@@ -61,7 +61,7 @@ impl Cluster {
         now.await.unwrap_or_else(|_| self.status_handle.last())
     }
 
-    /// What users decided for all nodes, besides blocking.
+    /// The cluster's configuration, except blocking.
     pub(crate) fn decisions(&self) -> Arc<Decisions> {
         Arc::clone(self.zones.load().state().decisions())
     }

@@ -1,4 +1,4 @@
-//! What features share to work with the cluster.
+//! The cluster API that all features use.
 //!
 //! ```text
 //! handle     Cluster: the node's status, its commands and its history

@@ -11,7 +11,7 @@ use crate::encryption::KeySealer;
 use crate::users::{FailedLogins, User, WrongPasswords};
 pub(super) use sessions::Sessions;
 
-/// What is wrong with the name of a user.
+/// The reason why a user name is invalid, if it is.
 pub fn misnamed(name: &str) -> Option<String> {
     User::misnamed(name)
 }

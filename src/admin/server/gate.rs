@@ -1,4 +1,4 @@
-//! Who may make which request over HTTP: the permission that each needs, the token that a client sends, and the refusals.
+//! Authentication and authorisation of HTTP requests, by token or session cookie.
 
 use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr};

@@ -30,7 +30,7 @@ impl Owner {
 pub(crate) trait Job: Send + Sync + 'static {
     /// A unit of the work, such as a zone.
     type Key: Clone + Eq + Hash + Send + Sync + 'static;
-    /// What the owner remembers between the runs of a key.
+    /// The state that the owner keeps between the runs of a key.
     type State: Clone + Default + Send + Sync + 'static;
     /// Why a run failed.
     type Error: Display + Send;
@@ -82,7 +82,7 @@ pub(crate) trait Job: Send + Sync + 'static {
         None
     }
 
-    /// Waits for keys that this node must run now, whoever owns them. The future must be safe to cancel.
+    /// Waits for keys that this node must run now, even if another member owns them. The future must be cancel-safe.
     fn requested(&self) -> impl Future<Output = Vec<Self::Key>> + Send {
         std::future::pending()
     }

@@ -85,7 +85,7 @@ pub enum BlockingChange {
     Resume(Option<String>),
     /// Stores the rows with late changes again.
     Rewrite {
-        /// Whether it follows `EntryChange::SwitchBack`, and turns all rows into records.
+        /// Set after `EntryChange::SwitchBack`: all rows are converted into records for nodes of the last release.
         is_for_old_nodes: bool,
     },
 }
@@ -118,16 +118,16 @@ pub enum GroupClients {
 /// A change as records, with the words for users.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct CheckedChange {
-    /// The changes of records. Without any, everything is so already.
+    /// The record changes. Empty if the zone is already in the requested state.
     pub records: Vec<Change>,
     /// The reason for the zone's history.
     pub note: String,
-    /// What has happened, in whole lines.
+    /// The result message for the user, as complete lines.
     pub said: String,
 }
 
 impl BlockingChange {
-    /// Whether it can change the tables too.
+    /// Whether this change can modify table rows.
     pub fn has_rows(&self) -> bool {
         !matches!(self, BlockingChange::Names { .. })
     }

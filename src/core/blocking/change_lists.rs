@@ -15,7 +15,7 @@ use crate::encryption::{HIDDEN, shown_url, without_root, without_secrets};
 use crate::tables::{ChangeRefused, RowId, Trouble};
 use crate::zone::Name;
 
-/// What users read if there are no lists.
+/// The message for a cluster without blocklists.
 const NO_LISTS: &str = "no lists; add one with `grapevine blocklist add NAME URL`\n";
 
 impl BlockingDraft {

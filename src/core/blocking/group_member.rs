@@ -56,7 +56,7 @@ impl GroupMember {
         }
     }
 
-    /// Whether it stands for one device: a MAC address, or a single IP address.
+    /// Whether this member identifies one device: a MAC address, or a single IP address.
     pub fn is_single(&self) -> bool {
         matches!(self, GroupMember::Hardware(_)) || self.address().is_some()
     }
