@@ -146,7 +146,12 @@ fn the_last_announcer_stays_and_so_do_sites_that_lose_each_other() {
     assert!(world.nodes[0].told(&["status"]).contains("192.0.2.53 is announced by ns3\n"));
     world.nodes.iter().for_each(|node| drop(node.told(&["drain", "--end"])));
     world.await_sessions(2 * SITES);
+    // Routers explore stale paths after each update, and can forward in a loop for some milliseconds.
+    let noticed: Vec<Noticed> = clients.into_iter().map(Client::end).collect();
+    assert!(noticed.iter().all(|it| it.lost * 100 < it.sent && it.longest_gap < Duration::from_secs(2)), "{noticed:?}");
     // The sites lose each other, and nothing changes.
+    until("each site to use its own node", || (0..SITES).all(|site| world.sites.leads_to_own_node(site)));
+    let clients = world.clients();
     for site in 0..SITES {
         world.sites.plug("far", &format!("bird{site}"), false);
         world.sites.plug("far", &format!("frr{site}"), false);
