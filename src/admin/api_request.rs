@@ -34,17 +34,17 @@ pub struct ApiRequest<B, A> {
 }
 
 /// A request that changes nothing.
-pub(super) const fn get<A: JsonSchema>(path: &'static str, summary: &'static str) -> ApiRequest<(), A> {
+pub(crate) const fn get<A: JsonSchema>(path: &'static str, summary: &'static str) -> ApiRequest<(), A> {
     request(Method::GET, path, summary, None)
 }
 
 /// A change without a body.
-pub(super) const fn post<A: JsonSchema>(path: &'static str, summary: &'static str) -> ApiRequest<(), A> {
+pub(crate) const fn post<A: JsonSchema>(path: &'static str, summary: &'static str) -> ApiRequest<(), A> {
     request(Method::POST, path, summary, None)
 }
 
 /// A change with a body.
-pub(super) const fn post_body<B: JsonSchema, A: JsonSchema>(
+pub(crate) const fn post_body<B: JsonSchema, A: JsonSchema>(
     path: &'static str,
     summary: &'static str,
 ) -> ApiRequest<B, A> {
@@ -63,7 +63,7 @@ const fn request<B, A: JsonSchema>(
 
 impl<B, A> ApiRequest<B, A> {
     /// The same with this much more time.
-    pub(super) const fn longer_by(mut self, seconds: u64) -> ApiRequest<B, A> {
+    pub(crate) const fn longer_by(mut self, seconds: u64) -> ApiRequest<B, A> {
         self.longer = Duration::from_secs(seconds);
         self
     }
@@ -160,7 +160,7 @@ fn escaped(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::admin::requests::{WAIT, ZONE};
+    use crate::features::zones::{WAIT, ZONE};
 
     #[test]
     fn any_name_makes_a_path() {

@@ -1,49 +1,29 @@
 //! The OpenAPI document of the interface, made from the list of requests.
 
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
+use axum::extract::State;
 use axum::http::header;
 use axum::response::IntoResponse;
 use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
-use super::api_request::SchemaOf;
 use super::error::ErrorBody;
 use super::needs::Needs;
-use super::routes::{ApiRoute, routes};
+use super::routes::{AnswerContent, ApiRoute, Description, RouteTable, get};
+use crate::cluster::Registry;
 
-/// The part of the document about one request.
-pub(crate) struct Description {
-    pub(crate) summary: &'static str,
-    pub(crate) query: Option<SchemaOf>,
-    pub(crate) body: Option<SchemaOf>,
-    pub(crate) answer: AnswerContent,
-    pub(crate) may_be_pending: bool,
-}
-
-/// The content of an answer.
-pub(crate) enum AnswerContent {
-    Json(SchemaOf),
-    Other(&'static str),
-}
-
-impl Description {
-    pub(super) fn new(summary: &'static str) -> Description {
-        Description {
-            summary,
-            query: None,
-            body: None,
-            answer: AnswerContent::Other("text/plain"),
-            may_be_pending: false,
-        }
-    }
+/// The route of the document.
+pub(crate) fn openapi_route() -> ApiRoute {
+    get("/v1/openapi.json", Needs::Nobody, openapi).about("This document").answer::<Map<String, Value>>()
 }
 
 /// The document (OpenAPI 3.1).
-pub(super) async fn openapi() -> impl IntoResponse {
-    static TEXT: LazyLock<String> = LazyLock::new(|| document(&routes()).to_string());
-    ([(header::CONTENT_TYPE, "application/json")], TEXT.as_str())
+async fn openapi(State(registry): State<Registry>) -> impl IntoResponse {
+    static TEXT: OnceLock<String> = OnceLock::new();
+    let text = TEXT.get_or_init(|| document(&registry.get::<RouteTable>().routes()).to_string());
+    ([(header::CONTENT_TYPE, "application/json")], text.as_str())
 }
 
 pub(crate) fn document(routes: &[ApiRoute]) -> Value {

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::args::command;
 use super::control::{ControlArgs, ask};
 use super::exit::{CommandFailure, Exit, OrExit};
-use crate::admin::requests;
+use crate::features::zones::ZONES;
 
 /// The environment variable by which a shell asks for completions.
 const VARIABLE: &str = "GRAPEVINE_COMPLETE";
@@ -72,7 +72,7 @@ fn offer_zones(command: Command) -> Command {
 /// The zones of the node that a command without options reaches. None if it does not answer.
 fn zones() -> Vec<CompletionCandidate> {
     let Ok(client) = ControlArgs::default().client() else { return Vec::new() };
-    let zones = ask(async { Ok::<_, CommandFailure>(timeout(ZONES_TIME, client.send(requests::ZONES)).await) });
+    let zones = ask(async { Ok::<_, CommandFailure>(timeout(ZONES_TIME, client.send(ZONES)).await) });
     let Ok(Ok(Ok(zones))) = zones else { return Vec::new() };
     let plain =
         |name: String| name.strip_suffix('.').filter(|name| !name.is_empty()).map_or(name.clone(), str::to_owned);

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use super::authorship::by;
-use super::handle::STRIDE;
+use super::handle::{Cluster, STRIDE};
 use super::members::Answers;
-use crate::admin::{Admin, ApiError, HandlerState};
+use crate::admin::ApiError;
 use crate::features::history::BlamedRecord;
 use crate::inquiry::{By, EditId, FindEdits, KnownEdit};
 use crate::master::record_to_text;
@@ -38,15 +38,12 @@ type EditTimes = BTreeMap<Dot, u64>;
 
 impl EditIndex {
     /// Finds these edits.
-    pub(crate) async fn find(shared: &HandlerState, zone: &Name, mut wanted: EditTimes) -> Result<EditIndex, ApiError> {
-        let mut edits = EditIndex::search(&shared.admin, zone, &mut wanted).await?;
+    pub(crate) async fn find(cluster: &Cluster, zone: &Name, mut wanted: EditTimes) -> Result<EditIndex, ApiError> {
+        let mut edits = EditIndex::search(cluster, zone, &mut wanted).await?;
         let missing: Vec<EditId> = wanted.into_keys().map(id_of).take(MAX_ASKED).collect();
         if !missing.is_empty() {
-            let Answers { replies, .. } = shared
-                .cluster
-                .members
-                .ask_all(&*shared.cluster.node_status().await, FindEdits(zone.clone(), missing))
-                .await;
+            let Answers { replies, .. } =
+                cluster.members.ask_all(&*cluster.node_status().await, FindEdits(zone.clone(), missing)).await;
             let found = replies.into_iter().flat_map(|(_, found)| found);
             edits.elsewhere = found.map(|edit| (dot_of(&edit.id), edit)).collect();
         }
@@ -55,11 +52,11 @@ impl EditIndex {
 
     /// Searches the history from the newest entry, until all edits are found or the history ends. Only the others stay
     /// in `wanted`.
-    async fn search(admin: &Admin, zone: &Name, wanted: &mut EditTimes) -> Result<EditIndex, ApiError> {
+    async fn search(cluster: &Cluster, zone: &Name, wanted: &mut EditTimes) -> Result<EditIndex, ApiError> {
         let mut edits = EditIndex::default();
         let mut older_than = None;
         while !wanted.is_empty() {
-            let page = admin.cluster.read_history(Some(zone), older_than, STRIDE).await?;
+            let page = cluster.read_history(Some(zone), older_than, STRIDE).await?;
             let Some((last, _)) = page.entries.last() else { break };
             older_than = Some(*last);
             for (_, entry) in &page.entries {
@@ -119,7 +116,7 @@ impl EditIndex {
     }
 }
 
-impl Admin {
+impl Cluster {
     /// The edits of another member's question that are in this node's history.
     pub(crate) async fn known_edits(&self, zone: &Name, wanted: &[EditId]) -> Vec<KnownEdit> {
         let mut wanted: EditTimes = wanted.iter().take(MAX_ASKED).map(|id| (dot_of(id), 0)).collect();

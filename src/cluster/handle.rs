@@ -8,8 +8,8 @@ use futures_util::future::join_all;
 use tokio::sync::{mpsc, oneshot};
 
 use super::authorship::source_of;
-use super::files::served;
 use super::members::{ANSWER_TIME, MemberClient, others};
+use super::served::served;
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::{Decisions, EntryChange};
 use crate::inquiry::{Capabilities, SIGNING, ServedZone, ServiceStates};
@@ -17,6 +17,8 @@ use crate::membership::MemberState;
 use crate::node::{Applied, Command, CommandError, Decide, Inspection, InspectionResult, MemberStatus, NodeStatus};
 use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle};
 use crate::replica::{HistoryEntry, HistoryPage, HistoryQuery};
+use crate::tables::{Irreversible, RowChange};
+use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
 /// This node's access to the cluster.
@@ -86,6 +88,12 @@ impl Cluster {
         let source = source_of(caller);
         let decide = Decide { change: change.into(), wait: None, source };
         self.carry_out(Command::Decide(decide), Duration::ZERO).await.map(drop)
+    }
+
+    /// Puts a command that has been carried out, and cannot be undone, into the history.
+    pub(crate) async fn record_irreversible(&self, what: String, caller: &Caller) -> Result<(), ApiError> {
+        let change = RowChange::put(&Irreversible { what: what.clone(), at_ms: wall_ms() }).into();
+        self.decide_for_all(change, caller).await.map_err(|error| error.after(&what))
     }
 
     /// Sends a question to the node.
@@ -167,7 +175,7 @@ pub(crate) async fn ask<T, A>(
 }
 
 /// Like [`ask`], with another time limit.
-pub(crate) async fn ask_within<T, A>(
+async fn ask_within<T, A>(
     longer: Duration,
     send: impl Future<Output = Result<(), mpsc::error::SendError<T>>>,
     answer: oneshot::Receiver<A>,
@@ -187,4 +195,4 @@ pub(crate) async fn ask_within<T, A>(
 }
 
 /// How many entries of the history are read at once in a search.
-pub(crate) const STRIDE: usize = 200;
+pub(super) const STRIDE: usize = 200;

@@ -110,6 +110,5 @@ async fn send<Q: MemberRequest>(
 
 /// The other members that count as alive.
 pub(crate) fn others(node_status: &NodeStatus) -> impl Iterator<Item = &MemberStatus> {
-    let is_live = |member: &&MemberStatus| matches!(member.state, MemberState::Alive | MemberState::Suspect);
-    node_status.members.iter().filter(|member| !member.this_node).filter(is_live)
+    node_status.members.iter().filter(|member| !member.this_node && member.state.is_active())
 }

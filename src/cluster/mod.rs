@@ -4,6 +4,8 @@
 //! handle     Cluster: the node's status, its commands and its history
 //! members    typed requests to other members; inquiries answers theirs
 //! jobs       background work with an owner, a schedule and a status
+//! parts      the parts that the daemon provides, and the components that are built from them
+//! tasks      the tasks that the daemon supervises
 //! reports    each node's gossiped report, and the facts about all nodes
 //! ```
 
@@ -11,14 +13,17 @@ mod authorship;
 mod clocks;
 mod contested;
 mod edit_index;
-mod files;
 mod handle;
 mod inquiries;
 pub(crate) mod jobs;
 mod members;
+mod parts;
 mod permitted;
+mod readiness;
 mod reports;
+mod served;
 mod status;
+mod tasks;
 pub(crate) mod versions;
 
 pub(crate) use authorship::{
@@ -29,20 +34,26 @@ pub(crate) use clocks::differing;
 pub use contested::ContestedEdit;
 pub(crate) use contested::{contested_report, standing};
 pub(crate) use edit_index::{EditIndex, edits_of, id_of};
-pub(crate) use files::{not_refreshed, served};
 pub use handle::Cluster;
 pub(crate) use handle::CommandFailed;
-pub use inquiries::answer_members;
+pub(crate) use inquiries::{Responder, Responders, answer_members};
 pub use jobs::JobResults;
 pub use members::MemberClient;
 pub(crate) use members::{ANSWER_TIME, Answers, MemberReply, others};
-pub(crate) use reports::facts::{ClusterFacts, Refresh};
+pub(crate) use parts::Component;
+pub use parts::{Parts, Registry};
+pub(crate) use permitted::Permissions;
+pub(crate) use readiness::{CATCH_UP_TIME, has_zones};
+pub(crate) use reports::cluster_facts::{ClusterFacts, health_of};
+pub(crate) use reports::facts::Refresh;
 pub(crate) use reports::lag::Lag;
-pub use reports::observation::Observations;
 pub use reports::own_report::OwnReport;
-pub use reports::publish::publish_reports;
-pub use reports::watch::watch_members;
+pub(crate) use reports::publish::publish_reports;
+pub(crate) use reports::state::{Notices, ReportSource, Reports};
+pub(crate) use reports::watch::watch_members;
+pub(crate) use served::served;
 pub use status::{
     DecisionReport, Deleted, HealthReport, LagReport, Overview, Process, SoaReport, Status, WaitReport, ZoneReport,
 };
+pub(crate) use tasks::{Ended, Tasks};
 pub(crate) use versions::{blocking, delta_lines, difference, versions};

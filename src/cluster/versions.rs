@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use axum::http::StatusCode;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::admin::{Admin, ApiError};
+use super::handle::Cluster;
+use crate::admin::ApiError;
 use crate::master::record_to_text;
 use crate::node::CommandError;
 use crate::ports::HistoryRequest;
@@ -18,14 +19,14 @@ const STRIDE: usize = 100;
 
 /// The versions with these serials, in the same order. `None` stands for the served one. Those of the catalog lack its
 /// internal records.
-pub(crate) async fn versions(admin: &Admin, origin: &Name, wanted: &[Option<u32>]) -> Result<Vec<Zone>, ApiError> {
-    let served = admin.cluster.zones.load().get(origin).cloned();
+pub(crate) async fn versions(cluster: &Cluster, origin: &Name, wanted: &[Option<u32>]) -> Result<Vec<Zone>, ApiError> {
+    let served = cluster.zones.load().get(origin).cloned();
     let current = served.as_ref().map(|zone| zone.soa().serial);
     let wanted: Vec<u32> = match wanted.iter().map(|serial| serial.or(current)).collect::<Option<_>>() {
         Some(wanted) => wanted,
         None => return Err(CommandError::NoSuchZone(origin.clone()).into()),
     };
-    let (history, origin) = (admin.cluster.history.clone(), origin.clone());
+    let (history, origin) = (cluster.history.clone(), origin.clone());
     blocking(move || {
         let back = Back { walk: HistoryWalk::new(served.as_deref()), found: BTreeMap::new(), seen: Vec::new() };
         let mut found = back.find(&origin, &wanted, |older_than| page(&history, &origin, older_than))?;

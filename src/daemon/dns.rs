@@ -1,7 +1,6 @@
 //! The configuration of the DNS servers, and when they begin to serve.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
@@ -9,28 +8,32 @@ use tokio::time::timeout;
 
 use super::descriptors::DescriptorShares;
 use crate::answer::{Policies, Resolves, Server};
+use crate::cluster::{CATCH_UP_TIME, Cluster, Parts, has_zones};
 use crate::config::Config;
 use crate::features::devices::KnownDevices;
-use crate::node::NodeStatus;
+use crate::features::secondary::NotifiedZones;
 use crate::ports::{Published, StatusHandle};
 use crate::resolver::{ResolverSettings, ResolverSlot};
-use crate::secondary::SecondarySettings;
-use crate::serve::{CookieRoots, LaterListeners, Listener, ServeConfig, ServedVersions, TcpLimits};
+use crate::serve::{
+    CookieRoots, LaterListeners, Listener, LiveSettings, ServeConfig, ServedVersions, TcpLimits, Updates,
+};
 
-/// How long a node waits for its first synchronisation before it serves the shared addresses. So a restarted node does
-/// not serve old data there, and a new one does not refuse queries. Without other members it serves after this time.
-pub(crate) const CATCH_UP_TIME: Duration = Duration::from_secs(3);
+/// The most NOTIFY messages of primaries that wait.
+const MAX_NOTIFIED: usize = 1024;
 
-/// The configuration of a node's servers. `streams` are the threads for clients on streams.
-pub(super) fn serve_config(
-    config: &Config,
-    shares: &DescriptorShares,
-    streams: &Handle,
-    cookies: &Arc<CookieRoots>,
-    resolver: &ResolverSlot,
-    versions: &ServedVersions,
-    devices: &Arc<KnownDevices>,
-) -> ServeConfig {
+/// The parts of the DNS servers that outlast a change of the settings.
+pub(super) struct ServerParts {
+    /// The threads for clients on streams.
+    pub(super) streams: Handle,
+    pub(super) cookies: Arc<CookieRoots>,
+    pub(super) resolver: Arc<ResolverSlot>,
+    pub(super) versions: ServedVersions,
+    pub(super) devices: Arc<KnownDevices>,
+}
+
+/// The configuration of a node's servers.
+pub(super) fn serve_config(config: &Config, shares: &DescriptorShares, parts: &ServerParts) -> ServeConfig {
+    let ServerParts { streams, cookies, resolver, versions, devices } = parts;
     let dns = &config.dns;
     // The resolver works for clients, so it runs on their threads.
     let _entered = streams.enter();
@@ -54,10 +57,13 @@ pub(super) fn serve_config(
     }
 }
 
-/// The settings for secondaries.
-pub(super) fn secondaries(config: &Config) -> SecondarySettings {
-    let (own, shared) = (config.dns.listen.clone(), config.dns.shared());
-    SecondarySettings { notify: config.dns.notify, also_notify: config.dns.also_notify.clone(), own, shared }
+/// Lets the servers accept dynamic updates and NOTIFY messages.
+pub(super) fn accept_updates(config: &Config, servers: &LiveSettings, parts: &mut Parts) -> Arc<Updates> {
+    let (Cluster { zones, commands, .. }, (notify, notified)) = (parts.get(), mpsc::channel(MAX_NOTIFIED));
+    let updates = Arc::new(Updates::new(zones, commands, config.update_wait, notify, (parts.get(), parts.get())));
+    servers.take_updates(updates.clone());
+    parts.provide(NotifiedZones(notified));
+    updates
 }
 
 /// The server's description in answers.
@@ -114,14 +120,4 @@ pub(super) async fn serve_anycast(
         let shared = config.dns.anycast.iter().map(|&address| Listener { address, shared: true }).collect();
         LaterListeners::open(&listeners, shared, true).await;
     }
-}
-
-/// Waits until the node serves the zones of its cluster, in whatever version.
-pub(crate) async fn has_zones(status_handle: &StatusHandle, zones: &Published) {
-    status_handle.wait_for(|node_status| node_status.initialised && serves_all(node_status, zones)).await;
-}
-
-fn serves_all(node_status: &NodeStatus, zones: &Published) -> bool {
-    let zones = zones.load();
-    node_status.zones.iter().all(|zone| zones.get(&zone.origin).is_some())
 }

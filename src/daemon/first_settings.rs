@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use crate::admin::requests;
 use crate::client::{ClientError, ControlClient};
 use crate::config::{Config, FIRST_PERSON, FIRST_SETTINGS};
 use crate::encryption::without_secrets;
-use crate::features::settings::ChangeSetting;
-use crate::features::users::SetUser;
+use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS_LOG};
+use crate::features::users::{ADD_USER, SetUser};
 
 /// How soon the node is asked again while it starts.
 const AGAIN: Duration = Duration::from_millis(200);
@@ -37,7 +36,7 @@ async fn set(config: Config) {
             let sent = match value.split_once(' ').filter(|_| key == FIRST_PERSON) {
                 Some((name, hash)) => {
                     let person = SetUser { name: name.to_owned(), hash: Some(hash.to_owned()), ..SetUser::default() };
-                    client.send(requests::ADD_USER.with(&person)).await
+                    client.send(ADD_USER.with(&person)).await
                 }
                 None => set_unless_changed(&client, key, value).await,
             };
@@ -62,7 +61,7 @@ async fn set(config: Config) {
 /// is combined with this one.
 async fn set_unless_changed(client: &ControlClient, key: &str, value: &str) -> Result<(), ClientError> {
     let (mut change, value) = (ChangeSetting::of(key), vec![value.to_owned()]);
-    if !client.send(requests::SETTINGS_LOG).await?.iter().any(|change| change.key == key) {
+    if !client.send(SETTINGS_LOG).await?.iter().any(|change| change.key == key) {
         change.value = Some(value);
     } else if ADDITIVE.contains(&key) {
         change.add = value;
@@ -70,7 +69,7 @@ async fn set_unless_changed(client: &ControlClient, key: &str, value: &str) -> R
         tracing::warn!(key, "the setting from `grapevine init` is skipped, because a user has already set it");
         return Ok(());
     }
-    client.send(requests::CHANGE_SETTING.with(&change)).await.map(drop)
+    client.send(CHANGE_SETTING.with(&change)).await.map(drop)
 }
 
 /// The lists whose elements from `init` are still wanted if a user has added others.

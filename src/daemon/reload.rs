@@ -6,24 +6,19 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 
 use super::addresses::{self, OwnAddresses};
+use super::dns::ServerParts;
 use super::log::LogLevel;
 use super::settings::{SettingsInUse, ValuesToUse};
 use super::{descriptors, dns};
-use crate::address_holder::HolderState;
 use crate::config::{Config, Overrides, RefusedValues};
-use crate::features::devices::KnownDevices;
+use crate::features::all::Features;
 use crate::features::encryption::NodeKeys;
-use crate::features::service_address::control;
-use crate::query_store::QueryStore;
-use crate::resolver::ResolverSlot;
-use crate::route_announcer::{RouteState, read_password};
-use crate::secondary::SecondarySettings;
+use crate::route_announcer::read_password;
 use crate::secret_files::SecretFiles;
-use crate::serve::{CookieRoots, LiveSettings, ServeConfig, ServedVersions, Updates};
+use crate::serve::{LiveSettings, ServeConfig, Updates};
 
 /// Everything that a reload can change.
 pub(super) struct Reload {
@@ -33,24 +28,13 @@ pub(super) struct Reload {
     pub(super) started: Config,
     /// The configuration that was read last.
     pub(super) last: Config,
+    pub(super) features: Features,
     pub(super) keys: Arc<NodeKeys>,
     pub(super) secret_files: SecretFiles,
     pub(super) updates: Arc<Updates>,
-    pub(super) cookies: Arc<CookieRoots>,
-    pub(super) resolver: Arc<ResolverSlot>,
-    /// The threads for clients on streams.
-    pub(super) streams: Handle,
-    pub(super) versions: ServedVersions,
-    pub(super) secondaries: watch::Sender<SecondarySettings>,
-    /// The service addresses.
+    pub(super) server_parts: ServerParts,
+    /// The service addresses, at which the HTTP API listens too.
     pub(super) service: watch::Sender<Vec<IpAddr>>,
-    /// The tasks that serve them.
-    pub(super) service_parts: (HolderState, RouteState),
-    /// The lease files that tell the devices of clients.
-    pub(super) leases: watch::Sender<Vec<PathBuf>>,
-    pub(super) devices: Arc<KnownDevices>,
-    /// The queries of clients.
-    pub(super) queries: Arc<QueryStore>,
     pub(super) servers: LiveSettings,
     pub(super) seeds: watch::Sender<Vec<String>>,
     pub(super) log: LogLevel,
@@ -101,9 +85,7 @@ impl Reload {
     }
 
     fn serve_config(&self, config: &Config) -> ServeConfig {
-        let shares = descriptors::share_out(config);
-        let Reload { streams, cookies, resolver, versions, devices, .. } = self;
-        dns::serve_config(config, &shares, streams, cookies, resolver, versions, devices)
+        dns::serve_config(config, &descriptors::share_out(config), &self.server_parts)
     }
 
     /// Reads everything again and logs the result. If something has an error, its old state stays.
@@ -183,16 +165,9 @@ impl Reload {
             Err(error) => tracing::error!("the DNS servers keep their old settings: {error}"),
         }
         self.secret_files.add(config.secret_files());
-        self.secondaries.send_replace(dns::secondaries(&config));
         self.service.send_replace(config.dns.service.clone());
-        control::configure(&self.service_parts.0, &self.service_parts.1, &config);
-        self.leases.send_if_modified(|files| {
-            let has_changed = *files != config.leases;
-            files.clone_from(&config.leases);
-            has_changed
-        });
         self.updates.set_wait(config.update_wait);
-        self.queries.configure(config.queries.clone());
+        self.features.reconfigure(&config);
         let live = self.last.changes_to(&config).into_iter().filter(|change| change.setting.is_live);
         changed.extend(live.map(|change| change.to_string()));
         self.in_use.replace(config.clone(), &self.cluster, refused);

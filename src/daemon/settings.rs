@@ -8,10 +8,10 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::supervisor::Ended;
-use crate::admin::SharedSettings;
+use crate::cluster::Ended;
 use crate::cluster_state::Decisions;
 use crate::config::{ClusterValues, Config, Overrides, RefusedValues, SETTINGS, SettingPlace};
+use crate::features::settings::SharedSettings;
 use crate::ports::Published;
 use crate::resolver::any_answers;
 use crate::settings::{CheckedValue, NodeSetting, SettingLog, ValueSource};

@@ -3,20 +3,53 @@
 use std::io::{self, BufWriter};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use anyhow::Context;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::supervisor::Ended;
+use crate::cluster::Ended;
 use crate::config::Config;
 use crate::ports::{BackupRequest, HistoryRequest};
-use crate::replica::Facts;
-use crate::store::{BackupHead, PeerRecord, SnapshotReply, Writer};
+use crate::replica::{Facts, FileNote, StoredState};
+use crate::store::{BackupHead, PeerRecord, Retention, SnapshotReply, Store, Writer};
 
 /// The size of the pieces in which a backup is sent.
 const BACKUP_PIECE: usize = 256 << 10;
 
 /// How soon a record of the peers that could not be written is tried again.
 const RECORD_AGAIN: Duration = Duration::from_secs(10);
+
+/// The open store, and the facts about it that the start needs.
+pub(super) struct Storage {
+    pub(super) store: Store,
+    /// The store's notes about zone files.
+    pub(super) notes: Vec<FileNote>,
+    /// Whether the node has no zones and needs those of its files.
+    pub(super) is_offer_wanted: bool,
+    /// Whether the node has been in a cluster, and has lost its store.
+    pub(super) is_returning: bool,
+    /// Whether the node has been in a cluster with other members.
+    pub(super) has_saved_peers: bool,
+}
+
+/// Opens the store, and reads its content.
+pub(super) fn open(config: &Config) -> anyhow::Result<(Storage, StoredState)> {
+    std::fs::create_dir_all(&config.zones)
+        .with_context(|| format!("zone directory {} cannot be made", config.zones.display()))?;
+    let (mut store, mut saved) = Store::open(&config.data)?;
+    super::zone_files::take_over(&config.data, &mut store, &mut saved)
+        .with_context(|| format!("cannot convert {}", config.data.join("bases").display()))?;
+    let history = config.history;
+    let keep_ms = u64::try_from(history.keep.as_millis()).unwrap_or(u64::MAX / 2);
+    store.retain(Retention { keep_ms, edits: history.edits.into(), bytes: history.bytes });
+    let (is_offer_wanted, notes) = (!saved.facts.initialised, saved.file_notes.clone());
+    if is_offer_wanted {
+        saved.former_peers = peer_record(config).read();
+    }
+    let is_returning = !saved.former_peers.is_empty();
+    let has_saved_peers = is_returning || !saved.facts.peers.is_empty();
+    Ok((Storage { store, notes, is_offer_wanted, is_returning, has_saved_peers }, saved))
+}
 
 /// The record of this node's peers outside the store.
 pub(super) fn peer_record(config: &Config) -> PeerRecord {

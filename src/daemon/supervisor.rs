@@ -4,11 +4,9 @@
 //! more queries are accepted and those that arrived are answered, then the node leaves the cluster and waits for its
 //! writes.
 
-use std::pin::Pin;
 use std::time::Duration;
 
 use anyhow::anyhow;
-use futures_util::FutureExt;
 use tokio::runtime::Handle;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::task::{JoinError, JoinSet};
@@ -16,8 +14,7 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::reload::Reload;
-use crate::admin::Admin;
-use crate::cluster::jobs::{Job, run_job};
+use crate::cluster::{Ended, Tasks};
 
 /// How long the daemon may take to stop. A node that announces addresses can have promised to stay for ten seconds.
 const STOP_TIME: Duration = Duration::from_secs(25);
@@ -48,61 +45,25 @@ impl Signals {
     }
 }
 
-/// The end of a task, with its name for messages.
-pub(crate) type Ended = anyhow::Result<&'static str>;
-
 /// All tasks of the daemon.
-#[derive(Default)]
-pub(crate) struct Supervisor {
+pub(super) struct Supervisor {
     /// The DNS servers, which stop first.
     servers: JoinSet<Ended>,
     stop_serving: CancellationToken,
-    /// What to do before they stop.
-    first: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
-    /// All other tasks.
-    tasks: JoinSet<Ended>,
-    stop: CancellationToken,
+    tasks: Tasks,
 }
 
 impl Supervisor {
-    /// Cancelled when the DNS servers must stop.
-    pub(super) fn stop_serving(&self) -> CancellationToken {
-        self.stop_serving.clone()
-    }
-
-    /// Cancelled when all other tasks must stop.
-    pub(crate) fn stop(&self) -> CancellationToken {
-        self.stop.clone()
-    }
-
-    /// Starts a DNS server on other threads.
-    pub(super) fn spawn_server(&mut self, server: impl Future<Output = Ended> + Send + 'static, threads: &Handle) {
-        self.servers.spawn_on(server, threads);
-    }
-
-    /// Starts another task on other threads.
-    pub(super) fn spawn_on(&mut self, task: impl Future<Output = Ended> + Send + 'static, threads: &Handle) {
-        self.tasks.spawn_on(task, threads);
-    }
-
-    /// Starts another task.
-    pub(crate) fn spawn(&mut self, task: impl Future<Output = Ended> + Send + 'static) {
-        self.tasks.spawn(task);
-    }
-
-    /// Starts another task, which cannot fail and has this name in messages.
-    pub(crate) fn spawn_named(&mut self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
-        self.spawn(task.map(move |()| Ok(name)));
-    }
-
-    /// Starts a background job.
-    pub(crate) fn spawn_job<J: Job>(&mut self, job: J, admin: &Admin) {
-        self.spawn_named(J::NAME, run_job(job, admin.cluster.clone(), admin.jobs.clone(), self.stop()));
-    }
-
-    /// Does this first when the daemon stops, while it still answers.
-    pub(super) fn do_first_at_stop(&mut self, first: impl Future<Output = ()> + Send + 'static) {
-        self.first = Some(Box::pin(first));
+    /// Starts the DNS servers on other threads. They must end when `stop_serving` is cancelled.
+    pub(super) fn new(
+        tasks: Tasks,
+        server: impl Future<Output = Ended> + Send + 'static,
+        stop_serving: CancellationToken,
+        threads: &Handle,
+    ) -> Supervisor {
+        let mut servers = JoinSet::new();
+        servers.spawn_on(server, threads);
+        Supervisor { servers, stop_serving, tasks }
     }
 
     /// Waits until the daemon is told to stop or a task ends too early. Then stops all tasks.
@@ -127,7 +88,7 @@ impl Supervisor {
                 _ = first.recv() => tracing::info!("SIGUSR1 does nothing here; SIGHUP reloads the configuration"),
                 _ = second.recv() => tracing::info!("SIGUSR2 does nothing here; SIGHUP reloads the configuration"),
                 Some(ended) = self.servers.join_next() => return Err(self.cause(ended).await),
-                Some(ended) = self.tasks.join_next() => return Err(self.cause(ended).await),
+                Some(ended) = self.tasks.running.join_next() => return Err(self.cause(ended).await),
             }
         }
     }
@@ -136,7 +97,7 @@ impl Supervisor {
     /// error counts.
     async fn cause(&mut self, first: Result<Ended, JoinError>) -> anyhow::Error {
         if matches!(first, Ok(Ok(_))) {
-            while let Ok(Some(ended)) = timeout(CAUSE_TIME, self.tasks.join_next()).await {
+            while let Ok(Some(ended)) = timeout(CAUSE_TIME, self.tasks.running.join_next()).await {
                 if !matches!(ended, Ok(Ok(_))) {
                     return unexpected(ended);
                 }
@@ -148,11 +109,11 @@ impl Supervisor {
     async fn stop_all(&mut self) -> anyhow::Result<()> {
         tracing::info!("stopping");
         super::service_manager::tell(sd_notify::NotifyState::Stopping);
-        if let Some(first) = self.first.take() {
+        for first in std::mem::take(&mut self.tasks.before_stop) {
             first.await;
         }
         let mut result = Ok(());
-        for (stop, tasks) in [(&self.stop_serving, &mut self.servers), (&self.stop, &mut self.tasks)] {
+        for (stop, tasks) in [(&self.stop_serving, &mut self.servers), (&self.tasks.stop(), &mut self.tasks.running)] {
             stop.cancel();
             while let Some(ended) = tasks.join_next().await {
                 result = result.and(ended.map_err(Into::into).and_then(|ended| ended.map(drop)));

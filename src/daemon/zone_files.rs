@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::service_manager;
-use super::supervisor::Ended;
+use crate::cluster::Ended;
 use crate::config::Config;
 use crate::files::{DirectoryOptions, FilesError, OldTexts, ZoneFiles};
 use crate::metrics::Metrics;

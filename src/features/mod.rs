@@ -1,6 +1,7 @@
-//! One folder for each feature, with its HTTP handlers, background tasks, commands and console statuses.
+//! One folder for each feature, with its state, HTTP handlers, background tasks, commands and console views.
 //!
-//! The pure logic and the tables of a feature are in the core, in the module of the same name.
+//! A feature's `feature.rs` registers all of that, and `all` lists the features. Its pure logic and its tables are in the core, in the module of
+//! the same name.
 
 pub mod access;
 pub mod alias;
@@ -13,6 +14,7 @@ pub mod encryption;
 pub mod explain;
 pub mod history;
 pub mod import;
+pub mod jobs;
 pub mod members;
 pub mod powerdns;
 pub mod querylog;
@@ -23,3 +25,12 @@ pub mod settings;
 pub mod status;
 pub mod users;
 pub mod zones;
+
+pub(crate) mod all;
+mod feature;
+
+pub(crate) use all::responders;
+#[cfg(test)]
+pub(crate) use all::routes;
+pub use all::{Features, route_table};
+use feature::Feature;

@@ -5,23 +5,28 @@ use std::process::{Command, Output, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use grapevine::admin::{Admin, ControlSocket, Logins, SharedSettings, WebCertificates, serve};
-use grapevine::cluster::{Cluster, MemberClient, Process};
-use grapevine::encryption::{KeyChange, KeyText};
-use grapevine::features::dnssec::Dnssec;
-use grapevine::features::encryption::{ClusterKeys, UrlSealer};
+use grapevine::admin::{ControlSocket, Logins, WebCertificates, serve};
+use grapevine::audit::AuditJournal;
+use grapevine::cluster::{Cluster, JobResults, MemberClient, OwnReport, Parts, Process, Registry};
+use grapevine::dnssec::Signer;
+use grapevine::encryption::{KeyChange, KeySealer, KeyText};
+use grapevine::features::Features;
+use grapevine::features::devices::KnownDevices;
+use grapevine::features::encryption::ClusterKeys;
+use grapevine::features::settings::SharedSettings;
 use grapevine::inquiry::{DecisionOutcome, Inquiry, Reply, ServedVersion};
 use grapevine::membership::MemberState;
 use grapevine::metrics::Metrics;
 use grapevine::node::{self, Applied, CommandError, MemberStatus, NodeStatus, ZoneStatus};
 use grapevine::ports::{
-    CommandRequest, CredentialCheck, DecisionRequest, FilesHandle, HistoryRequest, InspectionRequest, OutgoingInquiry,
-    Published, SettleRequest, StatusHandle,
+    BackupRequest, CommandRequest, CredentialCheck, DecisionRequest, FilesHandle, HistoryRequest, InspectionRequest,
+    OutgoingInquiry, Published, SettleRequest, StatusHandle,
 };
 use grapevine::query_store::QueryStore;
 use grapevine::querylog::{FoundQueries, KeptSpan, NodeFigures};
 use grapevine::report::{MemberHealth, OwnAnswer};
 use grapevine::resolver::ResolverSlot;
+use grapevine::secret_files::SecretFiles;
 use grapevine::serve::{ServeConfig, Servers};
 use grapevine::settings::{CheckedValue, NodeSetting};
 use grapevine::users::FailedLogins;
@@ -96,7 +101,7 @@ impl From<Output> for Run {
 impl Daemon {
     fn start(socket: &Path, zones: Vec<ZoneStatus>) -> Daemon {
         let runtime = Runtime::new().expect("a runtime");
-        let (admin, ends) = admin(zones);
+        let (admin, ends) = admin(zones, CancellationToken::new());
         let Ends { node_status, held, mut commands, mut decisions, settle, inquiries, .. } = ends;
         let socket = runtime.block_on(ControlSocket::bind(socket)).expect("a control socket");
         runtime.spawn(serve(socket, 64, admin, CancellationToken::new()));
@@ -167,6 +172,7 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
             Inquiry::Reject(_) => Reply::Decided(DecisionOutcome::Done("restored".to_owned())),
             Inquiry::Resolve(_) | Inquiry::ResolveWith { .. } => Reply::Resolved(None),
             Inquiry::TryAddresses(_) => Reply::AddressesTried(Ok(())),
+            Inquiry::Named(..) => Reply::Named(None),
             Inquiry::Change(_) => Reply::Change(None),
             Inquiry::WholeChange(_) => Reply::WholeChange(None),
             Inquiry::TestUpstreams => Reply::UpstreamsTested(false),
@@ -254,7 +260,7 @@ impl ClusterKeys for WithoutKeys {
 }
 
 /// The channels of a control server.
-pub(crate) fn admin(zones: Vec<ZoneStatus>) -> (Admin, Ends) {
+pub(crate) fn admin(zones: Vec<ZoneStatus>, stop: CancellationToken) -> (Registry, Ends) {
     let node_status = watch::Sender::new(node_status(zones));
     let (held, held_out) = watch::channel(Arc::new(Vec::new()));
     let (commands_in, commands) = mpsc::channel(4);
@@ -276,46 +282,31 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>) -> (Admin, Ends) {
         history: history_in,
         members: MemberClient::new(members, mpsc::channel(1).0),
     };
-    let admin = Admin {
-        answers: servers.expect("it listens on nothing").client_answers(),
-
-        secret_files: Default::default(),
-
-        mirrors: tokio::sync::watch::channel(Arc::default()).1,
-        lists: tokio::sync::watch::channel(Vec::new()).1,
-        service: Default::default(),
-        routes: Default::default(),
-        sealer: Arc::new(grapevine::encryption::KeySealer::new(Vec::new())),
-        backups,
-        dnssec: Dnssec::new(cluster.clone(), Arc::default(), resolver.clone(), Arc::default()),
-        urls: UrlSealer { cluster: cluster.clone(), sealer: Arc::default(), keys: Arc::new(WithoutKeys) },
-        cluster,
-        jobs: Default::default(),
-        files: FilesHandle {
-            held: held_out,
-            remarks: watch::channel(Arc::default()).1,
-            requests,
-            settle: settle_in,
-            texts: mpsc::channel(64).0,
-        },
-        own_report: Arc::new(grapevine::cluster::OwnReport::new("default".to_owned(), mpsc::channel(1).0)),
-        observations: Arc::default(),
-        resolver,
-        logins: Arc::new(Logins::new(Arc::new(grapevine::encryption::KeySealer::new(Vec::new())))),
-        certificates: Arc::new(WebCertificates::new(
-            Arc::new(grapevine::encryption::KeySealer::new(Vec::new())),
-            String::new(),
-            Vec::new(),
-        )),
-        queries: QueryStore::start(None, metrics.clone()).expect("a thread"),
-        metrics,
-        audit: Arc::default(),
-        devices: Arc::new(grapevine::features::devices::KnownDevices::new().0),
-        keys: Arc::new(WithoutKeys),
-        settings: Arc::new(WithoutSettings),
-        process: process(),
-    };
-    (admin, Ends { node_status, held, commands, questions, history, decisions, settle, inquiries })
+    let (sealer, remarks) = (Arc::new(KeySealer::new(Vec::new())), watch::channel(Arc::default()).1);
+    let mut parts = Parts::default();
+    parts
+        .provide(cluster)
+        .provide(servers.expect("it listens on nothing").client_answers())
+        .provide(SecretFiles::default())
+        .provide::<mpsc::Sender<BackupRequest>>(backups)
+        .provide(Arc::<Signer>::default())
+        .provide(JobResults::default())
+        .provide(FilesHandle { held: held_out, remarks, requests, settle: settle_in, texts: mpsc::channel(64).0 })
+        .provide(Arc::new(OwnReport::new("default".to_owned(), mpsc::channel(1).0)))
+        .provide(resolver)
+        .provide(Arc::new(Logins::new(sealer.clone())))
+        .provide(Arc::new(WebCertificates::new(sealer.clone(), String::new(), Vec::new())))
+        .provide(sealer)
+        .provide(QueryStore::start(None, metrics.clone()).expect("a thread"))
+        .provide(metrics)
+        .provide(Arc::<AuditJournal>::default())
+        .provide(Arc::new(KnownDevices::new().0))
+        .provide::<Arc<dyn ClusterKeys>>(Arc::new(WithoutKeys))
+        .provide::<Arc<dyn SharedSettings>>(Arc::new(WithoutSettings))
+        .provide(process())
+        .provide(stop);
+    Features::new(&mut parts);
+    (parts.into_registry(), Ends { node_status, held, commands, questions, history, decisions, settle, inquiries })
 }
 
 pub(crate) fn name(text: &str) -> Name {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use grapevine::admin::{ControlSocket, requests, serve};
+use grapevine::admin::{ControlSocket, serve};
 use grapevine::client::{ClientError, ControlClient, WOULD_DELETE};
 use grapevine::cluster::Deleted;
 use grapevine::features::zones::Condition;
@@ -17,6 +17,9 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use crate::bench::{Ends, admin, answer_all, held, name, node_status, settle_all, zone};
+use grapevine::features::history::{BLAME, CONFLICTS, ZONE_LOG};
+use grapevine::features::status::STATUS;
+use grapevine::features::zones::{DELETE_ZONE, ZONE, decision_request};
 use grapevine::replica::{Cause, HistoryEntry, HistoryPage};
 use grapevine::working_copy::{Decision, HeldFile, HeldOn};
 
@@ -42,11 +45,11 @@ async fn control() -> Control {
 async fn control_beside(held: Vec<HeldFile>) -> Control {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let path = directory.path().join("control.sock");
-    let (admin, mut ends) = admin(vec![zone("example.org", 7, 1)]);
+    let stop = CancellationToken::new();
+    let (admin, mut ends) = admin(vec![zone("example.org", 7, 1)], stop.clone());
     tokio::spawn(settle_all(std::mem::replace(&mut ends.settle, mpsc::channel(1).1)));
     let member = tokio::spawn(answer_all(std::mem::replace(&mut ends.inquiries, mpsc::channel(1).1), held));
     let socket = ControlSocket::bind(&path).await.expect("a control socket");
-    let stop = CancellationToken::new();
     let server = tokio::spawn(serve(socket, 64, admin, stop.clone()));
     Control { client: ControlClient::new(&path), path, ends, member, stop, server, _directory: directory }
 }
@@ -63,7 +66,7 @@ fn refusal<T>(result: Result<T, ClientError>) -> (u16, String) {
 async fn status_carries_the_view_the_process_and_the_files_held_on_any_node() {
     let control = control_beside(vec![held("elsewhere.org")]).await;
     control.ends.held.send_replace(Arc::new(vec![held("example.org")]));
-    let status = control.client.send(requests::STATUS).await.expect("a status");
+    let status = control.client.send(STATUS).await.expect("a status");
     assert_eq!(status.node_status, NodeStatus::clone(&control.ends.node_status.borrow()));
     assert_eq!((status.process.pid, status.process.version.as_str()), (42, "1.2.3"));
     assert_eq!(status.held, vec![HeldOn { node: "n1".to_owned(), held: held("example.org") }]);
@@ -75,10 +78,10 @@ async fn status_carries_the_view_the_process_and_the_files_held_on_any_node() {
 #[tokio::test]
 async fn a_zone_is_shown_in_detail_and_an_unknown_one_is_not_found() {
     let control = control().await;
-    let zone = control.client.send(requests::ZONE.of(name("example.org"))).await.expect("a zone");
+    let zone = control.client.send(ZONE.of(name("example.org"))).await.expect("a zone");
     assert_eq!((zone.zone.serial, zone.names, zone.soa.expire), (7, 3, 3));
     assert_eq!(zone.types, BTreeMap::from([("A".to_owned(), 1), ("SOA".to_owned(), 1)]));
-    let (status, message) = refusal(control.client.send(requests::ZONE.of(name("other.org"))).await);
+    let (status, message) = refusal(control.client.send(ZONE.of(name("other.org"))).await);
     assert_eq!(status, 404);
     assert!(message.contains("other.org."), "{message}");
 }
@@ -139,12 +142,12 @@ async fn a_delete_reaches_the_node_and_its_refusal_comes_back() {
         reply.send(Err(CommandError::NotInitialised)).expect("someone waits");
     };
     let asking = async {
-        let deleted = control.client.send(requests::DELETE_ZONE.of(&origin)).await.expect("deleted");
+        let deleted = control.client.send(DELETE_ZONE.of(&origin)).await.expect("deleted");
         let restore = "grapevine zone show example.org. --at 8 | grapevine apply example.org. -".to_owned();
         let (restore, warning) = (Some(restore), None);
         let expected = Deleted { origin: origin.clone(), serial: 8, still_served: false, restore, warning };
         assert_eq!(deleted, expected);
-        assert_eq!(refusal(control.client.send(requests::DELETE_ZONE.of(&origin)).await).0, 503);
+        assert_eq!(refusal(control.client.send(DELETE_ZONE.of(&origin)).await).0, 503);
     };
     tokio::join!(node, asking);
 }
@@ -153,7 +156,7 @@ async fn a_delete_reaches_the_node_and_its_refusal_comes_back() {
 async fn a_decision_reaches_the_files_only_for_a_file_that_is_held() {
     let mut control = control().await;
     let origin = name("example.org");
-    assert_eq!(refusal(control.client.send(requests::decide(&origin, Decision::Approve, None, false)).await).0, 404);
+    assert_eq!(refusal(control.client.send(decision_request(&origin, Decision::Approve, None, false)).await).0, 404);
     control.ends.held.send_replace(Arc::new(vec![held("example.org")]));
     let files = async {
         let request = control.ends.decisions.recv().await.expect("a request");
@@ -165,9 +168,9 @@ async fn a_decision_reaches_the_files_only_for_a_file_that_is_held() {
     };
     let asking = async {
         let decided =
-            control.client.send(requests::decide(&origin, Decision::Reject, None, false)).await.expect("done");
+            control.client.send(decision_request(&origin, Decision::Reject, None, false)).await.expect("done");
         assert_eq!(decided.outcome, "the file is as it was");
-        let refused = refusal(control.client.send(requests::decide(&origin, Decision::Approve, None, false)).await);
+        let refused = refusal(control.client.send(decision_request(&origin, Decision::Approve, None, false)).await);
         assert_eq!(refused, (409, "it has errors".to_owned()));
     };
     tokio::join!(files, asking);
@@ -177,10 +180,10 @@ async fn a_decision_reaches_the_files_only_for_a_file_that_is_held() {
 async fn a_decision_reaches_the_member_that_holds_the_file() {
     let control = control_beside(vec![held("elsewhere.org")]).await;
     let origin = name("elsewhere.org");
-    let decided = control.client.send(requests::decide(&origin, Decision::Reject, None, false)).await.expect("done");
+    let decided = control.client.send(decision_request(&origin, Decision::Reject, None, false)).await.expect("done");
     assert_eq!((decided.node.as_str(), decided.outcome.as_str()), ("n2", "restored"));
     let (status, message) =
-        refusal(control.client.send(requests::decide(&origin, Decision::Reject, Some("n3"), false)).await);
+        refusal(control.client.send(decision_request(&origin, Decision::Reject, Some("n3"), false)).await);
     assert_eq!(status, 404);
     assert!(message.contains("no live member is named \"n3\""), "{message}");
 }
@@ -191,7 +194,7 @@ async fn a_missing_file_is_approved_only_by_those_who_know_that_it_deletes_the_z
     let origin = name("example.org");
     control.ends.held.send_replace(Arc::new(vec![HeldFile { missing: true, ..held("example.org") }]));
     let (status, message) =
-        refusal(control.client.send(requests::decide(&origin, Decision::Approve, None, false)).await);
+        refusal(control.client.send(decision_request(&origin, Decision::Approve, None, false)).await);
     assert_eq!(status, WOULD_DELETE);
     assert!(message.contains("deletes the zone and its 2 records on every node"), "{message}");
     let files = async {
@@ -199,7 +202,7 @@ async fn a_missing_file_is_approved_only_by_those_who_know_that_it_deletes_the_z
         request.reply.send(Ok("deleted".to_owned())).expect("someone waits");
     };
     let (decided, ()) =
-        tokio::join!(control.client.send(requests::decide(&origin, Decision::Approve, None, true)), files);
+        tokio::join!(control.client.send(decision_request(&origin, Decision::Approve, None, true)), files);
     assert_eq!(decided.expect("done").outcome, "deleted");
 }
 
@@ -208,7 +211,7 @@ async fn a_member_that_does_not_answer_is_named() {
     let control = control().await;
     control.ends.node_status.send_replace(node_status(vec![zone("example.org", 7, 2)]));
     control.member.abort();
-    let status = control.client.send(requests::STATUS).await.expect("a status");
+    let status = control.client.send(STATUS).await.expect("a status");
     assert_eq!((status.silent.as_slice(), status.held_elsewhere.len()), (&["n2".to_owned()][..], 0));
     let converged = Condition { converged: true, ..Condition::default() };
     let report = control.client.send(converged.request(&name("example.org"), Duration::from_millis(50))).await;
@@ -261,16 +264,15 @@ async fn a_log_comes_from_the_history_and_conflicts_from_the_node() {
     let asking = async {
         let log = control
             .client
-            .send(requests::ZONE_LOG.of(&origin).query("limit", 3).maybe("older_than", Some(9)))
+            .send(ZONE_LOG.of(&origin).query("limit", 3).maybe("older_than", Some(9)))
             .await
             .expect("a log");
         let [entry] = &log.entries[..] else { panic!("one entry, not {log:?}") };
         assert_eq!((entry.number, entry.serial_before, entry.serial), (4, Some(6), Some(7)));
         assert_eq!((entry.what.as_str(), entry.more_changes, entry.kept), ("state", 2, false));
         assert!(log.more && entry.by.is_none());
-        assert_eq!(control.client.send(requests::CONFLICTS).await.expect("a list").zones, []);
-        let blame =
-            control.client.send(requests::BLAME.of(&origin).maybe("name", Some(&name("www.example.org")))).await;
+        assert_eq!(control.client.send(CONFLICTS).await.expect("a list").zones, []);
+        let blame = control.client.send(BLAME.of(&origin).maybe("name", Some(&name("www.example.org")))).await;
         assert_eq!(refusal(blame).0, 503);
     };
     tokio::join!(behind, asking);
@@ -299,14 +301,14 @@ async fn stopping_ends_the_waits_and_removes_the_socket() {
     let origin = name("example.org");
     let stopping = async {
         // A second request shows that the server has accepted the first connection.
-        control.client.send(requests::STATUS).await.expect("a status");
+        control.client.send(STATUS).await.expect("a status");
         control.stop.cancel();
     };
     let (waited, ()) = tokio::join!(control.client.send(converged.request(&origin, DEADLINE)), stopping);
     assert!(waited.is_err());
     control.server.await.expect("no panic");
     assert!(!fs::exists(&control.path).expect("readable"));
-    let error = control.client.send(requests::STATUS).await.expect_err("nobody there");
+    let error = control.client.send(STATUS).await.expect_err("nobody there");
     assert!(matches!(&error, ClientError::Absent { .. }), "{error}");
     assert!(error.to_string().contains("grapevine serve"), "{error}");
 }

@@ -10,6 +10,7 @@ use axum::http::{StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use tokio::net::unix::UCred;
+use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -17,9 +18,9 @@ use super::connections::converse;
 use super::socket::ControlSocket;
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
-use crate::admin::routes::{ApiRoute, routes};
-use crate::admin::state::{Admin, Ctx, HandlerState};
+use crate::admin::routes::{ApiRoute, RouteTable};
 use crate::admission::{Admission, ClientId, Limits};
+use crate::cluster::Registry;
 
 /// How soon to try again if all connections to the control socket are busy.
 const FULL_PAUSE: Duration = Duration::from_millis(10);
@@ -27,10 +28,27 @@ const FULL_PAUSE: Duration = Duration::from_millis(10);
 /// The most bytes of a refusal from the HTTP library.
 const MAX_REFUSAL: usize = 4096;
 
+/// The most requests at once, besides waits. More are probably the fault of a script.
+const MAX_REQUESTS: usize = 256;
+
+/// The most waits at once.
+const MAX_WAITS: usize = 128;
+
+/// Requests take at most half of the connections and waits a quarter, so that a new client always finds one that can
+/// make room.
+const REQUESTS_OF: usize = 2;
+const WAITS_OF: usize = 4;
+
+/// The requests that may begin on one listener.
+struct Slots {
+    requests: Semaphore,
+    waits: Semaphore,
+}
+
 /// Serves up to `most` connections until `stop` is cancelled, then finishes the running requests and removes the socket's
 /// file.
-pub async fn serve(mut socket: ControlSocket, most: usize, admin: Admin, stop: CancellationToken) {
-    let router = router(Arc::new(HandlerState::new(admin, most, stop.clone())));
+pub async fn serve(mut socket: ControlSocket, most: usize, registry: Registry, stop: CancellationToken) {
+    let router = router(registry, most);
     let (admission, connections) = (Admission::new(), TaskTracker::new());
     let limits = Limits { total: most, per_client: most };
     while let Some(stream) = stop.run_until_cancelled(socket.accept()).await {
@@ -52,24 +70,22 @@ pub async fn serve(mut socket: ControlSocket, most: usize, admin: Admin, stop: C
     connections.wait().await;
 }
 
-/// All requests, with the limits on their number.
-pub(crate) fn router(shared: Arc<HandlerState>) -> Router {
-    let add = |router: Router<Arc<HandlerState>>, route: ApiRoute| router.route(route.path, route.handler);
-    routes()
-        .into_iter()
-        .fold(Router::new(), add)
-        .fallback(unknown)
-        .layer(middleware::from_fn_with_state(Arc::clone(&shared), limit))
-        .with_state(shared)
+/// All routes, with the limits on their requests. The listener has at most `connections` at a time.
+pub(super) fn router(registry: Registry, connections: usize) -> Router {
+    let requests = Semaphore::new(MAX_REQUESTS.min(connections / REQUESTS_OF));
+    let slots = Arc::new(Slots { requests, waits: Semaphore::new(MAX_WAITS.min(connections / WAITS_OF)) });
+    let add = |router: Router<Registry>, route: ApiRoute| router.route(route.path, route.handler);
+    let router = registry.get::<RouteTable>().routes().into_iter().fold(Router::new(), add);
+    router.fallback(unknown).layer(middleware::from_fn_with_state(slots, limit)).with_state(registry)
 }
 
-async fn limit(State(shared): Ctx, request: Request, next: Next) -> Response {
+async fn limit(State(slots): State<Arc<Slots>>, request: Request, next: Next) -> Response {
     let slots = match request.uri().path() {
         // An orchestrator restarts a node that does not answer these.
         "/livez" | "/readyz" => return next.run(request).await,
         // They last long, and must not take the places of all others.
-        path if path.ends_with("/wait") => &shared.waits,
-        _ => &shared.slots,
+        path if path.ends_with("/wait") => &slots.waits,
+        _ => &slots.requests,
     };
     match slots.try_acquire() {
         Ok(_slot) => in_json(next.run(request).await).await,

@@ -13,12 +13,16 @@ use super::revocable::run_while_valid;
 use crate::access::{CredentialKind, RefusalReason};
 use crate::admin::caller::Caller;
 use crate::admin::error::ApiError;
+use crate::admin::login::Logins;
 use crate::admin::needs::Needs;
-use crate::admin::routes::routes;
-use crate::admin::state::{HandlerState, parse_origin, parse_question};
-use crate::audit::RefusedClient;
+use crate::admin::path_names::{parse_origin, parse_question};
+use crate::admin::routes::{ApiRoute, RouteTable};
+use crate::audit::{AuditJournal, RefusedClient};
 use crate::blocking::POLICY_ZONE;
+use crate::cluster::{Cluster, Registry};
 use crate::cluster_state::ClusterSnapshot;
+use crate::features::encryption::ClusterKeys;
+use crate::metrics::Metrics;
 use crate::ports::CredentialCheck;
 use crate::text::shell_words;
 use crate::users::{Token, TokenScope, User};
@@ -32,13 +36,17 @@ struct Right {
     needs: Needs,
 }
 
-fn rights() -> Vec<Right> {
-    routes().into_iter().map(|route| Right { method: route.method, path: route.path, needs: route.needs }).collect()
+fn rights_of(routes: Vec<ApiRoute>) -> Vec<Right> {
+    routes.into_iter().map(|route| Right { method: route.method, path: route.path, needs: route.needs }).collect()
 }
 
 /// Who may do what.
 pub(super) struct Gate {
-    shared: Arc<HandlerState>,
+    cluster: Cluster,
+    logins: Arc<Logins>,
+    keys: Arc<dyn ClusterKeys>,
+    audit: Arc<AuditJournal>,
+    metrics: Arc<Metrics>,
     rights: Vec<Right>,
     /// Names under which browsers may open the page.
     hosts: Vec<String>,
@@ -92,7 +100,7 @@ pub(super) async fn admit(
             request.extensions_mut().insert(ConnectInfo(caller.with_credential(credential.clone())));
             match used {
                 Some((kind, name)) => {
-                    peer.address().into_iter().for_each(|address| gate.shared.admin.audit.used(kind, &name, address));
+                    peer.address().into_iter().for_each(|address| gate.audit.used(kind, &name, address));
                     let revoked = "the token or the session was revoked during this request";
                     let response = run_while_valid(request, next, credential).await;
                     response.unwrap_or_else(|| ApiError::new(StatusCode::UNAUTHORIZED, revoked).into_response())
@@ -109,19 +117,21 @@ pub(super) async fn admit(
 }
 
 impl Gate {
-    pub(super) fn new(shared: Arc<HandlerState>, hosts: Vec<String>, anonymous: bool) -> Gate {
-        Gate { shared, rights: rights(), hosts, anonymous }
+    pub(super) fn new(registry: &Registry, hosts: Vec<String>, anonymous: bool) -> Gate {
+        let rights = rights_of(registry.get::<RouteTable>().routes());
+        let (cluster, logins, keys) = (registry.get(), registry.get(), registry.get());
+        Gate { cluster, logins, keys, audit: registry.get(), metrics: registry.get(), rights, hosts, anonymous }
     }
 
     fn identify(&self, request: &Request, peer: &Caller) -> Identity {
-        let decisions = self.shared.cluster.decisions();
+        let decisions = self.cluster.decisions();
         if let Some(secret) = secret(request) {
             return decisions.token(&Token::hash_of(secret)).cloned().map_or(Identity::UnknownToken, Identity::Token);
         }
         let cookies = request.headers().get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
-        let (admin, now_s) = (&self.shared.admin, wall_ms() / 1000);
+        let now_s = wall_ms() / 1000;
         let read =
-            |header| Some((admin.logins.sessions.read(header, &decisions, now_s, admin.keys.is_secret())?, header));
+            |header| Some((self.logins.sessions.read(header, &decisions, now_s, self.keys.is_secret())?, header));
         // A browser sends the cookie only where nobody reads along.
         match cookies.filter(|_| peer.is_protected()).find_map(read) {
             Some((session, header)) => Identity::Person {
@@ -136,14 +146,14 @@ impl Gate {
 
     /// Checks that the credential would still be admitted, with the same rights.
     fn credential_check(&self, identity: &Identity) -> CredentialCheck {
-        let (admin, zones) = (&self.shared.admin, Arc::clone(&self.shared.cluster.zones));
+        let zones = Arc::clone(&self.cluster.zones);
         match identity.clone() {
             Identity::Nobody | Identity::UnknownToken => CredentialCheck::default(),
             Identity::Token(token) => {
                 CredentialCheck::new(move || zones.load().state().decisions().token(&token.hash) == Some(&token))
             }
             Identity::Person { person, cookies, .. } => {
-                let (logins, is_secret) = (Arc::clone(&admin.logins), admin.keys.is_secret());
+                let (logins, is_secret) = (Arc::clone(&self.logins), self.keys.is_secret());
                 CredentialCheck::new(move || {
                     let zones = zones.load();
                     let session =
@@ -170,14 +180,14 @@ impl Gate {
             Identity::Nobody => peer.clone().reading(self.anonymous),
         };
         let (needs, zone) = needed(&self.rights, request.method(), request.uri().path());
-        let may_see = || self.may_read(&caller, &self.shared.cluster.zones.load(), request.uri().path());
+        let may_see = || self.may_read(&caller, &self.cluster.zones.load(), request.uri().path());
         let may_see = match needs {
             Needs::Reader => may_see(),
             Needs::PolicyReader => !caller.is_public_reader(),
             _ => true,
         };
         let is_within = || match caller.has_scope() {
-            true => caller.may_in(&self.shared.cluster.zones.load(), needs, zone.as_ref()),
+            true => caller.may_in(&self.cluster.zones.load(), needs, zone.as_ref()),
             false => self.anonymous && needs.are_within(&TokenScope::Read, zone.as_ref()),
         };
         let is_allowed = needs == Needs::Nobody || may_see && is_within();
@@ -204,8 +214,8 @@ impl Gate {
     /// Notes a refusal, and makes the response.
     fn refuse(&self, request: &Request, peer: &Caller, token: Option<String>, refused: Refused) -> Response {
         let Refused { reason, status, message, least } = refused;
-        self.shared.admin.metrics.http_refused.inc();
-        self.shared.admin.audit.refused(RefusedClient {
+        self.metrics.http_refused.inc();
+        self.audit.refused(RefusedClient {
             reason,
             client: peer.address().unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED)),
             credential: token,
@@ -339,6 +349,10 @@ pub(crate) fn unescaped(part: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn rights() -> Vec<Right> {
+        rights_of(crate::features::routes())
+    }
 
     #[test]
     fn every_request_needs_the_least_right_that_is_safe() {

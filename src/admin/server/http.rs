@@ -24,8 +24,8 @@ use super::control::router;
 use super::gate::{Gate, admit};
 use super::web_certificate::WebCertificates;
 use crate::admin::caller::Caller;
-use crate::admin::state::{Admin, HandlerState};
 use crate::admission::{Admission, Admitted, Limits};
+use crate::cluster::Registry;
 use crate::late_address;
 
 /// How long a client may take for the TLS handshake, and for the head of a request. An idle connection is closed after
@@ -52,11 +52,10 @@ pub struct HttpOptions {
 }
 
 /// Serves until `stop`.
-pub async fn serve_http(options: HttpOptions, admin: Admin, stop: CancellationToken) {
-    let shared = Arc::new(HandlerState::new(admin, options.connections, stop.clone()));
-    let gate = Arc::new(Gate::new(Arc::clone(&shared), options.hosts, options.anonymous));
-    let certificates = Arc::clone(&shared.admin.certificates);
-    let router = router(shared).layer(middleware::from_fn_with_state(gate, admit));
+pub async fn serve_http(options: HttpOptions, registry: Registry, stop: CancellationToken) {
+    let gate = Arc::new(Gate::new(&registry, options.hosts, options.anonymous));
+    let certificates = registry.get();
+    let router = router(registry, options.connections).layer(middleware::from_fn_with_state(gate, admit));
     let own: Vec<SocketAddr> = options.listeners.iter().filter_map(|socket| socket.local_addr().ok()).collect();
     let listener = HttpListener {
         admission: Admission::new(),

@@ -9,4 +9,5 @@ mod tests;
 
 pub(crate) use job::{Job, Owner};
 pub use results::JobResults;
+pub(crate) use results::JobStatus;
 pub(crate) use runner::run_job;

@@ -1,20 +1,45 @@
-//! The failing jobs of this node, for its report.
+//! The last results of this node's jobs, for its report and for `job list`.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// One warning for each job that keeps failing.
+use serde::{Deserialize, Serialize};
+
+/// The state of one background job on one node.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct JobStatus {
+    /// The job.
+    pub(crate) name: String,
+    /// The number of items, such as zones, that this node owns and has processed.
+    pub(crate) items: usize,
+    /// The number of those whose last run failed.
+    pub(crate) failing: usize,
+    /// The end of the last run on this node, in milliseconds since 1970.
+    pub(crate) last_run_ms: Option<u64>,
+    /// The error of one failing item.
+    pub(crate) error: Option<String>,
+}
+
+/// The state of each job, with its warning if it keeps failing.
 #[derive(Clone, Debug, Default)]
-pub struct JobResults(Arc<Mutex<BTreeMap<&'static str, String>>>);
+pub struct JobResults(Arc<Mutex<ByName>>);
+
+type ByName = BTreeMap<String, (JobStatus, Option<String>)>;
 
 impl JobResults {
-    pub(super) fn set(&self, job: &'static str, warning: Option<String>) {
-        let mut warnings = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        warnings.remove(job);
-        warnings.extend(warning.map(|warning| (job, warning)));
+    pub(super) fn set(&self, status: JobStatus, warning: Option<String>) {
+        self.lock().insert(status.name.clone(), (status, warning));
+    }
+
+    pub(crate) fn all(&self) -> Vec<JobStatus> {
+        self.lock().values().map(|(status, _)| status.clone()).collect()
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
+        self.lock().values().filter_map(|(_, warning)| warning.clone()).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, ByName> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -12,13 +12,14 @@ use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::job::{Job, Owner};
-use super::results::JobResults;
+use super::results::{JobResults, JobStatus};
 use crate::cluster::handle::Cluster;
 use crate::jobs::Schedule;
 use crate::membership::MemberState;
 use crate::node::NodeStatus;
 use crate::pace::pause_after;
 use crate::ports::RecentStatus;
+use crate::wall_clock::wall_ms;
 
 /// How often the runner checks for new zones, new members and due keys.
 const TICK: Duration = Duration::from_millis(250);
@@ -71,6 +72,7 @@ struct Runner<J: Job> {
     candidates: Vec<String>,
     capable: HashMap<SocketAddr, (bool, Instant)>,
     polled: Instant,
+    last_run_ms: Option<u64>,
     schedule: Schedule<J::Key>,
     last: HashMap<J::Key, LastRun<J::State>>,
     running: JoinSet<Finished<J>>,
@@ -91,11 +93,13 @@ pub(crate) async fn run_job<J: Job>(job: J, cluster: Cluster, results: JobResult
         candidates: Vec::new(),
         capable: HashMap::new(),
         polled: Instant::now(),
+        last_run_ms: None,
         schedule: Schedule::default(),
         last: HashMap::new(),
         running: JoinSet::new(),
         cancellations: HashMap::new(),
     };
+    runner.results.set(JobStatus { name: J::NAME.to_owned(), ..JobStatus::default() }, None);
     stop.run_until_cancelled(runner.run()).await;
 }
 
@@ -205,6 +209,7 @@ impl<J: Job> Runner<J> {
 
     fn finish(&mut self, (key, state, result): Finished<J>) {
         self.cancellations.remove(&key);
+        self.last_run_ms = Some(wall_ms());
         let before = self.last.remove(&key).unwrap_or_default();
         let (pause, last) = match result {
             None => (Duration::ZERO, None),
@@ -242,6 +247,15 @@ impl<J: Job> Runner<J> {
             let others = if failing.len() > 1 { format!(" and {} more", failing.len() - 1) } else { String::new() };
             format!("the job \"{}\" keeps failing{label}{others}, and is retried: {error}", J::NAME)
         });
-        self.results.set(J::NAME, warning);
+        self.results.set(self.status(), warning);
+    }
+
+    fn status(&self) -> JobStatus {
+        let errors = self.last.iter().filter_map(|(key, last)| Some((key, last.error.as_ref()?)));
+        let first = errors.clone().min_by_key(|(_, error)| *error);
+        let error =
+            first.map(|(key, error)| J::label(key).map_or_else(|| error.to_string(), |it| format!("{it}: {error}")));
+        let (name, items, failing) = (J::NAME.to_owned(), self.last.len(), errors.count());
+        JobStatus { name, items, failing, last_run_ms: self.last_run_ms, error }
     }
 }

@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::lag::Lag;
-use crate::admin::Admin;
-use crate::cluster::files::served;
+use super::state::Reports;
+use crate::cluster::served::served;
 use crate::inquiry::ServedZone;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::wall_clock::wall_ms;
@@ -18,7 +18,7 @@ const MAX_COMPARED: usize = 8;
 /// The most entries of the history that are read to find how long a member has been behind.
 const MAX_ENTRIES: usize = 200;
 
-impl Admin {
+impl Reports {
     /// Compares the zones that not all members serve with a member's. Either side can be behind.
     pub(super) async fn lags_of(&self, node_status: &NodeStatus, member: &MemberStatus) -> Vec<Lag> {
         let differing = node_status.zones.iter().filter(|zone| zone.same_on < zone.live && !zone.provisional);

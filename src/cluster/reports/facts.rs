@@ -1,19 +1,18 @@
-//! The facts about all live nodes, from their reports and from this node's observations.
+//! Gathers the facts about all live nodes from their reports and from this node's observations.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use super::cluster_facts::ClusterFacts;
 use super::lag::Lag;
 use super::observation::Observation;
-use crate::admin::Admin;
+use super::state::Reports;
 use crate::cluster::members::others;
-use crate::cluster::status::HealthReport;
 use crate::membership::MemberState;
+use crate::metrics::Metrics;
 use crate::node::{MemberStatus, NodeStatus};
-use crate::report::{MemberHealth, NodeDetails, NodeReport};
 
 /// The most members that differ and are asked for one status. The others are shown as they were last observed.
 const MAX_ASKED: usize = 32;
@@ -33,47 +32,6 @@ pub(crate) enum Refresh {
     Everybody,
 }
 
-/// The facts about the live nodes, this one included.
-pub(crate) struct ClusterFacts {
-    /// By name. Members that may have crashed are missing.
-    pub(crate) reports: BTreeMap<String, Arc<NodeReport>>,
-    /// The nodes that answer.
-    pub(crate) health: BTreeMap<String, HealthReport>,
-    /// The members that do not answer.
-    pub(crate) silent: Vec<String>,
-    /// Those of them that still answer probes. Their gossiped reports count.
-    pub(crate) unreachable: Vec<String>,
-    /// The members that are behind, the longest first.
-    pub(crate) lags: Vec<Lag>,
-}
-
-impl ClusterFacts {
-    /// The details of each node, by name.
-    pub(crate) fn details(&self) -> impl Iterator<Item = (&String, &NodeDetails)> + Clone {
-        self.reports.iter().filter_map(|(node, report)| Some((node, report.details.as_ref()?)))
-    }
-
-    /// How far the clock of each node is ahead of this node's, in milliseconds.
-    pub(crate) fn clocks(&self) -> BTreeMap<String, i64> {
-        self.health.iter().filter_map(|(node, report)| Some((node.clone(), report.clock_offset_ms?))).collect()
-    }
-
-    fn add(&mut self, node: &str, report: Arc<NodeReport>) -> &mut HealthReport {
-        let details = report.details.as_ref();
-        let health = MemberHealth {
-            version: report.release.clone(),
-            started_ms: report.started_ms,
-            queries: 0,
-            dns: details.map(|details| details.dns.clone()).unwrap_or_default(),
-            problems: details.map(|details| details.problems.clone()).unwrap_or_default(),
-            warnings: details.map(|details| details.warnings.clone()).unwrap_or_default(),
-        };
-        let health = HealthReport { health, capabilities: report.capabilities.clone(), ..HealthReport::default() };
-        self.reports.insert(node.to_owned(), report);
-        self.health.entry(node.to_owned()).or_insert(health)
-    }
-}
-
 fn differs(member: &MemberStatus, known: &Observation) -> bool {
     let is_healthy = member.report.as_ref().is_some_and(|report| report.is_healthy);
     let is_complete =
@@ -81,7 +39,13 @@ fn differs(member: &MemberStatus, known: &Observation) -> bool {
     member.state == MemberState::Suspect || !member.in_sync || !is_healthy || !is_complete
 }
 
-impl Admin {
+impl Reports {
+    /// The number of DNS queries since the start.
+    pub(crate) fn queries_received(&self) -> u64 {
+        let Metrics { queries_udp, queries_tcp, queries_tls, queries_quic, queries_https, .. } = &*self.metrics;
+        [queries_udp, queries_tcp, queries_tls, queries_quic, queries_https].iter().map(|count| count.get()).sum()
+    }
+
     /// The facts about the live nodes of a status.
     pub(crate) async fn cluster_facts(&self, node_status: &NodeStatus, refresh: Refresh) -> ClusterFacts {
         let asked = self.members_to_ask(node_status, refresh);

@@ -3,6 +3,7 @@
 //! Clock offsets, query counts and lag change too fast for a report. A background task measures them, a few members at a
 //! time. It also requests the facts of members that have no reports.
 
+pub(crate) mod cluster_facts;
 mod compare;
 pub(crate) mod facts;
 pub(crate) mod lag;
@@ -10,4 +11,5 @@ pub(crate) mod observation;
 mod observe;
 pub(crate) mod own_report;
 pub(crate) mod publish;
+pub(crate) mod state;
 pub(crate) mod watch;

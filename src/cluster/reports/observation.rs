@@ -14,7 +14,7 @@ use crate::wall_clock::wall_ms;
 
 /// The latest observation of each live member, by its gossip address.
 #[derive(Debug, Default)]
-pub struct Observations(Mutex<HashMap<SocketAddr, Observation>>);
+pub(super) struct Observations(Mutex<HashMap<SocketAddr, Observation>>);
 
 /// What this node has requested from one member.
 #[derive(Clone, Debug, Default)]

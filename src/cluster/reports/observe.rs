@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::observation::{Sample, epoch_of};
-use crate::admin::Admin;
+use super::state::Reports;
 use crate::cluster::members::ANSWER_TIME;
 use crate::inquiry::{
     AddressConflicts, AskError, Capabilities, CurrentVitals, FailingSecondaries, FullReport, LegacyHealth,
@@ -20,7 +20,7 @@ use crate::wall_clock::wall_ms;
 /// After this time the connection to a member may be closed, and a first request would measure its handshake.
 const WARM: Duration = Duration::from_secs(20);
 
-impl Admin {
+impl Reports {
     /// Requests a member's vitals, and its report if wanted. With a status, it also compares the zones that differ there.
     pub(super) async fn observe(&self, member: &MemberStatus, with_report: bool, zones: Option<&NodeStatus>) {
         let known =

@@ -1,21 +1,17 @@
 //! Builds this node's report, and hands it to membership when it changes.
 
-use std::collections::BTreeSet;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{oneshot, watch};
-use tokio::time::{Instant, sleep};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::own_report::LastReport;
-use crate::admin::Admin;
-use crate::cluster::files::{MAX_FILES_TOLD, cut, not_refreshed};
+use super::state::Reports;
 use crate::inquiry::{ALIASES, SEALED_URLS, SEVERAL_RECORDS, SIGNING, WHOLE_CHANGES};
 use crate::node::{Inspection, InspectionResult};
 use crate::report::{NodeDetails, NodeReport};
-use crate::settings::ValueSource;
 use crate::wall_clock::wall_ms;
 
 /// The features of this release that not every release has.
@@ -28,39 +24,20 @@ const PAUSE_PER_MEMBER: Duration = Duration::from_millis(2);
 const JUMP_MS: u64 = 1000;
 
 /// Publishes this node's report whenever it changes, until `stop` is cancelled.
-pub async fn publish_reports(admin: Admin, stop: CancellationToken) {
-    let (mut files, mut mirrors, mut lists) = (admin.files.held.clone(), admin.mirrors.clone(), admin.lists.clone());
-    let (mut service, mut others) = (admin.service.report.subscribe(), admin.service.others.subscribe());
-    let (mut routers, mut settings) = (admin.routes.sessions.subscribe(), admin.settings.changes());
+pub(crate) async fn publish_reports(reports: Arc<Reports>, stop: CancellationToken) {
     let publish = async {
         loop {
-            if let Some(InspectionResult::Condition { problems, warnings, members }) = admin.condition().await {
-                admin.publish_report(problems, warnings).await;
+            if let Some(InspectionResult::Condition { problems, warnings, members }) = reports.condition().await {
+                reports.publish_report(problems, warnings).await;
                 sleep(PAUSE_PER_MEMBER * members as u32).await;
             }
-            tokio::select! {
-                () = sleep(POLL) => {}
-                () = changed(&mut files) => {}
-                () = changed(&mut mirrors) => {}
-                () = changed(&mut lists) => {}
-                () = changed(&mut service) => {}
-                () = changed(&mut others) => {}
-                () = changed(&mut routers) => {}
-                () = changed(&mut settings) => {}
-            }
+            let _ = timeout(POLL, reports.changed.notified()).await;
         }
     };
     stop.run_until_cancelled(publish).await;
 }
 
-/// Waits for a new value, or for ever if none can come.
-async fn changed<T>(value: &mut watch::Receiver<T>) {
-    if value.changed().await.is_err() {
-        std::future::pending::<()>().await;
-    }
-}
-
-impl Admin {
+impl Reports {
     /// The problems and warnings of the core. `None` if the node is stopping.
     async fn condition(&self) -> Option<InspectionResult> {
         self.ask_node(Inspection::Condition).await
@@ -94,45 +71,19 @@ impl Admin {
     }
 
     /// The report without its counters.
-    pub(super) fn build_report(&self, problems: Vec<String>, warnings: Vec<String>) -> NodeReport {
-        let mut settings = self.chosen_settings();
-        // A change of the cluster's value is an edit, and changes no report.
-        settings.retain(|setting| setting.source == ValueSource::Node || setting.problem.is_some());
-        // The core warns of nothing else.
-        let uses_tcp = !warnings.is_empty();
-        let details = NodeDetails {
-            dns: self.process.dns.clone(),
-            problems,
-            warnings: [warnings, self.warnings()].concat(),
-            files: self.files.held.borrow().iter().take(MAX_FILES_TOLD).cloned().map(cut).collect(),
-            mirrors: not_refreshed(&self.mirrors),
-            settings,
-            lists: self.lists.borrow().clone(),
-            service: self.service.report(),
-            other_machines: self.service.others.borrow().clone(),
-            routers: self.routes.sessions.borrow().clone(),
-        };
-        let in_lan = self.service.in_lan.borrow().clone();
-        let held = details.service.addresses.iter().filter(|state| state.held_since_ms.is_some());
-        let held = held.map(|state| state.address).filter(|address| in_lan.contains(address)).collect();
-        let announced: BTreeSet<IpAddr> = details.routers.iter().flat_map(|it| it.session.announced.clone()).collect();
-        let upstreams = self.resolver.get().map(|resolver| resolver.upstream_facts());
-        NodeReport {
+    pub(crate) fn build_report(&self, problems: Vec<String>, warnings: Vec<String>) -> NodeReport {
+        let mut report = NodeReport {
             site: self.own_report.site.clone(),
             release: self.process.version.clone(),
             capabilities: self.capabilities(),
             started_ms: self.process.started_ms,
-            clock_jumps: 0,
-            is_healthy: details.is_healthy(),
-            uses_tcp,
-            held,
-            announced: announced.into_iter().collect(),
-            in_lan,
-            is_drained: self.service.condition.borrow().is_drained(),
-            upstreams,
-            details_version: 0,
-            details: Some(details),
-        }
+            // The core warns of nothing else.
+            uses_tcp: !warnings.is_empty(),
+            ..NodeReport::default()
+        };
+        let mut details = NodeDetails { dns: self.process.dns.clone(), problems, warnings, ..NodeDetails::default() };
+        self.sources().for_each(|source| source.report(&mut report, &mut details));
+        NodeReport { is_healthy: details.is_healthy(), details: Some(details), ..report }
     }
 
     pub(crate) fn capabilities(&self) -> Vec<String> {

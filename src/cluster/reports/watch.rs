@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -9,7 +10,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::observation::Observation;
-use crate::admin::Admin;
+use super::state::Reports;
 use crate::cluster::members::others;
 use crate::node::{Inspection, InspectionResult, MemberStatus, NodeStatus};
 use crate::ports::RecentStatus;
@@ -22,24 +23,24 @@ const URGENT: usize = 4;
 const MEMBERS_PER_ROUND: usize = 100;
 
 /// Observes the members until `stop` is cancelled.
-pub async fn watch_members(admin: Admin, stop: CancellationToken) {
+pub(crate) async fn watch_members(reports: Arc<Reports>, stop: CancellationToken) {
     let watch = async {
-        let (mut zones, mut differed) = (RecentStatus::new(admin.cluster.status_handle.clone()), HashSet::new());
+        let (mut zones, mut differed) = (RecentStatus::new(reports.cluster.status_handle.clone()), HashSet::new());
         loop {
             let mut rounds = 1;
-            if let Some(InspectionResult::Members(node_status)) = admin.ask_node(Inspection::Members).await {
+            if let Some(InspectionResult::Members(node_status)) = reports.ask_node(Inspection::Members).await {
                 let differing: HashSet<SocketAddr> =
                     others(&node_status).filter(|it| !it.in_sync).map(|it| it.gossip).collect();
                 // A member that differs for a moment is only waiting for an edit.
                 let is_behind = |member: &MemberStatus| !member.in_sync && differed.contains(&member.gossip);
                 rounds = node_status.members.len().div_ceil(MEMBERS_PER_ROUND);
-                let chosen = admin.choose(&node_status, rounds, is_behind);
+                let chosen = reports.choose(&node_status, rounds, is_behind);
                 let zones = match chosen.iter().any(|(member, _)| is_behind(member)) {
                     true => Some(zones.get().await),
                     false => None,
                 };
                 join_all(
-                    chosen.iter().map(|(member, with_report)| admin.observe(member, *with_report, zones.as_deref())),
+                    chosen.iter().map(|(member, with_report)| reports.observe(member, *with_report, zones.as_deref())),
                 )
                 .await;
                 differed = differing;
@@ -50,7 +51,7 @@ pub async fn watch_members(admin: Admin, stop: CancellationToken) {
     stop.run_until_cancelled(watch).await;
 }
 
-impl Admin {
+impl Reports {
     /// The members for this many rounds, each with whether its report is needed. Forgets the members that are gone.
     fn choose<'v>(
         &self,

@@ -156,6 +156,7 @@ fn the_golden_questions_between_members() {
         TryAddresses(vec![[192, 0, 2, 53].into()]),
         Change(Some("6eb6e736d1634640".to_owned())),
         WholeChange(ChangeName::Id("6eb6e736d1634640".to_owned())),
+        Named("jobs.list".to_owned(), "{}".to_owned()),
     });
     variants!(golden, ChangeName { Id("6e".to_owned()), Set("import".to_owned()) });
     variants!(golden, Impairment { None, Partial, Total });
@@ -363,6 +364,7 @@ fn the_golden_answers_between_members() {
         AddressesTried(Err("a reason".to_owned())),
         Change(Some(outline)),
         WholeChange(Some(vec![7])),
+        Named(Some("[]".to_owned())),
     });
     golden.value("RouterSession", &session);
     let found = found_queries();

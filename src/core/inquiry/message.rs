@@ -145,6 +145,8 @@ pub enum Inquiry {
     Change(Option<String>),
     /// All entries of a change in the member's history.
     WholeChange(ChangeName),
+    /// The name of a [`NamedRequest`](super::NamedRequest), and the request as JSON.
+    Named(String, String),
 }
 
 /// The cluster-wide name of a change.
@@ -247,6 +249,8 @@ pub enum Reply {
     Change(Option<ChangeOutline>),
     /// The encoded entries, if the history has all of them.
     WholeChange(Option<Vec<u8>>),
+    /// The response to a named request as JSON. `None` if the member does not know the request.
+    Named(Option<String>),
 }
 
 /// A change in a member's history, for comparison with this node's.

@@ -1,8 +1,12 @@
-//! The requests that a node can send to a member, each with the type of its response.
+//! Typed requests to members.
 //!
-//! This table is the only place where a client pairs an [`Inquiry`] with its [`Reply`].
+//! A new request implements [`NamedRequest`] in its feature. The table pairs those that have their own variants of [`Inquiry`] and
+//! [`Reply`].
 
 use std::net::IpAddr;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::edits::{EditId, KnownEdit};
 use super::message::{ChangeName, ChangeOutline, DecisionOutcome, Inquiry, Reply, ServedVersion};
@@ -21,199 +25,227 @@ use crate::working_copy::HeldFile;
 use crate::zone::{Name, RecordType};
 
 /// A request to a member.
-pub trait MemberRequest: Clone + Send + Sync {
+pub trait MemberRequest: Clone + Send + Sync + 'static {
+    /// Its unique name, see [`Inquiry::name`].
+    const NAME: &'static str;
     /// The member's response.
     type Response: Send;
     /// The request in its wire format.
     fn into_inquiry(self) -> Inquiry;
+    /// The request in an inquiry. `None` if it is another one, or malformed.
+    fn from_inquiry(inquiry: Inquiry) -> Option<Self>;
+    /// A response in its wire format.
+    fn into_reply(response: Self::Response) -> Reply;
     /// The response in a reply. `None` if the reply belongs to another kind of request.
     fn response(reply: Reply) -> Option<Self::Response>;
 }
 
+/// A request that is sent as JSON under its name, so it needs no change of the protocol and can gain fields.
+pub trait NamedRequest: Clone + Send + Sync + Serialize + DeserializeOwned + 'static {
+    /// Its name on the wire, such as `jobs.list`. It never changes.
+    const WIRE_NAME: &'static str;
+    /// The member's response.
+    type Answer: Send + Serialize + DeserializeOwned;
+}
+
+impl<Q: NamedRequest> MemberRequest for Q {
+    const NAME: &'static str = Q::WIRE_NAME;
+    type Response = Q::Answer;
+
+    fn into_inquiry(self) -> Inquiry {
+        Inquiry::Named(Q::WIRE_NAME.to_owned(), serde_json::to_string(&self).unwrap_or_default())
+    }
+
+    fn from_inquiry(inquiry: Inquiry) -> Option<Q> {
+        let Inquiry::Named(name, body) = inquiry else { return None };
+        serde_json::from_str(&body).ok().filter(|_| name == Q::WIRE_NAME)
+    }
+
+    fn into_reply(response: Q::Answer) -> Reply {
+        Reply::Named(serde_json::to_string(&response).ok())
+    }
+
+    fn response(reply: Reply) -> Option<Q::Answer> {
+        let Reply::Named(body) = reply else { return None };
+        serde_json::from_str(&body?).ok()
+    }
+}
+
+/// The parts in brackets, and the value after them, serve both as patterns and as expressions.
 macro_rules! requests {
-    ($(#[$doc:meta] struct $name:ident $(($($field:ty),*))? -> $response:ty: $inquiry:expr, $reply:pat => $value:expr;)*) => {$(
-        #[$doc]
-        #[derive(Clone, Debug)]
-        pub struct $name $(($(pub $field),*))?;
+    ($(
+        #[$doc:meta] struct $name:ident $(($($field:ident: $type:ty),*))? -> $response:ty:
+        [$($inquiry:tt)*] => [$($reply:tt)*] $value:tt;
+    )*) => {
+        /// The names of the requests that have their own variant.
+        pub const VARIANT_REQUESTS: &[&str] = &[$(stringify!($name)),*];
 
-        impl MemberRequest for $name {
-            type Response = $response;
-
-            fn into_inquiry(self) -> Inquiry {
-                let convert: fn($name) -> Inquiry = $inquiry;
-                convert(self)
-            }
-
-            fn response(reply: Reply) -> Option<$response> {
-                if let $reply = reply { Some($value) } else { None }
+        impl Inquiry {
+            /// The name of the request in it.
+            #[expect(unused_variables, reason = "the patterns also convert the requests")]
+            pub fn name(&self) -> &str {
+                match self {
+                    Inquiry::Named(name, _) => name,
+                    $(Inquiry::$($inquiry)* => stringify!($name),)*
+                }
             }
         }
-    )*};
+
+        $(
+            #[$doc]
+            #[derive(Clone, Debug)]
+            pub struct $name $(($(pub $type),*))?;
+
+            impl MemberRequest for $name {
+                const NAME: &'static str = stringify!($name);
+                type Response = $response;
+
+                fn into_inquiry(self) -> Inquiry {
+                    let $name $(($($field),*))? = self;
+                    Inquiry::$($inquiry)*
+                }
+
+                fn from_inquiry(inquiry: Inquiry) -> Option<$name> {
+                    if let Inquiry::$($inquiry)* = inquiry { Some($name $(($($field),*))?) } else { None }
+                }
+
+                fn into_reply($value: $response) -> Reply {
+                    Reply::$($reply)*
+                }
+
+                fn response(reply: Reply) -> Option<$response> {
+                    if let Reply::$($reply)* = reply { Some($value) } else { None }
+                }
+            }
+        )*
+    };
 }
 
 requests! {
     /// Lists the held zone files.
     struct ListHeldFiles -> Vec<HeldFile>:
-        |_| Inquiry::Held,
-        Reply::Held(it) => it;
+        [Held] => [Held(it)] it;
     /// Reads a zone's file now. The response has the file if it is held.
-    struct SettleFile(Name) -> Option<HeldFile>:
-        |SettleFile(it)| Inquiry::Settle(it),
-        Reply::Settled(it) => it;
+    struct SettleFile(it: Name) -> Option<HeldFile>:
+        [Settle(it)] => [Settled(it)] it;
     /// The served version of a zone.
-    struct ServedZone(Name) -> Option<ServedVersion>:
-        |ServedZone(it)| Inquiry::Served(it),
-        Reply::Served(it) => it;
+    struct ServedZone(it: Name) -> Option<ServedVersion>:
+        [Served(it)] => [Served(it)] it;
     /// Accepts a held file, and deletes the zone of a missing one if permitted.
-    struct ApproveFile(Name, bool) -> DecisionOutcome:
-        |ApproveFile(zone, may_delete)| Inquiry::Approve { zone, may_delete },
-        Reply::Decided(it) => it;
+    struct ApproveFile(zone: Name, may_delete: bool) -> DecisionOutcome:
+        [Approve { zone, may_delete }] => [Decided(it)] it;
     /// Writes the served zone into its held file.
-    struct RejectFile(Name) -> DecisionOutcome:
-        |RejectFile(it)| Inquiry::Reject(it),
-        Reply::Decided(it) => it;
+    struct RejectFile(it: Name) -> DecisionOutcome:
+        [Reject(it)] => [Decided(it)] it;
     /// Resolves a name, if the member has the upstreams with this fingerprint.
-    struct SharedResolution(OutsideQuestion, u64, bool) -> Option<SharedAnswer>:
-        |SharedResolution(question, upstreams, is_relay)| Inquiry::ResolveWith { question, upstreams, is_relay },
-        Reply::Resolved(it) => it;
+    struct SharedResolution(question: OutsideQuestion, upstreams: u64, is_relay: bool) -> Option<SharedAnswer>:
+        [ResolveWith { question, upstreams, is_relay }] => [Resolved(it)] it;
+    /// Resolves a name for a member of protocol 5.
+    struct LegacyResolution(it: OutsideQuestion) -> Option<SharedAnswer>:
+        [Resolve(it)] => [Resolved(it)] it;
     /// Removes the cached answers at and below a name, and counts them.
-    struct FlushCache(Name) -> u64:
-        |FlushCache(it)| Inquiry::Flush(it),
-        Reply::Flushed(it) => it;
+    struct FlushCache(it: Name) -> u64:
+        [Flush(it)] => [Flushed(it)] it;
     /// Lists the secondary zones whose refresh fails.
     struct FailingSecondaries -> Vec<MirrorState>:
-        |_| Inquiry::Mirrors,
-        Reply::Mirrors(it) => it;
+        [Mirrors] => [Mirrors(it)] it;
     /// The health of a member without a node report.
     struct LegacyHealth -> MemberHealth:
-        |_| Inquiry::Health,
-        Reply::Health(it) => it;
+        [Health] => [Health(it)] it;
     /// The member's answer to a query from its own machine.
-    struct LocalQuery(Name, RecordType) -> OwnAnswer:
-        |LocalQuery(first, second)| Inquiry::Ask(first, second),
-        Reply::Asked(it) => it;
+    struct LocalQuery(first: Name, second: RecordType) -> OwnAnswer:
+        [Ask(first, second)] => [Asked(it)] it;
     /// The member's answer to a query from a client.
-    struct ClientQuery(Name, RecordType, IpAddr) -> OwnAnswer:
-        |ClientQuery(name, rtype, client)| Inquiry::AskAs { name, rtype, client },
-        Reply::Asked(it) => it;
+    struct ClientQuery(name: Name, rtype: RecordType, client: IpAddr) -> OwnAnswer:
+        [AskAs { name, rtype, client }] => [Asked(it)] it;
     /// Carries out one step of a key rotation.
-    struct ChangeClusterKey(KeyChange) -> Result<(), String>:
-        |ChangeClusterKey(it)| Inquiry::ChangeKeys(it),
-        Reply::KeysChanged(it) => it;
+    struct ChangeClusterKey(it: KeyChange) -> Result<(), String>:
+        [ChangeKeys(it)] => [KeysChanged(it)] it;
     /// Looks up edits in the member's history.
-    struct FindEdits(Name, Vec<EditId>) -> Vec<KnownEdit>:
-        |FindEdits(zone, wanted)| Inquiry::Edits { zone, wanted },
-        Reply::Edits(it) => it;
+    struct FindEdits(zone: Name, wanted: Vec<EditId>) -> Vec<KnownEdit>:
+        [Edits { zone, wanted }] => [Edits(it)] it;
     /// Looks up the edit that led to a serial on the member.
-    struct FindSerial(Name, u32) -> Vec<KnownEdit>:
-        |FindSerial(zone, serial)| Inquiry::EditWithSerial { zone, serial },
-        Reply::Edits(it) => it;
+    struct FindSerial(zone: Name, serial: u32) -> Vec<KnownEdit>:
+        [EditWithSerial { zone, serial }] => [Edits(it)] it;
     /// The wall clock, in milliseconds since 1970.
     struct WallClock -> u64:
-        |_| Inquiry::Clock,
-        Reply::Clock(it) => it;
+        [Clock] => [Clock(it)] it;
     /// Lists the settings that differ from their defaults.
     struct UsedSettings -> Vec<NodeSetting>:
-        |_| Inquiry::Settings,
-        Reply::Settings(it) => it;
+        [Settings] => [Settings(it)] it;
     /// The states of the blocklists that the member refreshes.
     struct ListStates -> Vec<ListState>:
-        |_| Inquiry::Lists,
-        Reply::Lists(it) => it;
+        [Lists] => [Lists(it)] it;
     /// The state of each service address.
     struct ServiceStates -> ServiceReport:
-        |_| Inquiry::Service,
-        Reply::Service(it) => it;
+        [Service] => [Service(it)] it;
     /// Lists the machines outside the cluster that use a service address.
     struct AddressConflicts -> Vec<OtherMachine>:
-        |_| Inquiry::OtherMachines,
-        Reply::OtherMachines(it) => it;
+        [OtherMachines] => [OtherMachines(it)] it;
     /// The capabilities of a member without a node report.
     struct Capabilities -> Vec<String>:
-        |_| Inquiry::Abilities,
-        Reply::Abilities(it) => it;
+        [Abilities] => [Abilities(it)] it;
     /// The last use of each credential.
     struct LastUses -> Vec<CredentialUse>:
-        |_| Inquiry::CredentialUses,
-        Reply::CredentialUses(it) => it;
+        [CredentialUses] => [CredentialUses(it)] it;
     /// Lists the refused clients.
     struct ListRefusals -> Vec<RefusedAttempts>:
-        |_| Inquiry::RefusedAttempts,
-        Reply::RefusedAttempts(it) => it;
+        [RefusedAttempts] => [RefusedAttempts(it)] it;
     /// Searches the member's query log.
-    struct SearchQueries(QuerySearch) -> FoundQueries:
-        |SearchQueries(it)| Inquiry::Queries(it),
-        Reply::Queries(it) => it;
+    struct SearchQueries(it: QuerySearch) -> FoundQueries:
+        [Queries(it)] => [Queries(it)] it;
     /// The encoded statistics of the queries that match a search.
-    struct QueryStatistics(QuerySearch) -> Vec<u8>:
-        |QueryStatistics(it)| Inquiry::Figures(it),
-        Reply::Figures(it) => it;
+    struct QueryStatistics(it: QuerySearch) -> Vec<u8>:
+        [Figures(it)] => [Figures(it)] it;
     /// Counts the recent failed logins of a client and of a user.
-    struct LoginFailures(IpAddr, String) -> FailedLogins:
-        |LoginFailures(client, name)| Inquiry::FailedLogins { client, name },
-        Reply::FailedLogins(it) => it;
+    struct LoginFailures(client: IpAddr, name: String) -> FailedLogins:
+        [FailedLogins { client, name }] => [FailedLogins(it)] it;
     /// Drains the member, or ends its drain.
-    struct SetDrained(bool) -> Result<(), String>:
-        |SetDrained(it)| Inquiry::Drain(it),
-        Reply::Drained(it) => it;
+    struct SetDrained(it: bool) -> Result<(), String>:
+        [Drain(it)] => [Drained(it)] it;
     /// Drains the member with options.
-    struct StartDrain(Drain) -> Result<(), String>:
-        |StartDrain(it)| Inquiry::DrainWith(it),
-        Reply::Drained(it) => it;
+    struct StartDrain(it: Drain) -> Result<(), String>:
+        [DrainWith(it)] => [Drained(it)] it;
     /// Lists the BGP sessions.
     struct RouterSessions -> Vec<RouterSession>:
-        |_| Inquiry::Routers,
-        Reply::Routers(it) => it;
+        [Routers] => [Routers(it)] it;
     /// Whether the member promises to announce these addresses for ten seconds.
-    struct KeepAnnouncing(Vec<IpAddr>) -> bool:
-        |KeepAnnouncing(it)| Inquiry::Stay(it),
-        Reply::Stays(it) => it;
+    struct KeepAnnouncing(it: Vec<IpAddr>) -> bool:
+        [Stay(it)] => [Stays(it)] it;
     /// The same from an impaired node. The member only has to be in a better state.
-    struct KeepAnnouncingFor(Vec<IpAddr>, Impairment) -> bool:
-        |KeepAnnouncingFor(first, second)| Inquiry::StayFor(first, second),
-        Reply::Stays(it) => it;
+    struct KeepAnnouncingFor(first: Vec<IpAddr>, second: Impairment) -> bool:
+        [StayFor(first, second)] => [Stays(it)] it;
     /// The host names and addresses of the console.
     struct ConsoleHostNames -> Vec<String>:
-        |_| Inquiry::ConsoleHosts,
-        Reply::ConsoleHosts(it) => it;
+        [ConsoleHosts] => [ConsoleHosts(it)] it;
     /// Stores a revocation that this node's disk refuses.
-    struct StoreRemoval(Removal, String) -> Result<Revocations, String>:
-        |StoreRemoval(removal, who)| Inquiry::Remove { removal, who },
-        Reply::Removed(it) => it;
+    struct StoreRemoval(removal: Removal, who: String) -> Result<Revocations, String>:
+        [Remove { removal, who }] => [Removed(it)] it;
     /// The node report with all details.
     struct FullReport -> Box<NodeReport>:
-        |_| Inquiry::Report,
-        Reply::Report(it) => it;
+        [Report] => [Report(it)] it;
     /// The wall clock and the query count.
     struct CurrentVitals -> NodeVitals:
-        |_| Inquiry::Vitals,
-        Reply::Vitals(it) => it;
+        [Vitals] => [Vitals(it)] it;
     /// Whether a default upstream answers now.
     struct ProbeUpstreams -> bool:
-        |_| Inquiry::TestUpstreams,
-        Reply::UpstreamsTested(it) => it;
+        [TestUpstreams] => [UpstreamsTested(it)] it;
     /// Checks new service addresses against the member's interfaces.
-    struct ValidateAddresses(Vec<IpAddr>) -> Result<(), String>:
-        |ValidateAddresses(it)| Inquiry::TryAddresses(it),
-        Reply::AddressesTried(it) => it;
+    struct ValidateAddresses(it: Vec<IpAddr>) -> Result<(), String>:
+        [TryAddresses(it)] => [AddressesTried(it)] it;
     /// The outline of the change with this id, or of the newest change by a user.
-    struct OutlineChange(Option<String>) -> Option<ChangeOutline>:
-        |OutlineChange(it)| Inquiry::Change(it),
-        Reply::Change(it) => it;
+    struct OutlineChange(it: Option<String>) -> Option<ChangeOutline>:
+        [Change(it)] => [Change(it)] it;
     /// The encoded entries of a change, if the history has all of them.
-    struct FetchChange(ChangeName) -> Option<Vec<u8>>:
-        |FetchChange(it)| Inquiry::WholeChange(it),
-        Reply::WholeChange(it) => it;
+    struct FetchChange(it: ChangeName) -> Option<Vec<u8>>:
+        [WholeChange(it)] => [WholeChange(it)] it;
     /// Lists the known devices, and the problems in finding more.
     struct ListDevices -> (Vec<Sighting>, Vec<String>):
-        |_| Inquiry::Devices,
-        Reply::Devices { seen, problems } => (seen, problems);
+        [Devices] => [Devices { seen, problems }] (seen, problems);
     /// Reports devices that this node has just seen.
-    struct ShareDevices(Vec<Sighting>) -> ():
-        |ShareDevices(it)| Inquiry::SeenDevices(it),
-        Reply::SeenDevices => ();
+    struct ShareDevices(it: Vec<Sighting>) -> ():
+        [SeenDevices(it)] => [SeenDevices] ();
     /// Refuses these credentials at once, even if that cannot be stored.
-    struct ApplyRevocations(Revocations) -> ():
-        |ApplyRevocations(it)| Inquiry::Revoke(it),
-        Reply::Revoked => ();
+    struct ApplyRevocations(it: Revocations) -> ():
+        [Revoke(it)] => [Revoked] ();
 }

@@ -8,8 +8,9 @@ use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 
+use super::state::{AccessFeature, Ctx};
 use crate::access::{Credential, CredentialKind, CredentialUse, RefusedAttempts, Rule, TsigKey};
-use crate::admin::{Ctx, HandlerState};
+use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{ANSWER_TIME, MemberReply};
 use crate::inquiry::{LastUses, ListRefusals, MemberRequest};
 use crate::tables::{Author, Kind, Row};
@@ -96,6 +97,9 @@ pub(crate) struct KnownUses {
     silent: Vec<SilentMember>,
 }
 
+pub(crate) const CREDENTIALS: ApiRequest<(), CredentialsReport> =
+    get("/v1/credentials", "The creator and the last use of each token, key and rule");
+
 pub(crate) async fn credentials(State(shared): Ctx) -> Json<CredentialsReport> {
     let uses = shared.credential_uses().await;
     let report = |kind, name: String, made: Option<MadeBy>| {
@@ -111,8 +115,11 @@ pub(crate) async fn credentials(State(shared): Ctx) -> Json<CredentialsReport> {
     Json(CredentialsReport { credentials, unknown_on: uses.silent })
 }
 
+pub(crate) const REFUSED: ApiRequest<(), RefusedReport> =
+    get("/v1/access/refused", "The clients that were refused, the newest first");
+
 pub(crate) async fn refused(State(shared): Ctx) -> Json<RefusedReport> {
-    let (replies, unknown_on) = shared.ask_everybody(ListRefusals, shared.admin.audit.refusals()).await;
+    let (replies, unknown_on) = shared.ask_everybody(ListRefusals, shared.audit.refusals()).await;
     let of_node = |(node, attempts): (String, Vec<RefusedAttempts>)| {
         attempts.into_iter().map(move |attempts| RefusedOn { node: node.clone(), attempts })
     };
@@ -143,10 +150,10 @@ impl KnownUses {
     }
 }
 
-impl HandlerState {
+impl AccessFeature {
     /// Asks all members when they last accepted each token, key and rule.
     pub(crate) async fn credential_uses(&self) -> KnownUses {
-        let (replies, silent) = self.ask_everybody(LastUses, self.admin.audit.uses()).await;
+        let (replies, silent) = self.ask_everybody(LastUses, self.audit.uses()).await;
         let mut last = BTreeMap::<Credential, LastUse>::new();
         for (node, uses) in replies {
             for CredentialUse { credential, at_ms, client } in uses {

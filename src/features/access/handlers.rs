@@ -8,11 +8,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::revocation::Confirmation;
+use super::state::Ctx;
 use crate::access::{AccessRule, Rule, RuleError, TsigKey};
-use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use crate::admin::api_request::{ApiRequest, get, post_body};
+use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
-use crate::tables::{Irreversible, RowChange};
-use crate::wall_clock::wall_ms;
+use crate::tables::RowChange;
 use crate::zone::Name;
 
 /// A TSIG key with its secret.
@@ -53,6 +54,8 @@ impl From<&TsigKey> for SharedKey {
     }
 }
 
+pub(crate) const TSIG_KEYS: ApiRequest<(), Vec<SharedKey>> = get("/v1/tsig", "The TSIG keys");
+
 pub(crate) async fn keys(State(shared): Ctx) -> Json<Vec<SharedKey>> {
     let mut keys: Vec<SharedKey> =
         shared.cluster.decisions().tables().all::<TsigKey>().map(|key| key.value.into()).collect();
@@ -61,6 +64,8 @@ pub(crate) async fn keys(State(shared): Ctx) -> Json<Vec<SharedKey>> {
     keys.dedup_by(|a, b| a.name == b.name);
     Json(keys)
 }
+
+pub(crate) const ADD_TSIG_KEYS: ApiRequest<AddKeys, Vec<SharedKey>> = post_body("/v1/tsig", "Add TSIG keys");
 
 pub(crate) async fn add_keys(
     State(shared): Ctx,
@@ -85,6 +90,8 @@ pub(crate) async fn add_keys(
     Ok(Json(added))
 }
 
+pub(crate) const REMOVE_TSIG_KEY: ApiRequest<Name, ()> = post_body("/v1/tsig/remove", "Remove a TSIG key");
+
 pub(crate) async fn remove_key(
     State(shared): Ctx,
     caller: Caller,
@@ -96,9 +103,13 @@ pub(crate) async fn remove_key(
     ))
 }
 
+pub(crate) const RULES: ApiRequest<(), Vec<String>> = get("/v1/access", "The access rules for DNS clients");
+
 pub(crate) async fn rules(State(shared): Ctx) -> Json<Vec<String>> {
     Json(shared.cluster.decisions().rules())
 }
+
+pub(crate) const ADD_RULE: ApiRequest<String, AddedRule> = post_body("/v1/access/add", "Add a rule");
 
 pub(crate) async fn add_rule(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<AddedRule>, ApiError> {
     let rule = parse_rule(&read::<String>(&body)?)?;
@@ -108,6 +119,8 @@ pub(crate) async fn add_rule(State(shared): Ctx, caller: Caller, body: Bytes) ->
     let missing = key.map(|key| format!("key {key}")).into_iter().chain(zone.map(|zone| format!("zone {zone}")));
     Ok(Json(AddedRule { rule: rule.to_string(), missing: missing.collect() }))
 }
+
+pub(crate) const REMOVE_RULE: ApiRequest<String, String> = post_body("/v1/access/remove", "Remove a rule");
 
 pub(crate) async fn remove_rule(
     State(shared): Ctx,
@@ -132,12 +145,4 @@ pub(crate) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
 
 fn parse_rule(text: &str) -> Result<AccessRule, ApiError> {
     text.parse().map_err(|error: RuleError| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))
-}
-
-impl HandlerState {
-    /// Puts a command that has been carried out, and cannot be undone, into the history.
-    pub(crate) async fn record_irreversible(&self, what: String, caller: &Caller) -> Result<(), ApiError> {
-        let change = RowChange::put(&Irreversible { what: what.clone(), at_ms: wall_ms() }).into();
-        self.cluster.decide_for_all(change, caller).await.map_err(|error| error.after(&what))
-    }
 }

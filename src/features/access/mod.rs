@@ -2,11 +2,14 @@
 
 pub(crate) mod commands;
 pub(crate) mod credentials;
+mod feature;
 pub(crate) mod handlers;
 mod revocation;
+mod state;
 
 pub(crate) use commands::revocation::{report_unconfirmed, revoke};
 pub use credentials::{CredentialsReport, LastUse, MadeBy, RefusedReport, SilentMember};
-pub(crate) use handlers::read;
+pub(crate) use handlers::{ADD_RULE, ADD_TSIG_KEYS, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, TSIG_KEYS, read};
 pub use handlers::{AddKeys, AddedRule, SharedKey};
-pub use revocation::{Confirmation, store_logouts};
+pub use revocation::Confirmation;
+pub(crate) use state::AccessFeature;

@@ -3,6 +3,7 @@
 //! The edit of the catalog spreads like any other. But a member applies an edit only after it has stored it, so each is also
 //! told directly, and then refuses the credential from memory.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
@@ -11,14 +12,14 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponseParts, ResponseParts};
 use futures_util::future::join_all;
-use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
-use tokio_util::sync::CancellationToken;
 
-use crate::access::{Removal, Revocations};
-use crate::admin::{Admin, ApiError, Caller, HandlerState};
-use crate::cluster::{others, served};
-use crate::cluster_state::EntryChange;
+use super::state::AccessFeature;
+use crate::access::{EndedSessions, Removal, Revocations};
+use crate::admin::{ApiError, Caller};
+use crate::cluster::jobs::{Job, Owner};
+use crate::cluster::{CommandFailed, others, served};
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::inquiry::{ApplyRevocations, AskError, ServedZone, StoreRemoval};
 use crate::node::{Command, CommandError, Decide, MemberStatus, NodeStatus};
 use crate::replica::{EditOrigin, EditSource};
@@ -34,6 +35,8 @@ const CONFIRM_TIME: Duration = Duration::from_secs(3);
 const STORE_TIME: Duration = Duration::from_millis(500);
 /// The pause before a member, or this node's catalog, is checked again.
 const AGAIN: Duration = Duration::from_millis(20);
+/// The pause between two attempts to store logouts.
+const LOGOUT_PAUSE: Duration = Duration::from_secs(5);
 
 /// The headers of an answer with the names of members, separated by commas.
 const CONFIRMED: HeaderName = HeaderName::from_static("x-grapevine-confirmed");
@@ -84,7 +87,7 @@ impl IntoResponseParts for Confirmation {
     }
 }
 
-impl HandlerState {
+impl AccessFeature {
     /// Makes a change that can revoke credentials or sessions.
     pub(crate) async fn revoke(&self, change: EntryChange, caller: &Caller) -> Result<Confirmation, ApiError> {
         let mut revocations = change.revocations(&self.cluster.zones.load());
@@ -234,27 +237,53 @@ impl HandlerState {
     }
 }
 
-/// Stores the logouts that this node has only in memory, until `stop`. Unlike other revocations, nobody can repeat them.
-pub async fn store_logouts(admin: Admin, stop: CancellationToken) {
-    const EVERY: Duration = Duration::from_secs(5);
-    let work = async {
-        loop {
-            let before = admin.cluster.zones.load().state().revoked().sessions.clone();
-            // Usually they are on their way to the disk.
-            sleep(EVERY).await;
-            let waiting = &before & &admin.cluster.zones.load().state().revoked().sessions;
-            for ended in waiting {
-                let user = ended.user.clone();
-                if admin.store_removal(Removal::Sessions(ended), user).await.is_err() {
-                    break;
-                }
-            }
+/// Stores the logouts that this node has only in memory. Unlike other revocations, nobody can repeat them.
+pub(super) struct LogoutJob(pub(super) Arc<AccessFeature>);
+
+impl Job for LogoutJob {
+    type Key = ();
+    /// The logouts that were not stored at the last run. Newer ones are usually on their way to the disk.
+    type State = BTreeSet<EndedSessions>;
+    type Error = RemovalFailed;
+
+    const NAME: &'static str = "logout storage";
+    /// The node reports a disk that fails.
+    const HAS_OWN_NOTICE: bool = true;
+
+    fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
+        vec![()]
+    }
+
+    fn owner(&self, (): &()) -> Owner {
+        Owner::Every
+    }
+
+    async fn run(&self, (): &(), before: &mut Self::State) -> Result<Duration, RemovalFailed> {
+        let now = self.0.cluster.zones.load().state().revoked().sessions.clone();
+        let waiting = &*before & &now;
+        *before = now;
+        for ended in waiting {
+            let user = ended.user.clone();
+            self.0.store_removal(Removal::Sessions(ended), user).await?;
         }
-    };
-    stop.run_until_cancelled(work).await;
+        Ok(LOGOUT_PAUSE)
+    }
+
+    fn retry_after(_: &Self::State) -> Option<Duration> {
+        Some(LOGOUT_PAUSE)
+    }
 }
 
-impl Admin {
+/// Why a revocation was not stored.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RemovalFailed {
+    #[error("it is not understood")]
+    Unknown,
+    #[error(transparent)]
+    Command(#[from] CommandFailed),
+}
+
+impl AccessFeature {
     /// Applies the revocations of another member.
     pub(crate) async fn apply_revocations(&self, revocations: &Revocations) {
         let end = Instant::now() + STORE_TIME;
@@ -265,19 +294,15 @@ impl Admin {
     }
 
     /// Stores a revocation for another member.
-    pub(crate) async fn store_removal(&self, removal: Removal, who: String) -> Result<Revocations, String> {
+    pub(super) async fn store_removal(&self, removal: Removal, who: String) -> Result<Revocations, RemovalFailed> {
         let change = EntryChange::of_removal(removal, self.cluster.decisions().tables(), wall_ms() / 1000)
-            .ok_or("it is not understood")?;
+            .ok_or(RemovalFailed::Unknown)?;
         let revocations = change.revocations(&self.cluster.zones.load());
         let source = EditSource { who, ..EditSource::new(EditOrigin::Api) };
-        let (reply, result) = oneshot::channel();
-        let stopping = "the node is stopping";
-        let command = Command::Decide(Decide { change: change.into(), wait: None, source });
-        self.cluster.commands.send((command, reply)).await.map_err(|_| stopping)?;
-        match result.await.map_err(|_| stopping)? {
+        match self.cluster.execute(Command::Decide(Decide { change: change.into(), wait: None, source })).await {
             // It was removed earlier, which the other member could not store either.
-            Ok(_) | Err(CommandError::Decision(ChangeRefused::Unknown(_))) => Ok(revocations),
-            Err(error) => Err(error.to_string()),
+            Ok(_) | Err(CommandFailed::Refused(CommandError::Decision(ChangeRefused::Unknown(_)))) => Ok(revocations),
+            Err(error) => Err(error.into()),
         }
     }
 }

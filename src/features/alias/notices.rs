@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use tokio::time::{Instant, sleep};
 
-use crate::admin::HandlerState;
+use super::state::AliasFeature;
 use crate::replica::{AliasNote, AliasTarget, addresses_at, alias_notes, following_zones};
 use crate::text::span;
 use crate::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet};
@@ -81,7 +81,7 @@ pub(crate) fn alias_comments(zones: &ZoneSet, zone: &Zone) -> String {
     comments.collect()
 }
 
-impl HandlerState {
+impl AliasFeature {
     /// A notice about each alias in any zone whose target has a problem.
     pub(crate) fn alias_notices(&self) -> Vec<String> {
         let zones = self.cluster.zones.load().zones().clone();
@@ -97,7 +97,7 @@ impl HandlerState {
     /// What is wrong with the target of an alias, and why no other server is asked about it, if none is.
     fn alias_problem(&self, zones: &ZoneSet, zone: &Zone, alias: &Alias, note: &AliasNote) -> Option<String> {
         let problem = problem(zone, alias, note, UNIX_EPOCH.elapsed().unwrap_or_default())?;
-        let resolver = self.admin.resolver.get().filter(|_| zones.find(alias.target.as_wire()).is_none());
+        let resolver = self.resolver.get().filter(|_| zones.find(alias.target.as_wire()).is_none());
         let why = resolver.and_then(|resolver| resolver.reason_for_own_answer(&alias.target, RecordType::A));
         Some(match why {
             Some(why) => format!("{problem}. About {}: {why}", alias.target),

@@ -2,7 +2,6 @@
 
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -14,14 +13,15 @@ use hyper::body::{Bytes, Frame};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::admin::{ApiError, HandlerState};
+use super::state::Ctx;
+use crate::admin::ApiError;
 
 /// The most pieces of a backup that wait for a slow reader.
 const WAITING: usize = 4;
 /// How long a backup waits for a node that is starting.
 const START_TIME: Duration = Duration::from_secs(3);
 
-pub(crate) async fn backup(State(shared): State<Arc<HandlerState>>) -> Result<Response, ApiError> {
+pub(crate) async fn backup(State(shared): Ctx) -> Result<Response, ApiError> {
     // An empty backup could replace the last good one.
     if timeout(START_TIME, shared.cluster.status_handle.wait_for(|node_status| node_status.initialised)).await.is_err()
         && !shared.cluster.node_status().await.initialised
@@ -31,7 +31,7 @@ pub(crate) async fn backup(State(shared): State<Arc<HandlerState>>) -> Result<Re
         return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message));
     }
     let (pieces, body) = mpsc::channel(WAITING);
-    shared.backups().send(pieces).await.map_err(|_| ApiError::stopping())?;
+    shared.backups.send(pieces).await.map_err(|_| ApiError::stopping())?;
     let content_type = (header::CONTENT_TYPE, "application/octet-stream");
     Ok(([content_type], Body::new(BodyStream(body))).into_response())
 }

@@ -12,7 +12,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::{
     BlockingChange, ForWhom, GroupClients, ListPurpose, Subject, checked_source, new_policy_zone, zone_of_removed,
 };
@@ -21,6 +21,8 @@ use crate::features::access::read;
 use crate::features::explain::reason;
 use crate::features::zones::{Edited, answer, apply_saves, parse_wait, report, who};
 
+use super::state::{BlockingFeature, Ctx};
+use crate::admin::api_request::{ApiRequest, post_body};
 use crate::blocking::{Hours, POLICY_ZONE, group_of};
 use crate::devices::DeviceIndex;
 use crate::node::{Command, CommandError, Decide, Declare, Part, Together, Wait, WaitFor};
@@ -132,6 +134,11 @@ pub struct PauseRequest {
 
 pub(crate) type ChangeAnswer = Result<(StatusCode, Json<Edited>), ApiError>;
 
+pub(crate) const BLOCK: ApiRequest<NamesRequest, Edited> = post_body(
+    "/v1/zones/{origin}/block",
+    "Block names: for all clients in the zone rpz, and for those of a group in GROUP.group",
+);
+
 pub(crate) async fn block(
     State(shared): Ctx,
     caller: Caller,
@@ -142,6 +149,9 @@ pub(crate) async fn block(
     let request: NamesRequest = read(&body)?;
     shared.change_names(&origin, request, Some(ListPurpose::Block), options, &caller).await
 }
+
+pub(crate) const ALLOW: ApiRequest<NamesRequest, Edited> =
+    post_body("/v1/zones/{origin}/allow", "Allow names, overriding the blocklists");
 
 pub(crate) async fn allow(
     State(shared): Ctx,
@@ -154,6 +164,9 @@ pub(crate) async fn allow(
     shared.change_names(&origin, request, Some(ListPurpose::Allow), options, &caller).await
 }
 
+pub(crate) const UNBLOCK: ApiRequest<NamesRequest, Edited> =
+    post_body("/v1/zones/{origin}/unblock", "Remove the block or allow rules for names");
+
 pub(crate) async fn unblock(
     State(shared): Ctx,
     caller: Caller,
@@ -164,6 +177,9 @@ pub(crate) async fn unblock(
     let request: NamesRequest = read(&body)?;
     shared.change_names(&origin, request, None, options, &caller).await
 }
+
+pub(crate) const SET_LIST: ApiRequest<ListRequest, Edited> =
+    post_body("/v1/blocklists", "Subscribe to a blocklist, or change it");
 
 pub(crate) async fn set_list(
     State(shared): Ctx,
@@ -177,6 +193,9 @@ pub(crate) async fn set_list(
     Ok(answer(edited))
 }
 
+pub(crate) const SET_LIST_GROUPS: ApiRequest<ListGroupsRequest, Edited> =
+    post_body("/v1/blocklists/groups", "Set the groups that a blocklist applies to");
+
 pub(crate) async fn set_list_groups(
     State(shared): Ctx,
     caller: Caller,
@@ -186,6 +205,9 @@ pub(crate) async fn set_list_groups(
     let ListGroupsRequest { name, groups } = read(&body)?;
     shared.change_blocking(BlockingChange::SetListGroups { name, groups }, options, &caller).await
 }
+
+pub(crate) const REFRESH_LISTS: ApiRequest<Vec<String>, Edited> =
+    post_body("/v1/blocklists/refresh", "Refresh blocklists now, or all of them if no name is given");
 
 pub(crate) async fn refresh_lists(
     State(shared): Ctx,
@@ -197,6 +219,9 @@ pub(crate) async fn refresh_lists(
     shared.change_blocking(BlockingChange::RefreshLists(names), options, &caller).await
 }
 
+pub(crate) const REMOVE_LIST: ApiRequest<String, Edited> =
+    post_body("/v1/blocklists/remove", "Unsubscribe from a blocklist");
+
 pub(crate) async fn remove_list(
     State(shared): Ctx,
     caller: Caller,
@@ -206,6 +231,9 @@ pub(crate) async fn remove_list(
     let name: String = read(&body)?;
     shared.change_blocking(BlockingChange::RemoveList(name), options, &caller).await
 }
+
+pub(crate) const SET_GROUP: ApiRequest<GroupRequest, Edited> =
+    post_body("/v1/groups", "Create or change a group of clients");
 
 pub(crate) async fn set_group(
     State(shared): Ctx,
@@ -217,6 +245,9 @@ pub(crate) async fn set_group(
     shared.change_blocking(change, options, &caller).await
 }
 
+pub(crate) const REMOVE_GROUP: ApiRequest<String, Edited> =
+    post_body("/v1/groups/remove", "Remove a group, and the names that are blocked and allowed for it");
+
 pub(crate) async fn remove_group(
     State(shared): Ctx,
     caller: Caller,
@@ -226,6 +257,9 @@ pub(crate) async fn remove_group(
     let name: String = read(&body)?;
     shared.change_blocking(BlockingChange::RemoveGroup(name), options, &caller).await
 }
+
+pub(crate) const PAUSE: ApiRequest<PauseRequest, Edited> =
+    post_body("/v1/pause", "Pause blocking for a while, or resume it");
 
 pub(crate) async fn pause(
     State(shared): Ctx,
@@ -245,7 +279,7 @@ pub(crate) async fn pause(
     shared.change_blocking(change, options, &caller).await
 }
 
-impl HandlerState {
+impl BlockingFeature {
     pub(crate) fn group_change(&self, request: GroupRequest) -> Result<BlockingChange, ApiError> {
         let GroupRequest { name, clients, add, remove, exempt } = request;
         let zones = self.cluster.zones.load();
@@ -254,8 +288,11 @@ impl HandlerState {
             Some(_) if !add.is_empty() || !remove.is_empty() => {
                 return Err(bad("give either all clients, or those that come and go".to_owned()));
             }
-            Some(clients) => GroupClients::All(self.members(&clients, present)?),
-            None => GroupClients::But { add: self.members(&add, present)?, remove: self.members(&remove, present)? },
+            Some(clients) => GroupClients::All(self.devices.members(&clients, present)?),
+            None => GroupClients::But {
+                add: self.devices.members(&add, present)?,
+                remove: self.devices.members(&remove, present)?,
+            },
         };
         Ok(BlockingChange::SetGroup { name, clients, exempt })
     }
@@ -286,7 +323,7 @@ fn bad(message: String) -> ApiError {
     ApiError::new(StatusCode::BAD_REQUEST, message)
 }
 
-impl HandlerState {
+impl BlockingFeature {
     /// Whom the names in a zone are blocked for.
     pub(super) fn place(&self, origin: Name) -> ForWhom {
         if origin.to_string() == POLICY_ZONE {
@@ -318,7 +355,7 @@ impl HandlerState {
         let ListRequest { name, source, allow, groups, hours } = request;
         let hours = hours.as_ref().map(HoursRequest::read).transpose()?;
         let source = checked_source(&source).map_err(bad)?;
-        let readable = self.admin.urls.readable_url(&source);
+        let readable = self.urls.readable_url(&source);
         let purpose = if allow { ListPurpose::Allow } else { ListPurpose::Block };
         Ok((BlockingChange::SetList { name, source, purpose, groups, hours }, readable))
     }
@@ -343,7 +380,7 @@ impl HandlerState {
             changed => changed?,
         };
         let zone = &edited.origin;
-        if !matches!(place, ForWhom::Group(_)) && !self.admin.answers.is_configured_policy(zone) {
+        if !matches!(place, ForWhom::Group(_)) && !self.answers.is_configured_policy(zone) {
             let warning =
                 format!("the setting resolver.policies of this node does not have {zone}, so that has no effect");
             edited.warnings.push(warning);
@@ -353,7 +390,7 @@ impl HandlerState {
 
     /// The address of a client of a group.
     pub(super) fn client_of_group(&self, group: &str) -> Option<IpAddr> {
-        self.cluster.zones.load().state().client_of(group, |hardware| self.admin.devices.addresses_of(hardware))
+        self.cluster.zones.load().state().client_of(group, |hardware| self.devices.known.addresses_of(hardware))
     }
 
     /// What to do if a name is not there that a user wanted to remove: something else can block it.
@@ -365,7 +402,7 @@ impl HandlerState {
         let client = client.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
         let blocked_by = names.iter().find_map(|name| match name {
             Subject::Domain(known) if refused.message().starts_with(&format!("{name} ")) => {
-                let rule = self.admin.answers.policy_rule(known, client)?;
+                let rule = self.answers.policy_rule(known, client)?;
                 Some(reason(known, &rule))
             }
             _ => None,
@@ -388,14 +425,14 @@ impl HandlerState {
             note: options.note.unwrap_or_default(),
             ..source_of(caller)
         };
-        leftover.iter().try_for_each(|zone| self.check_leftover(caller, zone))?;
-        let held = apply_saves(self, &zone, wait).await?;
+        leftover.iter().try_for_each(|zone| self.guard.check_leftover(caller, zone))?;
+        let held = apply_saves(&self.zones, &zone, wait).await?;
         let command = || Command::Decide(Decide { change: change.clone().into(), wait, source: source.clone() });
         let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
-        let applied = match self.submit(caller, command(), patience).await? {
+        let applied = match self.guard.submit(caller, command(), patience).await? {
             Err(CommandError::NoSuchZone(_)) => {
                 self.make_policy_zones([&zone], &source).await?;
-                self.submit(caller, command(), patience).await?
+                self.guard.submit(caller, command(), patience).await?
             }
             applied => applied,
         }?;
@@ -410,7 +447,7 @@ impl HandlerState {
         let message = applied.detail.as_ref().map(|detail| detail.said.clone()).unwrap_or_default();
         let mut edited = Edited { held, message, ..report(&zone, applied, false) };
         if change.has_rows() {
-            edited.spread = self.spread_of_zone(zone.clone(), &source, wait).await;
+            edited.spread = self.zones.spread_of_zone(zone.clone(), &source, wait).await;
         }
         let missing =
             Vec::from_iter(self.cluster.status_handle.last().missing().map(|member| member.name.clone())).join(", ");

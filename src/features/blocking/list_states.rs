@@ -4,7 +4,9 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 
-use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use super::state::{BlockingFeature, Ctx};
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiError, Caller};
 use crate::blocking::{ListState, list_origin};
 use crate::cluster::{Answers, ClusterFacts};
 use crate::encryption::without_root;
@@ -15,10 +17,16 @@ use crate::wall_clock::wall_ms;
 /// For so long a list may fail to be read without a word, in milliseconds.
 const QUIET_MS: u64 = 3 * 86_400_000;
 
+pub(crate) const LIST_STATES: ApiRequest<(), Vec<ListState>> =
+    get("/v1/blocklists", "The last refresh of each blocklist, and its error");
+
 pub(crate) async fn lists(State(shared): Ctx, caller: Caller) -> Result<Json<Vec<ListState>>, ApiError> {
     let node_status = shared.cluster.node_status().await;
     Ok(Json(shared.list_states(&node_status, caller.sees_secrets()).await))
 }
+
+pub(crate) const LIST_URL: ApiRequest<(), String> =
+    get("/v1/blocklists/{name}/url", "The whole URL of a blocklist, with its password");
 
 /// The whole URL of a list, which is sealed in the policy zone if it has a secret.
 pub(crate) async fn url(State(shared): Ctx, Path(list): Path<String>) -> Result<Json<String>, ApiError> {
@@ -26,13 +34,13 @@ pub(crate) async fn url(State(shared): Ctx, Path(list): Path<String>) -> Result<
     let known = zones.state().blocking().list(&list);
     let known = known.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("there is no list {list}")))?;
     let sealed = || ApiError::new(StatusCode::CONFLICT, without_root(&list));
-    shared.admin.sealer.open_url(&known.source).map(Json).ok_or_else(sealed)
+    shared.sealer.open_url(&known.source).map(Json).ok_or_else(sealed)
 }
 
-impl HandlerState {
+impl BlockingFeature {
     /// The state of each list. Only administrators get quotations: others could not fetch what the node has fetched.
     pub(super) async fn list_states(&self, node_status: &NodeStatus, with_quotes: bool) -> Vec<ListState> {
-        let own = self.admin.lists.borrow().to_vec();
+        let own = self.lists.borrow().to_vec();
         let Answers { replies, .. } = self.cluster.members.ask_all(node_status, ListStates).await;
         let others = replies.into_iter().flat_map(|(_, lists)| lists);
         let states = own.into_iter().chain(others);

@@ -4,13 +4,16 @@
 
 pub(crate) mod change;
 pub(crate) mod commands;
+mod feature;
 pub(crate) mod list_states;
 pub(crate) mod lists;
 pub(crate) mod report;
 mod sources;
+mod state;
 
 pub(crate) use change::{ChangeAnswer, ChangeOptions};
 pub use change::{GroupRequest, HoursRequest, ListGroupsRequest, ListRequest, NamesRequest, PauseRequest};
 pub(crate) use commands::policy_zone::{client_of_group, told};
-pub(crate) use lists::refresh::{ApproveFilesJob, ListJob};
 pub use report::BlockingReport;
+pub(crate) use sources::EditGuard;
+pub(crate) use state::BlockingFeature;

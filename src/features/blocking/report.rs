@@ -7,7 +7,9 @@ use axum::extract::{Path, State};
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{ApiError, Caller, Ctx, parse_origin};
+use super::state::Ctx;
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::{GroupMember, ListPurpose, ListedName, listed_names};
 use crate::cluster::versions;
 use crate::tables::IgnoredRecord;
@@ -85,6 +87,9 @@ pub struct ListReport {
     pub problem: Option<String>,
 }
 
+pub(crate) const BLOCKING: ApiRequest<(), BlockingReport> =
+    get("/v1/blocking", "The blocking configuration: blocklists, groups and pauses");
+
 pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<BlockingReport> {
     let node_status = shared.cluster.node_status().await;
     let states = shared.list_states(&node_status, caller.sees_secrets()).await;
@@ -138,6 +143,9 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<Blockin
 fn network_of(client: &GroupMember) -> Option<IpNet> {
     if let GroupMember::Network(network) = client { Some(*network) } else { None }
 }
+
+pub(crate) const POLICY_NAMES: ApiRequest<(), Vec<ListedName>> =
+    get("/v1/zones/{origin}/names", "The names that a policy zone blocks and allows");
 
 /// The names that a policy zone blocks and allows. Without the zone, there are none.
 pub(crate) async fn names(State(shared): Ctx, Path(origin): Path<String>) -> Result<Json<Vec<ListedName>>, ApiError> {

@@ -6,19 +6,34 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
 
-use crate::admin::{ApiError, Caller, HandlerState, Needs};
+use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{ListFile, file_of, group_of, is_generated};
+use crate::cluster::{Cluster, Component, Parts, Permissions};
 use crate::cluster_state::EntryChange;
 use crate::node::{Applied, Command, CommandError, PolicyReach};
-use crate::secret_files::file_id;
+use crate::secret_files::{SecretFiles, file_id};
 use crate::tables::RowChange;
 use crate::zone::Name;
 
-impl HandlerState {
+/// Checks every edit that can change the policy zone.
+pub(crate) struct EditGuard {
+    cluster: Cluster,
+    permissions: Arc<Permissions>,
+    secret_files: SecretFiles,
+}
+
+impl Component for EditGuard {
+    fn new(parts: &mut Parts) -> EditGuard {
+        EditGuard { cluster: parts.get(), permissions: parts.component(), secret_files: parts.get() }
+    }
+}
+
+impl EditGuard {
     /// Gives the node a client's command that can change the policy zone. It may take `patience` longer than usual.
     pub(crate) async fn submit(
         &self,
@@ -64,7 +79,9 @@ impl HandlerState {
     fn check_takeover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
         match zones.get(origin) {
-            Some(zone) if !zones.state().is_restricted(zone) => self.check_right(caller, Needs::Editor, Some(origin)),
+            Some(zone) if !zones.state().is_restricted(zone) => {
+                self.permissions.check_right(caller, Needs::Editor, Some(origin))
+            }
             _ => Ok(()),
         }
     }
@@ -73,7 +90,7 @@ impl HandlerState {
     pub(super) fn check_leftover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
         match self.cluster.zones.load().get(origin) {
             Some(zone) if group_of(origin).is_some() && !is_generated(zone) => {
-                self.check_right(caller, Needs::Editor, Some(origin))
+                self.permissions.check_right(caller, Needs::Editor, Some(origin))
             }
             _ => Ok(()),
         }
@@ -97,7 +114,11 @@ impl HandlerState {
                     approved.insert(source);
                 }
             } else if is_new {
-                return Err(self.lacks(caller, &format!("a local file as the source of the list {list}"), "admin"));
+                return Err(self.permissions.lacks(
+                    caller,
+                    &format!("a local file as the source of the list {list}"),
+                    "admin",
+                ));
             }
         }
         Ok(approved.into_iter().collect())
@@ -107,7 +128,7 @@ impl HandlerState {
     async fn refuse_secret_file(&self, source: &str) -> Result<(), ApiError> {
         let node_status = self.cluster.status_handle.last();
         let Some((_, path)) = file_of(source).filter(|(node, _)| *node == node_status.name) else { return Ok(()) };
-        let (path, secrets) = (Path::new(path).to_owned(), self.admin.secret_files.clone());
+        let (path, secrets) = (Path::new(path).to_owned(), self.secret_files.clone());
         let check = move || match std::fs::metadata(&path) {
             Ok(file) => secrets.check(&path, file_id(&file)).map_err(|error| format!("{}: {error}", path.display())),
             // It may appear later.

@@ -2,17 +2,21 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, Needs};
+use super::state::{ConsoleFeature, Ctx};
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiError, Caller, Needs};
 use crate::cluster::blocking;
 use crate::features::zones::TextSearch;
 use crate::master::rdata_to_text;
-use crate::node::ZoneStatus;
+use crate::node::{NodeStatus, ZoneStatus};
 use crate::replica::HistoryEntry;
 use crate::zone::{Name, RecordType, ZoneSet, catalog_name};
 
@@ -83,6 +87,9 @@ impl LastChange {
     }
 }
 
+pub(crate) const ZONE_PAGE: ApiRequest<(), ZonesPage> =
+    get("/v1/find/zones", "The zones, filtered, sorted and paginated");
+
 pub(crate) async fn zones(
     State(shared): Ctx,
     caller: Caller,
@@ -95,7 +102,7 @@ pub(crate) async fn zones(
     };
     let is_wanted: Box<dyn Fn(&ZoneStatus) -> bool + Send> = match query.kind.as_deref().unwrap_or_default() {
         "" | "all" => Box::new(|_| true),
-        "signed" => Box::new(|zone| zone.signed || shared.admin.dnssec.has_signatures(&zone.origin)),
+        "signed" => Box::new(|zone| zone.signed || shared.dnssec.has_signatures(&zone.origin)),
         "mirrored" => Box::new(|zone| zone.mirrored),
         "reverse" => Box::new(|zone| zone.origin.labels().last() == Some(b"arpa")),
         "attention" => Box::new(needs_somebody),
@@ -129,7 +136,7 @@ pub(crate) async fn zones(
         let last = match last.remove(&zone.origin) {
             Some(last) => Some(last),
             None => shared
-                .admin
+                .history
                 .read_changes(Some(&zone.origin), None, 1)
                 .await?
                 .entries
@@ -138,16 +145,16 @@ pub(crate) async fn zones(
         };
         let may_read = caller.may_read(&shared.cluster.zones.load(), &zone.origin);
         let last = last.map(|last| if may_read { last } else { LastChange { note: String::new(), ..last } });
-        let has_signatures = zone.signed || shared.admin.dnssec.has_signatures(&zone.origin);
+        let has_signatures = zone.signed || shared.dnssec.has_signatures(&zone.origin);
         rows.push(ZoneRow { zone: zone.clone(), has_signatures, last });
     }
     Ok(Json(ZonesPage { zones: rows, found: count, total }))
 }
 
-impl HandlerState {
+impl ConsoleFeature {
     /// The last change of the zones that were changed last.
     async fn last_changes(&self) -> Result<HashMap<Name, LastChange>, ApiError> {
-        let page = self.admin.read_changes(None, None, CHANGES_READ).await?;
+        let page = self.history.read_changes(None, None, CHANGES_READ).await?;
         let mut last = HashMap::new();
         for (_, entry) in page.entries.iter().filter(|(_, entry)| entry.zone != catalog_name()) {
             last.entry(entry.zone.clone()).or_insert_with(|| LastChange::of(entry));
@@ -240,6 +247,8 @@ fn nearest<T>(mut found: Vec<T>, text: &str, of: impl Fn(&T) -> String) -> Vec<T
     found
 }
 
+pub(crate) const FIND: ApiRequest<(), FoundReport> = get("/v1/find", "Search for zones, names, devices and nodes");
+
 pub(crate) async fn find(
     State(shared): Ctx,
     caller: Caller,
@@ -264,12 +273,32 @@ pub(crate) async fn find(
     Ok(Json(FoundReport { zones, names, devices, nodes }))
 }
 
-impl HandlerState {
+impl ConsoleFeature {
     fn found_devices(&self, has_text: impl Fn(&str) -> bool) -> Vec<FoundDevice> {
-        let all = self.known_devices().into_iter().filter(|device| {
+        let all = self.devices.known_devices().into_iter().filter(|device| {
             device.name.as_deref().is_some_and(&has_text)
                 || device.addresses.iter().any(|address| has_text(&address.to_string()))
         });
         all.map(|device| FoundDevice { name: device.name, addresses: device.addresses }).collect()
+    }
+}
+
+/// How long a status is used for pages that users look through, unless the zones change. With many zones, a new one takes long.
+const RECENT: Duration = Duration::from_secs(3);
+
+impl ConsoleFeature {
+    /// A status with the present zones. What it says of the members can be some moments old.
+    async fn recent_status(&self) -> Arc<NodeStatus> {
+        let generation = self.cluster.zones.load().generation();
+        let mut recent = self.recent_status.lock().await;
+        if let Some((of, at, node_status)) = &*recent
+            && *of == generation
+            && at.elapsed() < RECENT
+        {
+            return Arc::clone(node_status);
+        }
+        let node_status = self.cluster.node_status().await;
+        *recent = Some((generation, Instant::now(), Arc::clone(&node_status)));
+        node_status
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::admin::document::document;
-use crate::admin::routes::routes;
+use crate::features::routes;
 
 /// What the page gets as events, made of types in the document, and what elements are made of.
 const EVENTS: &str = "\

@@ -2,8 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::handlers::{DeviceReport, NameDevice};
-use crate::admin::requests;
+use super::handlers::{DEVICES, DeviceReport, FORGET_DEVICE, NAME_DEVICE, NameDevice};
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, ask, now_ms, print, print_json, wrap,
 };
@@ -56,16 +55,14 @@ pub(crate) fn run(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
         None => list(args),
         Some(DeviceCommand::Name(args)) => {
             let request = NameDevice { device: args.device.clone(), name: args.name.clone() };
-            told(&change(&args.control.client()?, requests::NAME_DEVICE.with(&request))?)
+            told(&change(&args.control.client()?, NAME_DEVICE.with(&request))?)
         }
-        Some(DeviceCommand::Forget(args)) => {
-            told(&change(&args.control.client()?, requests::FORGET_DEVICE.with(&args.name))?)
-        }
+        Some(DeviceCommand::Forget(args)) => told(&change(&args.control.client()?, FORGET_DEVICE.with(&args.name))?),
     }
 }
 
 fn list(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
-    let report = ask(args.control.client()?.send(requests::DEVICES))?;
+    let report = ask(args.control.client()?.send(DEVICES))?;
     if args.json.json {
         print_json(&report)?;
         return Ok(Exit::Ok);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use axum::Json;
 use axum::body::Bytes;
@@ -10,13 +11,16 @@ use axum::http::StatusCode;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use super::state::{Ctx, DevicesFeature};
+use crate::admin::api_request::{ApiRequest, get, post_body};
+use crate::admin::{ApiError, Caller};
 use crate::blocking::{BlockingChange, ClientGroup, GroupMember, NamedDevice};
 use crate::cluster::Answers;
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::{DeviceIndex, Sighting};
 use crate::features::access::read;
-use crate::features::blocking::{ChangeAnswer, ChangeOptions};
+use crate::features::blocking::{BlockingFeature, ChangeAnswer, ChangeOptions};
+use crate::features::zones::Edited;
 use crate::inquiry::ListDevices;
 use crate::net::{HardwareAddress, reverse_zones};
 use crate::netlink::gateways;
@@ -62,8 +66,11 @@ pub struct NameDevice {
     pub name: String,
 }
 
+pub(crate) const DEVICES: ApiRequest<(), DevicesReport> =
+    get("/v1/devices", "The client devices, merged from all nodes");
+
 pub(crate) async fn devices(State(shared): Ctx) -> Result<Json<DevicesReport>, ApiError> {
-    let (own, own_problems) = (shared.admin.devices.all(), shared.admin.devices.problems());
+    let (own, own_problems) = (shared.known.all(), shared.known.problems());
     let node_status = shared.cluster.node_status().await;
     let Answers { replies, silent } = shared.cluster.members.ask_all(&node_status, ListDevices).await;
     let (mut sightings, mut notes) =
@@ -75,14 +82,18 @@ pub(crate) async fn devices(State(shared): Ctx) -> Result<Json<DevicesReport>, A
     notes.extend(silent.into_iter().map(|node| format!("{node} has not answered; it may have seen some later")));
     let zones = shared.cluster.zones.load();
     let known = KnownSightings::new(sightings);
-    let report = known.report(&zones, |hardware| shared.admin.devices.is_shared(hardware));
+    let report = known.report(&zones, |hardware| shared.known.is_shared(hardware));
     notes.extend(report.1);
     notes.extend(shared.hiding_router().await);
     Ok(Json(DevicesReport { devices: report.0, notes }))
 }
 
+pub(crate) const NAME_DEVICE: ApiRequest<NameDevice, Edited> =
+    post_body("/v1/devices", "Name a client device, or rename it");
+
 pub(crate) async fn name(
     State(shared): Ctx,
+    State(blocking): State<Arc<BlockingFeature>>,
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
@@ -90,31 +101,34 @@ pub(crate) async fn name(
     let request: NameDevice = read(&body)?;
     shared.find_devices(vec![&request]).await;
     let change = shared.device_name(&request)?;
-    shared.change_blocking(change, options, &caller).await
+    blocking.change_blocking(change, options, &caller).await
 }
 
+pub(crate) const FORGET_DEVICE: ApiRequest<String, Edited> =
+    post_body("/v1/devices/forget", "Remove the name of a device");
+
 pub(crate) async fn forget(
-    State(shared): Ctx,
+    State(blocking): State<Arc<BlockingFeature>>,
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
 ) -> ChangeAnswer {
     let name: String = read(&body)?;
-    shared.change_blocking(BlockingChange::ForgetDevice(name), options, &caller).await
+    blocking.change_blocking(BlockingChange::ForgetDevice(name), options, &caller).await
 }
 
-impl HandlerState {
+impl DevicesFeature {
     /// Looks up the MAC addresses of devices that are given by an IP address.
     pub(crate) async fn find_devices(&self, requests: Vec<&NameDevice>) {
         /// Half of the kernel's usual limit for its neighbour table.
         const AT_ONCE: usize = 512;
         let addresses: Vec<IpAddr> = requests.iter().filter_map(|request| request.device.parse().ok()).collect();
         for addresses in addresses.chunks(AT_ONCE) {
-            join_all(addresses.iter().map(|address| self.admin.devices.find_out(*address))).await;
+            join_all(addresses.iter().map(|address| self.known.find_out(*address))).await;
         }
     }
 
-    /// The change that names a device, after [`HandlerState::find_devices`].
+    /// The change that names a device, after [`DevicesFeature::find_devices`].
     pub(crate) fn device_name(&self, NameDevice { device, name }: &NameDevice) -> Result<BlockingChange, ApiError> {
         let missing = || format!("there is no device {device}; `grapevine device` lists all, and an address works too");
         let marks = self.marks_of(device);
@@ -126,7 +140,7 @@ impl HandlerState {
     /// What a device is known by, the best first: its MAC address if no other device has it, and its addresses. `text` is one
     /// of them, or a name that it has. Empty if it is not known.
     fn marks_of(&self, text: &str) -> Vec<GroupMember> {
-        let (zones, devices) = (self.cluster.zones.load(), &self.admin.devices);
+        let (zones, devices) = (self.cluster.zones.load(), &self.known);
         let of_hardware = |hardware: HardwareAddress| {
             let addresses = if devices.is_shared(hardware) { Vec::new() } else { devices.addresses_of(hardware) };
             let addresses = addresses.into_iter().map(|address| GroupMember::Network(address.into()));
@@ -160,7 +174,7 @@ impl HandlerState {
     fn named_by_itself(&self, name: &str) -> Vec<Sighting> {
         let is_meant =
             |seen: &Sighting| seen.host.as_deref().is_some_and(|host| short(host).eq_ignore_ascii_case(name));
-        self.admin.devices.all().into_iter().filter(is_meant).collect()
+        self.known.all().into_iter().filter(is_meant).collect()
     }
 
     /// The members of a group that users mean by these texts. A device that only calls itself so is meant by its MAC address,
@@ -196,7 +210,7 @@ impl HandlerState {
     /// The address of a device by its name or its MAC address.
     pub(crate) fn address_of_device(&self, text: &str) -> Option<IpAddr> {
         let addresses = |mark: &GroupMember| match mark {
-            GroupMember::Hardware(hardware) => self.admin.devices.addresses_of(*hardware).last().copied(),
+            GroupMember::Hardware(hardware) => self.known.addresses_of(*hardware).last().copied(),
             GroupMember::Network(network) => Some(network.addr()),
             GroupMember::Device(_) | GroupMember::New => None,
         };
@@ -206,7 +220,7 @@ impl HandlerState {
     /// A note if the network's router asks for all devices behind it, so that they look like one.
     async fn hiding_router(&self) -> Option<String> {
         let gateways = crate::cluster::blocking(gateways).await.ok()?.ok()?;
-        let router = gateways.into_iter().find(|gateway| self.admin.devices.has_asked(*gateway))?;
+        let router = gateways.into_iter().find(|gateway| self.known.has_asked(*gateway))?;
         Some(format!(
             "the router {router} asks for the devices behind it, so they look like one: let them ask this cluster directly, by the \
              router's DHCP settings; or if the router can name them, as dnsmasq does with add-mac and add-subnet=32,128, run \
@@ -227,10 +241,10 @@ impl DeviceNames {
     }
 }
 
-impl HandlerState {
+impl DevicesFeature {
     /// All devices that this node knows.
     pub(crate) fn known_devices(&self) -> Vec<DeviceReport> {
-        let devices = &self.admin.devices;
+        let devices = &self.known;
         let known = KnownSightings::new(devices.all());
         known.report(&self.cluster.zones.load(), |hardware| devices.is_shared(hardware)).0
     }

@@ -8,6 +8,7 @@
 //! ```
 
 pub(crate) mod commands;
+mod feature;
 pub(crate) mod handlers;
 mod known_devices;
 mod lease_file;
@@ -15,8 +16,9 @@ mod leases;
 mod neighbour_lookup;
 mod neighbour_table;
 pub(crate) mod sharing;
+mod state;
 
 pub(crate) use handlers::DeviceNames;
 pub use handlers::{DevicesReport, NameDevice};
 pub use known_devices::KnownDevices;
-pub(crate) use sharing::DeviceSharing;
+pub(crate) use state::DevicesFeature;

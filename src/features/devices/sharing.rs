@@ -1,25 +1,20 @@
 //! Tells the other members which devices this node sees, and learns theirs. What one node has seen, all know.
 
-use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rand::seq::IteratorRandom;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::known_devices::KnownDevices;
-use super::leases::follow_leases;
-use super::neighbour_table::follow_neighbours;
-use crate::cluster::MemberClient;
-use crate::daemon::{Ended, Supervisor};
+use crate::cluster::{Cluster, Ended, others};
 use crate::devices::Sighting;
 use crate::inquiry::{ListDevices, ShareDevices};
-use crate::node::{NodeStatus, REQUEST_TIMEOUT};
-use crate::ports::{RecentStatus, StatusHandle};
+use crate::node::REQUEST_TIMEOUT;
+use crate::ports::RecentStatus;
 
 /// The most devices in one message.
 const MAX_TOLD: usize = 1000;
@@ -30,75 +25,50 @@ const ASK_EVERY: Duration = Duration::from_secs(300);
 /// The pause before it looks for another member that answers.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
-/// Starts all tasks about devices. The lease files can be changed later.
-pub(crate) fn start(
-    tasks: &mut Supervisor,
-    files: Vec<PathBuf>,
-    sharing: DeviceSharing,
-) -> watch::Sender<Vec<PathBuf>> {
-    let (wanted, leases) = watch::channel(files);
-    let (devices, stop) = (Arc::clone(&sharing.devices), tasks.stop());
-    tasks.spawn_named("the neighbour table", async move { follow_neighbours(&devices, stop).await });
-    let (devices, stop) = (Arc::clone(&sharing.devices), tasks.stop());
-    tasks.spawn_named("the lease files", async move { follow_leases(&devices, leases, stop).await });
-    tasks.spawn(sharing.run(tasks.stop()));
-    wanted
-}
-
 /// Passes on what this node sees.
 pub(crate) struct DeviceSharing {
-    pub(crate) status_handle: StatusHandle,
-    pub(crate) members: MemberClient,
+    pub(crate) cluster: Cluster,
     pub(crate) news: mpsc::Receiver<Sighting>,
     pub(crate) devices: Arc<KnownDevices>,
 }
 
 impl DeviceSharing {
     pub(super) async fn run(mut self, stop: CancellationToken) -> Ended {
-        let mut node_status = RecentStatus::new(self.status_handle);
+        let mut node_status = RecentStatus::new(self.cluster.status_handle);
         let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());
         let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
         loop {
             tokio::select! {
-                            () = stop.cancelled() => return Ok("the devices of clients"),
-                            Some(_) = told.join_next() => {}
-                            Some(answered) = asked.join_next() => {
-                                let all: Option<Vec<Sighting>> = answered.ok().flatten();
-                                ask_at = Instant::now() + if all.is_some() { ASK_EVERY } else { ASK_AGAIN };
-                                self.devices.learn(&all.unwrap_or_default());
-                            }
-                            () = sleep_until(ask_at), if asked.is_empty() => {
-                                ask_at = Instant::now() + ASK_AGAIN;
-                                let node_status = node_status.get().await;
-                                if let Some(member) = others(&node_status).choose(&mut rand::rng()) {
-                                    let members = self.members.clone();
-                                    asked.spawn(async move {
-                                        members.ask(member, ListDevices, REQUEST_TIMEOUT).await.ok().map(|(seen, _)| seen)
-            });
-                                }
-                            }
-                            count = self.news.recv_many(&mut batch, MAX_TOLD), if told.len() < MAX_WAITING => {
-                                if count == 0 {
-                                    return Ok("the devices of clients");
-                                }
-                                let node_status = node_status.get().await;
-                                for member in others(&node_status) {
-                                    let (members, seen) = (self.members.clone(), ShareDevices(batch.clone()));
-                                    // A member that misses it asks for everything later.
-                                    told.spawn(async move { members.ask(member, seen, REQUEST_TIMEOUT).await.is_ok() });
-                                }
-                                batch.clear();
-                            }
-                        }
+                () = stop.cancelled() => return Ok("the devices of clients"),
+                Some(_) = told.join_next() => {}
+                Some(answered) = asked.join_next() => {
+                    let all: Option<Vec<Sighting>> = answered.ok().flatten();
+                    ask_at = Instant::now() + if all.is_some() { ASK_EVERY } else { ASK_AGAIN };
+                    self.devices.learn(&all.unwrap_or_default());
+                }
+                () = sleep_until(ask_at), if asked.is_empty() => {
+                    ask_at = Instant::now() + ASK_AGAIN;
+                    let node_status = node_status.get().await;
+                    if let Some(member) = others(&node_status).map(|member| member.gossip).choose(&mut rand::rng()) {
+                        let members = self.cluster.members.clone();
+                        asked.spawn(async move {
+                            members.ask(member, ListDevices, REQUEST_TIMEOUT).await.ok().map(|(seen, _)| seen)
+                        });
+                    }
+                }
+                count = self.news.recv_many(&mut batch, MAX_TOLD), if told.len() < MAX_WAITING => {
+                    if count == 0 {
+                        return Ok("the devices of clients");
+                    }
+                    let node_status = node_status.get().await;
+                    for member in others(&node_status).map(|member| member.gossip) {
+                        let (members, seen) = (self.cluster.members.clone(), ShareDevices(batch.clone()));
+                        // A member that misses it asks for everything later.
+                        told.spawn(async move { members.ask(member, seen, REQUEST_TIMEOUT).await.is_ok() });
+                    }
+                    batch.clear();
+                }
+            }
         }
     }
-}
-
-/// The gossip addresses of the other members.
-fn others(node_status: &NodeStatus) -> impl Iterator<Item = SocketAddr> {
-    node_status
-        .members
-        .iter()
-        .filter(|member| !member.this_node && member.state.is_active())
-        .map(|member| member.gossip)
 }

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use tokio::time::{Instant, sleep};
 
 use super::handlers::{now_s, refused, unusable};
-use super::state::Dnssec;
+use super::state::DnssecFeature;
 use crate::admin::{ApiError, Caller};
 use crate::cluster::{SIGNED, TAKEN_OVER, UNSIGNED};
 use crate::cluster_state::EntryChange;
@@ -23,7 +23,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(20);
 /// The most plans of a zone that are kept, for secondaries that have older versions.
 pub(super) const KEPT: usize = 10;
 
-impl Dnssec {
+impl DnssecFeature {
     /// All plans that this node can decrypt, each with the key of its row.
     pub(super) fn sealed_plans(&self) -> Vec<(SigningPlan, String)> {
         let decisions = self.cluster.decisions();
@@ -74,7 +74,7 @@ impl Dnssec {
     }
 }
 
-impl Dnssec {
+impl DnssecFeature {
     /// Signs a zone by this plan from now on. `step` describes the command for the history. With [`TAKEN_OVER`], a secondary zone or
     /// one that is signed elsewhere is taken over in that moment.
     pub(super) async fn put_plan(

@@ -2,10 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::handlers::{RollKey, SignZone, UnsignZone};
+use super::handlers::{ROLL_KEY, RollKey, SIGN, SIGNED_ZONES, SignZone, UNSIGN, UnsignZone};
 use super::key_files::KeyFiles;
 use super::report::SignedZone;
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, now_ms, print, print_json, span, wrap};
 use crate::zone::Name;
 
@@ -121,15 +120,15 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
                 zone_key: *zone_key,
                 denial: denial.as_ref().map(|denial| denial.to_ascii_lowercase()),
             };
-            show(&zone.control.ask(requests::SIGN.with(&Some(request)).of(&zone.zone))?, &zone.json)?;
+            show(&zone.control.ask(SIGN.with(&Some(request)).of(&zone.zone))?, &zone.json)?;
         }
         DnssecCommand::Roll(RollArgs { zone, finish, algorithm, zone_key, every }) => {
             let request =
                 RollKey { finish: *finish, algorithm: algorithm.clone(), zone_key: *zone_key, every_days: *every };
-            show(&zone.control.ask(requests::ROLL_KEY.with(&Some(request)).of(&zone.zone))?, &zone.json)?;
+            show(&zone.control.ask(ROLL_KEY.with(&Some(request)).of(&zone.zone))?, &zone.json)?;
         }
         DnssecCommand::Status(args) => {
-            let signed = args.control.ask(requests::SIGNED_ZONES)?;
+            let signed = args.control.ask(SIGNED_ZONES)?;
             if args.json.json {
                 print_json(&signed)?;
             } else if signed.is_empty() {
@@ -141,7 +140,7 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
         }
         DnssecCommand::Unsign(UnsignArgs { zone, now, control, confirm }) => {
             let request = UnsignZone { now: *now, only_if_safe: !confirm.is_given() };
-            match control.ask(requests::UNSIGN.with(&Some(request)).of(zone))? {
+            match control.ask(UNSIGN.with(&Some(request)).of(zone))? {
                 Some(ended) if ended.keys.is_empty() => {
                     print(&format!(
                         "{zone} is not signed any more\n{}",

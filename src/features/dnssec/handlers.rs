@@ -1,5 +1,7 @@
 //! The requests that sign a zone, start a key rollover, and unsign it.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
@@ -7,7 +9,8 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::report::SignedZone;
-use super::state::Dnssec;
+use super::state::DnssecFeature;
+use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::TAKEN_OVER;
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
@@ -56,12 +59,17 @@ pub struct UnsignZone {
     pub only_if_safe: bool,
 }
 
-pub(crate) async fn list(State(dnssec): State<Dnssec>) -> Json<Vec<SignedZone>> {
+pub(crate) const SIGNED_ZONES: ApiRequest<(), Vec<SignedZone>> = get("/v1/signed", "The zones that the cluster signs");
+
+pub(crate) async fn list(State(dnssec): State<Arc<DnssecFeature>>) -> Json<Vec<SignedZone>> {
     Json(dnssec.reports(dnssec.present_plans()).await)
 }
 
+pub(crate) const SIGN: ApiRequest<Option<SignZone>, SignedZone> =
+    post_body("/v1/zones/{origin}/sign", "Sign the zone on all nodes").longer_by(15);
+
 pub(crate) async fn sign(
-    State(dnssec): State<Dnssec>,
+    State(dnssec): State<Arc<DnssecFeature>>,
     caller: Caller,
     Path(origin): Path<String>,
     body: Bytes,
@@ -127,8 +135,11 @@ pub(crate) async fn sign(
     Ok(Json(report))
 }
 
+pub(crate) const ROLL_KEY: ApiRequest<Option<RollKey>, SignedZone> =
+    post_body("/v1/zones/{origin}/roll", "Start or finish a DNSSEC key rollover").longer_by(15);
+
 pub(crate) async fn roll(
-    State(dnssec): State<Dnssec>,
+    State(dnssec): State<Arc<DnssecFeature>>,
     caller: Caller,
     Path(origin): Path<String>,
     body: Bytes,
@@ -174,9 +185,13 @@ pub(crate) async fn roll(
         .await
 }
 
+pub(crate) const UNSIGN: ApiRequest<Option<UnsignZone>, Option<SignedZone>> =
+    post_body("/v1/zones/{origin}/unsign", "Unsign the zone, once its DS records are gone from the parent zone")
+        .longer_by(15);
+
 /// Ends the signing now if the parent zone has no DS record, and otherwise later.
 pub(crate) async fn unsign(
-    State(dnssec): State<Dnssec>,
+    State(dnssec): State<Arc<DnssecFeature>>,
     caller: Caller,
     Path(origin): Path<String>,
     body: Bytes,
@@ -234,7 +249,7 @@ pub(super) fn now_s() -> u32 {
     (wall_ms() / 1000) as u32
 }
 
-impl Dnssec {
+impl DnssecFeature {
     /// The plan of a zone that the cluster signs.
     fn signed_plan(&self, origin: &Name) -> Result<SigningPlan, ApiError> {
         let plan = self.present_plan(origin)?;

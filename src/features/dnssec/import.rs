@@ -1,7 +1,7 @@
 //! Takes the keys of a zone that another server signs.
 
 use super::handlers::{SignZone, now_s, unusable};
-use super::state::Dnssec;
+use super::state::DnssecFeature;
 use crate::admin::ApiError;
 use crate::dnssec::{KeyStage, KeyUse, PlannedKey, ZoneKey, is_revoked, key_tag, public_key, read_key};
 use crate::zone::{Name, RecordType};
@@ -23,7 +23,7 @@ struct PublishedKeys<'z> {
     is_signed: bool,
 }
 
-impl Dnssec {
+impl DnssecFeature {
     /// The keys in the files of a request. If the zone is signed, these must be all of its keys. If it has no DNSKEY records, the
     /// files have to say what each key is for, unless there is only one.
     pub(super) fn given_keys(&self, origin: &Name, request: &SignZone) -> Result<GivenKeys, ApiError> {

@@ -4,6 +4,7 @@
 
 mod change;
 pub(crate) mod commands;
+mod feature;
 pub(crate) mod handlers;
 mod import;
 mod key_files;
@@ -17,7 +18,6 @@ mod undo;
 
 pub use handlers::{RollKey, SignZone, UnsignZone};
 pub use parent_watch::ParentWatch;
-pub(crate) use renewal::RenewalJob;
 pub use report::SignedZone;
 pub(crate) use report::ds_text;
-pub use state::Dnssec;
+pub(crate) use state::DnssecFeature;

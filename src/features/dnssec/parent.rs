@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::handlers::now_s;
-use super::state::Dnssec;
+use super::state::DnssecFeature;
 use crate::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
 use crate::node::{Command, Configure};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation, observations};
 use crate::text::span;
 use crate::zone::{Name, RecordType, Zone, is_wire_occluded};
 
-impl Dnssec {
+impl DnssecFeature {
     /// The last known DS records of all zones that are or were signed.
     pub(super) fn parent_notes(&self) -> HashMap<Name, ParentNote> {
         let mut notes = HashMap::<Name, ParentNote>::new();
@@ -61,7 +61,7 @@ pub(crate) fn missing_signatures(origin: &Name) -> String {
     )
 }
 
-impl Dnssec {
+impl DnssecFeature {
     /// The DS records of a zone at its parent now. `None` if nobody can tell.
     pub(super) async fn parent_records(&self, origin: &Name) -> Option<ParentRecords> {
         let known = self.parent_notes().remove(origin);

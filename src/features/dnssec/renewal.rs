@@ -1,6 +1,7 @@
 //! Renews signatures before they expire, and goes on with changes of keys.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
@@ -8,7 +9,7 @@ use tokio::time::Instant;
 
 use super::handlers::{now_s, refused};
 
-use super::state::Dnssec;
+use super::state::DnssecFeature;
 use crate::admin::ApiError;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::ClusterSnapshot;
@@ -60,7 +61,7 @@ impl Observed {
     }
 }
 
-impl Dnssec {
+impl DnssecFeature {
     /// Looks after the zones that this node is responsible for. Returns when the next step of one is due.
     async fn look_after_signed_zones(
         &self,
@@ -193,7 +194,7 @@ impl Dnssec {
 
 /// Renews signatures and advances key rollovers. Each member runs it for all zones, because it takes over a step that the
 /// responsible member has missed.
-pub(crate) struct RenewalJob(pub(crate) Dnssec);
+pub(crate) struct RenewalJob(pub(crate) Arc<DnssecFeature>);
 
 /// What the job remembers between its runs.
 #[derive(Clone, Default)]

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::handlers::now_s;
 use super::parent::date;
-use super::state::Dnssec;
+use super::state::DnssecFeature;
 use crate::dnssec::{KeyUse, ParentRecords, SigningPlan, Situation, key_tag, next_step};
 use crate::text::span;
 use crate::wall_clock::wall_ms;
@@ -62,7 +62,7 @@ pub struct ZoneKeyReport {
     pub state: String,
 }
 
-impl Dnssec {
+impl DnssecFeature {
     /// The states of signed zones.
     pub(super) async fn reports(&self, plans: Vec<SigningPlan>) -> Vec<SignedZone> {
         stream::iter(plans).map(|plan| self.report(plan)).buffered(REPORTS_AT_ONCE).collect().await
@@ -128,7 +128,7 @@ impl Dnssec {
     }
 }
 
-impl Dnssec {
+impl DnssecFeature {
     /// The zones whose signatures are not renewed, or cannot be made.
     pub(crate) fn late_renewals(&self) -> Vec<String> {
         let now_s = wall_ms() / 1000;

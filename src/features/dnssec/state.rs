@@ -1,27 +1,32 @@
-//! What the handlers and the renewal job of DNSSEC need.
+//! The state and the dependencies of DNSSEC signing.
 
 use std::sync::Arc;
 
+use axum::extract::State;
+
 use super::parent_watch::ParentWatch;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Component, Parts};
 use crate::dnssec::Signer;
 use crate::encryption::KeySealer;
 use crate::resolver::ResolverSlot;
 
-/// DNSSEC signing on this node.
-#[derive(Clone, Debug)]
-pub struct Dnssec {
+pub(crate) struct DnssecFeature {
     pub(super) cluster: Cluster,
     pub(crate) signing: Arc<Signer>,
-    pub(super) parents: Arc<ParentWatch>,
-    /// Finds the DS records of parent zones.
     pub(super) resolver: Arc<ResolverSlot>,
     pub(super) sealer: Arc<KeySealer>,
+    /// The DS records of the parent zones.
+    pub(super) parents: Arc<ParentWatch>,
 }
 
-impl Dnssec {
-    /// `sealer` encrypts the signing plans.
-    pub fn new(cluster: Cluster, signing: Arc<Signer>, resolver: Arc<ResolverSlot>, sealer: Arc<KeySealer>) -> Dnssec {
-        Dnssec { cluster, signing, parents: Arc::default(), resolver, sealer }
+impl Component for DnssecFeature {
+    fn new(parts: &mut Parts) -> DnssecFeature {
+        DnssecFeature {
+            cluster: parts.get(),
+            signing: parts.get(),
+            resolver: parts.get(),
+            sealer: parts.get(),
+            parents: Arc::default(),
+        }
     }
 }

@@ -2,14 +2,14 @@
 
 use super::change::KEPT;
 use super::handlers::now_s;
-use super::state::Dnssec;
+use super::state::DnssecFeature;
 use crate::admin::{ApiError, Caller};
 use crate::dnssec::SigningPlan;
 use crate::features::history::refused;
 use crate::replica::HistoryEntry;
 use crate::zone::{Name, RecordType, ZoneDelta, serial_gt};
 
-impl Dnssec {
+impl DnssecFeature {
     /// Undoes the command that led to this serial of a zone at this time.
     pub(crate) async fn undo_dnssec_command(
         &self,

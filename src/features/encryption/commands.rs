@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 
-use crate::admin::requests;
+use super::rotation::ROTATE_KEY;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, print, print_json};
 use crate::gossip::{ClusterKey, Keyring};
 
@@ -49,7 +49,7 @@ struct NewKey {
 }
 
 pub(crate) fn change(KeysCommand::Rotate(args): &KeysCommand) -> Result<Exit, CommandFailure> {
-    let rotation = args.control.ask(requests::ROTATE_KEY)?;
+    let rotation = args.control.ask(ROTATE_KEY)?;
     if args.json.json {
         print_json(&rotation)?;
     } else {

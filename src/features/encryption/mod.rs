@@ -2,13 +2,16 @@
 
 mod cluster_keys;
 pub(crate) mod commands;
+mod feature;
 mod keys;
 mod resealing;
 pub(crate) mod rotation;
 mod sealed_urls;
+mod state;
 
 pub use cluster_keys::ClusterKeys;
 pub(crate) use keys::{NodeKeys, load_keys};
-pub(crate) use resealing::{ResealJob, SealUrlsJob};
+pub(crate) use rotation::INVITE;
 pub use rotation::KeyRotation;
-pub use sealed_urls::UrlSealer;
+pub(crate) use sealed_urls::UrlSealer;
+pub(crate) use state::EncryptionFeature;

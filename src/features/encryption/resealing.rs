@@ -54,7 +54,7 @@ pub(crate) enum UrlStore {
 
 /// Encrypts the passwords and tokens in stored URLs.
 pub(crate) struct SealUrlsJob {
-    urls: UrlSealer,
+    urls: Arc<UrlSealer>,
     /// Reading a large policy zone after each edit of another zone would be wasteful.
     scanned: Mutex<Option<PolicyScan>>,
 }
@@ -63,7 +63,7 @@ pub(crate) struct SealUrlsJob {
 type PolicyScan = (([u8; 8], u64), bool);
 
 impl SealUrlsJob {
-    pub(crate) fn new(urls: UrlSealer) -> SealUrlsJob {
+    pub(crate) fn new(urls: Arc<UrlSealer>) -> SealUrlsJob {
         SealUrlsJob { urls, scanned: Mutex::default() }
     }
 
@@ -95,7 +95,7 @@ impl Job for SealUrlsJob {
 
     async fn run(&self, store: &UrlStore, logged: &mut Option<String>) -> Result<Duration, CommandFailed> {
         const NOTE: &str = "URLs sealed";
-        let UrlSealer { cluster, sealer, .. } = &self.urls;
+        let UrlSealer { cluster, sealer, .. } = &*self.urls;
         let obstacle = self.urls.obstacle_to_sealing().await;
         if let Some(why) = obstacle.as_deref().filter(|_| obstacle != *logged) {
             let warning = if *store == UrlStore::Tables { readable_setting(why) } else { readable(why) };

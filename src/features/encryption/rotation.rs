@@ -13,10 +13,13 @@ use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use crate::admin::{Admin, ApiError, Caller, Ctx, HandlerState};
+use super::state::{Ctx, EncryptionFeature};
+use crate::admin::api_request::{ApiRequest, post, post_body};
+use crate::admin::{ApiError, Caller};
 use crate::cluster::others;
 use crate::encryption::{KeyChange, KeyStep};
 use crate::features::access::read;
+use crate::features::settings::service_addresses_wanted;
 use crate::inquiry::ChangeClusterKey;
 use crate::tables::Trouble;
 
@@ -39,6 +42,8 @@ pub struct KeyRotation {
     pub members: Vec<String>,
 }
 
+pub(crate) const INVITE: ApiRequest<u64, String> = post_body("/v1/invite", "Create an invitation for a new node");
+
 /// Makes an invitation. The body is the number of seconds for which it is valid.
 pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<String>, ApiError> {
     let valid = Duration::from_secs(read(&body)?).min(MAX_VALID);
@@ -46,12 +51,16 @@ pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     let names: Vec<String> =
         others(&node_status).map(|member| &member.name).chain([&node_status.name]).map(ToOwned::to_owned).collect();
     // The report is empty until this node takes part, some seconds after its start.
-    let held: Vec<IpAddr> = shared.admin.service.report.borrow().addresses.iter().map(|state| state.address).collect();
+    let held: Vec<IpAddr> =
+        shared.service_address.service.report.borrow().addresses.iter().map(|state| state.address).collect();
     let service: BTreeSet<String> =
-        shared.service_addresses_wanted().into_iter().chain(held).map(|address| address.to_string()).collect();
+        service_addresses_wanted(&shared.cluster).into_iter().chain(held).map(|address| address.to_string()).collect();
     let service: Vec<String> = service.into_iter().collect();
-    shared.admin.keys.invite(valid, &names, &service, caller.credential()).map(Json).map_err(refused)
+    shared.keys.invite(valid, &names, &service, caller.credential()).map(Json).map_err(refused)
 }
+
+pub(crate) const ROTATE_KEY: ApiRequest<(), KeyRotation> =
+    post("/v1/keys/rotate", "Rotate the cluster key").longer_by(60);
 
 /// Gives all members a new key, and removes the old ones. First all accept the new key, then all seal with it, and then
 /// the old ones go: so the members understand each other at every moment.
@@ -61,7 +70,7 @@ pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<Ke
         sleep(LOOK_AGAIN).await;
     }
     let by = shared.cluster.node_status().await.name.clone();
-    let key = shared.admin.keys.generate().map_err(refused)?;
+    let key = shared.keys.generate().map_err(refused)?;
     let change = |step| KeyChange { by: by.clone(), key: key.clone(), step };
     if let Err(reason) = shared.change_keys(&change(KeyStep::Accept)).await {
         let _ = shared.change_keys(&change(KeyStep::Withdraw)).await;
@@ -77,7 +86,7 @@ pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<Ke
     // Once more, in case that a member has joined with the old key.
     shared.change_keys(&change(KeyStep::SealWith)).await.map_err(unfinished)?;
     let members = shared.change_keys(&change(KeyStep::AcceptOnly)).await.map_err(unfinished)?;
-    shared.record_irreversible("cluster key rotated".to_owned(), &caller).await?;
+    shared.cluster.record_irreversible("cluster key rotated".to_owned(), &caller).await?;
     Ok(Json(KeyRotation { members }))
 }
 
@@ -85,7 +94,7 @@ fn refused(reason: String) -> ApiError {
     ApiError::new(StatusCode::CONFLICT, reason)
 }
 
-impl Admin {
+impl EncryptionFeature {
     /// Changes this node's own keys.
     pub(crate) async fn change_own_keys(&self, change: KeyChange) -> Result<(), String> {
         let keys = Arc::clone(&self.keys);
@@ -93,7 +102,7 @@ impl Admin {
     }
 }
 
-impl HandlerState {
+impl EncryptionFeature {
     /// Carries out one step on all members, and returns their names. It fails if one of them is away or refuses.
     async fn change_keys(&self, change: &KeyChange) -> Result<Vec<String>, String> {
         let node_status = self.cluster.node_status().await;
@@ -103,7 +112,7 @@ impl HandlerState {
             return Err(format!("{name} is down and would not get the new key: {remedy}"));
         }
         let others = self.cluster.members.ask_each(&node_status, |_| ChangeClusterKey(change.clone()), WRITE_TIME);
-        let (own, replies) = tokio::join!(self.admin.change_own_keys(change.clone()), others);
+        let (own, replies) = tokio::join!(self.change_own_keys(change.clone()), others);
         let mut results = vec![(node_status.name.clone(), own)];
         results
             .extend(replies.into_iter().map(|it| (it.node, it.reply.unwrap_or_else(|error| Err(error.to_string())))));
@@ -119,7 +128,7 @@ impl HandlerState {
     async fn await_sealed(&self) -> Result<(), String> {
         let since = Instant::now();
         while self.cluster.decisions().tables().with_trouble(Trouble::OldKey).next().is_some()
-            || self.admin.urls.has_old_seal()
+            || self.urls.has_old_seal()
         {
             if since.elapsed() > SEAL_TIME {
                 return Err(

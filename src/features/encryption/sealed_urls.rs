@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::cluster_keys::ClusterKeys;
 use crate::blocking::POLICY_ZONE;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Component, Parts};
 use crate::encryption::{KeySealer, without_secrets};
 use crate::inquiry::SEALED_URLS;
 use crate::settings::ClusterSetting;
@@ -13,14 +13,16 @@ use crate::zone::{Change, Name, Record, RecordKey, Zone};
 const NO_KEY: &str = "this cluster has no key to seal it with; `grapevine keygen` makes one";
 
 /// Encrypts the secrets in URLs.
-#[derive(Clone, Debug)]
-pub struct UrlSealer {
-    /// The access to the cluster.
-    pub cluster: Cluster,
-    /// Encrypts them.
-    pub sealer: Arc<KeySealer>,
-    /// The cluster's keys.
-    pub keys: Arc<dyn ClusterKeys>,
+pub(crate) struct UrlSealer {
+    pub(super) cluster: Cluster,
+    pub(super) sealer: Arc<KeySealer>,
+    keys: Arc<dyn ClusterKeys>,
+}
+
+impl Component for UrlSealer {
+    fn new(parts: &mut Parts) -> UrlSealer {
+        UrlSealer { cluster: parts.get(), sealer: parts.get(), keys: parts.get() }
+    }
 }
 
 /// The warning about URLs that are not sealed.

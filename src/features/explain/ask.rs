@@ -8,7 +8,9 @@ use axum::http::StatusCode;
 use domain::base::Message;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{ApiError, Caller, Ctx, parse_question};
+use super::state::Ctx;
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiError, Caller, parse_question};
 use crate::cluster::MemberReply;
 use crate::inquiry::{ClientQuery, LocalQuery};
 use crate::master::record_to_text;
@@ -80,6 +82,8 @@ impl AskQuery {
     }
 }
 
+pub(crate) const ASK: ApiRequest<(), AskReport> = get("/v1/ask/{name}", "The answers of all members to one query");
+
 /// Asks every live member.
 pub(crate) async fn ask(
     State(shared): Ctx,
@@ -99,7 +103,7 @@ pub(crate) async fn ask(
             }
         }
     };
-    let (own, replies) = tokio::join!(shared.admin.ask_itself(&name, rtype, client), others);
+    let (own, replies) = tokio::join!(shared.ask_itself(&name, rtype, client), others);
     let mut answers = vec![read(node_status.name.clone(), own)];
     answers.extend(replies.into_iter().map(|MemberReply { node, reply, .. }| {
         read(node, reply.unwrap_or_else(|error| OwnAnswer { message: Err(error.to_string()), took_us: 0 }))

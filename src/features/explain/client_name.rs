@@ -5,21 +5,24 @@ use std::net::IpAddr;
 use axum::http::StatusCode;
 
 use super::ask::{AskQuery, read};
-use crate::admin::{ApiError, Caller, HandlerState, Needs};
+use super::state::ExplainFeature;
+use crate::admin::{ApiError, Caller, Needs};
 use crate::answer::clients_named;
 use crate::zone::{Name, RecordType};
 
-impl HandlerState {
+impl ExplainFeature {
     /// The address of the client, if the request names one. A caller without the scope `read` learns no more than it would with
     /// its own DNS query, so it is the client itself.
     pub(super) async fn client_of(&self, query: &AskQuery, caller: &Caller) -> Result<Option<IpAddr>, ApiError> {
         match &query.client {
-            Some(_) if caller.is_public_reader() => Err(self.lacks(caller, "the answer for another client", "read")),
+            Some(_) if caller.is_public_reader() => {
+                Err(self.permissions.lacks(caller, "the answer for another client", "read"))
+            }
             None if caller.is_public_reader() => Ok(caller.address().map(|address| address.to_canonical())),
             // Not everybody may know the devices.
             Some(text)
                 if caller.may(Needs::QueryReader, None)
-                    && let Some(address) = self.address_of_device(text) =>
+                    && let Some(address) = self.devices.address_of_device(text) =>
             {
                 Ok(Some(address.to_canonical()))
             }
@@ -52,7 +55,7 @@ impl HandlerState {
     /// The address of a name that is not in the zones. The names of clients are often those that a router gave them.
     async fn resolved(&self, name: &Name) -> Option<IpAddr> {
         for rtype in [RecordType::A, RecordType::AAAA] {
-            let answer = self.admin.ask_itself(name, rtype, None).await;
+            let answer = self.ask_itself(name, rtype, None).await;
             let records = read(String::new(), answer).records;
             let address = records.iter().find_map(|record| record.rsplit(' ').next()?.parse().ok());
             if address.is_some() {

@@ -1,8 +1,7 @@
 //! `grapevine ask` and `grapevine explain`: how a name is answered, on every node, and why.
 
-use super::ask::{AskReport, MemberAnswer};
-use super::steps::ExplainReport;
-use crate::admin::requests;
+use super::ask::{ASK, AskReport, MemberAnswer};
+use super::steps::{EXPLAIN, ExplainReport};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, WIDTH, ask, print, print_json, wrap};
 use crate::client::ControlClient;
 use crate::features::blocking::client_of_group;
@@ -59,9 +58,9 @@ impl AskArgs {
 
 pub(crate) fn run(args: &AskArgs) -> Result<Exit, CommandFailure> {
     let control = args.control.client()?;
-    let report = ask(control.send(
-        requests::ASK.of(&args.name).query("type", args.rtype).maybe("client", args.client(&control)?.as_deref()),
-    ))?;
+    let report =
+        ask(control
+            .send(ASK.of(&args.name).query("type", args.rtype).maybe("client", args.client(&control)?.as_deref())))?;
     if args.json.json {
         print_json(&report)?
     } else {
@@ -73,9 +72,8 @@ pub(crate) fn run(args: &AskArgs) -> Result<Exit, CommandFailure> {
 pub(crate) fn explain(args: &ExplainArgs) -> Result<Exit, CommandFailure> {
     let args = &args.question;
     let control = args.control.client()?;
-    let report = ask(control.send(
-        requests::EXPLAIN.of(&args.name).query("type", args.rtype).maybe("client", args.client(&control)?.as_deref()),
-    ))?;
+    let report = ask(control
+        .send(EXPLAIN.of(&args.name).query("type", args.rtype).maybe("client", args.client(&control)?.as_deref())))?;
     if args.json.json {
         print_json(&report)?
     } else {

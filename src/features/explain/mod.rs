@@ -3,8 +3,12 @@
 pub(crate) mod ask;
 mod client_name;
 pub(crate) mod commands;
+mod feature;
+mod own_answer;
+mod state;
 pub(crate) mod steps;
 
 pub use ask::AskReport;
+pub(crate) use state::ExplainFeature;
 pub use steps::ExplainReport;
 pub(crate) use steps::reason;

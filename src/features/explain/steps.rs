@@ -8,7 +8,9 @@ use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
 
 use super::ask::{AskQuery, MemberAnswer, read};
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_question};
+use super::state::{Ctx, ExplainFeature};
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiError, Caller, parse_question};
 use crate::answer::{Deferred, Match, PolicyEffect, PolicyRule, TraceStep, trace};
 use crate::blocking::{POLICY_ZONE, group_of, list_of};
 use crate::cluster::{EditIndex, edits_of};
@@ -73,6 +75,8 @@ impl StepRule {
     }
 }
 
+pub(crate) const EXPLAIN: ApiRequest<(), ExplainReport> = get("/v1/explain/{name}", "Explain the answer for a name");
+
 /// Explains the answer of this node.
 pub(crate) async fn explain(
     State(shared): Ctx,
@@ -82,7 +86,7 @@ pub(crate) async fn explain(
 ) -> Result<Json<ExplainReport>, ApiError> {
     let (name, rtype, client) = (parse_question(&name)?, query.rtype()?, shared.client_of(&query, &caller).await?);
     let node = shared.cluster.node_status().await.name.clone();
-    let answer = read(node, shared.admin.ask_itself(&name, rtype, client).await);
+    let answer = read(node, shared.ask_itself(&name, rtype, client).await);
     let (mut steps, mut names, mut first_outside) = (Vec::<ExplainStep>::new(), VecDeque::from([name]), None);
     let mut is_subject = true;
     'names: while let Some(name) = names.pop_front() {
@@ -94,7 +98,7 @@ pub(crate) async fn explain(
             // An alias, even one in a zone that the caller may read, can lead to any name.
             let is_withheld = match &step.zone {
                 Some(zone) => !caller.may_read(&shared.cluster.zones.load(), zone),
-                None => caller.is_public_reader() && shared.admin.resolver.get().is_some(),
+                None => caller.is_public_reader() && shared.resolver.get().is_some(),
             };
             if is_withheld {
                 steps.push(OutsideStep { name: step.name, why: WITHHELD.to_owned(), rule: None }.into());
@@ -121,7 +125,7 @@ pub(crate) async fn explain(
             }
         }
     }
-    let resolver = shared.admin.resolver.get();
+    let resolver = shared.resolver.get();
     let cached = first_outside.zip(resolver).map(|(name, resolver)| resolver.cached(&name)).unwrap_or_default();
     Ok(Json(ExplainReport { answer, steps, cached }))
 }
@@ -187,7 +191,7 @@ pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
     }
 }
 
-impl HandlerState {
+impl ExplainFeature {
     /// Why a client gets its answer about a name now, with the rule that decides if there is one.
     pub(crate) fn reason_now(
         &self,
@@ -233,7 +237,7 @@ fn describe(step: &TraceStep, rtype: RecordType) -> (Option<Name>, RecordType, S
     }
 }
 
-impl HandlerState {
+impl ExplainFeature {
     /// A step in one of the cluster's zones.
     async fn own_step(&self, step: TraceStep, rtype: RecordType) -> Result<ExplainStep, ApiError> {
         let (owner, used, mut why) = describe(&step, rtype);
@@ -267,8 +271,8 @@ impl HandlerState {
         (is_first, is_subject): (bool, bool),
     ) -> OutsideStep {
         let place = if is_first { "no zone of this cluster has it" } else { "an alias leads here" };
-        let answers = &self.admin.answers;
-        let Some(resolver) = self.admin.resolver.get() else {
+        let answers = &self.answers;
+        let Some(resolver) = self.resolver.get() else {
             return OutsideStep { name, why: format!("{place}, and no upstream resolver is configured"), rule: None };
         };
         if let Some(client) = client.filter(|client| !answers.may_resolve(*client)) {
@@ -295,7 +299,7 @@ impl HandlerState {
     /// The names that the cached answer about a name leads to.
     fn aliases_of(&self, name: &Name, rtype: RecordType) -> Vec<Name> {
         let question = Deferred::local(name.as_wire(), rtype, MAX_NAME);
-        let answer = self.admin.resolver.get().and_then(|resolver| resolver.find_cached(&question));
+        let answer = self.resolver.get().and_then(|resolver| resolver.find_cached(&question));
         answer.iter().flat_map(|answer| answer.targets()).filter_map(|target| Name::from_wire(target).ok()).collect()
     }
 
@@ -306,7 +310,7 @@ impl HandlerState {
             return Err(ApiError::stopping());
         };
         standings.retain(|standing| standing.served && (standing.record.rtype == rtype || rtype == RecordType::ANY));
-        let edits = EditIndex::find(self, zone, edits_of(&standings)).await?;
+        let edits = EditIndex::find(&self.cluster, zone, edits_of(&standings)).await?;
         Ok(standings.iter().map(|standing| edits.blame(standing)).collect())
     }
 }

@@ -17,13 +17,14 @@ use crate::features::blocking::{GroupRequest, HoursRequest, ListRequest, NamesRe
 use crate::features::devices::NameDevice;
 use crate::features::settings::ChangeSetting;
 use crate::features::zones::{Edited, RecordVerb, RecordsRequest, parse_wait, parse_zone, refusal, report, who};
-use futures_util::future::OptionFuture;
 
+use super::state::{Ctx, HistoryFeature};
 use crate::access::AccessRule;
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, Needs};
-use crate::blocking::{BlockingChange, ForWhom, ListPurpose, POLICY_ZONE, policy_zone};
+use crate::admin::api_request::{ApiRequest, post_body};
+use crate::admin::{ApiError, Caller, Needs};
+use crate::blocking::{BlockingChange, ForWhom, ListPurpose, POLICY_ZONE};
 use crate::cluster_state::{ClusterChange, EntryChange};
-use crate::node::{Applied, Command, Decide, Declare, Part, Spread, Together, Wait, WaitFor};
+use crate::node::{Applied, Command, Declare, Part, Together, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms};
 use crate::zone::{Name, RecordType, catalog_name};
 
@@ -157,6 +158,9 @@ impl ChangedSet {
     }
 }
 
+pub(crate) const CHANGE_TOGETHER: ApiRequest<ChangeSet, ChangedSet> =
+    post_body("/v1/changes", "Apply a set of changes atomically, also across zones");
+
 pub(crate) async fn change(
     State(shared): Ctx,
     caller: Caller,
@@ -178,7 +182,7 @@ pub(crate) async fn change(
     shared.prepare_policy_changes(&request.changes, &caller).await?;
     let has_settings = request.changes.iter().any(|change| matches!(change, OneChange::Setting(_)));
     let guard =
-        if has_settings && caller.may(Needs::Admin, None) { Some(shared.settings_lock.lock().await) } else { None };
+        if has_settings && caller.may(Needs::Admin, None) { Some(shared.settings.lock.lock().await) } else { None };
     let (mut parts, mut warnings) = (Vec::new(), Vec::new());
     for change in request.changes {
         parts.extend(shared.part(change, &caller, &mut warnings).await?);
@@ -190,20 +194,20 @@ pub(crate) async fn change(
     Ok((status, Json(changed)))
 }
 
-impl HandlerState {
+impl HistoryFeature {
     /// Checks the permission to change lists, groups and devices before anything is looked up for the client. Then finds the MAC
     /// addresses of all devices at once, since each lookup can wait for a timeout.
     async fn prepare_policy_changes(&self, changes: &[OneChange], caller: &Caller) -> Result<(), ApiError> {
         let is_of_policy =
             |change: &OneChange| matches!(change, OneChange::List(_) | OneChange::Group(_) | OneChange::Device(_));
         if changes.iter().any(is_of_policy) {
-            self.check_right(caller, Needs::Editor, Some(&POLICY_ZONE.parse().expect("a name")))?;
+            self.permissions.check_right(caller, Needs::Editor, Some(&POLICY_ZONE.parse().expect("a name")))?;
         }
         let devices = changes.iter().filter_map(|change| match change {
             OneChange::Device(request) => Some(request),
             _ => None,
         });
-        self.find_devices(devices.collect()).await;
+        self.devices.find_devices(devices.collect()).await;
         Ok(())
     }
 
@@ -225,18 +229,18 @@ impl HandlerState {
             OneChange::Records(edit) => return self.records_part(edit, caller, warnings).await.map(Some),
             OneChange::Declare(declare) => return self.declare_part(declare, caller, warnings).await.map(Some),
             OneChange::Delete(zone) => {
-                self.check_right(caller, Needs::Editor, Some(&zone))?;
+                self.permissions.check_right(caller, Needs::Editor, Some(&zone))?;
                 return Ok(Some(Part::Delete(zone)));
             }
             OneChange::Setting(change) => {
-                self.check_right(caller, Needs::Admin, None)?;
-                let wanted = self.wanted_setting(&change)?;
-                let checked = self.check_setting(wanted, change.accept_loss, caller).await?;
+                self.permissions.check_right(caller, Needs::Admin, None)?;
+                let wanted = self.settings.wanted_setting(&change)?;
+                let checked = self.settings.check_setting(wanted, change.accept_loss, caller).await?;
                 warnings.extend(checked.warning);
                 return Ok(checked.entry.map(|change| Part::Decide(change.into())));
             }
             OneChange::Rule(rule) => {
-                self.check_right(caller, Needs::Admin, None)?;
+                self.permissions.check_right(caller, Needs::Admin, None)?;
                 let wrong = |error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{error}"));
                 let rule: AccessRule = rule.parse().map_err(wrong)?;
                 return Ok(Some(Part::Decide(EntryChange::add_rule(&rule).into())));
@@ -245,24 +249,24 @@ impl HandlerState {
             OneChange::Allow(of) => names(of, Some(ListPurpose::Allow)).await?,
             OneChange::Unblock(of) => names(of, None).await?,
             OneChange::List(request) => {
-                let (change, readable) = self.list_change(request)?;
+                let (change, readable) = self.blocking.list_change(request)?;
                 warnings.extend(readable);
                 change
             }
-            OneChange::Group(request) => self.group_change(request)?,
-            OneChange::Device(request) => self.device_name(&request)?,
+            OneChange::Group(request) => self.blocking.group_change(request)?,
+            OneChange::Device(request) => self.devices.device_name(&request)?,
         };
-        self.check_right(caller, Needs::Editor, Some(&change.zone()))?;
+        self.permissions.check_right(caller, Needs::Editor, Some(&change.zone()))?;
         Ok(Some(Part::Decide(change.into())))
     }
 
     async fn records_part(&self, edit: EditOne, caller: &Caller, warnings: &mut Vec<String>) -> Result<Part, ApiError> {
         let EditOne { zone, verb, lines, ttl, expect } = edit;
-        self.check_right(caller, Needs::RecordEditor, Some(&zone))?;
+        self.permissions.check_right(caller, Needs::RecordEditor, Some(&zone))?;
         let request = RecordsRequest { verb, lines, ttl, ..RecordsRequest::default() };
         let (edit, whole) = request.edit(&zone, caller.who())?;
-        let mut changes = self.permitted(caller, &zone, edit.changes)?;
-        warnings.extend(self.admin.urls.seal_urls(&zone, &mut changes).await);
+        let mut changes = self.permissions.permitted(caller, &zone, edit.changes)?;
+        warnings.extend(self.urls.seal_urls(&zone, &mut changes).await);
         Ok(Part::Records { zone, changes, serial: edit.serial, terms: EditTerms { whole, expect, seen: Vec::new() } })
     }
 
@@ -273,7 +277,7 @@ impl HandlerState {
         warnings: &mut Vec<String>,
     ) -> Result<Part, ApiError> {
         let DeclareOne { zone, content, source, prune, may_shrink, expect } = declare;
-        self.check_right(caller, Needs::Editor, Some(&zone))?;
+        self.permissions.check_right(caller, Needs::Editor, Some(&zone))?;
         let (origin, path) = (zone.clone(), source.unwrap_or_else(|| zone.to_string()));
         let (mut content, unfit) = blocking(move || parse_zone(&origin, &path, &content)).await??;
         if content.apex().get(RecordType::RRSIG).is_some() {
@@ -282,7 +286,7 @@ impl HandlerState {
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
         warnings.extend(unfit);
-        warnings.extend(self.admin.urls.seal_zone(&mut content).await);
+        warnings.extend(self.urls.seal_zone(&mut content).await);
         let source = EditSource::new(EditOrigin::Api);
         let (content, dry_run, wait, compared_with) = (Box::new(content), false, None, None);
         Ok(Part::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with, expect, source }))
@@ -301,11 +305,11 @@ impl HandlerState {
         if !dry_run && !missing.is_empty() {
             // Changes that are refused leave no new zone behind.
             let trial = Together { dry_run: true, ..together.clone() };
-            self.submit(caller, Command::Together(trial), Duration::ZERO).await?.map_err(refusal)?;
-            self.make_policy_zones(&missing, &source).await?;
+            self.guard.submit(caller, Command::Together(trial), Duration::ZERO).await?.map_err(refusal)?;
+            self.blocking.make_policy_zones(&missing, &source).await?;
         }
         let deleted: BTreeSet<Name> = together.parts.iter().filter_map(deleted).collect();
-        let made = self.submit(caller, Command::Together(together), Duration::ZERO).await?.map_err(refusal)?;
+        let made = self.guard.submit(caller, Command::Together(together), Duration::ZERO).await?.map_err(refusal)?;
         drop(settings_guard);
         let detail = made.detail.as_deref().cloned().unwrap_or_default();
         let wait = wait.filter(|_| made.changed && !dry_run);
@@ -332,21 +336,9 @@ impl HandlerState {
         source: &EditSource,
     ) -> Edited {
         let message = applied.detail.as_ref().map(|detail| detail.said.clone()).unwrap_or_default();
-        let warnings = if dry_run { Vec::new() } else { self.doubts(&zone, &applied) };
+        let warnings = if dry_run { Vec::new() } else { self.zones.doubts(&zone, &applied) };
         let edited = Edited { warnings, message, ..report(&zone, &applied, dry_run) };
-        Edited { spread: self.spread_of_zone(zone, source, wait).await, ..edited }
-    }
-
-    /// Waits until enough members have the present version of a zone. For `rpz`, that includes the tables.
-    pub(crate) async fn spread_of_zone(&self, zone: Name, source: &EditSource, wait: Option<Wait>) -> Option<Spread> {
-        let (timeout, source) = (wait?.timeout, EditSource { request: None, ..source.clone() });
-        let spread = |waited: Result<Applied, ApiError>| waited.ok()?.detail.as_ref()?.spread;
-        let nothing = Decide { change: EntryChange::Rows(Vec::new()).into(), wait, source: source.clone() };
-        let of_tables = OptionFuture::from(
-            (zone == policy_zone()).then(|| self.cluster.carry_out(Command::Decide(nothing), timeout)),
-        );
-        let (of_zone, of_tables) = tokio::join!(self.await_members(zone, source, wait), of_tables);
-        spread(of_zone).into_iter().chain(of_tables.and_then(spread)).min_by_key(|spread| spread.seen)
+        Edited { spread: self.zones.spread_of_zone(zone, source, wait).await, ..edited }
     }
 
     /// The policy zones that changes of blocking need, and that nobody has made yet.

@@ -8,13 +8,18 @@ use axum::extract::{Path, Query, State};
 use serde::Deserialize;
 
 use super::reports::{ConflictsReport, Dropped, IncarnationReport, ShadowedReport, ZoneConflictsReport};
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
+use super::state::{Ctx, HistoryFeature};
+use crate::admin::api_request::{ApiRequest, get, post};
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::{EditIndex, contested_report, edits_of, standing};
 use crate::master::rdata_to_text;
 use crate::node::{Command, Incarnation, Inspection, InspectionResult, ZoneConflicts};
 use crate::replica::{EditOrigin, EditSource, ShadowRule, Shadowed, Standing};
 use crate::text::shell_word;
 use crate::zone::Name;
+
+/// The conflicts from concurrent edits.
+pub const CONFLICTS: ApiRequest<(), ConflictsReport> = get("/v1/conflicts", "The conflicts from concurrent edits");
 
 pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json<ConflictsReport>, ApiError> {
     let InspectionResult::Conflicts(found) = shared.cluster.inspect(Inspection::Conflicts).await? else {
@@ -29,14 +34,14 @@ pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json
         }
         zones.push(report);
     }
-    Ok(Json(ConflictsReport { zones, configuration: shared.configuration_conflicts(&caller) }))
+    Ok(Json(ConflictsReport { zones, configuration: shared.table_conflicts.configuration_conflicts(&caller) }))
 }
 
-async fn report(shared: &Arc<HandlerState>, found: ZoneConflicts) -> Result<ZoneConflictsReport, ApiError> {
+async fn report(shared: &Arc<HistoryFeature>, found: ZoneConflicts) -> Result<ZoneConflictsReport, ApiError> {
     let ZoneConflicts { origin, shadowed, shadowed_count, contested, contested_count, served, others } = found;
     let stated: Vec<Standing> = contested.iter().flat_map(|(statements, _)| statements).map(standing).collect();
     let all = shadowed.iter().flat_map(|shadowed| std::iter::once(&shadowed.standing).chain(&shadowed.instead));
-    let edits = EditIndex::find(shared, &origin, edits_of(all.chain(&stated))).await?;
+    let edits = EditIndex::find(&shared.cluster, &origin, edits_of(all.chain(&stated))).await?;
     let contested = contested.iter().filter_map(|(made, served)| contested_report(&origin, made, served, &edits));
     Ok(ZoneConflictsReport {
         shadowed_count,
@@ -90,6 +95,9 @@ pub(crate) struct DropQuery {
     incarnation: String,
 }
 
+pub(crate) const DROP_INCARNATION: ApiRequest<(), Dropped> =
+    post("/v1/zones/{origin}/drop", "Drop an incarnation of the zone that lost a conflict");
+
 pub(crate) async fn drop_incarnation(
     State(shared): Ctx,
     caller: Caller,
@@ -105,6 +113,6 @@ pub(crate) async fn drop_incarnation(
     let command = Command::Drop { zone: origin.clone(), incarnation: id, source };
     shared.cluster.carry_out(command, Duration::ZERO).await?;
     tracing::info!(zone = %origin, incarnation = %id, "incarnation dropped by command");
-    shared.record_irreversible(format!("an incarnation of {origin} dropped"), &caller).await?;
+    shared.cluster.record_irreversible(format!("an incarnation of {origin} dropped"), &caller).await?;
     Ok(Json(Dropped { origin, incarnation: id.to_string() }))
 }

@@ -12,13 +12,15 @@ use crate::features::alias::alias_comments;
 
 use super::reports::{BlameReport, DiffReport, LogEntry, LogReport, RollbackReport, VersionReport};
 use super::undo::zone_undo::ZoneUndo;
-use crate::admin::{Admin, ApiError, Caller, Ctx, HandlerState, parse_origin};
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::{blocking, delta_lines, difference, versions};
 use crate::master::{record_to_text, render};
 use crate::node::{CommandError, Inspection, InspectionResult};
 use crate::replica::{HistoryEntry, HistoryPage, is_following, without_alias_addresses};
 use crate::zone::catalog_name;
 
+use super::state::{Ctx, HistoryFeature};
+use crate::admin::api_request::{ApiRequest, get, post};
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
 
 /// The most entries in one answer. A client continues from the number of the last one.
@@ -35,6 +37,10 @@ pub(crate) struct LogQuery {
     changes: Option<usize>,
 }
 
+/// The history of the zone, the newest change first.
+pub const ZONE_LOG: ApiRequest<(), LogReport> =
+    get("/v1/zones/{origin}/log", "The history of the zone, the newest change first");
+
 pub(crate) async fn log(
     State(shared): Ctx,
     Path(origin): Path<String>,
@@ -42,12 +48,12 @@ pub(crate) async fn log(
 ) -> Result<Json<LogReport>, ApiError> {
     let origin = parse_origin(&origin)?;
     let limit = query.limit.unwrap_or(DEFAULT_LOG).min(MAX_LOG);
-    let page = shared.admin.read_changes(Some(&origin), query.older_than, limit).await?;
+    let page = shared.read_changes(Some(&origin), query.older_than, limit).await?;
     if page.entries.is_empty() && query.older_than.is_none() && shared.cluster.zones.load().get(&origin).is_none() {
         return Err(CommandError::NoSuchZone(origin).into());
     }
     let most = query.changes.unwrap_or(usize::MAX);
-    let entries = shared.admin.log_entries(&page.entries, most).await?;
+    let entries = shared.log_entries(&page.entries, most).await?;
     Ok(Json(LogReport { origin, entries, more: page.more }))
 }
 
@@ -87,13 +93,16 @@ pub(crate) struct DiffQuery {
     to: Option<u32>,
 }
 
+pub(crate) const DIFF: ApiRequest<(), DiffReport> =
+    get("/v1/zones/{origin}/diff", "The difference between two versions");
+
 pub(crate) async fn diff(
     State(shared): Ctx,
     Path(origin): Path<String>,
     Query(query): Query<DiffQuery>,
 ) -> Result<Json<DiffReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let found = versions(&shared.admin, &origin, &[Some(query.from), query.to]).await?;
+    let found = versions(&shared.cluster, &origin, &[Some(query.from), query.to]).await?;
     let rows = shared.row_difference(&origin, found[0].soa().serial, found[1].soa().serial).await?;
     blocking(move || {
         let [from, to] = &found[..] else { unreachable!("two versions were requested") };
@@ -132,13 +141,16 @@ pub(crate) struct ShowQuery {
     signed: bool,
 }
 
+pub(crate) const SHOW: ApiRequest<(), VersionReport> =
+    get("/v1/zones/{origin}/show", "One version as a master file").longer_by(15);
+
 pub(crate) async fn show(
     State(shared): Ctx,
     Path(origin): Path<String>,
     Query(query): Query<ShowQuery>,
 ) -> Result<Json<VersionReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    if let Some(signed) = shared.admin.dnssec.signing.signed(&origin).filter(|_| query.signed) {
+    if let Some(signed) = shared.dnssec.signing.signed(&origin).filter(|_| query.signed) {
         return blocking(move || {
             let lines = signed_lines(&signed);
             Json(VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text: lines.concat() })
@@ -147,7 +159,7 @@ pub(crate) async fn show(
     }
     let zone = match query.incarnation {
         Some(id) => incarnation(&shared, &origin, id).await?,
-        None => versions(&shared.admin, &origin, &[query.at]).await?.remove(0),
+        None => versions(&shared.cluster, &origin, &[query.at]).await?.remove(0),
     };
     let zones = shared.cluster.zones.load().zones().clone();
     blocking(move || {
@@ -159,7 +171,7 @@ pub(crate) async fn show(
     .await
 }
 
-async fn incarnation(shared: &HandlerState, origin: &Name, id: String) -> Result<Zone, ApiError> {
+async fn incarnation(shared: &HistoryFeature, origin: &Name, id: String) -> Result<Zone, ApiError> {
     match shared.cluster.inspect(Inspection::Incarnation { zone: origin.clone(), id }).await? {
         InspectionResult::Incarnation(found) => match found.zone {
             Some(zone) => Ok((*zone).clone()),
@@ -181,6 +193,9 @@ pub(crate) struct RollbackQuery {
     dry_run: Option<String>,
 }
 
+pub(crate) const ROLL_BACK: ApiRequest<(), RollbackReport> =
+    post("/v1/zones/{origin}/rollback", "Revert the zone to that version, as a new edit");
+
 pub(crate) async fn rollback(
     State(shared): Ctx,
     caller: Caller,
@@ -196,13 +211,13 @@ pub(crate) async fn rollback(
         );
         return Err(ApiError::new(StatusCode::NOT_FOUND, message));
     }
-    let found = versions(&shared.admin, &origin, &[None, Some(query.serial)]).await?;
+    let found = versions(&shared.cluster, &origin, &[None, Some(query.serial)]).await?;
     let (from, changes, lines) = blocking(move || {
         let [now, then] = &found[..] else { unreachable!("two versions were requested") };
         (now.soa().serial, now.diff(then), difference(now, then))
     })
     .await?;
-    let changes = shared.permitted(&caller, &origin, changes)?;
+    let changes = shared.permissions.permitted(&caller, &origin, changes)?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("rollback to serial {}", query.serial));
     shared.roll_back_policy_rows(&mut undo, &caller, query.serial).await?;
     let lines = lines.into_iter().filter(|line| undo.includes(line));
@@ -223,6 +238,9 @@ pub(crate) struct BlameQuery {
     name: Option<String>,
 }
 
+/// The record authors.
+pub const BLAME: ApiRequest<(), BlameReport> = get("/v1/zones/{origin}/blame", "The record authors");
+
 pub(crate) async fn blame(
     State(shared): Ctx,
     Path(origin): Path<String>,
@@ -235,12 +253,12 @@ pub(crate) async fn blame(
     else {
         return Err(ApiError::stopping());
     };
-    let edits = EditIndex::find(&shared, &zone, edits_of(&standings)).await?;
+    let edits = EditIndex::find(&shared.cluster, &zone, edits_of(&standings)).await?;
     let records = standings.iter().map(|standing| edits.blame(standing)).collect();
     Ok(Json(BlameReport { origin: zone, records }))
 }
 
-impl Admin {
+impl HistoryFeature {
     /// Reads the entries that users count as changes. New addresses of an alias are none.
     pub(crate) async fn read_changes(
         &self,

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::log::log_entry;
 use super::reports::LogEntry;
-use crate::admin::{Admin, ApiError};
+use super::state::HistoryFeature;
+use crate::admin::ApiError;
 use crate::blocking::policy_zone;
 use crate::cluster::set_id;
 use crate::replica::HistoryEntry;
@@ -25,7 +26,7 @@ fn is_policy_record(record: &Record) -> bool {
     is_policy_cell(record.owner.as_wire())
 }
 
-impl Admin {
+impl HistoryFeature {
     /// Converts entries, the newest first, for clients. Each has at most `most` lines.
     pub(crate) async fn log_entries(
         &self,

@@ -1,19 +1,34 @@
 //! Reports the rows of the cluster's tables that need attention, and the progress of a rolling upgrade.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::reports::ConfigurationConflict;
-use crate::admin::{Caller, HandlerState, Needs};
+use crate::admin::{Caller, Needs};
 use crate::blocking::Subscription;
+use crate::cluster::{Cluster, Component, Parts};
 use crate::dnssec::SigningKeys;
 use crate::encryption::without_secrets;
+use crate::features::settings::SharedSettings;
 use crate::node::{MemberStatus, NodeStatus, PROTOCOL};
 use crate::secondary::MirroredZone;
 use crate::settings::{RivalSettings, Setting, SettingChange, SettingHead, SettingLog};
 use crate::tables::{Kind, Role, RowId, Tables, Trouble};
 use crate::users::User;
 
-impl HandlerState {
+/// Finds the conflicts and problems in the cluster's configuration.
+pub(crate) struct TableConflicts {
+    cluster: Cluster,
+    settings: Arc<dyn SharedSettings>,
+}
+
+impl Component for TableConflicts {
+    fn new(parts: &mut Parts) -> TableConflicts {
+        TableConflicts { cluster: parts.get(), settings: parts.get() }
+    }
+}
+
+impl TableConflicts {
     /// All conflicts in the tables.
     pub(super) fn configuration_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
         let decisions = self.cluster.decisions();
@@ -92,7 +107,7 @@ impl HandlerState {
                 ));
             }
             let merged = log.last(key)?;
-            let reason = self.admin.settings.check(key, Some(&[merged.value?]), None).err()?;
+            let reason = self.settings.check(key, Some(&[merged.value?]), None).err()?;
             Some(format!(
                 "{} changed {key} at the same time, and the later change applies, because both together are invalid: {reason}; \
                  `grapevine settings log` lists them, and `grapevine settings set {key} VALUE…` resolves it",

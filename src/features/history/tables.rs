@@ -4,9 +4,14 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 
-use crate::admin::{ApiError, Caller, Ctx};
+use super::state::Ctx;
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiError, Caller};
 use crate::cluster::blocking;
 use crate::tables::{ListedRow, Schema};
+
+pub(crate) const TABLE_ROWS: ApiRequest<(), Vec<ListedRow>> =
+    get("/v1/tables/{name}", "The rows of a table of the cluster's configuration, without secrets");
 
 pub(crate) async fn rows(
     State(shared): Ctx,
@@ -18,7 +23,7 @@ pub(crate) async fn rows(
         return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no table {name:?}; use one of {known}")));
     };
     if !caller.has(schema.read_by) {
-        return Err(shared.lacks(&caller, &format!("listing the table {name}"), "admin"));
+        return Err(shared.permissions.lacks(&caller, &format!("listing the table {name}"), "admin"));
     }
     let state = shared.cluster.zones.load().state().clone();
     blocking(move || Json(state.listing(schema))).await

@@ -3,13 +3,12 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::admin::requests;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ask, print};
 use crate::client::ControlClient;
-use crate::features::access::{AddKeys, SharedKey};
+use crate::features::access::{ADD_RULE, ADD_TSIG_KEYS, AddKeys, SharedKey};
 use crate::features::history::commands::apply;
-use crate::features::secondary::MirrorRequest;
-use crate::features::zones::{DeclareRequest, read};
+use crate::features::secondary::{MIRROR, MirrorRequest};
+use crate::features::zones::{DECLARE_ZONE, DeclareRequest, read};
 use crate::master::ZoneFile;
 use crate::named_conf::{BindServer, BindZone, LeftOut, ZoneSource, expand, parse};
 use crate::text::{plural, text_of};
@@ -75,11 +74,7 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
         let mut done = 0;
         for key in keys {
             let request = AddKeys { keys: vec![SharedKey::from(key)], ..AddKeys::default() };
-            note_refusal(
-                ask(client.send(requests::ADD_TSIG_KEYS.with(&request))),
-                &format!("key {}", key.name),
-                &mut exit,
-            )?;
+            note_refusal(ask(client.send(ADD_TSIG_KEYS.with(&request))), &format!("key {}", key.name), &mut exit)?;
         }
         for (origin, step) in steps {
             let result = step.take(&client, &origin, &mut left_out);
@@ -88,11 +83,7 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
             done += usize::from(taken == Some(true));
         }
         for rule in rules {
-            note_refusal(
-                ask(client.send(requests::ADD_RULE.with(&rule.to_string()))),
-                &format!("rule {rule}"),
-                &mut exit,
-            )?;
+            note_refusal(ask(client.send(ADD_RULE.with(&rule.to_string()))), &format!("rule {rule}"), &mut exit)?;
         }
         print(&format!("{} imported\n", plural(done, "zone")))?;
     }
@@ -242,12 +233,12 @@ impl ImportStep {
                 }
                 let note = Some(format!("imported from {}", file.display()));
                 let request = DeclareRequest { content, only_create: true, note, ..DeclareRequest::default() };
-                match ask(client.send(requests::DECLARE_ZONE.with(&request).of(origin))) {
+                match ask(client.send(DECLARE_ZONE.with(&request).of(origin))) {
                     Err(failure) if failure.exit() == Exit::Refused => is_here(client, origin, &request, failure),
                     result => result.map(|_| true),
                 }
             }
-            ImportStep::Mirror(request) => ask(client.send(requests::MIRROR.with(&request).of(origin))).map(|()| true),
+            ImportStep::Mirror(request) => ask(client.send(MIRROR.with(&request).of(origin))).map(|()| true),
             ImportStep::Skip(_) => Ok(false),
         }
     }
@@ -275,7 +266,7 @@ fn is_here(
     failure: CommandFailure,
 ) -> Result<bool, CommandFailure> {
     let compared = DeclareRequest { only_create: false, dry_run: true, may_shrink: true, ..request.clone() };
-    match ask(client.send(requests::DECLARE_ZONE.with(&compared).of(origin))) {
+    match ask(client.send(DECLARE_ZONE.with(&compared).of(origin))) {
         Ok(edited) if edited.changes.is_empty() => Ok(true),
         _ => Err(failure),
     }

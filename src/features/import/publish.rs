@@ -3,13 +3,17 @@
 
 use std::net::SocketAddr;
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, ask, print};
 use crate::client::ControlClient;
-use crate::features::access::{AddKeys, Confirmation, SharedKey, report_unconfirmed};
-use crate::features::secondary::MirrorRequest;
+use crate::features::access::{
+    ADD_RULE, ADD_TSIG_KEYS, AddKeys, Confirmation, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, SharedKey, TSIG_KEYS,
+    report_unconfirmed,
+};
 use crate::features::secondary::commands::catalog;
-use crate::features::settings::{ChangeSetting, change_as};
+use crate::features::secondary::{KEEP_CATALOG, MIRROR, MirrorRequest};
+use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS, change_as};
+use crate::features::status::STATUS;
+use crate::features::zones::ZONE;
 use crate::settings::strings;
 use crate::zone::Name;
 
@@ -98,22 +102,22 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
     let notify = (!args.notify.is_empty()).then(|| ChangeSetting { add: notified, ..ChangeSetting::of(SECONDARIES) });
     if let Some(change) = &notify {
         // An invalid address must not leave a key and rules behind.
-        ask(client.send(requests::CHANGE_SETTING.with(&ChangeSetting { dry_run: true, ..change.clone() })))?;
+        ask(client.send(CHANGE_SETTING.with(&ChangeSetting { dry_run: true, ..change.clone() })))?;
     }
-    let known = ask(client.send(requests::TSIG_KEYS))?.into_iter().find(|key| key.name == name);
+    let known = ask(client.send(TSIG_KEYS))?.into_iter().find(|key| key.name == name);
     let key = match known {
         Some(key) => key,
         None => {
             let request =
                 AddKeys { new: Some(name.clone()), algorithm: Some(ALGORITHM.to_owned()), ..AddKeys::default() };
-            let added = ask(client.send(requests::ADD_TSIG_KEYS.with(&request)))?.into_iter().next();
+            let added = ask(client.send(ADD_TSIG_KEYS.with(&request)))?.into_iter().next();
             added.ok_or_else(|| CommandFailure::say(Exit::No, "the node has made no key".to_owned()))?
         }
     };
     for rule in rules.iter().chain([&transfer(&name, &name.to_string())]) {
-        ask(client.send(requests::ADD_RULE.with(rule)))?;
+        ask(client.send(ADD_RULE.with(rule)))?;
     }
-    ask(client.send(requests::KEEP_CATALOG.with(&true).of(&name)))?;
+    ask(client.send(KEEP_CATALOG.with(&true).of(&name)))?;
     if let Some(change) = &notify {
         change_as(&client, &args.confirm, change)?;
     }
@@ -128,7 +132,7 @@ fn rule(client: &ControlClient, key: &Name, zone: &str) -> Result<String, Comman
     if zone != "all" {
         let origin: Name =
             zone.parse().map_err(|error| CommandFailure::say(Exit::Usage, format!("{zone:?}: {error}")))?;
-        ask(client.send(requests::ZONE.of(&origin)))?;
+        ask(client.send(ZONE.of(&origin)))?;
     }
     Ok(transfer(key, zone))
 }
@@ -139,14 +143,14 @@ fn transfer(key: &Name, zone: &str) -> String {
 
 /// Where the members answer DNS, as far as this one knows: at the port of this node.
 fn own_addresses(client: &ControlClient) -> Result<Vec<SocketAddr>, CommandFailure> {
-    let status = ask(client.send(requests::STATUS))?;
+    let status = ask(client.send(STATUS))?;
     let port = status.process.dns.first().map_or(53, SocketAddr::port);
     let members = status.node_status.members.iter().filter(|member| member.this_node || member.state.is_active());
     Ok(members.map(|member| SocketAddr::new(member.gossip.ip(), port)).collect())
 }
 
 fn remove(client: &ControlClient, name: &Name, confirm: &ConfirmArgs) -> Result<Confirmation, CommandFailure> {
-    let settings = ask(client.send(requests::SETTINGS))?.settings;
+    let settings = ask(client.send(SETTINGS))?.settings;
     let value = settings.into_iter().find(|setting| setting.key == SECONDARIES).and_then(|setting| setting.value);
 
     let suffix = format!("#{name}");
@@ -155,17 +159,17 @@ fn remove(client: &ControlClient, name: &Name, confirm: &ConfirmArgs) -> Result<
         change_as(client, confirm, &ChangeSetting { remove: told, ..ChangeSetting::of(SECONDARIES) })?;
     }
     let prefix = transfer(name, "");
-    let mut rules = ask(client.send(requests::RULES))?;
+    let mut rules = ask(client.send(RULES))?;
     rules.retain(|rule| rule.starts_with(&prefix));
     remove_rules(client, &rules)?;
-    let ((), confirmation) = ask(client.send_confirmed(requests::REMOVE_TSIG_KEY.with(name)))?;
+    let ((), confirmation) = ask(client.send_confirmed(REMOVE_TSIG_KEY.with(name)))?;
     catalog::end(client, name)?;
     Ok(confirmation)
 }
 
 /// Removes rules. Returns the confirmation by the fewest nodes.
 fn remove_rules(client: &ControlClient, rules: &[String]) -> Result<Confirmation, CommandFailure> {
-    let remove = |rule| Ok(ask(client.send_confirmed(requests::REMOVE_RULE.with(rule)))?.1);
+    let remove = |rule| Ok(ask(client.send_confirmed(REMOVE_RULE.with(rule)))?.1);
     let confirmations: Vec<Confirmation> = rules.iter().map(remove).collect::<Result<_, CommandFailure>>()?;
     Ok(confirmations.into_iter().min_by_key(|confirmation| confirmation.confirmed).unwrap_or_default())
 }
@@ -177,10 +181,10 @@ pub(crate) fn follow(args: &ZoneFollowArgs) -> Result<Exit, CommandFailure> {
     })?;
     let client = args.control.client()?.in_one_change();
     let key = SharedKey { name: offer.name.clone(), algorithm: ALGORITHM.to_owned(), secret: offer.secret };
-    ask(client.send(requests::ADD_TSIG_KEYS.with(&AddKeys { keys: vec![key], ..AddKeys::default() })))?;
+    ask(client.send(ADD_TSIG_KEYS.with(&AddKeys { keys: vec![key], ..AddKeys::default() })))?;
     let primaries = offer.primaries.iter().map(ToString::to_string).collect();
     let request = MirrorRequest { primaries, key: Some(offer.name.clone()), catalog: true };
-    ask(client.send(requests::MIRROR.with(&request).of(&offer.name)))?;
+    ask(client.send(MIRROR.with(&request).of(&offer.name)))?;
     print("this cluster answers for the zones of the other one; `grapevine zone mirror` shows their state\n")?;
     Ok(Exit::Ok)
 }

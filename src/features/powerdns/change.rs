@@ -13,7 +13,8 @@ use super::comments::Comments;
 use super::content::read_content;
 use super::deadline::{Deadline, pending, pending_header, source};
 use super::forms::{PowerRecord, PowerRrset, refusal};
-use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use super::state::{Ctx, PowerDnsFeature};
+use crate::admin::{ApiError, Caller};
 use crate::features::access::read;
 use crate::master::{EditLines, Verb, rdata_to_text};
 use crate::node::{Annotate, Command, DirectEdit, Edit};
@@ -48,15 +49,15 @@ pub(crate) async fn patch(
     // A request may change comments alone.
     let named =
         request.rrsets.iter().map(|rrset| Ok(Change::RemoveRrset { owner: owner_of(rrset)?, rtype: type_of(rrset)? }));
-    shared.permitted(&caller, zone.origin(), named.collect::<Result<_, ApiError>>()?)?;
-    changes = shared.permitted(&caller, zone.origin(), changes)?;
+    shared.permissions.permitted(&caller, zone.origin(), named.collect::<Result<_, ApiError>>()?)?;
+    changes = shared.permissions.permitted(&caller, zone.origin(), changes)?;
     keep_server(&zone, &mut changes);
     let edit = Edit { zone: zone.origin().clone(), changes, serial, source: source(&caller) };
     let headers = shared.change_records(edit, (before.notes(), after.notes()), &caller, deadline).await?;
     Ok((StatusCode::NO_CONTENT, headers))
 }
 
-impl HandlerState {
+impl PowerDnsFeature {
     /// Makes an edit, then changes the notes about the zone, and waits for the other members.
     pub(super) async fn change_records(
         &self,
@@ -70,7 +71,7 @@ impl HandlerState {
         if has_changes {
             let direct =
                 DirectEdit { edit, wait: None, dry_run: false, prerequisites: None, terms: EditTerms::default() };
-            let stored = async { Ok(self.submit(caller, Command::Direct(direct), Duration::ZERO).await??) };
+            let stored = async { Ok(self.guard.submit(caller, Command::Direct(direct), Duration::ZERO).await??) };
             deadline.meet("the records are not stored", stored).await?;
         }
         let notes = self.change_notes(&zone, notes, caller, deadline);

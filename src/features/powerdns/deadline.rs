@@ -5,7 +5,8 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use tokio::time::{Instant, timeout_at};
 
-use crate::admin::{ApiError, Caller, HandlerState};
+use super::state::PowerDnsFeature;
+use crate::admin::{ApiError, Caller};
 use crate::node::{Applied, Command, Detail, DirectEdit, Edit, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms};
 use crate::zone::Name;
@@ -49,7 +50,7 @@ impl Deadline {
     }
 
     /// Waits until the other members have stored the zone as it is here. Returns those that have not.
-    pub(super) async fn spread(self, shared: &HandlerState, zone: &Name, caller: &Caller) -> Vec<String> {
+    pub(super) async fn spread(self, shared: &PowerDnsFeature, zone: &Name, caller: &Caller) -> Vec<String> {
         // An edit without changes waits for all those before it.
         let edit = Edit { zone: zone.clone(), changes: Vec::new(), serial: None, source: source(caller) };
         let wait = Some(self.wait());

@@ -14,7 +14,8 @@ use super::comments::Comments;
 use super::content::content_text;
 use super::forms::{PowerRecord, PowerRrset, refusal};
 use super::settings::{KeptSettings, primaries};
-use crate::admin::{ApiError, Ctx, HandlerState, unescaped};
+use super::state::{Ctx, PowerDnsFeature};
+use crate::admin::{ApiError, unescaped};
 use crate::cluster_state::ClusterSnapshot;
 use crate::replica::without_alias_addresses;
 use crate::secondary::{MirroredZone, all_mirrored_zones};
@@ -145,7 +146,7 @@ fn rrsets(zone: &Zone, comments: &Comments, wanted: &ZoneQuery) -> Vec<PowerRrse
     found
 }
 
-impl HandlerState {
+impl PowerDnsFeature {
     /// A zone by the id that PowerDNS gives it.
     pub(super) fn power_zone(&self, id: &str) -> Result<Arc<Zone>, ApiError> {
         let name = name_of(id);

@@ -5,23 +5,24 @@ use axum::extract::{Path, State};
 use serde_json::{Value, json};
 
 use super::content::content_text;
-use crate::admin::{ApiError, Ctx, HandlerState};
+use super::state::{Ctx, PowerDnsFeature};
+use crate::admin::ApiError;
 use crate::dnssec::{KeyUse, PlannedKey, SigningPlan};
 use crate::features::dnssec::ds_text;
 use crate::zone::{Name, RecordType};
 
-impl HandlerState {
+impl PowerDnsFeature {
     /// Whether clients get signatures for the zone.
     pub(super) fn is_signed(&self, origin: &Name) -> bool {
         let is_signed_elsewhere = || self.cluster.zones.load().get(origin).is_some_and(|zone| zone.is_signed());
-        self.admin.dnssec.signing.signed(origin).is_some() || is_signed_elsewhere()
+        self.dnssec.signing.signed(origin).is_some() || is_signed_elsewhere()
     }
 }
 
 /// The public parts of the keys with which the cluster signs a zone.
 pub(crate) async fn keys(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     let zone = shared.power_zone(&id)?;
-    let plan = shared.admin.dnssec.present_plan(zone.origin())?;
+    let plan = shared.dnssec.present_plan(zone.origin())?;
     let is_first = plan.as_ref().is_some_and(SigningPlan::is_first);
     let keys = plan.map(|plan| plan.keys).unwrap_or_default();
     let is_shared = keys.iter().any(|planned| !planned.key.is_named());

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use super::apex::is_shown;
 use super::content::content_text;
 use super::describe::id_of;
-use crate::admin::{Caller, Ctx};
+use super::state::Ctx;
+use crate::admin::Caller;
 use crate::zone::RecordType;
 
 /// The most results of a search.

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use serde_json::{Value, json};
 
-use crate::admin::Ctx;
+use super::state::Ctx;
 
 /// The version whose API this is. Some tools choose their requests by it.
 const VERSION: &str = "4.9.0";
@@ -37,7 +37,7 @@ pub(crate) async fn config() -> Json<Value> {
 }
 
 pub(crate) async fn statistics(State(shared): Ctx) -> Json<Vec<BTreeMap<&'static str, String>>> {
-    let metrics = shared.admin.metrics.read().into_iter();
+    let metrics = shared.metrics.read().into_iter();
     let item = |(name, _, value): (&str, &str, u64)| {
         BTreeMap::from([
             ("name", name.replace('_', "-")),

@@ -17,7 +17,8 @@ use super::deadline::{Deadline, source};
 use super::describe::{ZoneQuery, id_of, is_id_of, mirrors, with_rrsets};
 use super::forms::{PowerRrset, or_default, refusal};
 use super::settings::{KeptSettings, PowerSettings};
-use crate::admin::{ApiError, Caller, Ctx};
+use super::state::Ctx;
+use crate::admin::{ApiError, Caller};
 use crate::features::access::read;
 use crate::features::zones::handlers;
 use crate::master::ZoneFile;
@@ -71,7 +72,7 @@ pub(crate) async fn create(
     let old = [zone_notes(&zones, &origin), rrset_notes(&zones, &origin)].concat();
 
     let create = Command::Create { content: Box::new(content), source: source(&caller) };
-    let stored = async { Ok(shared.submit(&caller, create, Duration::ZERO).await??) };
+    let stored = async { Ok(shared.guard.submit(&caller, create, Duration::ZERO).await??) };
     deadline.meet("the zone is not stored", stored).await?;
     tracing::info!(zone = %origin, "zone created over PowerDNS' API");
     let edit = Edit { zone: origin.clone(), changes: Vec::new(), serial: None, source: source(&caller) };
@@ -192,7 +193,7 @@ pub(crate) async fn delete(State(shared): Ctx, caller: Caller, Path(id): Path<St
             mirrored.into_iter().map(|mirror| mirror.origin).find(|origin| is_id_of(&id, origin)).ok_or(missing)?
         }
     };
-    let deletion = handlers::delete(State(shared), caller, Path(origin.to_string()));
+    let deletion = handlers::delete(State(shared.zones.clone()), caller, Path(origin.to_string()));
     deadline.meet("the deletion is not stored", deletion).await.map(|_deleted| StatusCode::NO_CONTENT)
 }
 

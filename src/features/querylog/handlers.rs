@@ -9,7 +9,9 @@ use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{Admin, ApiError, Ctx, HandlerState};
+use super::state::{Ctx, QueryLogFeature};
+use crate::admin::ApiError;
+use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{MemberReply, blocking};
 use crate::features::devices::DeviceNames;
 use crate::inquiry::{QueryStatistics, SearchQueries};
@@ -210,6 +212,9 @@ pub struct TrafficPart {
     pub blocked: u64,
 }
 
+pub(crate) const QUERIES: ApiRequest<(), QueriesReport> =
+    get("/v1/queries", "The query log of all nodes, the newest query first");
+
 pub(crate) async fn queries(
     State(shared): Ctx,
     Query(query): Query<QueriesQuery>,
@@ -234,7 +239,7 @@ pub(crate) async fn queries(
         QuerySearch { from_ms: wanted.from_ms.max(after.unwrap_or_default()), ..wanted.clone() }
     };
     let (own, others) = tokio::join!(
-        shared.admin.search_queries(search(&node_status.name)),
+        shared.search_queries(search(&node_status.name)),
         shared.cluster.members.ask_each(&node_status, |node| SearchQueries(search(node)), SEARCH_TIME)
     );
     let mut nodes = absent(&node_status);
@@ -256,13 +261,16 @@ pub(crate) async fn queries(
     if let Some(last) = last {
         found.retain(|(query, _)| query.at_ms >= last);
     }
-    let names = shared.device_names();
+    let names = shared.devices.device_names();
     let queries =
         together(found).into_iter().map(|(query, count, node)| shared.line(query, count, node, &names)).collect();
     let newest = serde_json::to_string(&newest).expect("its keys are texts");
     nodes.sort_by(|a, b| a.node.cmp(&b.node));
     Ok(Json(QueriesReport { queries, older: last, newest, nodes }))
 }
+
+pub(crate) const FIGURES: ApiRequest<(), FiguresReport> =
+    get("/v1/figures", "Query statistics of all nodes, with the most frequent names and clients");
 
 pub(crate) async fn figures(
     State(shared): Ctx,
@@ -276,7 +284,7 @@ pub(crate) async fn figures(
     let node_status = shared.cluster.node_status().await;
     let request = QueryStatistics(wanted.clone());
     let (own, others) = tokio::join!(
-        shared.admin.query_figures(wanted),
+        shared.query_figures(wanted),
         shared.cluster.members.ask_each(&node_status, |_| request.clone(), SEARCH_TIME)
     );
     let NodeFigures { mut sum, traffic, kept } = own?;
@@ -305,7 +313,7 @@ pub(crate) async fn figures(
         }
     }
     nodes.sort_by(|a, b| a.node.cmp(&b.node));
-    let names = shared.device_names();
+    let names = shared.devices.device_names();
     let name_count = |(name, queries): &(Name, u64)| NameCount { name: shown(name), queries: *queries };
     let client_count = |(client, queries): &(AskingClient, u64)| ClientCount {
         client: client.address,
@@ -467,14 +475,14 @@ fn shown(name: &Name) -> String {
     if text == "." { text } else { text.trim_end_matches('.').to_owned() }
 }
 
-impl HandlerState {
+impl QueryLogFeature {
     /// The search that a user means.
     fn query_search(&self, query: &FiguresQuery) -> Result<QuerySearch, ApiError> {
         let wrong = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
         let name = query.name.as_deref().filter(|name| !name.trim().is_empty());
         Ok(QuerySearch {
             names: name.map(wanted_names).transpose().map_err(wrong)?,
-            clients: query.client.as_deref().map(|client| self.wanted_clients(client)).transpose()?,
+            clients: query.client.as_deref().map(|client| self.devices.wanted_clients(client)).transpose()?,
             answers: wanted_answers(query.answers.as_deref()).map_err(wrong)?,
             from_ms: query.from.unwrap_or_default(),
             until_ms: query.until.unwrap_or(u64::MAX),
@@ -510,7 +518,7 @@ impl HandlerState {
         if let AnswerSource::Nowhere(reason) = &query.source {
             return reason.to_string();
         }
-        let (why, rule) = self.reason_now(&query.name, query.rtype, query.client.address);
+        let (why, rule) = self.explain.reason_now(&query.name, query.rtype, query.client.address);
         match &query.source {
             AnswerSource::Blocked(zone) if rule.as_ref().is_none_or(|rule| rule.zone.to_string() != **zone) => {
                 // The rule can also be about an alias behind the name.
@@ -524,7 +532,7 @@ impl HandlerState {
     }
 }
 
-impl Admin {
+impl QueryLogFeature {
     pub(crate) async fn search_queries(&self, search: QuerySearch) -> Result<FoundQueries, ApiError> {
         let store = self.queries.clone();
         blocking(move || store.search(&search)).await

@@ -1,7 +1,11 @@
 //! The query log and its statistics, merged from all nodes. [`crate::query_store`] records the queries.
 
 pub(crate) mod commands;
+mod feature;
 pub(crate) mod handlers;
+mod state;
 
 pub(crate) use commands::time_span::SpanArgs;
+pub(crate) use handlers::FIGURES;
 pub use handlers::{FiguresReport, QueriesReport};
+pub(crate) use state::QueryLogFeature;

@@ -6,25 +6,35 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 
-use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
+use super::state::{Ctx, ResolverFeature};
+use crate::admin::api_request::{ApiRequest, get, post};
+use crate::admin::{ApiError, parse_origin};
 use crate::cluster::Answers;
 use crate::inquiry::FlushCache;
 use crate::resolution::{CachedAnswer, FlushReport, ResolverReport};
 use crate::resolver::Resolver;
 
+pub(crate) const RESOLVER: ApiRequest<(), ResolverReport> = get("/v1/resolver", "The upstream resolvers and the cache");
+
 pub(crate) async fn report(State(shared): Ctx) -> Result<Json<ResolverReport>, ApiError> {
     Ok(Json(shared.resolver()?.report()))
 }
+
+pub(crate) const CACHED: ApiRequest<(), Vec<CachedAnswer>> =
+    get("/v1/resolver/cache/{name}", "The cached answers about a name");
 
 pub(crate) async fn cached(State(shared): Ctx, Path(name): Path<String>) -> Result<Json<Vec<CachedAnswer>>, ApiError> {
     Ok(Json(shared.resolver()?.cached(&parse_origin(&name)?)))
 }
 
+pub(crate) const FLUSH: ApiRequest<(), FlushReport> =
+    post("/v1/resolver/cache/{name}/flush", "Flush a name and all names below it from the cache of every node");
+
 /// Removes the answers about a name and all names below it, on every member.
 pub(crate) async fn flush(State(shared): Ctx, Path(name): Path<String>) -> Result<Json<FlushReport>, ApiError> {
     let name = parse_origin(&name)?;
     let node_status = shared.cluster.node_status().await;
-    let resolver = shared.admin.resolver.get();
+    let resolver = shared.resolver.get();
     // The other members go first, because this one could get an old answer from them again.
     let Answers { replies, silent } = shared.cluster.members.ask_all(&node_status, FlushCache(name.clone())).await;
     let here = resolver.map(|resolver| (node_status.name.clone(), resolver.flush(&name)));
@@ -36,9 +46,36 @@ pub(crate) async fn flush(State(shared): Ctx, Path(name): Path<String>) -> Resul
     Ok(Json(report))
 }
 
-impl HandlerState {
+impl ResolverFeature {
     fn resolver(&self) -> Result<Arc<Resolver>, ApiError> {
         let message = "this node resolves no names outside its zones; name a resolver with --upstream";
-        self.admin.resolver.get().ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, message))
+        self.resolver.get().ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, message))
+    }
+}
+
+impl ResolverFeature {
+    /// The domains of which no upstream resolver works.
+    pub(super) fn failing_upstreams(&self) -> Vec<String> {
+        let Some(resolver) = self.resolver.get() else { return Vec::new() };
+        if resolver.settings().is_without_system {
+            let reason = "/etc/resolv.conf names no resolver except this node";
+            return vec![format!("names outside the zones do not resolve: {reason}")];
+        }
+        let upstreams = resolver.failing();
+        let by_domain = upstreams.chunk_by(|a, b| a.domain == b.domain);
+        let failing = by_domain.filter_map(|upstreams| {
+            let problems = upstreams.iter().map(|upstream| {
+                upstream.problem.as_ref().map(|problem| format!("{} {}", upstream.address, problem.reason))
+            });
+            let problems = problems.collect::<Option<Vec<_>>>()?.join(", ");
+            Some(match upstreams[0].domain.as_str() {
+                "." if resolver.is_relayed() => {
+                    format!("other members resolve for it, because its upstreams fail: {problems}")
+                }
+                "." => format!("names outside the zones do not resolve: {problems}"),
+                domain => format!("names below {domain} do not resolve: {problems}"),
+            })
+        });
+        failing.collect()
     }
 }

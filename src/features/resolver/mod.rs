@@ -1,7 +1,9 @@
 //! The upstreams and the cache of the recursive resolver, and cache sharing between members. [`crate::resolver`] resolves.
 
 pub(crate) mod commands;
+mod feature;
 pub(crate) mod handlers;
 mod sharing;
+mod state;
 
-pub(crate) use sharing::CacheSharing;
+pub(crate) use state::ResolverFeature;

@@ -10,8 +10,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::MemberClient;
-use crate::daemon::Ended;
+use crate::cluster::{Ended, MemberClient};
 use crate::inquiry::SharedResolution;
 use crate::metrics::Metrics;
 use crate::node::{MemberStatus, NodeStatus, REQUEST_TIMEOUT};

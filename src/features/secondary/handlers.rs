@@ -10,8 +10,10 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::notices::long_silent;
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, parse_origin};
-use crate::cluster::{Cluster, not_refreshed};
+use super::state::{Ctx, SecondaryFeature};
+use crate::admin::api_request::{ApiRequest, get, post_body};
+use crate::admin::{ApiError, Caller, parse_origin};
+use crate::cluster::Cluster;
 use crate::cluster_state::EntryChange;
 use crate::features::access::read;
 use crate::features::alias::foreign_aliases;
@@ -21,6 +23,9 @@ use crate::replica::following_zones;
 use crate::secondary::{CatalogZone, MirrorState, MirroredZone, all_mirrored_zones, member_owner};
 use crate::tables::{Kind, RowChange, Trouble};
 use crate::zone::Name;
+
+/// The most failing zones in a node report.
+const MAX_FAILURES: usize = 1000;
 
 /// The primaries of a zone.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -50,6 +55,9 @@ pub struct MirrorReport {
     pub remark: Option<String>,
 }
 
+pub(crate) const MIRROR: ApiRequest<MirrorRequest, ()> =
+    post_body("/v1/zones/{origin}/mirror", "Make the zone a secondary zone");
+
 pub(crate) async fn mirror(
     State(shared): Ctx,
     caller: Caller,
@@ -64,6 +72,9 @@ pub(crate) async fn mirror(
         text.parse().map_err(|problem: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem))?;
     shared.cluster.decide_for_all(EntryChange::Follow(mirror), &caller).await.map(Json)
 }
+
+pub(crate) const KEEP_CATALOG: ApiRequest<bool, ()> =
+    post_body("/v1/zones/{origin}/catalog", "Start or stop generating a catalog zone");
 
 /// Keeps a catalog of the cluster's zones, or stops to.
 pub(crate) async fn catalog(
@@ -90,6 +101,9 @@ pub(crate) fn follow_command(mirror: &MirroredZone) -> String {
     format!("grapevine zone mirror {}{primaries}{key}{catalog}", mirror.origin)
 }
 
+pub(crate) const MIRRORS: ApiRequest<(), Vec<MirrorReport>> =
+    get("/v1/mirrors", "The secondary zones and their primaries");
+
 pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
     let states = shared.not_refreshed(&*shared.cluster.node_status().await).await;
     let zones = shared.cluster.zones.load();
@@ -103,7 +117,12 @@ pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
     Json(all_mirrored_zones(&zones).into_iter().map(report).collect())
 }
 
-impl HandlerState {
+impl SecondaryFeature {
+    /// The secondary zones that this node could not refresh, with the reasons.
+    pub(super) fn own_failures(&self) -> Vec<MirrorState> {
+        self.mirrors.borrow().iter().filter(|state| state.problem.is_some()).take(MAX_FAILURES).cloned().collect()
+    }
+
     /// The secondary zones that were not refreshed, with the reasons. One node follows each of them.
     pub(crate) async fn not_refreshed(&self, node_status: &NodeStatus) -> Vec<MirrorState> {
         if all_mirrored_zones(&self.cluster.zones.load()).is_empty() {
@@ -111,7 +130,7 @@ impl HandlerState {
         }
         let answers = self.cluster.members.ask_all(node_status, FailingSecondaries).await;
         let elsewhere = answers.replies.into_iter().flat_map(|(_, states)| states);
-        self.with_silent_mirrors(not_refreshed(&self.admin.mirrors).into_iter().chain(elsewhere).collect())
+        self.with_silent_mirrors(self.own_failures().into_iter().chain(elsewhere).collect())
     }
 
     /// One state for each secondary zone that was not refreshed, from those that the nodes report.

@@ -4,6 +4,7 @@
 
 mod catalogs;
 pub(crate) mod commands;
+mod feature;
 pub(crate) mod handlers;
 mod incoming_zone;
 mod name_servers;
@@ -13,10 +14,9 @@ mod notify_message;
 mod primary;
 mod refresh;
 mod refresh_job;
+mod state;
 
-pub(crate) use catalogs::CatalogJob;
+pub(crate) use handlers::{KEEP_CATALOG, MIRROR, follow_command, stop_following};
 pub use handlers::{MirrorReport, MirrorRequest};
-pub(crate) use handlers::{follow_command, stop_following};
-pub(crate) use notices::mirror_notices;
 pub use notifier::Notifier;
-pub(crate) use refresh_job::RefreshJob;
+pub(crate) use state::{NotifiedZones, SecondaryFeature};

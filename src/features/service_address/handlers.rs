@@ -10,8 +10,10 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use futures_util::future::join_all;
 
+use super::state::{Ctx, ServiceAddressFeature};
 use crate::address_holder::refusal;
-use crate::admin::{Admin, ApiError, Ctx, HandlerState};
+use crate::admin::ApiError;
+use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::cluster::{ClusterFacts, MemberReply, Refresh, others};
 use crate::features::access::read;
 use crate::inquiry::{SetDrained, StartDrain, ValidateAddresses};
@@ -25,23 +27,35 @@ use crate::service_address::{
 const TRIAL_TIME: Duration = Duration::from_secs(3);
 const MAX_TRIED: usize = 32;
 
+pub(crate) const SERVICE_ADDRESSES: ApiRequest<(), Vec<ServiceAddress>> =
+    get("/v1/service", "The holders of the service addresses, and their successors");
+
 pub(crate) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAddress>> {
     let node_status = shared.cluster.node_status().await;
     // Commands wait on this for a handover.
     let refresh =
-        if shared.admin.service.report.borrow().addresses.is_empty() { Refresh::Nobody } else { Refresh::Everybody };
-    let facts = shared.admin.cluster_facts(&node_status, refresh).await;
-    Json(addresses(&node_status, &facts, &shared.admin.service.plan.borrow()))
+        if shared.service.report.borrow().addresses.is_empty() { Refresh::Nobody } else { Refresh::Everybody };
+    let facts = shared.reports.cluster_facts(&node_status, refresh).await;
+    Json(shared.addresses(&node_status, &facts))
 }
+
+pub(crate) const DRAIN: ApiRequest<bool, ()> =
+    post_body("/v1/drain", "Drain the service addresses from this node, or end its drain");
 
 /// Drains this node, or ends its drain.
 pub(crate) async fn drain(State(shared): Ctx, body: Bytes) -> Result<Json<()>, ApiError> {
     shared.drain(None, read::<bool>(&body)?.then(Drain::default)).await
 }
 
+pub(crate) const DRAIN_WITH: ApiRequest<Drain, ()> =
+    post_body("/v1/drain/start", "Drain this node, also across restarts or as the last node");
+
 pub(crate) async fn drain_with(State(shared): Ctx, body: Bytes) -> Result<Json<()>, ApiError> {
     shared.drain(None, Some(read(&body)?)).await
 }
+
+pub(crate) const DRAIN_MEMBER: ApiRequest<bool, ()> =
+    post_body("/v1/members/{name}/drain", "Drain the service addresses from a member, or end its drain");
 
 /// The same for a member with this name.
 pub(crate) async fn drain_member(
@@ -52,6 +66,9 @@ pub(crate) async fn drain_member(
     shared.drain(Some(name), read::<bool>(&body)?.then(Drain::default)).await
 }
 
+pub(crate) const DRAIN_MEMBER_WITH: ApiRequest<Drain, ()> =
+    post_body("/v1/members/{name}/drain/start", "Drain a member, also across restarts or as the last node");
+
 pub(crate) async fn drain_member_with(
     State(shared): Ctx,
     Path(name): Path<String>,
@@ -61,7 +78,7 @@ pub(crate) async fn drain_member_with(
 }
 
 /// The state of each address, from the reports of all live nodes.
-pub(crate) fn addresses(node_status: &NodeStatus, facts: &ClusterFacts, plan: &ServicePlan) -> Vec<ServiceAddress> {
+fn addresses(node_status: &NodeStatus, facts: &ClusterFacts, plan: &ServicePlan) -> Vec<ServiceAddress> {
     let (own, others): (Vec<_>, Vec<_>) = facts.details().partition(|(node, _)| **node == node_status.name);
     if own.iter().all(|(_, details)| details.service.addresses.is_empty()) {
         return Vec::new();
@@ -91,12 +108,17 @@ pub(crate) fn addresses(node_status: &NodeStatus, facts: &ClusterFacts, plan: &S
     addresses
 }
 
-impl HandlerState {
+impl ServiceAddressFeature {
+    /// The state of each address.
+    pub(crate) fn addresses(&self, node_status: &NodeStatus, facts: &ClusterFacts) -> Vec<ServiceAddress> {
+        addresses(node_status, facts, &self.service.plan.borrow())
+    }
+
     /// Drains a member or this node. `None` ends the drain.
     async fn drain(&self, member: Option<String>, drain: Option<Drain>) -> Result<Json<()>, ApiError> {
         let node_status = self.cluster.node_status().await;
         let Some(name) = member.filter(|name| *name != node_status.name) else {
-            let drained = self.admin.service.drain(drain).await;
+            let drained = self.service.drain(drain).await;
             return drained.map(Json).map_err(|reason| ApiError::new(StatusCode::CONFLICT, reason));
         };
         let Some(member) = others(&node_status).find(|member| member.name == name) else {
@@ -121,7 +143,7 @@ impl HandlerState {
         let node_status = self.cluster.node_status().await;
         let members = node_status.members.iter().map(|member| (member.name.clone(), member.gossip.ip()));
         let members: Vec<(String, IpAddr)> = members.collect();
-        let (announces, plan) = (self.admin.routes.has_routers(), self.admin.service.plan.borrow().clone());
+        let (announces, plan) = (self.routes.has_routers(), self.service.plan.borrow().clone());
         let checks = new.iter().map(|address| (*address, announces || plan.prefix(*address).is_some()));
         try_here(checks, &members).await?;
         if new.is_empty() {
@@ -139,7 +161,7 @@ impl HandlerState {
     }
 }
 
-impl Admin {
+impl ServiceAddressFeature {
     /// Checks the addresses that another member wants to add, as far as this node would hold them as virtual IPs.
     pub(crate) async fn try_for_member(&self, mut addresses: Vec<IpAddr>) -> Result<(), String> {
         let plan = self.service.plan.borrow().clone();

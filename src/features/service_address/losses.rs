@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use crate::admin::HandlerState;
+use super::state::ServiceAddressFeature;
 use crate::cluster::Refresh;
 use crate::report::NodeReport;
 use crate::service_address::{RouterState, ServicePlan, SiteLimit};
@@ -14,10 +14,10 @@ use crate::settings::strings;
 const SITES: &str = "dns.service-sites";
 const PREFIXES: &str = "bgp.prefixes";
 
-impl HandlerState {
+impl ServiceAddressFeature {
     /// The losses by a new value of any setting.
     pub(crate) async fn service_losses(&self, key: &str, value: &str) -> Vec<String> {
-        let old = self.admin.service.plan.borrow().clone();
+        let old = self.service.plan.borrow().clone();
         let texts = strings(Some(value));
         let new = match key {
             SITES => ServicePlan { limits: texts.filter_map(|it| SiteLimit::parse(&it)).collect(), ..old.clone() },
@@ -25,7 +25,7 @@ impl HandlerState {
             _ => return Vec::new(),
         };
         let node_status = self.cluster.node_status().await;
-        let facts = self.admin.cluster_facts(&node_status, Refresh::Differing).await;
+        let facts = self.reports.cluster_facts(&node_status, Refresh::Differing).await;
         let reports: Vec<&NodeReport> = facts.reports.values().map(|report| &**report).collect();
         let sites: BTreeSet<&str> = node_status.members.iter().map(|member| member.site.as_str()).collect();
         let named = new.limits.iter().filter(|limit| !old.limits.contains(limit)).flat_map(|limit| &limit.sites);

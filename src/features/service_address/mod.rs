@@ -4,8 +4,11 @@
 
 pub(crate) mod commands;
 pub(crate) mod control;
+mod feature;
 pub(crate) mod handlers;
 mod losses;
+mod state;
 
 pub(crate) use commands::service::{allow_service, has_service};
-pub(crate) use control::part::ServicePart;
+pub(crate) use control::part::Peering;
+pub(crate) use state::ServiceAddressFeature;

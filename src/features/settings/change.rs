@@ -11,7 +11,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::report::{SettingOnNode, SettingsOfNodes, addresses, on_node};
-use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use super::state::{Ctx, SettingsFeature};
+use crate::admin::api_request::{ApiRequest, post_body};
+use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::encryption::HIDDEN;
 use crate::features::access::read;
@@ -112,6 +114,9 @@ pub(crate) struct CheckedSetting {
     pub(crate) losses: Vec<String>,
 }
 
+pub(crate) const CHANGE_SETTING: ApiRequest<ChangeSetting, ChangedSetting> =
+    post_body("/v1/settings", "Change one setting on all nodes");
+
 pub(crate) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ChangedSetting>, ApiError> {
     let request: ChangeSetting = read(&body)?;
     if request.dry_run {
@@ -128,6 +133,9 @@ pub(crate) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     }
     shared.change_setting(|| shared.wanted_setting(&request), request.accept_loss, &caller).await.map(Json)
 }
+
+pub(crate) const UNDO_SETTING: ApiRequest<UndoSetting, ChangedSetting> =
+    post_body("/v1/settings/undo", "Undo the last change of the settings, or of one of them");
 
 pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ChangedSetting>, ApiError> {
     let UndoSetting { key, accept_loss } = read(&body)?;
@@ -152,7 +160,7 @@ pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Res
     Ok(Json(changed))
 }
 
-impl HandlerState {
+impl SettingsFeature {
     /// The setting with the value that a request asks for.
     pub(crate) fn wanted_setting(&self, request: &ChangeSetting) -> Result<WantedSetting, ApiError> {
         let ChangeSetting { key, value, add, remove, .. } = request;
@@ -168,14 +176,14 @@ impl HandlerState {
             if words.is_empty() {
                 return Ok(Vec::new());
             }
-            let checked = self.admin.settings.check(key, Some(words), None).map_err(refuse)?;
+            let checked = self.settings.check(key, Some(words), None).map_err(refuse)?;
             let single =
                 || refuse(format!("{key} has a single value: `grapevine settings set {key} VALUE` changes it"));
             elements(Some(&checked.value)).ok_or_else(single)
         };
         let (added, removed) = (parsed(add)?, parsed(remove)?);
         // Without a value of the cluster, the one in use is changed.
-        let own = || self.admin.settings.own().iter().find(|own| own.key == *key).and_then(|own| own.value.clone());
+        let own = || self.settings.own().iter().find(|own| own.key == *key).and_then(|own| own.value.clone());
         let base = wanted.before.clone().or_else(own);
         let mut present = elements(base.as_deref()).unwrap_or_default();
         let (known, removed) = (HashSet::<&String>::from_iter(&present), HashSet::<&String>::from_iter(&removed));
@@ -192,7 +200,7 @@ impl HandlerState {
     pub(crate) fn setting_with(&self, key: &str, words: Option<Vec<String>>) -> WantedSetting {
         let before = self.value_of_cluster(key);
         // Clients lose what this node gives them now. That can be an earlier value, or none.
-        let own = self.admin.settings.own().iter().find(|own| own.key == key).cloned();
+        let own = self.settings.own().iter().find(|own| own.key == key).cloned();
         let default = self.default_of(key);
         let used = own.filter(|own| own.source != ValueSource::Node);
         let used = used.map_or(before.clone(), |own| own.value.filter(|_| own.source == ValueSource::Cluster));
@@ -201,7 +209,7 @@ impl HandlerState {
 
     /// The value of a setting if neither the cluster nor this node sets it.
     pub(super) fn default_of(&self, key: &str) -> Option<String> {
-        self.admin.settings.check(key, None, None).ok().map(|checked| checked.value).filter(|value| !value.is_empty())
+        self.settings.check(key, None, None).ok().map(|checked| checked.value).filter(|value| !value.is_empty())
     }
 
     /// The value that undoes a change, given the present one. `None` if another change stands in the way.
@@ -234,7 +242,7 @@ impl HandlerState {
 
     /// The cluster's value of a setting, as the nodes use it.
     pub(crate) fn value_of_cluster(&self, key: &str) -> Option<String> {
-        let is_valid = |value: &str| self.admin.settings.check(key, Some(&[value.to_owned()]), None).is_ok();
+        let is_valid = |value: &str| self.settings.check(key, Some(&[value.to_owned()]), None).is_ok();
         self.cluster.decisions().settings().usable_value(key, is_valid)
     }
 
@@ -245,7 +253,7 @@ impl HandlerState {
         accept_loss: bool,
         caller: &Caller,
     ) -> Result<ChangedSetting, ApiError> {
-        let guard = self.settings_lock.lock().await;
+        let guard = self.lock.lock().await;
         let CheckedSetting { change, entry, warning, .. } = self.check_setting(wanted()?, accept_loss, caller).await?;
         if let Some(entry) = entry {
             self.cluster.decide_for_all(entry, caller).await?;
@@ -273,13 +281,13 @@ impl HandlerState {
         let decisions = self.cluster.decisions();
         let log = decisions.settings();
         let last = log.last(key);
-        let is_known = self.admin.settings.known().iter().any(|(known, _)| *known == key);
+        let is_known = self.settings.known().iter().any(|(known, _)| *known == key);
         let (mut value, mut losses) = (None, Vec::new());
         // A setting of a later release can only be taken away.
         if is_known || words.is_some() || last.is_none() {
-            let checked = self.admin.settings.check(key, words, used.as_deref());
+            let checked = self.settings.check(key, words, used.as_deref());
             let mut checked = checked.map_err(|reason| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, reason))?;
-            checked.losses.extend(self.service_losses(key, &checked.value).await);
+            checked.losses.extend(self.service_address.service_losses(key, &checked.value).await);
             if !accept_loss && !checked.losses.is_empty() {
                 let message = format!("nothing was changed, because {}", checked.losses.join("; "));
                 let status = StatusCode::from_u16(WOULD_LOSE).expect("a valid status");
@@ -299,10 +307,10 @@ impl HandlerState {
         if key == SERVICE {
             let old = addresses(change.before.as_deref());
             let new = addresses(change.value.as_deref()).into_iter().filter(|address| !old.contains(address)).collect();
-            let tried = self.try_service_addresses(new).await;
+            let tried = self.service_address.try_service_addresses(new).await;
             tried.map_err(|reason| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, reason))?;
         }
-        let warning = self.admin.urls.readable_secret(&change).await;
+        let warning = self.urls.readable_secret(&change).await;
         let entry = Some(EntryChange::Set { change: change.clone(), default, seals: warning.is_none() });
         Ok(CheckedSetting { change, entry, warning, losses })
     }

@@ -2,9 +2,8 @@
 
 use std::fmt::Write;
 
-use super::change::{ChangeSetting, ChangedSetting, UndoSetting, WOULD_LOSE};
-use super::report::{SettingOnNode, SettingReport, SettingsReport};
-use crate::admin::requests;
+use super::change::{CHANGE_SETTING, ChangeSetting, ChangedSetting, UNDO_SETTING, UndoSetting, WOULD_LOSE};
+use super::report::{SETTINGS, SETTINGS_LOG, SettingOnNode, SettingReport, SettingsReport};
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ago, ask, now_ms, print, print_json};
 use crate::client::{ClientError, ControlClient};
 use crate::encryption::without_secrets;
@@ -111,7 +110,7 @@ struct ChangeArgs {
 pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
     match &args.change {
         None => {
-            let report = args.control.ask(requests::SETTINGS)?;
+            let report = args.control.ask(SETTINGS)?;
             if args.json.json {
                 print_json(&report)?
             } else {
@@ -130,10 +129,10 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
         }
         Some(SettingsCommand::Unset(unset)) => unset.change.request(&ChangeSetting::of(&unset.key)),
         Some(SettingsCommand::Undo(undo)) => undo.change.make(async |client, accept_loss| {
-            client.send(requests::UNDO_SETTING.with(&UndoSetting { key: undo.key.clone(), accept_loss })).await
+            client.send(UNDO_SETTING.with(&UndoSetting { key: undo.key.clone(), accept_loss })).await
         }),
         Some(SettingsCommand::Log(log)) => {
-            let changes = log.control.ask(requests::SETTINGS_LOG)?;
+            let changes = log.control.ask(SETTINGS_LOG)?;
             match (&changes[..], log.json.json) {
                 (changes, true) => print_json(&changes)?,
                 ([], false) => print("nobody has changed a setting of the cluster\n")?,
@@ -192,7 +191,7 @@ async fn send(
     request: &ChangeSetting,
     accept_loss: bool,
 ) -> Result<ChangedSetting, ClientError> {
-    client.send(requests::CHANGE_SETTING.with(&ChangeSetting { accept_loss, ..request.clone() })).await
+    client.send(CHANGE_SETTING.with(&ChangeSetting { accept_loss, ..request.clone() })).await
 }
 
 /// Makes a change. If clients would lose something, a person has to accept that first.

@@ -4,9 +4,15 @@
 
 pub(crate) mod change;
 pub(crate) mod commands;
+mod feature;
 pub(crate) mod report;
+mod shared;
+mod state;
 
-pub(crate) use change::SERVICE;
+pub(crate) use change::{CHANGE_SETTING, SERVICE};
 pub use change::{ChangeSetting, ChangedSetting, UndoSetting};
 pub(crate) use commands::{change_as, confirmed};
 pub use report::SettingsReport;
+pub(crate) use report::{SETTINGS, SETTINGS_LOG, service_addresses_wanted};
+pub use shared::SharedSettings;
+pub(crate) use state::SettingsFeature;

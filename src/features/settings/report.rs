@@ -8,8 +8,10 @@ use axum::extract::State;
 use serde::{Deserialize, Serialize};
 
 use super::change::SERVICE;
-use crate::admin::{Admin, Caller, Ctx, HandlerState};
-use crate::cluster::{ANSWER_TIME, ClusterFacts, MemberReply};
+use super::state::{Ctx, SettingsFeature};
+use crate::admin::Caller;
+use crate::admin::api_request::{ApiRequest, get};
+use crate::cluster::{ANSWER_TIME, Cluster, ClusterFacts, MemberReply};
 use crate::encryption::without_secrets;
 use crate::inquiry::{AskError, UsedSettings};
 use crate::node::NodeStatus;
@@ -64,13 +66,16 @@ pub(super) struct SettingsOfNodes {
     pub(super) silent: Vec<String>,
 }
 
+pub(crate) const SETTINGS: ApiRequest<(), SettingsReport> =
+    get("/v1/settings", "The settings of the cluster, and the nodes that use other values");
+
 pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<SettingsReport> {
     let node_status = shared.cluster.node_status().await;
     let SettingsOfNodes { nodes, older, silent } = shared.settings_of_nodes(&node_status).await;
     let decisions = shared.cluster.decisions();
     let log = decisions.settings();
-    let own = shared.admin.settings.own();
-    let known = shared.admin.settings.known();
+    let own = shared.settings.own();
+    let known = shared.settings.known();
     let keys: BTreeSet<&str> = known.iter().map(|(key, _)| *key).collect();
     let later = log.keys().filter(|key| !keys.contains(key)).map(|key| (key, ""));
     let report = |(key, help): (&str, &str)| {
@@ -90,6 +95,9 @@ pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<Setting
     })
 }
 
+pub(crate) const SETTINGS_LOG: ApiRequest<(), Vec<ClusterSetting>> =
+    get("/v1/settings/log", "The changes of the cluster's settings, the newest first");
+
 pub(crate) async fn log(State(shared): Ctx, caller: Caller) -> Json<Vec<ClusterSetting>> {
     let decisions = shared.cluster.decisions();
     Json(decisions.settings().changes().into_iter().map(|change| shown_change(&caller, change)).collect())
@@ -104,7 +112,7 @@ fn shown_change(caller: &Caller, change: ClusterSetting) -> ClusterSetting {
     if caller.sees_secrets() { change } else { change.without_secrets() }
 }
 
-impl Admin {
+impl SettingsFeature {
     /// The settings that this node does not use with their default values.
     pub(crate) fn chosen_settings(&self) -> Vec<NodeSetting> {
         let is_chosen = |setting: &&NodeSetting| setting.source != ValueSource::Default || setting.problem.is_some();
@@ -112,16 +120,10 @@ impl Admin {
     }
 }
 
-impl HandlerState {
-    /// The service addresses that the cluster wants, whether a node holds them yet or not.
-    pub(crate) fn service_addresses_wanted(&self) -> Vec<IpAddr> {
-        let decisions = self.cluster.decisions();
-        addresses(decisions.settings().value(SERVICE).as_deref())
-    }
-
+impl SettingsFeature {
     /// Asks all live nodes for their settings.
     pub(super) async fn settings_of_nodes(&self, node_status: &NodeStatus) -> SettingsOfNodes {
-        let nodes = ByNode::from([(node_status.name.clone(), self.admin.chosen_settings())]);
+        let nodes = ByNode::from([(node_status.name.clone(), self.chosen_settings())]);
         let mut found = SettingsOfNodes { nodes, older: Vec::new(), silent: Vec::new() };
         for MemberReply { node, reply, .. } in
             self.cluster.members.ask_each(node_status, |_| UsedSettings, ANSWER_TIME).await
@@ -140,7 +142,7 @@ impl HandlerState {
     pub(crate) fn other_settings(&self, node_status: &NodeStatus, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
         let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
         let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();
-        let (mut problems, mut meant) = (self.table_problems(node_status), Vec::new());
+        let (mut problems, mut meant) = (self.table_conflicts.table_problems(node_status), Vec::new());
         for key in keys {
             let value = self.value_of_cluster(key);
             let value = value.as_ref();
@@ -191,6 +193,12 @@ fn describe(key: &str, cluster: Option<&String>, other: &SettingOnNode) -> Strin
             format!("{node} uses {value} for {key}, from {place}; `grapevine settings set {key}` sets it for all nodes")
         }
     }
+}
+
+/// The service addresses that the cluster wants, whether a node holds them yet or not.
+pub(crate) fn service_addresses_wanted(cluster: &Cluster) -> Vec<IpAddr> {
+    let decisions = cluster.decisions();
+    addresses(decisions.settings().value(SERVICE).as_deref())
 }
 
 #[cfg(test)]

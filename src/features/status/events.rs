@@ -13,7 +13,10 @@ use futures_util::stream;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
-use crate::admin::{ApiError, CachedStatusJson, Caller, Ctx, HandlerState};
+use super::cached::CachedStatusJson;
+use super::state::{Ctx, StatusFeature};
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiError, Caller};
 use crate::cluster::{Overview, Refresh};
 use crate::features::history::LogEntry;
 use crate::node::{MemberStatus, ZoneStatus};
@@ -29,7 +32,7 @@ const KEEP_ALIVE: Duration = Duration::from_secs(15);
 /// The most zones in a snapshot. Those that differ between nodes or have conflicts come first.
 const MAX_ZONES: usize = 200;
 /// The number of changes in a snapshot.
-const CHANGES: usize = 30;
+const DEFAULT_CHANGES: usize = 30;
 /// The most changes in one answer.
 const MAX_CHANGES: usize = 500;
 /// The most records that are listed for each change.
@@ -72,7 +75,7 @@ pub(crate) async fn events(State(shared): Ctx, caller: Caller) -> Response {
         let (shared, caller) = (Arc::clone(&shared), caller.clone());
         async move {
             let next = tokio::select! {
-                () = shared.stopping() => return None,
+                () = shared.stop.cancelled() => return None,
                 next = next_event(&shared, &caller, last.clone()) => next,
             };
             let event = match &next {
@@ -87,7 +90,7 @@ pub(crate) async fn events(State(shared): Ctx, caller: Caller) -> Response {
 }
 
 /// The next state that differs from `last`; `None` if there is none for some time.
-async fn next_event(shared: &HandlerState, caller: &Caller, last: Option<Arc<str>>) -> Option<Arc<str>> {
+async fn next_event(shared: &StatusFeature, caller: &Caller, last: Option<Arc<str>>) -> Option<Arc<str>> {
     let began = Instant::now();
     while began.elapsed() < KEEP_ALIVE {
         let now = shared.cached_status(caller).await;
@@ -130,13 +133,16 @@ impl ChangesQuery {
     }
 }
 
+pub(crate) const CHANGES: ApiRequest<(), Vec<ZoneChange>> =
+    get("/v1/changes", "The changes of all zones, the newest first");
+
 /// The changes of all zones, the newest first.
 pub(crate) async fn changes(
     State(shared): Ctx,
     caller: Caller,
     Query(query): Query<ChangesQuery>,
 ) -> Result<Json<Vec<ZoneChange>>, ApiError> {
-    let limit = query.limit.unwrap_or(CHANGES).min(MAX_CHANGES);
+    let limit = query.limit.unwrap_or(DEFAULT_CHANGES).min(MAX_CHANGES);
     let (mut found, mut before) = (Vec::new(), query.before);
     loop {
         let count = if query.is_any() { limit } else { MAX_CHANGES };
@@ -152,15 +158,15 @@ pub(crate) async fn changes(
     }
 }
 
-impl HandlerState {
+impl StatusFeature {
     /// The state of the cluster in JSON, which is at most as old as the time between two snapshots.
     pub(crate) async fn cached_status(&self, caller: &Caller) -> Arc<str> {
-        let mut last = self.cached_status.0.lock().await;
+        let mut last = self.cached_status.lock().await;
         if let Some(snapshot) = last.as_ref().filter(|snapshot| Instant::now() < snapshot.until) {
             return snapshot.text_for(caller);
         }
         let (status, public) = self.whole_status(Refresh::Differing).await;
-        let changes = self.changes(CHANGES, None).await.unwrap_or_default();
+        let changes = self.changes(DEFAULT_CHANGES, None).await.unwrap_or_default();
         let mut zones: Vec<&ZoneStatus> = status.node_status.zones.iter().collect();
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);
         zones.truncate(MAX_ZONES);
@@ -199,8 +205,8 @@ impl HandlerState {
 
     /// The newest changes before the one with this number.
     async fn changes(&self, limit: usize, before: Option<u64>) -> Result<Vec<ZoneChange>, ApiError> {
-        let page = self.admin.read_changes(None, before, limit).await?;
-        let logged = self.admin.log_entries(&page.entries, RECORDS).await?;
+        let page = self.history.read_changes(None, before, limit).await?;
+        let logged = self.history.log_entries(&page.entries, RECORDS).await?;
         Ok(page
             .entries
             .into_iter()

@@ -1,33 +1,28 @@
 //! The state of the whole cluster in one sentence, and what needs a user's attention.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
-use crate::admin::{Caller, HandlerState};
+use super::state::StatusFeature;
+use crate::admin::Caller;
 use crate::blocking::{group_of, list_of};
 use crate::cluster::{ClusterFacts, HealthReport, Lag, Overview, Status, differing, others};
 use crate::features::alias::all_foreign_aliases;
-use crate::features::secondary::mirror_notices;
 use crate::features::service_address::handlers;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus, ZoneStatus};
-use crate::replica::no_server;
 use crate::text::{plural, span};
 use crate::wall_clock::wall_ms;
-use crate::zone::RecordType;
 
-/// A signature that is valid for less time than this is reported. Signers renew them days before.
-const SIGNATURE_TIME: Duration = Duration::from_secs(3 * 86_400);
-
-impl HandlerState {
+impl StatusFeature {
     /// The overview of a status that has everything else, and the same for callers without the scope `read`.
     pub(crate) fn overview(&self, status: &Status, facts: ClusterFacts) -> (Overview, Overview) {
         let node_status = &status.node_status;
-        let ((unused, settings), lists) = (self.other_settings(node_status, &facts), self.failing_lists(&facts));
-        let (service, clocks) =
-            (handlers::addresses(node_status, &facts, &self.admin.service.plan.borrow()), facts.clocks());
+        let (unused, settings) = self.settings.other_settings(node_status, &facts);
+        let of_features = self.reports.notices(status, &facts);
+        let (service, clocks) = (self.service_address.addresses(node_status, &facts), facts.clocks());
         let ClusterFacts { health, lags, unreachable, .. } = facts;
-        let reserved: BTreeSet<String> = unused.iter().chain(&lists).cloned().collect();
+        let reserved: BTreeSet<String> = unused.iter().chain(&of_features.restricted).cloned().collect();
         let mut notices = Vec::new();
         for (node, report) in &health {
             notices.extend(report.health.problems.iter().map(|problem| format!("{node}: {problem}")));
@@ -39,14 +34,7 @@ impl HandlerState {
         }));
         notices.extend(members_away(node_status));
         notices.extend(node_status.zones.iter().flat_map(of_zone));
-        let now = UNIX_EPOCH.elapsed().unwrap_or_default();
-        notices.extend(mirror_notices(&status.not_refreshed, &self.cluster.zones.load(), now));
-        notices.extend(self.alias_notices());
-        notices.extend(unused);
-        notices.extend(self.without_servers());
-        notices.extend(self.expiring_signatures());
-        notices.extend(self.admin.dnssec.late_renewals());
-        notices.extend(lists);
+        notices.extend([unused, of_features.public, of_features.restricted].concat());
         notices.extend(differing(&clocks));
         for (node, report) in &health {
             notices.extend(report.health.warnings.iter().map(|warning| format!("{node}: {warning}")));
@@ -56,7 +44,7 @@ impl HandlerState {
         let is_silent = others(node_status).any(|member| !health.contains_key(&member.name));
         let is_well = notices.is_empty() && lags.is_empty() && held == 0 && node_status.initialised && !is_silent;
         let (summary, lags) = (summary(node_status, &health, lags.first()), lags.iter().map(Lag::report).collect());
-        let upgrade_waits_for = self.upgrade_waits_for(node_status);
+        let upgrade_waits_for = self.table_conflicts.upgrade_waits_for(node_status);
         let whole = Overview {
             upgrade_waits_for,
             summary,
@@ -85,7 +73,7 @@ impl HandlerState {
         let pauses = zones.state().blocking().pauses(wall_ms() / 1000);
         let pauses = pauses.filter(|(_, group)| group.is_none() || !caller.is_public_reader());
         overview.summary.extend(pauses.map(|(pause, _)| format!("; {pause}")));
-        let files = self.admin.files.remarks.borrow().clone();
+        let files = self.files.remarks.borrow().clone();
         let readable = files.iter().filter(|file| caller.may_read(&zones, &file.origin));
         let remarks = &mut overview.remarks;
         remarks.extend(readable.flat_map(|file| file.warnings.clone()));
@@ -102,49 +90,6 @@ impl HandlerState {
             )
         }));
         overview
-    }
-
-    /// Zones with the invented name server, which have lost their last one or never had one.
-    fn without_servers(&self) -> Vec<String> {
-        let (zones, invented) = (self.cluster.zones.load(), no_server());
-        let is_invented = |zone: &crate::zone::Zone| {
-            let servers = zone.apex().get(RecordType::NS);
-            servers.is_some_and(|servers| servers.rdatas().any(|rdata| rdata == invented.as_wire()))
-        };
-        let without = zones.iter().filter(|zone| is_invented(zone)).map(|zone| {
-            let origin = zone.origin();
-            format!(
-                "{origin} has no name server, and is served with an invented one: \
-                    `grapevine record add {origin} '@ NS ns1.example.net.'` with the right name"
-            )
-        });
-        without.collect()
-    }
-
-    /// Signed zones whose signatures expire soon. Their SOA is signed with every new version.
-    fn expiring_signatures(&self) -> Vec<String> {
-        let zones = self.cluster.zones.load();
-        let now = std::time::SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let soonest = |zone: &crate::zone::Zone| {
-            let expirations = zone.apex().signatures(RecordType::SOA).filter_map(|rdata| {
-                let expiration = rdata.get(8..12)?.first_chunk().map(|bytes| u32::from_be_bytes(*bytes))?;
-                // Serial arithmetic (RFC 4034 §3.1.5).
-                Some(i64::from(expiration.wrapping_sub(now.as_secs() as u32) as i32))
-            });
-            expirations.max()
-        };
-        let mut notices = Vec::new();
-        for zone in zones.iter().filter(|zone| zone.is_signed()) {
-            match soonest(zone) {
-                Some(left) if left <= 0 => notices.push(format!("the signatures of {} have expired", zone.origin())),
-                Some(left) if left < SIGNATURE_TIME.as_secs() as i64 => {
-                    let left = span(Duration::from_secs(left as u64));
-                    notices.push(format!("the signatures of {} expire in {left}: sign it again", zone.origin()));
-                }
-                _ => {}
-            }
-        }
-        notices
     }
 }
 

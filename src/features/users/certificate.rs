@@ -6,15 +6,20 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 
-use crate::admin::{Admin, ApiError, Ctx};
+use super::state::{Ctx, UsersFeature};
+use crate::admin::ApiError;
+use crate::admin::api_request::{ApiRequest, get};
 use crate::features::settings::SERVICE;
 use crate::inquiry::ConsoleHostNames;
 use crate::netlink;
 
+pub(crate) const CERTIFICATE: ApiRequest<(), String> =
+    get("/v1/certificate", "The CA that signs the certificates of nodes without their own, in PEM");
+
 /// The authority that signs the certificates of nodes without their own.
 pub(crate) async fn authority(State(shared): Ctx) -> Result<Json<String>, ApiError> {
     let node_status = shared.cluster.node_status().await;
-    let (mut hosts, mut answered) = (shared.admin.console_hosts(), Vec::new());
+    let (mut hosts, mut answered) = (shared.console_hosts(), Vec::new());
     for (node, theirs) in shared.cluster.members.ask_all(&node_status, ConsoleHostNames).await.replies {
         hosts.extend(theirs);
         answered.push(node);
@@ -25,10 +30,10 @@ pub(crate) async fn authority(State(shared): Ctx) -> Result<Json<String>, ApiErr
         hosts.extend([member.name.clone(), member.gossip.ip().to_string()]);
     }
     let none = || ApiError::new(StatusCode::NOT_FOUND, "the cluster has no key; `grapevine keygen` makes one");
-    shared.admin.certificates.authority(hosts.iter().map(String::as_str)).map(Json).ok_or_else(none)
+    shared.certificates.authority(hosts.iter().map(String::as_str)).map(Json).ok_or_else(none)
 }
 
-impl Admin {
+impl UsersFeature {
     /// The host names and addresses of this node's console.
     pub(crate) fn console_hosts(&self) -> Vec<String> {
         let mut addresses: Vec<IpAddr> = self.process.http.iter().map(|socket| socket.ip()).collect();

@@ -7,8 +7,10 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::password::{hash_password, hash_within_limits};
+use super::state::{Ctx, UsersFeature};
 use crate::access::{CredentialKind, Removal};
-use crate::admin::{ApiError, Caller, Ctx, HandlerState};
+use crate::admin::api_request::{ApiRequest, get, post_body};
+use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
 use crate::tables::{Kind, Row, RowChange, Trouble};
@@ -49,8 +51,10 @@ pub struct SetUser {
     pub rights: Option<String>,
 }
 
+pub(crate) const USERS: ApiRequest<(), Vec<UserReport>> = get("/v1/people", "The users who may log in");
+
 pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<UserReport>> {
-    let uses = shared.credential_uses().await;
+    let uses = shared.access.credential_uses().await;
     let decisions = shared.cluster.decisions();
     let report = |person: Row<'_, User>| {
         let made = MadeBy::of(&person);
@@ -66,9 +70,14 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<UserReport>> {
     Json(people)
 }
 
+pub(crate) const ADD_USER: ApiRequest<SetUser, ()> = post_body("/v1/people", "Add a user who logs in with a password");
+
 pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<()>, ApiError> {
     shared.set_user(read(&body)?, true, &caller).await.map(|_| Json(()))
 }
+
+pub(crate) const CHANGE_USER: ApiRequest<SetUser, ()> =
+    post_body("/v1/people/change", "Change a user's password or scope");
 
 pub(crate) async fn change(
     State(shared): Ctx,
@@ -78,18 +87,20 @@ pub(crate) async fn change(
     Ok((shared.set_user(read(&body)?, false, &caller).await?, Json(())))
 }
 
+pub(crate) const REMOVE_USER: ApiRequest<String, ()> = post_body("/v1/people/remove", "Remove a user");
+
 pub(crate) async fn remove(
     State(shared): Ctx,
     caller: Caller,
     body: Bytes,
 ) -> Result<(Confirmation, Json<()>), ApiError> {
     Ok((
-        shared.revoke(RowChange::remove::<User>(&User::key_of(&read::<String>(&body)?)).into(), &caller).await?,
+        shared.access.revoke(RowChange::remove::<User>(&User::key_of(&read::<String>(&body)?)).into(), &caller).await?,
         Json(()),
     ))
 }
 
-impl HandlerState {
+impl UsersFeature {
     async fn set_user(&self, request: SetUser, is_new: bool, caller: &Caller) -> Result<Confirmation, ApiError> {
         let refuse = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
         let SetUser { name, password, hash, rights } = request;
@@ -121,8 +132,8 @@ impl HandlerState {
         if self.cluster.decisions().user(&name).is_none() {
             let unknown = ApiError::new(StatusCode::NOT_FOUND, format!("there is no user {name}"));
             let removal = Removal::UserEntry { name, rights: rights.map(|rights| rights.to_string()), hash };
-            return self.revoke_elsewhere(removal, caller).await.ok_or(unknown);
+            return self.access.revoke_elsewhere(removal, caller).await.ok_or(unknown);
         }
-        self.revoke(EntryChange::ChangeUser { name, rights, hash }, caller).await
+        self.access.revoke(EntryChange::ChangeUser { name, rights, hash }, caller).await
     }
 }

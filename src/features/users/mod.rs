@@ -2,15 +2,18 @@
 
 mod certificate;
 pub(crate) mod commands;
+mod feature;
 pub(crate) mod handlers;
 mod password;
 pub(crate) mod session;
+mod state;
 pub(crate) mod token;
 
-pub(crate) use certificate::authority;
 pub(crate) use commands::password::{ask_new, hashed};
 pub(crate) use commands::user::page_url;
+pub(crate) use handlers::ADD_USER;
 pub use handlers::{SetUser, UserReport};
 pub use password::hash_password;
 pub use session::{LogIn, NewPassword, SessionReport};
+pub(crate) use state::UsersFeature;
 pub use token::{AddToken, TokenReport};

@@ -10,12 +10,13 @@ use axum::response::{IntoResponse, Response};
 use serde::{Deserialize, Serialize};
 
 use super::password::{hash_password, is_right};
+use super::state::{Ctx, UsersFeature};
 use crate::access::{CredentialKind, RefusalReason};
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, Needs, Sessions};
+use crate::admin::api_request::{ApiRequest, get, post, post_body};
+use crate::admin::{ApiError, Caller, Needs, Sessions};
 use crate::audit::RefusedClient;
 use crate::cluster_state::EntryChange;
 use crate::features::access::{Confirmation, read};
-use crate::features::console::RELEASE;
 use crate::inquiry::LoginFailures;
 use crate::users::{FailedLogins, User};
 use crate::wall_clock::wall_ms;
@@ -62,7 +63,7 @@ pub struct SessionReport {
     pub page: String,
 }
 
-impl HandlerState {
+impl UsersFeature {
     /// What a client may do.
     pub(crate) fn session_of(&self, caller: &Caller) -> SessionReport {
         let may = |needs| caller.may(needs, None);
@@ -74,14 +75,14 @@ impl HandlerState {
             is_admin: may(Needs::Admin),
             has_people: self.cluster.decisions().tables().all::<User>().next().is_some(),
             takes_passwords: caller.is_protected(),
-            page: RELEASE.clone(),
+            page: self.assets.release.clone(),
         }
     }
 
     /// Wrong passwords on all nodes.
     async fn failed_logins(&self, caller: &Caller, name: &str) -> FailedLogins {
         let Some(client) = caller.address() else { return FailedLogins::default() };
-        let own = self.admin.logins.failed(wall_ms(), client, name);
+        let own = self.logins.failed(wall_ms(), client, name);
         let node_status = self.cluster.node_status().await;
         let elsewhere =
             self.cluster.members.ask_each(&node_status, |_| LoginFailures(client, name.to_owned()), ASK_TIME).await;
@@ -95,7 +96,7 @@ impl HandlerState {
                 "passwords need an encrypted connection: open this page with https:// in front of its address";
             return Err(ApiError::new(StatusCode::FORBIDDEN, message).into_response());
         }
-        let _turn = self.admin.logins.checks.acquire().await;
+        let _turn = self.logins.checks.acquire().await;
         let wait = self.failed_logins(caller, name).await.wait();
         if !wait.is_zero() {
             let seconds = wait.as_secs() + 1;
@@ -113,8 +114,8 @@ impl HandlerState {
             return Ok(person);
         }
         if let Some(client) = caller.address() {
-            self.admin.logins.note(wall_ms(), client, name);
-            self.admin.audit.refused(RefusedClient {
+            self.logins.note(wall_ms(), client, name);
+            self.audit.refused(RefusedClient {
                 reason: RefusalReason::WrongPassword,
                 client,
                 credential: None,
@@ -131,7 +132,7 @@ impl HandlerState {
     fn begin_session(&self, person: &User, caller: &Caller, login_ms: Option<u64>) -> Response {
         let now_ms = wall_ms();
         let login_ms = login_ms.unwrap_or_else(|| self.cluster.decisions().next_login_ms(&person.name, now_ms));
-        let session = self.admin.logins.sessions.begin(person, login_ms, now_ms / 1000, self.admin.keys.is_secret());
+        let session = self.logins.sessions.begin(person, login_ms, now_ms / 1000, self.keys.is_secret());
         let Some(session) = session else { return ApiError::stopping().into_response() };
         with_cookie(&session, Json(self.session_of(&caller.with_user(person))))
     }
@@ -143,6 +144,8 @@ fn with_cookie(cookie: &str, answer: impl IntoResponse) -> Response {
         .into_response()
 }
 
+pub(crate) const SESSION: ApiRequest<(), SessionReport> = get("/v1/session", "The permissions of the current client");
+
 /// Says what the client may do. A session that is in use goes on.
 pub(crate) async fn session(State(shared): Ctx, caller: Caller) -> Response {
     match shared.cluster.decisions().user(caller.who()).filter(|_| caller.has_old_session()) {
@@ -150,6 +153,9 @@ pub(crate) async fn session(State(shared): Ctx, caller: Caller) -> Response {
         None => ([(header::CACHE_CONTROL, "no-store")], Json(shared.session_of(&caller))).into_response(),
     }
 }
+
+pub(crate) const LOG_IN: ApiRequest<LogIn, SessionReport> =
+    post_body("/v1/session", "Log in; the response sets a cookie that all nodes accept");
 
 pub(crate) async fn log_in(State(shared): Ctx, caller: Caller, body: Bytes) -> Response {
     let LogIn { name, password } = match read(&body) {
@@ -159,7 +165,7 @@ pub(crate) async fn log_in(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     match shared.check_password(&caller, name.trim(), password).await {
         Ok(person) => {
             if let Some(client) = caller.address() {
-                shared.admin.audit.used(CredentialKind::Person, &person.name, client);
+                shared.audit.used(CredentialKind::Person, &person.name, client);
             }
             shared.begin_session(&person, &caller, None)
         }
@@ -167,13 +173,15 @@ pub(crate) async fn log_in(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     }
 }
 
+pub(crate) const LOG_OUT: ApiRequest<(), SessionReport> = post("/v1/session/end", "Log out");
+
 pub(crate) async fn log_out(State(shared): Ctx, caller: Caller) -> Response {
     let mut confirmation = Confirmation::default();
     if let Some(login_ms) = caller.login_ms() {
         let now_s = wall_ms() / 1000;
         let ended = Sessions::ended(caller.who(), login_ms, now_s);
         // The browser drops its cookie in any case, and reachable nodes refuse it.
-        match shared.revoke(EntryChange::EndSessions { ended, now_s }, &caller).await {
+        match shared.access.revoke(EntryChange::EndSessions { ended, now_s }, &caller).await {
             Ok(confirmed) => confirmation = confirmed,
             Err(error) => {
                 tracing::warn!(user = caller.who(), error = error.message(), "a logout is not stored yet");
@@ -183,6 +191,9 @@ pub(crate) async fn log_out(State(shared): Ctx, caller: Caller) -> Response {
     }
     (confirmation, with_cookie(&Sessions::end(), Json(shared.session_of(&caller.anonymous())))).into_response()
 }
+
+pub(crate) const CHANGE_PASSWORD: ApiRequest<NewPassword, SessionReport> =
+    post_body("/v1/session/password", "Change the password of the logged-in user");
 
 /// Changes the password of the user who has logged in. Its other sessions end.
 pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Response, ApiError> {
@@ -199,7 +210,7 @@ pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: By
     let hash = hashed.map_err(|_| ApiError::stopping())?;
     let hash = hash.map_err(|problem| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem))?;
     let change = EntryChange::ChangeUser { name: person.name.clone(), rights: None, hash: Some(hash.clone()) };
-    let confirmation = shared.revoke(change, &caller).await?;
+    let confirmation = shared.access.revoke(change, &caller).await?;
     let person = User { hash, ..person };
     Ok((confirmation, shared.begin_session(&person, &caller, None)).into_response())
 }

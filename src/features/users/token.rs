@@ -9,8 +9,10 @@ use rand::TryRng;
 use rand::rngs::SysRng;
 use serde::{Deserialize, Serialize};
 
+use super::state::Ctx;
 use crate::access::CredentialKind;
-use crate::admin::{ApiError, Caller, Ctx};
+use crate::admin::api_request::{ApiRequest, get, post_body};
+use crate::admin::{ApiError, Caller};
 use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
 use crate::tables::{Row, RowChange};
 use crate::users::{Token, TokenScope};
@@ -48,6 +50,8 @@ pub struct AddToken {
     pub scope: String,
 }
 
+pub(crate) const ADD_TOKEN: ApiRequest<AddToken, TokenReport> = post_body("/v1/tokens", "Create a token");
+
 pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<TokenReport>, ApiError> {
     let AddToken { name, scope } = read(&body)?;
     let refuse = |status, message: String| Err(ApiError::new(status, message));
@@ -77,8 +81,10 @@ pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Resu
     Ok(Json(TokenReport { name, scope, token: Some(secret), made, last_use: None, unknown_on: Vec::new() }))
 }
 
+pub(crate) const TOKENS: ApiRequest<(), Vec<TokenReport>> = get("/v1/tokens", "The tokens, without their secrets");
+
 pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<TokenReport>> {
-    let uses = shared.credential_uses().await;
+    let uses = shared.access.credential_uses().await;
     let report = |stored: Row<'_, Token>| {
         let made = MadeBy::of(&stored);
         let last_use = uses.last(CredentialKind::Token, &stored.name, made.as_ref());
@@ -88,10 +94,12 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<TokenReport>> {
     Json(shared.cluster.decisions().tables().all().map(report).collect())
 }
 
+pub(crate) const REMOVE_TOKEN: ApiRequest<String, ()> = post_body("/v1/tokens/remove", "Revoke a token");
+
 pub(crate) async fn remove(
     State(shared): Ctx,
     caller: Caller,
     body: Bytes,
 ) -> Result<(Confirmation, Json<()>), ApiError> {
-    Ok((shared.revoke(RowChange::remove::<Token>(&read::<String>(&body)?).into(), &caller).await?, Json(())))
+    Ok((shared.access.revoke(RowChange::remove::<Token>(&read::<String>(&body)?).into(), &caller).await?, Json(())))
 }

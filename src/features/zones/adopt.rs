@@ -9,7 +9,9 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{ApiError, Caller, Ctx, parse_origin};
+use super::state::Ctx;
+use crate::admin::api_request::{ApiRequest, post_body};
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::Cluster;
 use crate::features::access::read;
 use crate::features::secondary::stop_following;
@@ -41,6 +43,9 @@ pub struct Adopted {
     pub warning: Option<String>,
 }
 
+pub(crate) const ADOPT_ZONE: ApiRequest<Option<AdoptZone>, Adopted> =
+    post_body("/v1/zones/{origin}/adopt", "Adopt a secondary zone or an externally signed zone");
+
 pub(crate) async fn adopt(
     State(shared): Ctx,
     caller: Caller,
@@ -50,7 +55,7 @@ pub(crate) async fn adopt(
     let origin = parse_origin(&origin)?;
     let request = read::<Option<AdoptZone>>(&body)?.unwrap_or_default();
     let is_signed = shared.cluster.zones.load().get(&origin).is_some_and(|zone| zone.is_signed());
-    let warning = if is_signed { shared.admin.dnssec.reason_to_stay_signed(&origin).await } else { None };
+    let warning = if is_signed { shared.dnssec.reason_to_stay_signed(&origin).await } else { None };
     if let Some(reason) = warning.as_ref().filter(|_| request.only_if_safe) {
         let message = format!(
             "{origin} stays as it is, because its signatures would be removed: {reason}. `grapevine dnssec sign {origin} --key \

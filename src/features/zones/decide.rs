@@ -5,7 +5,9 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
 
-use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
+use super::state::{Ctx, ZonesFeature};
+use crate::admin::api_request::{ApiRequest, post};
+use crate::admin::{ApiCall, ApiError, parse_origin};
 use crate::cluster::{DecisionReport, others};
 use crate::inquiry::{ApproveFile, DecisionOutcome, RejectFile};
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
@@ -22,6 +24,9 @@ pub(crate) struct DecideQuery {
     delete: Option<String>,
 }
 
+pub(crate) const APPROVE_FILE: ApiRequest<(), DecisionReport> =
+    post("/v1/zones/{origin}/approve", "Accept the held file of the zone");
+
 pub(crate) async fn approve(
     State(shared): Ctx,
     origin: Path<String>,
@@ -29,6 +34,9 @@ pub(crate) async fn approve(
 ) -> Result<Json<DecisionReport>, ApiError> {
     shared.decide(&parse_origin(&origin)?, Decision::Approve, query.0).await.map(Json)
 }
+
+pub(crate) const REJECT_FILE: ApiRequest<(), DecisionReport> =
+    post("/v1/zones/{origin}/reject", "Restore the served zone in its held file");
 
 pub(crate) async fn reject(
     State(shared): Ctx,
@@ -38,17 +46,17 @@ pub(crate) async fn reject(
     shared.decide(&parse_origin(&origin)?, Decision::Reject, query.0).await.map(Json)
 }
 
-impl HandlerState {
+impl ZonesFeature {
     async fn decide(&self, origin: &Name, decision: Decision, query: DecideQuery) -> Result<DecisionReport, ApiError> {
         let may_delete = query.delete.is_some_and(|value| value != "false");
         let node_status = self.cluster.node_status().await;
         let node = match query.node {
             Some(node) => node,
-            None if self.admin.files.held(origin).is_some() => node_status.name.clone(),
+            None if self.files.held(origin).is_some() => node_status.name.clone(),
             None => self.holder(origin, &node_status).await?,
         };
         let decided = if node == node_status.name {
-            self.admin.files.decide(origin, decision, may_delete).await.map_err(|_| ApiError::stopping())?
+            self.files.decide(origin, decision, may_delete).await.map_err(|_| ApiError::stopping())?
         } else {
             self.decide_at(&node, &node_status, origin, decision, may_delete).await?
         };
@@ -112,4 +120,20 @@ impl HandlerState {
             ApiError::new(StatusCode::GATEWAY_TIMEOUT, message)
         })
     }
+}
+
+/// The request to decide about the held file of a zone: the one on this node, or else the one on `node`, which can be
+/// omitted if there is only one. Without `may_delete` a missing file is not approved, because that deletes the zone on
+/// every node. The refusal then has the status [`WOULD_DELETE`](crate::client::WOULD_DELETE).
+pub fn decision_request(
+    origin: &Name,
+    decision: Decision,
+    node: Option<&str>,
+    may_delete: bool,
+) -> ApiCall<DecisionReport> {
+    let request = match decision {
+        Decision::Approve => APPROVE_FILE,
+        Decision::Reject => REJECT_FILE,
+    };
+    request.of(origin).maybe("node", node).flag("delete", may_delete)
 }

@@ -7,14 +7,21 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use futures_util::future::OptionFuture;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
 use super::records::{Edited, answer, apply_saves, parse_wait, report, who};
-use crate::admin::{ApiError, Caller, HandlerState, parse_origin};
+use super::state::{Ctx, ZonesFeature};
+use crate::admin::api_request::{ApiRequest, post_body};
+use crate::admin::{ApiError, Caller, parse_origin};
+use crate::blocking::policy_zone;
 use crate::cluster::{blocking, source_of};
+use crate::cluster_state::EntryChange;
 use crate::master::{ZoneFile, all_doubts, signature_doubts};
-use crate::node::{Applied, Command, CommandError, Declare, DirectEdit, Edit, NodeStatus, Wait, WaitFor};
+use crate::node::{
+    Applied, Command, CommandError, Decide, Declare, DirectEdit, Edit, NodeStatus, Spread, Wait, WaitFor,
+};
 use crate::replica::{EditSource, EditTerms, WholeSource};
 use crate::zone::{Name, RecordType, Zone};
 
@@ -51,8 +58,11 @@ pub struct DeclareRequest {
     pub note: Option<String>,
 }
 
+pub(crate) const DECLARE_ZONE: ApiRequest<DeclareRequest, Edited> =
+    post_body("/v1/zones/{origin}/declare", "Deploy the text of a whole zone");
+
 pub(crate) async fn declare(
-    State(shared): State<Arc<HandlerState>>,
+    State(shared): Ctx,
     caller: Caller,
     Path(origin): Path<String>,
     body: Bytes,
@@ -67,9 +77,9 @@ pub(crate) async fn declare(
         note: request.note.unwrap_or_default(),
         ..source_of(&caller)
     };
-    let readable = shared.admin.urls.seal_zone(&mut content).await;
+    let readable = shared.urls.seal_zone(&mut content).await;
     if request.only_create && !request.dry_run {
-        shared.refuse_mere_editor(&caller, &origin, "the creation")?;
+        shared.permissions.refuse_mere_editor(&caller, &origin, "the creation")?;
         // The new file keeps the comments of the text.
         shared.first_text(&origin, Some(request.content.into_bytes().into())).await;
         let warnings = all_doubts(&content).into_iter().chain(readable).collect();
@@ -81,7 +91,7 @@ pub(crate) async fn declare(
         return created.map(answer);
     }
     shared.catch_up(&origin, request.expect, wait).await?;
-    let unused = shared.unused_serial(&caller, &content);
+    let unused = shared.permissions.unused_serial(&caller, &content);
     let content = Box::new(content);
     let (prune, may_shrink, dry_run, expect) = (request.prune, request.may_shrink, request.dry_run, request.expect);
     // Another program makes a signed zone as a whole. Merging it with other records would break its signatures.
@@ -106,12 +116,12 @@ pub(crate) async fn declare(
 /// How long a request may wait for the task of the zone files. Without its text, a new file only lacks comments.
 const TEXT_TIME: Duration = Duration::from_secs(1);
 
-impl HandlerState {
+impl ZonesFeature {
     /// Passes on the text from which a zone is about to be made, or tells that it was not made.
     async fn first_text(&self, origin: &Name, text: Option<Arc<[u8]>>) {
         let (done, is_kept) = oneshot::channel();
         let keep = async {
-            if self.admin.files.texts.send((origin.clone(), text, done)).await.is_ok() {
+            if self.files.texts.send((origin.clone(), text, done)).await.is_ok() {
                 // Without its directory, the task only drops the channel.
                 let _ = is_kept.await;
             }
@@ -131,7 +141,7 @@ impl HandlerState {
     ) -> Result<Edited, ApiError> {
         let zone = content.origin().clone();
         let create = Command::Create { content: Box::new(content), source: source.clone() };
-        let created = self.submit(caller, create, Duration::ZERO).await??;
+        let created = self.guard.submit(caller, create, Duration::ZERO).await??;
         let waited = self.await_members(zone.clone(), source, wait).await?;
         tracing::info!(%zone, serial = created.serial, "zone created");
         // Another incarnation can only come from a node that created the zone at the same time.
@@ -185,4 +195,18 @@ pub(crate) fn refusal(error: CommandError) -> ApiError {
         _ => return error.into(),
     };
     ApiError::new(StatusCode::CONFLICT, message)
+}
+
+impl ZonesFeature {
+    /// Waits until enough members have the present version of a zone. For `rpz`, that includes the tables.
+    pub(crate) async fn spread_of_zone(&self, zone: Name, source: &EditSource, wait: Option<Wait>) -> Option<Spread> {
+        let (timeout, source) = (wait?.timeout, EditSource { request: None, ..source.clone() });
+        let spread = |waited: Result<Applied, ApiError>| waited.ok()?.detail.as_ref()?.spread;
+        let nothing = Decide { change: EntryChange::Rows(Vec::new()).into(), wait, source: source.clone() };
+        let of_tables = OptionFuture::from(
+            (zone == policy_zone()).then(|| self.cluster.carry_out(Command::Decide(nothing), timeout)),
+        );
+        let (of_zone, of_tables) = tokio::join!(self.await_members(zone, source, wait), of_tables);
+        spread(of_zone).into_iter().chain(of_tables.and_then(spread)).min_by_key(|spread| spread.seen)
+    }
 }

@@ -3,12 +3,13 @@
 use axum::http::StatusCode;
 
 use super::records::DEFAULT_WAIT;
+use super::state::ZonesFeature;
 use super::wait::Condition;
-use crate::admin::{ApiError, HandlerState};
+use crate::admin::ApiError;
 use crate::node::{CommandError, Wait};
 use crate::zone::{Name, serial_gt};
 
-impl HandlerState {
+impl ZonesFeature {
     /// Waits until this node has the serial that a client has seen at another one. The edit would not be based on it
     /// otherwise.
     pub(super) async fn catch_up(&self, zone: &Name, expect: Option<u32>, wait: Option<Wait>) -> Result<(), ApiError> {

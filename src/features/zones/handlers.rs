@@ -7,7 +7,9 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 
-use crate::admin::{ApiError, Caller, Ctx, parse_origin};
+use super::state::Ctx;
+use crate::admin::api_request::{ApiRequest, get, post};
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::policy_zone;
 use crate::cluster::{Deleted, SoaReport, ZoneReport, source_of};
 use crate::features::secondary::{follow_command, stop_following};
@@ -16,9 +18,14 @@ use crate::secondary::{all_mirrored_zones, mirrored_catalog_of};
 use crate::working_copy::HeldOn;
 use crate::zone::{NameEntry, served_serial};
 
+pub(crate) const ZONES: ApiRequest<(), Vec<ZoneStatus>> = get("/v1/zones", "The zones");
+
 pub(crate) async fn zones(State(shared): Ctx) -> Json<Vec<ZoneStatus>> {
     Json(shared.cluster.node_status().await.zones.clone())
 }
+
+/// One zone.
+pub const ZONE: ApiRequest<(), ZoneReport> = get("/v1/zones/{origin}", "One zone");
 
 pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Result<Json<ZoneReport>, ApiError> {
     let origin = parse_origin(&origin)?;
@@ -41,9 +48,12 @@ pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Resu
         expire: soa.expire,
         minimum: soa.minimum,
     };
-    let held = shared.admin.files.held(&origin).map(|held| HeldOn { node: node_status.name.clone(), held });
+    let held = shared.files.held(&origin).map(|held| HeldOn { node: node_status.name.clone(), held });
     Ok(Json(ZoneReport { zone: summary, names: served.name_count(), types, soa, held }))
 }
+
+/// Delete the zone on every node.
+pub const DELETE_ZONE: ApiRequest<(), Deleted> = post("/v1/zones/{origin}/delete", "Delete the zone on every node");
 
 pub(crate) async fn delete(
     State(shared): Ctx,
@@ -58,11 +68,8 @@ pub(crate) async fn delete(
         );
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
-    let expected = if shared.admin.dnssec.has_signatures(&origin) {
-        shared.admin.dnssec.reason_to_stay_signed(&origin).await
-    } else {
-        None
-    };
+    let expected =
+        if shared.dnssec.has_signatures(&origin) { shared.dnssec.reason_to_stay_signed(&origin).await } else { None };
     let followed = all_mirrored_zones(&shared.cluster.zones.load()).into_iter().find(|mirror| mirror.origin == origin);
     let caller = if followed.is_some() { caller.in_one_change() } else { caller };
     stop_following(&shared.cluster, &origin, &caller).await?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::admin::HandlerState;
+use super::state::ZonesFeature;
 use crate::cluster::{Answers, others};
 use crate::inquiry::{ListHeldFiles, SettleFile};
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
@@ -16,7 +16,7 @@ use crate::zone::Name;
 /// How soon a member that did not answer is asked again.
 const ASK_AGAIN: Duration = Duration::from_millis(200);
 
-impl HandlerState {
+impl ZonesFeature {
     /// The files that are held on other members, and the members that did not answer.
     pub(crate) async fn held_elsewhere(&self, node_status: &NodeStatus) -> (Vec<HeldOn>, Vec<String>) {
         let Answers { replies, silent } = self.cluster.members.ask_all(node_status, ListHeldFiles).await;
@@ -35,7 +35,7 @@ impl HandlerState {
     ) -> Result<Option<HeldOn>, Stopped> {
         let node_status = self.cluster.node_status().await;
         let mut settling = JoinSet::new();
-        let (files, here, origin) = (self.admin.files.clone(), node_status.name.clone(), zone.clone());
+        let (files, here, origin) = (self.files.clone(), node_status.name.clone(), zone.clone());
         settling.spawn(async move { files.settle(&origin).await.map(|held| (here, held)) });
         for member in others(&node_status) {
             silent.push(member.name.clone());

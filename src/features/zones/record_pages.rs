@@ -11,8 +11,10 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
+use super::state::{Ctx, ZonesFeature};
 use super::text_search::TextSearch;
-use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiError, parse_origin};
 use crate::cluster::{EditIndex, blocking, edits_of};
 use crate::inquiry::By;
 use crate::master::rdata_to_text;
@@ -167,6 +169,9 @@ impl Wanted {
     }
 }
 
+pub(crate) const RECORDS: ApiRequest<(), RecordsPage> =
+    get("/v1/zones/{origin}/records", "The records of the zone with their authors, paginated");
+
 pub(crate) async fn records(
     State(shared): Ctx,
     Path(origin): Path<String>,
@@ -208,7 +213,7 @@ pub(crate) async fn records(
 /// The author of each record, and the time in milliseconds since 1970.
 type Authors = HashMap<RecordKey, (Option<By>, u64)>;
 
-impl HandlerState {
+impl ZonesFeature {
     async fn standings(&self, zone: &Name, owner: Option<Name>) -> Result<Vec<Standing>, ApiError> {
         match self.cluster.inspect(Inspection::Standings { zone: zone.clone(), owner }).await? {
             InspectionResult::Standings(standings) => Ok(standings),
@@ -217,7 +222,7 @@ impl HandlerState {
     }
 
     async fn authors_of(&self, zone: &Name, standings: &[Standing]) -> Result<Authors, ApiError> {
-        let edits = EditIndex::find(self, zone, edits_of(standings)).await?;
+        let edits = EditIndex::find(&self.cluster, zone, edits_of(standings)).await?;
         let author = |standing: &Standing| {
             let blamed = edits.blame(standing);
             (standing.record.key(), (blamed.edit, blamed.written_ms))

@@ -1,7 +1,6 @@
 //! Edits records directly: takes lines, makes one atomic edit, and reports how far it has spread.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
@@ -10,8 +9,10 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
+use super::state::{Ctx, ZonesFeature};
 use super::wait::MAX_WAIT;
-use crate::admin::{ApiError, Caller, HandlerState, parse_origin};
+use crate::admin::api_request::{ApiRequest, post_body};
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::{ContestedEdit, escaped_request_id};
 use crate::dnssec::{SigningPlan, Unserved};
 use crate::master::{EditLines, Verb, doubts, rdata_to_text, record_to_text};
@@ -140,8 +141,11 @@ impl Edited {
     }
 }
 
+pub(crate) const EDIT_RECORDS: ApiRequest<RecordsRequest, Edited> =
+    post_body("/v1/zones/{origin}/records", "Edit records in one atomic change");
+
 pub(crate) async fn edit(
-    State(shared): State<Arc<HandlerState>>,
+    State(shared): Ctx,
     caller: Caller,
     Path(origin): Path<String>,
     body: Bytes,
@@ -154,20 +158,22 @@ pub(crate) async fn edit(
     let (mut edit, whole) =
         request.edit(&origin, caller.who()).map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
     shared.catch_up(&origin, request.expect, wait).await?;
-    edit.changes =
-        shared.permitted(&caller, &origin, edit.changes).map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
-    let readable = shared.admin.urls.seal_urls(&origin, &mut edit.changes).await;
+    edit.changes = shared
+        .permissions
+        .permitted(&caller, &origin, edit.changes)
+        .map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
+    let readable = shared.urls.seal_urls(&origin, &mut edit.changes).await;
     let terms = EditTerms { whole, expect: request.expect, seen: request.seen_records(&origin)? };
     let direct = DirectEdit { edit, wait, dry_run: request.dry_run, prerequisites: None, terms };
     let held = apply_saves(&shared, &origin, wait.filter(|_| !request.dry_run)).await?;
     let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
-    let applied = shared.submit(&caller, Command::Direct(direct), patience).await?;
+    let applied = shared.guard.submit(&caller, Command::Direct(direct), patience).await?;
     let applied = applied.map_err(|error| match error {
         CommandError::NoSuchZone(_) => no_zone(&shared, &origin).unwrap_or(error.into()),
         error => error.into(),
     })?;
     let added = applied.detail.as_ref().filter(|_| !request.dry_run).map(|detail| detail.changes.clone());
-    let aliases = shared.await_aliases(&origin, &added.unwrap_or_default()).await;
+    let aliases = shared.alias.await_aliases(&origin, &added.unwrap_or_default()).await;
     let warnings = shared.doubts(&origin, &applied).into_iter().chain(readable).chain(aliases).collect();
     let edited = Edited { held, warnings, ..report(&origin, &applied, request.dry_run) };
     if edited.changed && !edited.dry_run {
@@ -177,7 +183,7 @@ pub(crate) async fn edit(
 }
 
 /// The refusal if there is no such zone. A user may have written the name of a record instead.
-fn no_zone(shared: &HandlerState, origin: &Name) -> Option<ApiError> {
+fn no_zone(shared: &ZonesFeature, origin: &Name) -> Option<ApiError> {
     let zones = shared.cluster.zones.load();
     let nearest = match zones.find(origin.as_wire()) {
         Some(zone) if zone.origin() == origin => return None,
@@ -195,7 +201,7 @@ fn no_zone(shared: &HandlerState, origin: &Name) -> Option<ApiError> {
     })
 }
 
-impl HandlerState {
+impl ZonesFeature {
     /// What is probably not meant in the records that an edit has added to the zone as it is served.
     pub(crate) fn doubts(&self, origin: &Name, applied: &Applied) -> Vec<String> {
         let zones = self.cluster.zones.load();
@@ -203,7 +209,7 @@ impl HandlerState {
         let added = |change: &Change| if let Change::Add(record) = change { Some(record.clone()) } else { None };
         let added: Vec<Record> = detail.changes.iter().filter_map(added).collect();
         let mut found = doubts(zone, &added.iter().collect::<Vec<_>>());
-        if let Ok(Some(plan)) = self.admin.dnssec.present_plan(origin) {
+        if let Ok(Some(plan)) = self.dnssec.present_plan(origin) {
             let mut of_signing = added.iter().filter(|record| record.rtype.belongs_to_signing());
             found.extend(of_signing.find_map(|record| unserved(&plan, zone, record)));
         }
@@ -238,7 +244,7 @@ pub(crate) fn answer(edited: Edited) -> (StatusCode, Json<Edited>) {
 /// Applies saves of the zone's file first if the client waits for all members, because such a wait covers them too.
 /// Returns a file that is held.
 pub(crate) async fn apply_saves(
-    shared: &HandlerState,
+    shared: &ZonesFeature,
     zone: &Name,
     wait: Option<Wait>,
 ) -> Result<Option<HeldOn>, ApiError> {

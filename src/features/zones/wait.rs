@@ -12,7 +12,9 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
-use crate::admin::{ApiError, Ctx, HandlerState, parse_origin};
+use super::state::{Ctx, ZonesFeature};
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiCall, ApiError, parse_origin};
 use crate::cluster::WaitReport;
 use crate::node::{NodeStatus, ZoneStatus};
 use crate::ports::Stopped;
@@ -72,6 +74,9 @@ pub(crate) struct WaitQuery {
     timeout: Option<String>,
 }
 
+pub(crate) const WAIT: ApiRequest<(), WaitReport> =
+    get("/v1/zones/{origin}/wait", "Wait until a version of the zone is served");
+
 pub(crate) async fn wait(
     State(shared): Ctx,
     Path(origin): Path<String>,
@@ -93,7 +98,7 @@ pub(crate) async fn wait(
     let mut silent = Vec::new();
     let outcome = tokio::select! {
         biased;
-        () = shared.stopping() => return Err(ApiError::stopping()),
+        () = shared.stop.cancelled() => return Err(ApiError::stopping()),
         outcome = timeout(limit.min(MAX_WAIT), until(&shared, condition, &origin, &mut silent)) => outcome,
     };
     let (reached, held) = match outcome {
@@ -107,7 +112,7 @@ pub(crate) async fn wait(
 
 /// Returns when the condition is fulfilled, or with the held file that prevents it.
 async fn until(
-    shared: &HandlerState,
+    shared: &ZonesFeature,
     condition: Condition,
     origin: &Name,
     silent: &mut Vec<String>,
@@ -138,5 +143,14 @@ async fn until(
         }
         sleep(pause).await;
         pause = LONGEST_PAUSE.min(pause * 2);
+    }
+}
+
+impl Condition {
+    /// The request to wait until a zone meets it.
+    pub fn request(self, origin: &Name, timeout: Duration) -> ApiCall<WaitReport> {
+        let request = WAIT.of(origin).query("timeout", format!("{}ms", timeout.as_millis()));
+        let request = request.flag("converged", self.converged).maybe("live", self.live).maybe("serial", self.serial);
+        request.longer_by(timeout)
     }
 }

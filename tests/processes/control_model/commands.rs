@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use grapevine::admin::route_table;
+use grapevine::features::route_table;
 
 /// A command line with the placeholders `{a}` and `{b}` for small numbers, and `{dir}` for the directory of the input files.
 pub(super) struct Template {

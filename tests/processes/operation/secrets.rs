@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use grapevine::admin::route_table;
+use grapevine::features::route_table;
 use serde_json::Value;
 
 use self::planted::{CATALOG, Planted};

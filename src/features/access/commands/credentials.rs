@@ -1,10 +1,11 @@
 //! The author and the last use of tokens, keys and rules, as the lists of these show them.
 
 use crate::access::CredentialKind;
-use crate::admin::requests;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, now_ms, print, print_json};
 use crate::client::ClientError;
-use crate::features::access::credentials::{CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember};
+use crate::features::access::credentials::{
+    CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember,
+};
 
 const NOT_FOUND: u16 = 404;
 
@@ -22,7 +23,7 @@ pub(super) struct LongArgs {
 /// All that the cluster knows about the entries of one kind. `None` if the node runs a release without it.
 pub(crate) fn find(args: &ControlArgs, kind: CredentialKind) -> Result<Option<CredentialsReport>, CommandFailure> {
     let client = args.client()?;
-    let mut report = ask(async { if_known(client.send(requests::CREDENTIALS).await) })?;
+    let mut report = ask(async { if_known(client.send(CREDENTIALS).await) })?;
     report.iter_mut().for_each(|report| report.credentials.retain(|entry| entry.kind == kind));
     Ok(report)
 }

@@ -3,10 +3,9 @@
 use super::credentials::{self, LongArgs, if_known, too_old, unknown};
 use super::revocation::revoke;
 use crate::access::{CredentialKind, RefusalReason, RefusedAttempts};
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, ask, now_ms, print, print_json};
-use crate::features::access::credentials::RefusedOn;
-use crate::features::access::handlers::AddedRule;
+use crate::features::access::credentials::{REFUSED, RefusedOn};
+use crate::features::access::handlers::{ADD_RULE, AddedRule, REMOVE_RULE, RULES};
 
 /// Manages the rules for updates, transfers and notifications; nothing is allowed without a rule
 #[derive(clap::Subcommand, Debug)]
@@ -60,7 +59,7 @@ pub(crate) struct AccessRefusedArgs {
 pub(crate) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
     match command {
         AccessCommand::Add(args) => {
-            let AddedRule { rule, missing } = args.control.ask(requests::ADD_RULE.with(&args.rule.join(" ")))?;
+            let AddedRule { rule, missing } = args.control.ask(ADD_RULE.with(&args.rule.join(" ")))?;
             print(&format!("added on all nodes: {rule}\n"))?;
             if !missing.is_empty() {
                 print(&format!("it has no effect yet: there is no {}\n", missing.join(", and no ")))?;
@@ -68,7 +67,7 @@ pub(crate) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
         }
         AccessCommand::Remove(args) => {
             let done = |rule, nodes: &str| format!("removed on {nodes}: {rule}");
-            return revoke(&args.control, requests::REMOVE_RULE.with(&args.rule.join(" ")), done);
+            return revoke(&args.control, REMOVE_RULE.with(&args.rule.join(" ")), done);
         }
         AccessCommand::List(args) => list(args)?,
         AccessCommand::Refused(args) => refused(args)?,
@@ -80,7 +79,7 @@ fn list(args: &AccessListArgs) -> Result<(), CommandFailure> {
     if args.output.print_long(&args.control, CredentialKind::Rule)? {
         return Ok(());
     }
-    let rules = args.control.ask(requests::RULES)?;
+    let rules = args.control.ask(RULES)?;
     if args.output.json {
         return print_json(&rules);
     }
@@ -93,7 +92,7 @@ fn list(args: &AccessListArgs) -> Result<(), CommandFailure> {
 
 fn refused(args: &AccessRefusedArgs) -> Result<(), CommandFailure> {
     let client = args.control.client()?;
-    let report = ask(async { if_known(client.send(requests::REFUSED).await) })?.ok_or_else(too_old)?;
+    let report = ask(async { if_known(client.send(REFUSED).await) })?.ok_or_else(too_old)?;
     if args.json.json {
         return print_json(&report);
     }

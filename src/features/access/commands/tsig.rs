@@ -5,9 +5,8 @@ use std::path::PathBuf;
 use super::credentials::{self, LongArgs};
 use super::revocation::revoke;
 use crate::access::CredentialKind;
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
-use crate::features::access::handlers::{AddKeys, SharedKey};
+use crate::features::access::handlers::{ADD_TSIG_KEYS, AddKeys, REMOVE_TSIG_KEY, SharedKey, TSIG_KEYS};
 use crate::files::MAX_FILE_BYTES;
 use crate::named_conf::read_keys;
 use crate::named_file;
@@ -76,7 +75,7 @@ pub(crate) fn run(command: &TsigCommand) -> Result<Exit, CommandFailure> {
         TsigCommand::Show(args) => show(args),
         TsigCommand::Remove(args) => {
             let done = |(), nodes: &str| format!("key {} removed on {nodes}", args.name);
-            revoke(&args.control, requests::REMOVE_TSIG_KEY.with(&args.name), done)
+            revoke(&args.control, REMOVE_TSIG_KEY.with(&args.name), done)
         }
     }
 }
@@ -108,7 +107,7 @@ fn add(args: &TsigAddArgs) -> Result<Exit, CommandFailure> {
         (None, name, None) => (request.new, request.algorithm) = (name.clone(), args.algorithm.clone()),
         (None, None, Some(_)) => {}
     }
-    let keys = args.control.ask(requests::ADD_TSIG_KEYS.with(&request))?;
+    let keys = args.control.ask(ADD_TSIG_KEYS.with(&request))?;
     match &keys[..] {
         [key] => print(&snippets(key))?,
         keys => print(&format!("{} added on all nodes\n", plural(keys.len(), "key")))?,
@@ -120,7 +119,7 @@ fn list(args: &TsigListArgs) -> Result<Exit, CommandFailure> {
     if args.output.print_long(&args.control, CredentialKind::Key)? {
         return Ok(Exit::Ok);
     }
-    let keys = args.control.ask(requests::TSIG_KEYS)?;
+    let keys = args.control.ask(TSIG_KEYS)?;
     if args.output.json {
         let names: Vec<_> = keys.iter().map(|key| (key.name.to_string(), key.algorithm.clone())).collect();
         print_json(&names)?;
@@ -135,7 +134,7 @@ fn list(args: &TsigListArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn show(TsigShowArgs { key: TsigNameArgs { name, control }, json }: &TsigShowArgs) -> Result<Exit, CommandFailure> {
-    let keys = control.ask(requests::TSIG_KEYS)?;
+    let keys = control.ask(TSIG_KEYS)?;
     let missing = || CommandFailure::say(Exit::No, format!("there is no key {name}"));
     let key = keys.iter().find(|key| key.name == *name).ok_or_else(missing)?;
     if json.json {

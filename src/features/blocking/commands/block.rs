@@ -2,11 +2,12 @@
 
 use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, answer, change, read, show_change, zone_of_group};
-use crate::admin::{ApiRequest, requests};
+use crate::admin::ApiRequest;
 use crate::blocking::{POLICY_ZONE, Subject};
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json};
 use crate::client::ControlClient;
-use crate::features::blocking::change::{HoursRequest, NamesRequest};
+use crate::features::blocking::change::{ALLOW, BLOCK, HoursRequest, NamesRequest, UNBLOCK};
+use crate::features::blocking::report::POLICY_NAMES;
 use crate::features::zones::Edited;
 use crate::zone::Name;
 
@@ -55,11 +56,11 @@ impl PolicyPlace {
 }
 
 pub(crate) fn block(args: &BlockArgs) -> Result<Exit, CommandFailure> {
-    set(args, requests::BLOCK)
+    set(args, BLOCK)
 }
 
 pub(crate) fn allow(args: &BlockArgs) -> Result<Exit, CommandFailure> {
-    set(args, requests::ALLOW)
+    set(args, ALLOW)
 }
 
 fn set(args: &BlockArgs, verb: ApiRequest<NamesRequest, Edited>) -> Result<Exit, CommandFailure> {
@@ -69,7 +70,7 @@ fn set(args: &BlockArgs, verb: ApiRequest<NamesRequest, Edited>) -> Result<Exit,
 
 /// Removes the names, so that the lists decide about them again.
 pub(crate) fn unblock(args: &UnblockArgs) -> Result<Exit, CommandFailure> {
-    send(&args.names, None, &args.place, requests::UNBLOCK)
+    send(&args.names, None, &args.place, UNBLOCK)
 }
 
 /// Changes all names in one edit.
@@ -87,7 +88,7 @@ fn send(
 
 fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
     let client: ControlClient = place.control.client()?;
-    let names = answer(client.send(requests::POLICY_NAMES.of(&place.origin()?)))?;
+    let names = answer(client.send(POLICY_NAMES.of(&place.origin()?)))?;
     if place.json.json {
         print_json(&names)?;
         return Ok(Exit::Ok);

@@ -4,16 +4,17 @@ use std::path::Path;
 
 use super::hours::HoursArgs;
 use super::policy_zone::{change, read, told};
-use crate::admin::requests;
 use crate::blocking::checked_source;
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, ask, now_ms, print, print_json,
 };
 use crate::client::ControlClient;
 use crate::encryption::without_secrets;
-use crate::features::blocking::change::ListRequest;
+use crate::features::blocking::change::{ListRequest, REFRESH_LISTS, REMOVE_LIST, SET_LIST};
+use crate::features::blocking::list_states::LIST_URL;
 use crate::features::blocking::lists::trial::{ListTrial, try_list};
 use crate::features::blocking::report::{BlockingReport, ListReport};
+use crate::features::status::STATUS;
 use crate::tables::IgnoredRecord;
 use crate::text::plural;
 
@@ -108,26 +109,26 @@ fn source_of(text: &str, client: &ControlClient) -> Result<String, CommandFailur
     if !path.is_file() {
         return Err(usage(format!("{} is not a file; a list is read again whenever it changes", path.display())));
     }
-    Ok(format!("file://{}{}", ask(client.send(requests::STATUS))?.node_status.name, path.display()))
+    Ok(format!("file://{}{}", ask(client.send(STATUS))?.node_status.name, path.display()))
 }
 
 fn add(args: &AddArgs) -> Result<Exit, CommandFailure> {
     let (client, hours) = (args.control.client()?, args.hours.request()?);
     let (name, groups) = (args.name.clone(), args.group.clone());
     let request = ListRequest { name, source: source_of(&args.source, &client)?, allow: args.allow, groups, hours };
-    told(&change(&client, requests::SET_LIST.with(&request))?)?;
+    told(&change(&client, SET_LIST.with(&request))?)?;
     Ok(Exit::Ok)
 }
 
 fn refresh(args: &RefreshArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
-    told(&change(&client, requests::REFRESH_LISTS.with(&args.names))?)?;
+    told(&change(&client, REFRESH_LISTS.with(&args.names))?)?;
     Ok(Exit::Ok)
 }
 
 fn remove(args: &RemoveArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
-    told(&change(&client, requests::REMOVE_LIST.with(&args.name))?)?;
+    told(&change(&client, REMOVE_LIST.with(&args.name))?)?;
     Ok(Exit::Ok)
 }
 
@@ -155,9 +156,9 @@ fn subscribed_source(args: &CheckArgs) -> Result<String, CommandFailure> {
         return Err(CommandFailure::say(Exit::No, message));
     }
     // The node says why it cannot read a URL.
-    let source = ask(client.send(requests::LIST_URL.of(&name)))?;
+    let source = ask(client.send(LIST_URL.of(&name)))?;
     match source.strip_prefix("file://").and_then(|file| file.split_once('/')) {
-        Some((node, path)) if ask(client.send(requests::STATUS))?.node_status.name == node => Ok(format!("/{path}")),
+        Some((node, path)) if ask(client.send(STATUS))?.node_status.name == node => Ok(format!("/{path}")),
         Some((node, path)) => {
             Err(CommandFailure::say(Exit::No, format!("the list is the file /{path} on {node}; ask there")))
         }

@@ -3,10 +3,9 @@
 use ipnet::IpNet;
 
 use super::policy_zone::{change, read, told};
-use crate::admin::requests;
 use crate::blocking::GroupMember;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json};
-use crate::features::blocking::change::GroupRequest;
+use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
 use crate::features::blocking::report::GroupReport;
 
 /// Groups of clients, each with blocklists and blocked names of its own
@@ -94,7 +93,7 @@ fn set(args: &GroupSetArgs) -> Result<Exit, CommandFailure> {
         remove: Vec::new(),
         exempt: Some(args.exempt),
     };
-    told(&change(&client, requests::SET_GROUP.with(&request))?)
+    told(&change(&client, SET_GROUP.with(&request))?)
 }
 
 fn change_clients(
@@ -105,12 +104,12 @@ fn change_clients(
 ) -> Result<Exit, CommandFailure> {
     let (add, remove) = (add.to_vec(), remove.to_vec());
     let request = GroupRequest { name: name.to_owned(), clients: None, add, remove, exempt: None };
-    told(&change(&control.client()?, requests::SET_GROUP.with(&request))?)
+    told(&change(&control.client()?, SET_GROUP.with(&request))?)
 }
 
 fn remove(args: &GroupRemoveArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
-    told(&change(&client, requests::REMOVE_GROUP.with(&args.name))?)
+    told(&change(&client, REMOVE_GROUP.with(&args.name))?)
 }
 
 fn list(args: &GroupListArgs) -> Result<Exit, CommandFailure> {

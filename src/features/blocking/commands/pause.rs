@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use super::policy_zone::{GroupArg, change, read, show_change, zone_of_group};
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
-use crate::features::blocking::change::PauseRequest;
+use crate::features::blocking::change::{PAUSE, PauseRequest};
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct PauseArgs {
@@ -54,7 +53,7 @@ pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
         return Ok(Exit::Ok);
     }
     let time = args.time.map(|time| format!("{}s", time.as_secs()));
-    show_change(&change(&client, requests::PAUSE.with(&PauseRequest { time, group }))?, &args.json)
+    show_change(&change(&client, PAUSE.with(&PauseRequest { time, group }))?, &args.json)
 }
 
 #[cfg(test)]

@@ -3,13 +3,14 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::admin::{ApiCall, requests};
+use crate::admin::ApiCall;
 use crate::cli::{CommandFailure, Exit, JsonArgs, ask, print, print_json};
 use crate::client::{ClientError, ControlClient};
 use crate::features::blocking::report::BlockingReport;
 use crate::features::zones::Edited;
 
 use crate::blocking::{check_short_name, group_origin};
+use crate::features::blocking::report::BLOCKING;
 use crate::zone::Name;
 
 /// How long to wait for the other nodes.
@@ -44,7 +45,7 @@ pub(crate) fn client_of_group(client: &ControlClient, group: &str) -> Result<IpA
 
 /// Asks a node for the lists, the groups and the pauses.
 pub(super) fn read(client: &ControlClient) -> Result<BlockingReport, CommandFailure> {
-    ask(client.send(requests::BLOCKING))
+    ask(client.send(BLOCKING))
 }
 
 /// Changes what is blocked for whom, and waits for all nodes.

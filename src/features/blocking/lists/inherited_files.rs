@@ -14,6 +14,9 @@ use crate::store::Store;
 
 const FILE: &str = "list-files.json";
 
+/// The result of [`inherited_files`], as a part of the node.
+pub(crate) struct InheritedFiles(pub(crate) BTreeSet<String>);
+
 /// The inherited `file://` sources that still are lists. `stored` are the zones in the store.
 pub(crate) fn inherited_files(
     data: &Path,

@@ -13,16 +13,10 @@ import { words } from "./words.js";
 /** @typedef {{ name: string, rest: string[], params: URLSearchParams }} Place */
 /** @typedef {{ reload: () => void, update?: (state: import("./api.js").State) => void, close?: () => void, create?: () => void, hasDrafts?: () => boolean, title: () => string }} View */
 
-/** The first view comes with the page, and the others soon after. @type {Record<string, () => Promise<{ open: (main: HTMLElement, place: Place) => View }>>} */
-const VIEWS = {
-  now: async () => now,
-  zones: () => import("./zones.js"),
-  zone: () => import("./zone.js"),
-  queries: () => import("./queries.js"),
-  blocking: () => import("./blocking.js"),
-  changes: () => import("./changes.js"),
-  cluster: () => import("./cluster.js"),
-};
+/** The views that the features register, in the order of the navigation bar. @type {{ name: string, title: string, detail: string | null }[]} */
+const VIEWS = JSON.parse(byId("views").textContent || "[]");
+/** The first view comes with the page, and the others soon after. @type {(script: string) => Promise<{ open: (main: HTMLElement, place: Place) => View }>} */
+const load = script => import(`./${script}.js`);
 /** How long the first view has the browser for itself. */
 const HEAD_START = 700;
 let turn = 0;
@@ -37,7 +31,7 @@ let isMoved = "";
 function whereTo() {
   const [way, params] = location.hash.slice(1).split("?");
   const [name, ...rest] = way.split("/").map(decodeURIComponent);
-  return { name: name in words.viewNames ? name : "now", rest: rest.filter(Boolean), params: new URLSearchParams(params) };
+  return { name: VIEWS.some(known => known.name === name) ? name : "now", rest: rest.filter(Boolean), params: new URLSearchParams(params) };
 }
 
 async function route() {
@@ -47,7 +41,8 @@ async function route() {
     history.back();
     return;
   }
-  const opened = next.name === "now" ? now : await VIEWS[next.name === "zones" && next.rest.length ? "zone" : next.name]();
+  const detail = next.rest.length ? VIEWS.find(known => known.name === next.name)?.detail : null;
+  const opened = next.name === "now" ? now : await load(detail ?? next.name);
   if (mine !== turn) return;
   view?.close?.();
   place = next;
@@ -66,7 +61,7 @@ function frame() {
   const who = live.session?.who?.replace(/^token /, "");
   renew(byId("bar"),
     make("a", { class: "mark", href: "#now", title: said }, mark(conditions), " Grapevine", make("span", { class: "unseen" }, `, ${said}`)),
-    make("nav", { class: "views", "aria-label": words.views }, Object.entries(words.viewNames).map(([name, label]) => make("a", { href: `#${name}`, "aria-current": place.name === name ? "page" : null }, label))),
+    make("nav", { class: "views", "aria-label": words.views }, VIEWS.map(({ name, title }) => make("a", { href: `#${name}`, "aria-current": place.name === name ? "page" : null }, title))),
     findForm(),
     who ? make("details", { class: "who" }, make("summary", {}, who), make("div", { class: "menu" }, make("button", { type: "button", onclick: logOut }, words.logOut)))
       : make("button", { class: "who", type: "button", id: "log-in", onclick: () => logIn() }, words.logIn));
@@ -165,7 +160,7 @@ function key(event) {
     return;
   }
   if (localStorage.getItem("keys") === "off") return;
-  const names = Object.keys(words.viewNames);
+  const names = VIEWS.map(known => known.name);
   /** @type {Record<string, () => void>} */
   const doing = { "/": () => byId("find").focus(), n: () => view?.create?.(), u: undo };
   const job = doing[event.key] ?? (names[Number(event.key) - 1] ? () => void (location.hash = names[Number(event.key) - 1]) : null);
@@ -202,7 +197,7 @@ else if (first) arrived(first);
 listen();
 // A session that is in use goes on.
 if (live.session?.who) refreshSession().catch(() => {});
-setTimeout(() => Object.values(VIEWS).forEach(load => load()), HEAD_START);
+setTimeout(() => VIEWS.flatMap(({ name, detail }) => (detail ? [name, detail] : [name])).forEach(load), HEAD_START);
 setInterval(news, 1000);
 setInterval(checkSession, 600000);
 

@@ -10,7 +10,6 @@ const records = (/** @type {number} */ number) => plural(number, "record");
 export const words = {
   // The frame
   views: "Views",
-  viewNames: { now: "Now", zones: "Zones", queries: "Queries", blocking: "Blocking", changes: "Changes", cluster: "Cluster" },
   nodesWell: (/** @type {number} */ well, /** @type {number} */ all) => `${well} of ${all} ${all === 1 ? "node is" : "nodes are"} well`,
   capital: (/** @type {string} */ said) => said.charAt(0).toUpperCase() + said.slice(1),
   find: "Find a zone, name, node or client",

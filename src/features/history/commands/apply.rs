@@ -7,13 +7,12 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::change_set;
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::client::ControlClient;
-use crate::features::history::change_set::{ChangeSet, DeclareOne, OneChange};
+use crate::features::history::change_set::{CHANGE_TOGETHER, ChangeSet, DeclareOne, OneChange};
 use crate::features::zones::{
-    DeclareRequest, Edited, ZoneFileArgs, exit_of, include, level, origin_by_name, outcome, parse_timeout, person,
-    read, render_changes, unsettled,
+    DECLARE_ZONE, DeclareRequest, Edited, ZoneFileArgs, exit_of, include, level, origin_by_name, outcome,
+    parse_timeout, person, read, render_changes, unsettled,
 };
 use crate::master::{Level, ZoneFile, render};
 use crate::node::WaitFor;
@@ -150,7 +149,7 @@ impl ApplyArgs {
             who: person(),
             note: self.note.clone().or_else(|| Some(format!("{count} zones deployed"))),
         };
-        let changed = ask(client.send(requests::CHANGE_TOGETHER.with(&request).longer_by(self.timeout)))?;
+        let changed = ask(client.send(CHANGE_TOGETHER.with(&request).longer_by(self.timeout)))?;
         if self.json.json {
             print_json(&changed)?;
             return Ok(if changed.is_complete() { Exit::Ok } else { Exit::Pending });
@@ -173,7 +172,7 @@ impl ApplyArgs {
             timeout: Some(format!("{}ms", self.timeout.as_millis())),
             who: person(),
         };
-        ask(client.send(requests::DECLARE_ZONE.with(&request).of(&deployment.origin).longer_by(self.timeout)))
+        ask(client.send(DECLARE_ZONE.with(&request).of(&deployment.origin).longer_by(self.timeout)))
     }
 }
 

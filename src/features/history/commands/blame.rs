@@ -3,8 +3,8 @@
 use std::fmt::Write;
 
 use super::log::{by, moment};
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::features::history::log::BLAME;
 use crate::features::history::reports::BlamedRecord;
 use crate::features::zones::in_zone;
 use crate::zone::Name;
@@ -27,7 +27,7 @@ pub(crate) struct ZoneBlameArgs {
 
 pub(crate) fn run(args: &ZoneBlameArgs) -> Result<Exit, CommandFailure> {
     let name = args.name.as_ref().map(|name| in_zone(name, &args.origin)).transpose()?;
-    let blame = args.control.ask(requests::BLAME.of(&args.origin).maybe("name", name.as_ref()))?;
+    let blame = args.control.ask(BLAME.of(&args.origin).maybe("name", name.as_ref()))?;
     if args.json.json {
         print_json(&blame)?;
     } else {

@@ -1,10 +1,9 @@
 //! `grapevine changes`: the history of all zones and of the cluster's configuration.
 
 use super::log;
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::client::ControlClient;
-use crate::features::status::ZoneChange;
+use crate::features::status::{CHANGES, ZoneChange};
 
 /// How many changes are asked for at once.
 const PAGE: usize = 200;
@@ -46,7 +45,7 @@ pub(super) fn walk(
 ) -> Result<(), CommandFailure> {
     let mut before = None;
     loop {
-        let page = ask(client.send(requests::CHANGES.call().query("limit", PAGE).maybe("before", before)))?;
+        let page = ask(client.send(CHANGES.call().query("limit", PAGE).maybe("before", before)))?;
         let Some(last) = page.last() else { return Ok(()) };
         before = Some(last.entry.number);
         for change in page {

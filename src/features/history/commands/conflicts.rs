@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use super::blame::origin_of;
 use super::log::{by, moment};
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::features::history::conflicts::CONFLICTS;
 use crate::features::history::reports::{
     ConfigurationConflict, ConflictsReport, ContestedReport, IncarnationReport, ShadowedReport, StatedValue,
     ZoneConflictsReport,
@@ -22,7 +22,7 @@ pub(crate) struct ConflictsArgs {
 }
 
 pub(crate) fn run(args: &ConflictsArgs) -> Result<Exit, CommandFailure> {
-    let report = args.control.ask(requests::CONFLICTS)?;
+    let report = args.control.ask(CONFLICTS)?;
     if args.json.json {
         print_json(&report)?
     } else {

@@ -1,7 +1,7 @@
 //! `grapevine zone diff`: shows the differences between two versions of a zone.
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::features::history::log::DIFF;
 use crate::zone::Name;
 
 /// Shows the differences between two versions of a zone, record by record
@@ -22,7 +22,7 @@ pub(crate) struct ZoneDiffArgs {
 }
 
 pub(crate) fn run(args: &ZoneDiffArgs) -> Result<Exit, CommandFailure> {
-    let diff = args.control.ask(requests::DIFF.of(&args.origin).query("from", args.from).maybe("to", args.to))?;
+    let diff = args.control.ask(DIFF.of(&args.origin).query("from", args.from).maybe("to", args.to))?;
     if args.json.json {
         print_json(&diff)?;
     } else {

@@ -1,7 +1,7 @@
 //! `grapevine zone drop`: resolves a conflict between incarnations of a zone by dropping one that is not served.
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::features::history::conflicts::DROP_INCARNATION;
 use crate::zone::Name;
 
 /// Drops, on every node, an incarnation of a zone that is not served
@@ -20,8 +20,7 @@ pub(crate) struct ZoneDropArgs {
 }
 
 pub(crate) fn run(args: &ZoneDropArgs) -> Result<Exit, CommandFailure> {
-    let dropped =
-        args.control.ask(requests::DROP_INCARNATION.of(&args.origin).query("incarnation", &args.incarnation))?;
+    let dropped = args.control.ask(DROP_INCARNATION.of(&args.origin).query("incarnation", &args.incarnation))?;
     if args.json.json {
         print_json(&dropped)?;
     } else {

@@ -3,9 +3,9 @@
 use std::fmt::Write;
 use std::time::{Duration, UNIX_EPOCH};
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::client::{ClientError, ControlClient};
+use crate::features::history::log::ZONE_LOG;
 use crate::features::history::reports::{LogEntry, LogReport};
 use crate::inquiry::By;
 use crate::zone::Name;
@@ -47,7 +47,7 @@ async fn fetch(
     changes: Option<usize>,
 ) -> Result<LogReport, ClientError> {
     let page = async |most: usize, older_than: Option<u64>| {
-        let request = requests::ZONE_LOG.of(origin).query("limit", most.clamp(1, PAGE));
+        let request = ZONE_LOG.of(origin).query("limit", most.clamp(1, PAGE));
         client.send(request.maybe("older_than", older_than).maybe("changes", changes)).await
     };
     let mut log = page(number, None).await?;

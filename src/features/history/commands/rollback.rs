@@ -3,8 +3,8 @@
 use std::io::{self, Write};
 
 use super::diff::lines;
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::features::history::log::ROLL_BACK;
 use crate::zone::Name;
 
 /// Restores the version of a zone with an earlier serial
@@ -31,16 +31,13 @@ pub(crate) struct ZoneRollbackArgs {
 pub(crate) fn run(args: &ZoneRollbackArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     if !args.dry_run && args.confirm.asks() {
-        let plan =
-            ask(client.send(requests::ROLL_BACK.of(&args.origin).query("serial", args.serial).flag("dry_run", true)))?;
+        let plan = ask(client.send(ROLL_BACK.of(&args.origin).query("serial", args.serial).flag("dry_run", true)))?;
         eprint_lines(&plan.changes);
         if !plan.changes.is_empty() {
             args.confirm.ask(&format!("Make these {} changes?", plan.changes.len()), "nothing was changed")?;
         }
     }
-    let done =
-        ask(client
-            .send(requests::ROLL_BACK.of(&args.origin).query("serial", args.serial).flag("dry_run", args.dry_run)))?;
+    let done = ask(client.send(ROLL_BACK.of(&args.origin).query("serial", args.serial).flag("dry_run", args.dry_run)))?;
     if args.json.json {
         print_json(&done)?;
         return Ok(Exit::Ok);

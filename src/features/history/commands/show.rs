@@ -1,7 +1,7 @@
 //! `grapevine zone show`: prints a version of a zone as a master file.
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::features::history::log::SHOW;
 use crate::zone::Name;
 
 /// Prints a zone as a master file: the served version, an earlier one, or another incarnation
@@ -27,11 +27,9 @@ pub(crate) struct ZoneShowArgs {
 pub(crate) fn run(args: &ZoneShowArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     let version = if args.signed {
-        ask(client.send(requests::SHOW.of(&args.origin).flag("signed", true)))?
+        ask(client.send(SHOW.of(&args.origin).flag("signed", true)))?
     } else {
-        ask(client.send(
-            requests::SHOW.of(&args.origin).maybe("at", args.at).maybe("incarnation", args.incarnation.as_deref()),
-        ))?
+        ask(client.send(SHOW.of(&args.origin).maybe("at", args.at).maybe("incarnation", args.incarnation.as_deref())))?
     };
     if args.json.json {
         print_json(&version)?

@@ -4,14 +4,14 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changes::walk;
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::client::{ClientError, ControlClient};
 use crate::features::access::{Confirmation, report_unconfirmed};
 use crate::features::history::change_set::ChangedSet;
-use crate::features::history::undo::routes::{UndoRequest, UndoneChange};
+use crate::features::history::undo::routes::{UNDO_CHANGE, UndoRequest, UndoneChange};
+use crate::features::history::undo::zone_edit::UNDO;
 use crate::features::settings::confirmed;
-use crate::features::status::ZoneChange;
+use crate::features::status::{CHANGES, ZoneChange};
 use crate::features::zones::{outcome, render_changes};
 use crate::zone::Name;
 
@@ -90,13 +90,13 @@ fn undo_change(
     let found = confirmed(client, &args.confirm, async |client, accept_loss| {
         let request =
             UndoRequest { number, id: args.id.clone(), set: args.set.clone(), dry_run: args.dry_run, accept_loss };
-        match client.send_confirmed(requests::UNDO_CHANGE.with(&request)).await {
+        match client.send_confirmed(UNDO_CHANGE.with(&request)).await {
             Err(ClientError::Refused { status: NOT_FOUND, message }) => Ok(Err(message)),
             answer => answer.map(Ok),
         }
     })?;
     found.or_else(|message| {
-        let changes = ask(client.send(requests::CHANGES))?;
+        let changes = ask(client.send(CHANGES))?;
         Err(if changes.iter().any(|change| change.entry.by.is_some() && change.entry.id.is_none()) {
             CommandFailure::say(
                 Exit::Refused,
@@ -114,7 +114,7 @@ fn undo_edit(
     zone: &Name,
     serial: u32,
 ) -> Result<(UndoneChange, Confirmation), CommandFailure> {
-    let edited = ask(client.send(requests::UNDO.of(zone).query("serial", serial).flag("dry_run", args.dry_run)))?;
+    let edited = ask(client.send(UNDO.of(zone).query("serial", serial).flag("dry_run", args.dry_run)))?;
     let warnings = edited.stays.iter().map(|rrset| format!("{rrset} was changed later, and stays as it is")).collect();
     let result = ChangedSet {
         changed: edited.changed,

@@ -1,7 +1,7 @@
 //! `grapevine zone undo`: undoes one edit.
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::features::history::undo::zone_edit::UNDO;
 use crate::features::zones::{Edited, outcome, render_changes};
 use crate::zone::Name;
 
@@ -28,8 +28,7 @@ pub(crate) struct ZoneUndoArgs {
 
 pub(crate) fn run(args: &ZoneUndoArgs) -> Result<Exit, CommandFailure> {
     let edited = args.control.ask(
-        requests::UNDO
-            .of(&args.origin)
+        UNDO.of(&args.origin)
             .query("serial", args.serial)
             .maybe("log_of", args.log_of.as_deref())
             .flag("dry_run", args.dry_run),

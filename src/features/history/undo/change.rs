@@ -6,9 +6,10 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 
 use super::fetch::FetchedVersions;
-use crate::admin::{Admin, ApiError, HandlerState};
+use crate::admin::ApiError;
 use crate::blocking::{list_of, policy_zone};
 use crate::cluster::{by, change_id, is_dnssec_command, set_of};
+use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange, WHOLE_CHANGES};
 use crate::node::MemberStatus;
 use crate::ports::PublishedZones;
@@ -126,7 +127,7 @@ pub(crate) fn refused(message: impl std::fmt::Display) -> ApiError {
     ApiError::new(StatusCode::CONFLICT, format!("nothing was undone: {message}"))
 }
 
-impl Admin {
+impl HistoryFeature {
     /// One entry of the selected change.
     async fn find_entry(&self, selector: &Selector) -> Result<HistoryEntry, ApiError> {
         let (by_users, catalog) = (UserChanges::new(Arc::clone(&self.cluster.zones.load())), catalog_name());
@@ -213,7 +214,7 @@ impl Admin {
     }
 }
 
-impl HandlerState {
+impl HistoryFeature {
     /// The outlines of a change, by the names of the live members that have it.
     async fn outlines(&self, id: Option<String>) -> Vec<(String, ChangeOutline)> {
         let answers = self.cluster.members.ask_all(&*self.cluster.node_status().await, OutlineChange(id)).await;
@@ -222,7 +223,7 @@ impl HandlerState {
 
     /// Refuses if this node or another member has a later change by a user. An undo without a number must not skip that one.
     pub(super) async fn check_is_newest(&self, change: &RecordedChange) -> Result<(), ApiError> {
-        if let Some(number) = self.admin.made_after(change).await? {
+        if let Some(number) = self.made_after(change).await? {
             return Err(refused(format_args!(
                 "change {number} was made after the one that arrived here last; give the command a number from `grapevine changes`"
             )));
@@ -239,7 +240,7 @@ impl HandlerState {
 
     /// The selected change, from a member if this node's history has nothing of it.
     pub(super) async fn find_or_fetch(&self, selector: &Selector) -> Result<RecordedChange, ApiError> {
-        let (error, name) = match (self.admin.find_change(selector).await, selector) {
+        let (error, name) = match (self.find_change(selector).await, selector) {
             (Err(error), Selector::Id(id)) => (error, ChangeName::Id(id.clone())),
             (Err(error), Selector::Set(id)) => (error, ChangeName::Set(id.clone())),
             (found, _) => return found,

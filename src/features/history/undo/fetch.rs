@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::change::{RecordedChange, Selector};
-use crate::admin::{Admin, HandlerState};
 use crate::cluster::{others, versions};
 use crate::codec;
+use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, FetchChange, WHOLE_CHANGES};
 use crate::node::MemberStatus;
 use crate::replica::{Authorship, Cause, HistoryEntry};
@@ -50,7 +50,7 @@ impl FetchedVersions {
     }
 }
 
-impl Admin {
+impl HistoryFeature {
     /// Answers [`FetchChange`]. `None` unless this node is sure to have all of the change.
     pub(crate) async fn whole_change(&self, name: ChangeName) -> Option<Vec<u8>> {
         let selector = match name {
@@ -75,7 +75,7 @@ impl Admin {
         let (Cause::Edit(_), Some(delta), Some(serial)) = (&entry.cause, &entry.delta, entry.after) else {
             return Some(Vec::new());
         };
-        let zone = versions(self, &entry.zone, &[Some(served_serial(serial))]).await.ok()?.pop()?;
+        let zone = versions(&self.cluster, &entry.zone, &[Some(served_serial(serial))]).await.ok()?.pop()?;
         let owners: BTreeSet<&Name> = delta.removed.iter().chain(&delta.added).map(|record| &record.owner).collect();
         let mut records = Vec::new();
         for owner in owners {
@@ -93,7 +93,7 @@ impl Admin {
     }
 }
 
-impl HandlerState {
+impl HistoryFeature {
     /// The whole change from a member that serves the same zones as this node. `author` is asked first.
     pub(super) async fn fetch_change(&self, name: ChangeName, author: Option<&str>) -> Option<RecordedChange> {
         // Right after another edit, the members are briefly behind.

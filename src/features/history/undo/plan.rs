@@ -7,12 +7,13 @@ use std::sync::Arc;
 use super::change::{RecordedChange, refused};
 use super::fetch::FetchedVersions;
 
-use crate::admin::{ApiError, Caller, HandlerState, Needs};
+use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingUndo, ClientGroup, is_generated, listed_names};
 use crate::cluster::{is_dnssec_command, versions};
 
 use crate::blocking::{Group, Subscription, group_origin, list_of, list_origin, policy_zone};
 use crate::encryption::KeySealer;
+use crate::features::history::state::HistoryFeature;
 use crate::node::{Part, ZoneStatus};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry};
 use crate::settings::ClusterSetting;
@@ -36,7 +37,7 @@ pub(super) struct Plan {
 
 /// Plans one undo for one client.
 pub(super) struct Planner<'a> {
-    pub(super) shared: &'a HandlerState,
+    pub(super) shared: &'a HistoryFeature,
     pub(super) caller: &'a Caller,
     pub(super) accept_loss: bool,
     pub(super) plan: Plan,
@@ -49,25 +50,27 @@ pub(super) struct Planner<'a> {
 }
 
 /// Refuses a client that may not undo every part of a change. This comes first, because other refusals describe the change.
-pub(super) fn check_rights(shared: &HandlerState, caller: &Caller, change: &RecordedChange) -> Result<(), ApiError> {
+pub(super) fn check_rights(shared: &HistoryFeature, caller: &Caller, change: &RecordedChange) -> Result<(), ApiError> {
     let zones = shared.cluster.zones.load();
     let tables = zones.state().tables();
     let owned =
         &zones_of::<Subscription>(change, tables, list_origin) | &zones_of::<Group>(change, tables, group_origin);
     change.entries.iter().try_for_each(|entry| match entry.cause {
         _ if entry.zone == catalog_name() => match rows_of(slice::from_ref(entry)).permission() {
-            Permission::EditPolicy => shared.check_right(caller, Needs::Editor, Some(&policy_zone())),
-            _ => shared.check_right(caller, Needs::Admin, None),
+            Permission::EditPolicy => shared.permissions.check_right(caller, Needs::Editor, Some(&policy_zone())),
+            _ => shared.permissions.check_right(caller, Needs::Admin, None),
         },
-        Cause::Edit(ref made) if is_dnssec_command(&made.source) => shared.check_right(caller, Needs::Admin, None),
-        Cause::Edit(_) => shared.check_right(caller, Needs::RecordEditor, Some(&entry.zone)),
+        Cause::Edit(ref made) if is_dnssec_command(&made.source) => {
+            shared.permissions.check_right(caller, Needs::Admin, None)
+        }
+        Cause::Edit(_) => shared.permissions.check_right(caller, Needs::RecordEditor, Some(&entry.zone)),
         // The commands that remove a list or a group delete its zone too.
         _ if owned.contains(&entry.zone)
             && zones.get(&entry.zone).is_none_or(|zone| is_generated(zone) || list_of(&entry.zone).is_some()) =>
         {
             Ok(())
         }
-        _ => shared.check_right(caller, Needs::Editor, Some(&entry.zone)),
+        _ => shared.permissions.check_right(caller, Needs::Editor, Some(&entry.zone)),
     })
 }
 
@@ -98,7 +101,7 @@ fn zones_of<K: Kind>(change: &RecordedChange, tables: &Tables, origin: fn(&str) 
 
 impl Planner<'_> {
     pub(super) async fn plan(
-        shared: &HandlerState,
+        shared: &HistoryFeature,
         caller: &Caller,
         change: &RecordedChange,
         accept_loss: bool,
@@ -189,8 +192,8 @@ impl Planner<'_> {
                 if serial_now.is_some() {
                     let version = self.shared.cluster.zones.load().get(zone).map(|zone| zone.version());
                     self.plan.deleted.push((zone.clone(), version != Some(entry.version)));
-                    if self.shared.admin.dnssec.has_signatures(zone) {
-                        self.plan.still_signed.extend(self.shared.admin.dnssec.reason_to_stay_signed(zone).await);
+                    if self.shared.dnssec.has_signatures(zone) {
+                        self.plan.still_signed.extend(self.shared.dnssec.reason_to_stay_signed(zone).await);
                     }
                     self.plan.parts.push(Part::Delete(zone.clone()));
                 }
@@ -241,7 +244,7 @@ impl Planner<'_> {
 
     /// Refuses to restore the URL of a list that the cluster cannot decrypt.
     fn check_urls(&self, changes: &[Change]) -> Result<(), ApiError> {
-        if changes.iter().any(|change| has_locked_url(change, &self.shared.admin.sealer)) {
+        if changes.iter().any(|change| has_locked_url(change, &self.shared.sealer)) {
             return Err(refused(
                 "the URL of the list is encrypted with a cluster key that has since been rotated; use `grapevine blocklist add`",
             ));
@@ -294,7 +297,7 @@ impl Planner<'_> {
         match self.fetched {
             Some(Some(FetchedVersions { before, after })) => Ok([before.clone(), after.clone()]),
             Some(None) => Err(refused(format_args!("the history has only the size of the change of {zone}"))),
-            None => Ok(versions(&self.shared.admin, zone, &serials.map(Some))
+            None => Ok(versions(&self.shared.cluster, zone, &serials.map(Some))
                 .await?
                 .try_into()
                 .expect("two were requested")),

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::change::{RecordedChange, Selector, refused};
 use super::plan::{Plan, Planner, check_rights, rows_of};
-use crate::admin::{ApiError, Caller, Ctx, HandlerState, Needs, parse_origin};
+use crate::admin::{ApiError, Caller, Needs, parse_origin};
 use crate::blocking::policy_zone;
 use crate::cluster::{TAKEN_OVER, is_atomic, is_dnssec_command, request_of};
 use crate::features::access::{Confirmation, read};
@@ -18,6 +18,8 @@ use crate::replica::HistoryEntry;
 use crate::zone::served_serial;
 
 use crate::access::Revocations;
+use crate::admin::api_request::{ApiRequest, post, post_body};
+use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::node::Together;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secondary::MirroredZone;
@@ -92,6 +94,9 @@ pub(crate) struct UndoOptions {
 
 type Answer<T> = Result<(Confirmation, Json<T>), ApiError>;
 
+pub(crate) const UNDO_CHANGE: ApiRequest<UndoRequest, UndoneChange> =
+    post_body("/v1/undo", "Undo a change of any kind, completely or not at all").longer_by(15);
+
 pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Answer<UndoneChange> {
     let UndoRequest { number, id, set, dry_run, accept_loss } = read(&body)?;
     let mut selectors =
@@ -103,6 +108,9 @@ pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Ans
     let (confirmation, undone) = shared.undo(&selector, UndoOptions { dry_run, accept_loss }, &caller).await?;
     Ok((confirmation, Json(undone)))
 }
+
+pub(crate) const UNDO_SET: ApiRequest<(), ChangedSet> =
+    post("/v1/sets/{id}/undo", "Undo a set of changes that was applied atomically");
 
 pub(crate) async fn undo_set(
     State(shared): Ctx,
@@ -117,6 +125,9 @@ pub(crate) async fn undo_set(
     Ok((confirmation, Json(result)))
 }
 
+pub(crate) const UNDO_DECISION: ApiRequest<UndoDecision, String> =
+    post_body("/v1/changes/undo", "Undo a change of the cluster's configuration, such as a rule");
+
 pub(crate) async fn undo_decision(State(shared): Ctx, caller: Caller, body: Bytes) -> Answer<String> {
     let UndoDecision { actor, count, accept_loss } = read(&body)?;
     let options = UndoOptions { dry_run: false, accept_loss };
@@ -124,6 +135,9 @@ pub(crate) async fn undo_decision(State(shared): Ctx, caller: Caller, body: Byte
     // The answer is a string, which released clients print.
     Ok((confirmation, Json([vec![undone.description], undone.result.warnings].concat().join("; "))))
 }
+
+pub(crate) const RESTORE_ZONE: ApiRequest<(), RestoredZone> =
+    post("/v1/zones/{origin}/restore", "Restore a deleted zone with its last content");
 
 pub(crate) async fn restore(
     State(shared): Ctx,
@@ -141,7 +155,7 @@ pub(crate) async fn restore(
     Ok(Json(RestoredZone { origin, serial, records }))
 }
 
-impl HandlerState {
+impl HistoryFeature {
     async fn undo(
         &self,
         selector: &Selector,
@@ -150,7 +164,7 @@ impl HandlerState {
     ) -> Result<(Confirmation, UndoneChange), ApiError> {
         let mut change = self.find_or_fetch(selector).await?;
         if let Selector::Deletion(zone) = selector {
-            self.check_right(caller, Needs::Editor, Some(zone))?;
+            self.permissions.check_right(caller, Needs::Editor, Some(zone))?;
             keep_deletion(&mut change, zone, self.cluster.zones.load().state().tables())?;
         }
         check_rights(self, caller, &change)?;
@@ -169,7 +183,7 @@ impl HandlerState {
                     "{zone} was a secondary zone or signed elsewhere, and cannot return to that; delete it, and add it again"
                 )));
             }
-            self.admin.dnssec.undo_dnssec_command(zone, served_serial(*serial), *at_ms, dry_run, caller).await?;
+            self.dnssec.undo_dnssec_command(zone, served_serial(*serial), *at_ms, dry_run, caller).await?;
             let (description, result) =
                 (format!("DNSSEC step for {zone}"), ChangedSet { changed: true, dry_run, ..ChangedSet::default() });
             return Ok((
@@ -177,7 +191,7 @@ impl HandlerState {
                 UndoneChange { id: change.id, note: note_of(&description), description, result },
             ));
         }
-        let settings_guard = self.settings_lock.lock().await;
+        let settings_guard = self.settings.lock.lock().await;
         let mut plan = Planner::plan(self, caller, &change, accept_loss || dry_run).await?;
         plan.warnings.extend(unverified);
         match question(&plan, &change, selector) {
@@ -205,9 +219,9 @@ impl HandlerState {
         result.warnings.extend(warnings);
         let revocations =
             self.cluster.zones.load().get(&catalog_name()).map(|after| Revocations::until(&before, after));
-        let confirmation = self.confirm(revocations.unwrap_or_default()).await;
+        let confirmation = self.access.confirm(revocations.unwrap_or_default()).await;
         for setting in settings.into_iter().filter(|_| !dry_run) {
-            self.spread_of(setting).await;
+            self.settings.spread_of(setting).await;
         }
         Ok((confirmation, UndoneChange { id, description, note, result }))
     }

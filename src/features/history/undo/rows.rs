@@ -78,19 +78,19 @@ impl Planner<'_> {
         let mut values = BTreeMap::<&str, Option<String>>::new();
         for entry in SettingLog::new(added).stored(None) {
             let key = entry.change.key.as_str();
-            let value = values.entry(key).or_insert_with(|| self.shared.value_of_cluster(key));
-            *value = self.shared.undone(entry, value.as_ref()).ok_or_else(|| {
+            let value = values.entry(key).or_insert_with(|| self.shared.settings.value_of_cluster(key));
+            *value = self.shared.settings.undone(entry, value.as_ref()).ok_or_else(|| {
                 refused(format_args!(
                     "{key} was changed again since, or concurrently; `grapevine settings log` lists the changes"
                 ))
             })?;
         }
         for (key, value) in values {
-            let wanted = self.shared.setting_with(key, value.map(|value| vec![value]));
-            let checked = self.shared.check_setting(wanted, self.accept_loss, self.caller).await?;
+            let wanted = self.shared.settings.setting_with(key, value.map(|value| vec![value]));
+            let checked = self.shared.settings.check_setting(wanted, self.accept_loss, self.caller).await?;
             self.plan.warnings.extend(checked.losses.into_iter().chain(checked.warning));
             let Some(entry) = checked.entry else { continue };
-            self.plan.warnings.extend(self.shared.restored_access(&checked.change));
+            self.plan.warnings.extend(self.shared.settings.restored_access(&checked.change));
             self.plan.parts.push(Part::Decide(entry.into()));
             self.plan.settings.push(checked.change);
         }

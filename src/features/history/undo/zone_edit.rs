@@ -6,13 +6,15 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 
 use super::zone_undo::ZoneUndo;
-use crate::admin::{Admin, ApiError, Caller, Ctx, HandlerState, parse_origin};
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::{blocking, by, id_of, versions};
 use crate::features::zones::{Edited, report};
 use crate::node::CommandError;
 use crate::replica::HistoryEntry;
 
+use crate::admin::api_request::{ApiRequest, post};
 use crate::blocking::policy_zone;
+use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::inquiry::{By, EditId, FindSerial, KnownEdit};
 use crate::zone::{Change, Name, TakenBack, Zone, served_serial};
 
@@ -27,6 +29,9 @@ pub(crate) struct UndoQuery {
     dry_run: Option<String>,
 }
 
+pub(crate) const UNDO: ApiRequest<(), Edited> =
+    post("/v1/zones/{origin}/undo", "Revert one edit, and keep the later ones");
+
 /// Takes back one edit with a new one. Later edits stay.
 pub(crate) async fn undo(
     State(shared): Ctx,
@@ -36,7 +41,7 @@ pub(crate) async fn undo(
 ) -> Result<Json<Edited>, ApiError> {
     let origin = parse_origin(&origin)?;
     let (before, after) = shared.find_edit(&origin, query.serial, query.log_of.as_deref()).await?;
-    let mut found = versions(&shared.admin, &origin, &[Some(before), Some(after)]).await?;
+    let mut found = versions(&shared.cluster, &origin, &[Some(before), Some(after)]).await?;
     let edit = if origin == policy_zone() { found[0].diff(&found[1]) } else { Vec::new() };
     let (changes, stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
@@ -47,7 +52,7 @@ pub(crate) async fn undo(
     Ok(Json(Edited { stays: [stays, rows.stays].concat(), warnings: rows.warnings, ..edited }))
 }
 
-impl HandlerState {
+impl HistoryFeature {
     /// The changes that revert the edit from one version of a zone to another, and the RRsets that stay because they were edited since.
     pub(super) async fn way_back(
         &self,
@@ -59,7 +64,7 @@ impl HandlerState {
         let now = self.cluster.zones.load().get(zone).cloned().ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?;
         let TakenBack { changes, stays } = blocking(move || now.taken_back(&before, &after)).await?;
         let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).collect();
-        Ok((self.permitted(caller, zone, changes)?, stays))
+        Ok((self.permissions.permitted(caller, zone, changes)?, stays))
     }
 }
 
@@ -71,7 +76,7 @@ struct PastEdit {
     after: Option<u32>,
 }
 
-impl Admin {
+impl HistoryFeature {
     /// The newest entry of a zone's history that fulfils a condition.
     async fn past_edit(
         &self,
@@ -95,10 +100,10 @@ impl Admin {
     }
 }
 
-impl HandlerState {
+impl HistoryFeature {
     /// The serials on this node before and after an edit. The request names the edit by the serial that it led to.
     async fn find_edit(&self, zone: &Name, serial: u32, log_of: Option<&str>) -> Result<(u32, u32), ApiError> {
-        let here = self.admin.past_edit(zone, |edit| edit.after == Some(serial)).await?;
+        let here = self.past_edit(zone, |edit| edit.after == Some(serial)).await?;
         let node_status = self.cluster.node_status().await;
         let replies =
             self.cluster.members.ask_all(&node_status, FindSerial(zone.clone(), serial)).await.replies.into_iter();
@@ -109,7 +114,7 @@ impl HandlerState {
             Some(node) if node != node_status.name => match elsewhere.iter().find(|(name, _)| name == node) {
                 Some((_, known)) => {
                     let is_it = |edit: &PastEdit| edit.made.as_ref().is_some_and(|(id, _)| *id == known.id);
-                    self.admin.past_edit(zone, is_it).await?
+                    self.past_edit(zone, is_it).await?
                 }
                 None => None,
             },

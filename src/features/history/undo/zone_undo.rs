@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use super::change::{CLOCK_OFFSET_MS, refused};
 use super::plan::{has_locked_url, rows_of};
-use crate::admin::{Admin, ApiError, Caller, HandlerState, Needs};
+use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{Blocking, BlockingUndo, Subscription, policy_zone, row_of};
 use crate::cluster::{change_id, set_id, source_of};
 use crate::cluster_state::EntryChange;
 use crate::encryption::KeySealer;
+use crate::features::history::state::HistoryFeature;
 use crate::node::{Applied, Command, DirectEdit, Edit, Part, Together};
 use crate::replica::{Cause, EditSource, EditTerms, HistoryEntry};
 use crate::tables::{Kind, PolicyRecord, RowChange, RowDelta, RowId, RowReversals, TableError};
@@ -75,7 +76,7 @@ impl ZoneUndo {
     }
 }
 
-impl HandlerState {
+impl HistoryFeature {
     /// Adds the rows that the edit of `rpz` with this serial has changed. `edit` has its changes of records.
     pub(super) async fn undo_policy_rows(
         &self,
@@ -86,11 +87,11 @@ impl HandlerState {
     ) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
         let Some(zone) = zones.get(&undo.zone).filter(|_| undo.zone == policy_zone()) else { return Ok(()) };
-        let rows = self.admin.rows_of_edit(serial).await?.ok_or_else(|| refused(NOT_IN_HISTORY))?;
+        let rows = self.rows_of_edit(serial).await?.ok_or_else(|| refused(NOT_IN_HISTORY))?;
         let mut reversals = rows.inverse_by_row(zones.state().tables());
         let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
         reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
-        undo.add(reversals, &self.admin.sealer);
+        undo.add(reversals, &self.sealer);
         self.check_rows(undo, caller).await
     }
 
@@ -104,10 +105,10 @@ impl HandlerState {
         if undo.zone != policy_zone() {
             return Ok(());
         }
-        let rows = self.admin.rows_since(serial).await?;
+        let rows = self.rows_since(serial).await?;
         undo.add(
             rows.ok_or_else(|| refused(NOT_IN_HISTORY))?.rollback(self.cluster.zones.load().state().tables()),
-            &self.admin.sealer,
+            &self.sealer,
         );
         self.check_rows(undo, caller).await
     }
@@ -117,7 +118,7 @@ impl HandlerState {
         if *zone != policy_zone() {
             return Ok(Vec::new());
         }
-        Ok(match (self.admin.rows_since(from).await?, self.admin.rows_since(to).await?) {
+        Ok(match (self.rows_since(from).await?, self.rows_since(to).await?) {
             (Some(from), Some(to)) => from.difference(&to, self.cluster.zones.load().state().tables()),
             _ => vec![format!("; {NOT_IN_HISTORY}")],
         })
@@ -126,7 +127,7 @@ impl HandlerState {
     /// Checks the permission, and warns of the consequences outside the zone `rpz`.
     async fn check_rows(&self, undo: &mut ZoneUndo, caller: &Caller) -> Result<(), ApiError> {
         if !undo.rows.is_empty() {
-            self.check_right(caller, Needs::Editor, Some(&undo.zone))?;
+            self.permissions.check_right(caller, Needs::Editor, Some(&undo.zone))?;
         }
         let zones = self.cluster.zones.load();
         let now: &Blocking = zones.state().blocking();
@@ -159,18 +160,18 @@ impl HandlerState {
         if rows.is_empty() {
             let edit = Edit { zone, changes, serial: None, source: EditSource { note, ..source_of(caller) } };
             let command = Command::Direct(DirectEdit { edit, wait: None, dry_run, prerequisites: None, terms });
-            return Ok(self.submit(caller, command, Duration::ZERO).await??);
+            return Ok(self.guard.submit(caller, command, Duration::ZERO).await??);
         }
         let parts =
             vec![Part::Records { zone, changes, serial: None, terms }, Part::Decide(EntryChange::Rows(rows).into())];
         let source = EditSource { note, ..source_of(&caller.in_one_change()) };
         let applied =
-            self.submit(caller, Command::Together(Together { parts, dry_run, source }), Duration::ZERO).await??;
+            self.guard.submit(caller, Command::Together(Together { parts, dry_run, source }), Duration::ZERO).await??;
         Ok(applied.detail.as_ref().and_then(|detail| detail.parts.first()).map_or(&applied, |(_, part)| part).clone())
     }
 }
 
-impl Admin {
+impl HistoryFeature {
     /// The effect on the blocking tables of the change that led to a serial of `rpz`. `None` if the history lacks it.
     async fn rows_of_edit(&self, serial: u32) -> Result<Option<RowDelta>, ApiError> {
         let has_serial =

@@ -4,7 +4,6 @@ use std::net::{IpAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, print, wrap};
 use crate::features::history::commands::change_set;
 use crate::features::history::{ChangeSet, DeclareOne};
@@ -14,6 +13,7 @@ use crate::node::WaitFor;
 use crate::text::{plural, text_of};
 
 use self::imported::Imported;
+use crate::features::history::CHANGE_TOGETHER;
 
 mod adguard;
 mod archive;
@@ -61,7 +61,7 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
         print("there is nothing to take over\n")?;
         Exit::Ok
     } else {
-        let call = requests::CHANGE_TOGETHER.with(&request).longer_by(SPREAD_TIME);
+        let call = CHANGE_TOGETHER.with(&request).longer_by(SPREAD_TIME);
         change_set::show(&args.control.ask(call)?)?
     };
     if !left_out.is_empty() {

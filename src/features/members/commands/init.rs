@@ -11,9 +11,10 @@ use ipnet::IpNet;
 use super::local_network::{free_address, private_networks};
 use super::suggestions::{Suggestion, confirm};
 use crate::account::ids_of;
-use crate::admin::{misnamed, requests};
+use crate::admin::misnamed;
 use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, print};
 use crate::config::{Config, FIRST_PERSON, FIRST_SETTINGS, GOSSIP_PORT, Overrides, query_age};
+use crate::features::encryption::INVITE;
 use crate::features::service_address::{allow_service, has_service};
 use crate::features::users::{ask_new, hashed, page_url};
 use crate::features::zones::parse_timeout;
@@ -265,7 +266,7 @@ fn address_of(text: &str) -> Result<Option<IpAddr>, String> {
 }
 
 pub(crate) fn invite(args: &InviteArgs) -> Result<Exit, CommandFailure> {
-    let token = args.control.ask(requests::INVITE.with(&args.valid.as_secs()))?;
+    let token = args.control.ask(INVITE.with(&args.valid.as_secs()))?;
     print(&format!("{token}\n"))?;
     Ok(Exit::Ok)
 }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::admin::requests;
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, ask, now_ms, print, print_json,
 };
 use crate::cluster::HealthReport;
+use crate::features::members::handlers::{FORGET_MEMBER, MEMBER_EVENTS, MEMBERS, NEW_CLUSTER};
+use crate::features::status::STATUS;
 use crate::membership::{MemberEvent, MemberState};
 use crate::node::MemberStatus;
 use crate::report::DEFAULT_SITE;
@@ -71,7 +72,7 @@ struct NewClusterArgs {
 
 pub(crate) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
     if let Some(MembersCommand::Events(args)) = &args.command {
-        let request = requests::MEMBER_EVENTS.call().query("limit", args.number).maybe("member", args.name.as_ref());
+        let request = MEMBER_EVENTS.call().query("limit", args.number).maybe("member", args.name.as_ref());
         let events = args.control.ask(request)?;
         if args.json.json {
             print_json(&events)?
@@ -81,7 +82,7 @@ pub(crate) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
         return Ok(Exit::Ok);
     }
     if let Some(MembersCommand::Forget(args)) = &args.command {
-        args.control.ask(requests::FORGET_MEMBER.of(&args.name))?;
+        args.control.ask(FORGET_MEMBER.of(&args.name))?;
         print(&format!(
             "{} is forgotten on all nodes that this one reaches; if it starts again, it joins again\n",
             args.name
@@ -89,7 +90,7 @@ pub(crate) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
         return Ok(Exit::Ok);
     }
     if let Some(MembersCommand::NewCluster(args)) = &args.command {
-        args.control.ask(requests::NEW_CLUSTER)?;
+        args.control.ask(NEW_CLUSTER)?;
         print("this node has started a new cluster and imports its zone files; `grapevine status` shows the result\n")?;
         print(
             "zone files have no users, tokens, TSIG keys, rules, settings, DNSSEC keys, secondary or catalog zones, or approvals of local \
@@ -100,9 +101,9 @@ pub(crate) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
     }
     let client = args.list.control.client()?;
     if args.list.json.json {
-        print_json(&ask(client.send(requests::MEMBERS))?)?
+        print_json(&ask(client.send(MEMBERS))?)?
     } else {
-        let status = ask(client.send(requests::STATUS))?;
+        let status = ask(client.send(STATUS))?;
         print(&render(&status.node_status.members, &status.overview.health, now_ms()))?
     }
     Ok(Exit::Ok)

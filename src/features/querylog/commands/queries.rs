@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::time_span::{ClockTimes, SpanArgs};
 use super::traffic;
-use crate::admin::{ApiCall, requests};
+use crate::admin::ApiCall;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json, wrap};
 use crate::client::ControlClient;
-use crate::features::querylog::handlers::{QueriesReport, QueryLine};
+use crate::features::querylog::handlers::{QUERIES, QueriesReport, QueryLine};
 
 /// The most queries that one request asks for.
 const MAX_PAGE: usize = 1000;
@@ -76,7 +76,7 @@ impl AnswerArgs {
 impl QueriesArgs {
     /// The request without its time.
     fn request(&self, limit: usize) -> ApiCall<QueriesReport> {
-        let request = requests::QUERIES.call().maybe("name", self.name.as_deref());
+        let request = QUERIES.call().maybe("name", self.name.as_deref());
         let request = request.maybe("client", self.client.as_deref()).maybe("answers", self.answers.word());
         request.query("limit", limit.min(MAX_PAGE))
     }

@@ -1,7 +1,7 @@
 //! `grapevine cache`: shows and removes cached answers about names outside the cluster's zones.
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::features::resolver::handlers::{CACHED, FLUSH};
 use crate::resolution::{CachedAnswer, FlushReport};
 use crate::text::{asked_name, plural};
 use crate::zone::Name;
@@ -29,11 +29,11 @@ pub(crate) struct CacheArgs {
 pub(crate) fn run(command: &CacheCommand) -> Result<Exit, CommandFailure> {
     match command {
         CacheCommand::Show(args) => {
-            let answers = args.control.ask(requests::CACHED.of(&args.name))?;
+            let answers = args.control.ask(CACHED.of(&args.name))?;
             if args.json.json { print_json(&answers)? } else { print(&show(&args.name, &answers))? }
         }
         CacheCommand::Flush(args) => {
-            let report = args.control.ask(requests::FLUSH.of(&args.name))?;
+            let report = args.control.ask(FLUSH.of(&args.name))?;
             if args.json.json {
                 print_json(&report)?
             } else {

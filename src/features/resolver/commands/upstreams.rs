@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use crate::admin::requests;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, now_ms, print, print_json, span};
+use crate::features::resolver::handlers::RESOLVER;
 use crate::resolution::{ResolverReport, UpstreamProblem};
 
 /// Shows the upstream resolvers with their latency and failures, and the size of the cache
@@ -16,7 +16,7 @@ pub(crate) struct UpstreamsArgs {
 }
 
 pub(crate) fn run(args: &UpstreamsArgs) -> Result<Exit, CommandFailure> {
-    let report = args.control.ask(requests::RESOLVER)?;
+    let report = args.control.ask(RESOLVER)?;
     if args.json.json {
         print_json(&report)?
     } else {

@@ -1,8 +1,9 @@
 //! `grapevine zone catalog`: lists the cluster's zones for other name servers.
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print};
 use crate::client::ControlClient;
+use crate::features::secondary::handlers::KEEP_CATALOG;
+use crate::features::zones::DELETE_ZONE;
 use crate::zone::Name;
 
 /// Keeps a catalog of all zones (RFC 9432), by which BIND, Knot, NSD and PowerDNS add and remove zones by themselves
@@ -25,7 +26,7 @@ pub(crate) fn run(args: &ZoneCatalogArgs) -> Result<Exit, CommandFailure> {
         end(&client, origin)?;
         print(&format!("catalog {origin} removed\n"))?;
     } else {
-        ask(client.send(requests::KEEP_CATALOG.with(&true).of(origin)))?;
+        ask(client.send(KEEP_CATALOG.with(&true).of(origin)))?;
         print(&format!("catalog {origin} lists all zones from now on; let other name servers transfer it\n"))?;
     }
     Ok(Exit::Ok)
@@ -33,7 +34,7 @@ pub(crate) fn run(args: &ZoneCatalogArgs) -> Result<Exit, CommandFailure> {
 
 /// Stops to keep a catalog, and deletes it.
 pub(crate) fn end(client: &ControlClient, origin: &Name) -> Result<(), CommandFailure> {
-    ask(client.send(requests::KEEP_CATALOG.with(&false).of(origin)))?;
-    ask(client.send(requests::DELETE_ZONE.of(origin)))?;
+    ask(client.send(KEEP_CATALOG.with(&false).of(origin)))?;
+    ask(client.send(DELETE_ZONE.of(origin)))?;
     Ok(())
 }

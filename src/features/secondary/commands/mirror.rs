@@ -1,8 +1,7 @@
 //! `grapevine zone mirror`: serves a zone whose primary is outside the cluster.
 
-use crate::admin::requests;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json};
-use crate::features::secondary::handlers::MirrorRequest;
+use crate::features::secondary::handlers::{MIRROR, MIRRORS, MirrorRequest};
 use crate::zone::Name;
 
 /// Follows a zone at another server; without arguments, lists such zones
@@ -33,11 +32,11 @@ pub(crate) fn run(args: &ZoneMirrorArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     if let Some(origin) = &args.origin {
         let request = MirrorRequest { primaries: args.primaries.clone(), key: args.key.clone(), catalog: args.catalog };
-        ask(client.send(requests::MIRROR.with(&request).of(origin)))?;
+        ask(client.send(MIRROR.with(&request).of(origin)))?;
         print(&format!("{origin} follows its primary; `grapevine zone mirror` shows its state\n"))?;
         return Ok(Exit::Ok);
     }
-    let mirrors = ask(client.send(requests::MIRRORS))?;
+    let mirrors = ask(client.send(MIRRORS))?;
     if args.json.json {
         print_json(&mirrors)?;
     } else if mirrors.is_empty() {

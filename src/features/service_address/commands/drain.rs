@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print};
 use crate::client::ControlClient;
+use crate::features::service_address::handlers::{DRAIN, DRAIN_WITH, SERVICE_ADDRESSES};
+use crate::features::status::STATUS;
 use crate::service_address::{Drain, ServiceAddress};
 
 /// How long the handover of a virtual IP may take.
@@ -35,14 +36,14 @@ pub(crate) fn run(args: &DrainArgs) -> Result<Exit, CommandFailure> {
     let (client, drain) = (args.control.client()?, Drain { persist: args.persist, force: args.force });
     // Nodes of protocol 5 know no options.
     let has_options = drain != Drain::default();
-    ask(client.send(if has_options { requests::DRAIN_WITH.with(&drain) } else { requests::DRAIN.with(&!args.end) }))?;
+    ask(client.send(if has_options { DRAIN_WITH.with(&drain) } else { DRAIN.with(&!args.end) }))?;
     if args.end {
         print(
             "the drain has ended: this node announces its routes at once, and gets its virtual IPs back after a minute\n",
         )?;
         return Ok(Exit::Ok);
     }
-    let own = ask(client.send(requests::STATUS))?.node_status.name;
+    let own = ask(client.send(STATUS))?.node_status.name;
     let addresses = await_handover(&client, &own)?;
     let problem =
         |address: &ServiceAddress| address.absent.iter().find(|it| it.node == own).map(|it| it.problem.clone());
@@ -73,7 +74,7 @@ pub(crate) fn run(args: &DrainArgs) -> Result<Exit, CommandFailure> {
 fn await_handover(client: &ControlClient, own: &str) -> Result<Vec<ServiceAddress>, CommandFailure> {
     let began = Instant::now();
     loop {
-        let addresses = ask(client.send(requests::SERVICE_ADDRESSES))?;
+        let addresses = ask(client.send(SERVICE_ADDRESSES))?;
         let announces = addresses.iter().flat_map(|address| &address.routers).any(|router| router.node == own);
         let time = if announces { WITHDRAWAL_TIME } else { HANDOVER_TIME };
         if began.elapsed() >= time || !addresses.iter().any(|address| holds(address, own)) {

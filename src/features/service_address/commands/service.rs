@@ -6,13 +6,13 @@ use std::process::Command;
 
 use ipnet::IpNet;
 
-use crate::admin::requests;
 use crate::cli::{
     Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, TextTable, ago, ask, now_ms, print,
     print_json,
 };
 use crate::client::ControlClient;
-use crate::features::settings::{ChangeSetting, change_as};
+use crate::features::service_address::handlers::SERVICE_ADDRESSES;
+use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS, change_as};
 use crate::service_address::{NodeSession, ServiceAddress, ServicePlan, SiteLimit, absences};
 use crate::settings::strings;
 
@@ -106,11 +106,7 @@ fn add(AddArgs { addresses: args, site, all_sites }: &AddArgs) -> Result<Exit, C
     plan.addresses.extend(&args.addresses);
     let single = texts(&Vec::from_iter(args.addresses.iter().filter(|address| plan.prefix(**address).is_none())));
     if !single.is_empty() {
-        ask(client.send(requests::CHANGE_SETTING.with(&ChangeSetting {
-            add: single,
-            dry_run: true,
-            ..request.clone()
-        })))?;
+        ask(client.send(CHANGE_SETTING.with(&ChangeSetting { add: single, dry_run: true, ..request.clone() })))?;
     }
     plan.limits.retain(|limit| !old.contains(limit));
     plan.limits.extend(new.iter().cloned());
@@ -133,7 +129,7 @@ fn add(AddArgs { addresses: args, site, all_sites }: &AddArgs) -> Result<Exit, C
 
 /// The cluster's settings for service addresses.
 fn plan_of(client: &ControlClient) -> Result<ServicePlan, CommandFailure> {
-    let settings = ask(client.send(requests::SETTINGS))?.settings;
+    let settings = ask(client.send(SETTINGS))?.settings;
     let value = |key| settings.iter().find(|setting| setting.key == key).and_then(|setting| setting.value.as_deref());
     let list = |key| strings(value(key));
     Ok(ServicePlan {
@@ -168,7 +164,7 @@ fn shown(addresses: &[IpAddr]) -> String {
 }
 
 fn list(args: &HolderArgs) -> Result<Exit, CommandFailure> {
-    let addresses = args.control.ask(requests::SERVICE_ADDRESSES)?;
+    let addresses = args.control.ask(SERVICE_ADDRESSES)?;
     if args.json.json {
         print_json(&addresses)?;
     } else if addresses.is_empty() {

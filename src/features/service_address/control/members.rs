@@ -13,8 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::part::ServicePart;
 use crate::address_holder::{HolderState, NO_PERMISSION};
 use crate::bgp::{Candidate, HOLD_DOWN};
-use crate::cluster::MemberClient;
-use crate::daemon::CATCH_UP_TIME;
+use crate::cluster::{ANSWER_TIME, CATCH_UP_TIME, MemberClient, others};
 use crate::inquiry::ServiceStates;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus, PROTOCOL};
@@ -27,8 +26,6 @@ const FIRST_TIME: Duration = Duration::from_secs(2);
 /// How often a member without details in its report is asked: while its last reply is incomplete, and otherwise.
 const ASK_SOON: Duration = Duration::from_secs(1);
 const ASK_AGAIN: Duration = Duration::from_secs(30);
-/// How long members may take to answer from memory.
-const ANSWER_TIME: Duration = Duration::from_secs(1);
 
 /// The heartbeat addresses of each member.
 type Peers = BTreeMap<String, Vec<SocketAddr>>;
@@ -99,10 +96,10 @@ impl MemberWatch {
     fn is_outdated(&mut self, node_status: &NodeStatus) -> bool {
         let facts = SyncFacts {
             problem: node_status.problems.first().map(String::as_str),
-            has_members: live(node_status).next().is_some(),
+            has_members: others(node_status).next().is_some(),
             misses_members: node_status.missing().any(|member| member.state == MemberState::Down),
             has_compared: node_status.synced,
-            has_equal: live(node_status).any(|member| member.in_sync),
+            has_equal: others(node_status).any(|member| member.in_sync),
         };
         let reason = self.freshness.outdated(facts, self.started.elapsed().as_millis() as u64);
         let is_outdated = reason.is_some();
@@ -125,7 +122,7 @@ impl MemberWatch {
             (member.name.clone(), inquiries.ask(member.gossip, ServiceStates, ANSWER_TIME).await)
         };
         let mut asked = Vec::new();
-        for member in live(node_status).filter(is_due).filter(|_| !addresses.is_empty()) {
+        for member in others(node_status).filter(is_due).filter(|_| !addresses.is_empty()) {
             asked.push(ask(member));
         }
         let replies = join_all(asked).await;
@@ -140,16 +137,16 @@ impl MemberWatch {
 
     fn read(&mut self, node_status: &NodeStatus) -> Members {
         self.is_outdated(node_status);
-        let others = || node_status.members.iter().filter(|member| !member.this_node);
+        let all = || node_status.members.iter().filter(|member| !member.this_node);
         // Members that are down or restart may return at any moment.
         let mut peers = Peers::clone(&self.peers.borrow());
-        peers.retain(|name, _| others().any(|it| it.name == *name && it.state != MemberState::Left));
-        for member in live(node_status) {
+        peers.retain(|name, _| all().any(|it| it.name == *name && it.state != MemberState::Left));
+        for member in others(node_status) {
             let reports = gossiped(member).into_iter().chain(self.reply_of(member));
             let heartbeats = reports.map(|report| &report.heartbeats).find(|all| !all.is_empty());
             peers.extend(heartbeats.map(|all| (member.name.clone(), all.clone())));
         }
-        let has_all_peers = live(node_status).all(|member| peers.contains_key(&member.name));
+        let has_all_peers = others(node_status).all(|member| peers.contains_key(&member.name));
         publish(&self.peers, Arc::new(peers));
         let own = node_status.members.iter().find(|member| member.this_node).and_then(|own| own.report.as_deref());
         let resolver = |member: &MemberStatus| {
@@ -158,10 +155,10 @@ impl MemberWatch {
         };
         Members {
             own_address: Some(node_status.gossip.ip()),
-            live: live(node_status).map(candidate).collect(),
-            lans: others().map(|member| self.lans_of(member)).collect(),
-            resolvers: live(node_status).filter_map(resolver).collect(),
-            has_untested_resolver: others().any(|member| match member.report {
+            live: others(node_status).map(candidate).collect(),
+            lans: all().map(|member| self.lans_of(member)).collect(),
+            resolvers: others(node_status).filter_map(resolver).collect(),
+            has_untested_resolver: all().any(|member| match member.report {
                 Some(_) => member.state == MemberState::Down && resolver(member).is_some(),
                 None => member.state != MemberState::Left,
             }),
@@ -194,10 +191,6 @@ impl MemberWatch {
             in_lan,
         }
     }
-}
-
-fn live(node_status: &NodeStatus) -> impl Iterator<Item = &MemberStatus> {
-    node_status.members.iter().filter(|member| !member.this_node && member.state.is_active())
 }
 
 fn gossiped(member: &MemberStatus) -> Option<&ServiceReport> {

@@ -28,9 +28,7 @@ use self::members::MemberWatch;
 use self::roles::Roles;
 use self::self_check::SelfChecks;
 use crate::address_holder::{AddressPermission, HolderPorts, HolderState, HolderThread};
-use crate::config::Config;
 use crate::ports::publish;
-use crate::route_announcer::RouteState;
 use crate::serve::{LaterListeners, Listener};
 use crate::service_address::{Freshness, Role, ServiceReport, ServiceState};
 pub(super) use part::ServicePart;
@@ -41,14 +39,6 @@ const TICK: Duration = Duration::from_millis(100);
 const PEERS_TIME: Duration = Duration::from_millis(1500);
 /// How long others may take to take over the addresses. A node that announces them can have promised to stay for ten seconds.
 const LEAVE_TIME: Duration = Duration::from_secs(15);
-
-/// Applies the settings for service addresses and BGP.
-pub(crate) fn configure(handle: &HolderState, routes: &RouteState, config: &Config) {
-    publish(&handle.plan, config.service_plan());
-    publish(&handle.drain_file, config.dns.drain_file.clone());
-    // The content of a password file may have changed.
-    routes.settings.send_replace(config.bgp.clone());
-}
 
 /// Hands over the addresses of a node that is about to stop. It takes no time if there are none.
 pub(crate) async fn leave(handle: HolderState) {
@@ -65,7 +55,7 @@ impl ServicePart {
         let freshness = Freshness::new(self.has_peers && !self.handle.plan.borrow().addresses.is_empty());
         let serve = async {
             let _ = self.handle.plan.subscribe().wait_for(|plan| !plan.addresses.is_empty()).await;
-            crate::daemon::has_zones(&self.status_handle, &self.zones).await;
+            crate::cluster::has_zones(&self.status_handle, &self.zones).await;
             if let Err(error) = self.serve(permission, freshness, started).await {
                 tracing::error!(%error, "this node cannot serve the service addresses");
             }

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 
 use crate::address_holder::{HolderState, StateFiles};
-use crate::cluster::MemberClient;
+use crate::cluster::{Cluster, MemberClient, Parts, Process};
+use crate::config::Config;
+use crate::features::service_address::state::ServiceAddressFeature;
 use crate::gossip::Secrets;
 use crate::metrics::Metrics;
 use crate::ports::{Published, StatusHandle};
@@ -37,4 +39,38 @@ pub(crate) struct ServicePart {
     /// Opens sockets for further ones.
     pub(crate) listeners: mpsc::Sender<LaterListeners>,
     pub(crate) metrics: Arc<Metrics>,
+}
+
+/// The node's start in the gossip protocol.
+#[derive(Clone, Copy)]
+pub(crate) struct Peering {
+    pub(crate) gossip_port: u16,
+    /// Whether the node joins a cluster or has been in one.
+    pub(crate) has_peers: bool,
+}
+
+impl ServicePart {
+    pub(crate) fn new(feature: &ServiceAddressFeature, config: &Config, parts: &Parts) -> ServicePart {
+        let Peering { gossip_port, has_peers } = parts.get();
+        let Cluster { status_handle, zones, members, .. } = feature.cluster.clone();
+        ServicePart {
+            name: config.name.clone(),
+            site: config.site.clone(),
+            gossip_port,
+            has_peers,
+            secrets: parts.get(),
+            files: StateFiles::new(&config.data),
+            handle: feature.service.clone(),
+            routes: feature.routes.clone(),
+            status_handle,
+            zones,
+            resolver: parts.get(),
+            members,
+            dns: parts.get::<Process>().dns,
+            dns_port: config.dns.service_port(),
+            static_anycast: config.dns.anycast.iter().map(SocketAddr::ip).collect(),
+            listeners: parts.get(),
+            metrics: parts.get(),
+        }
+    }
 }

@@ -3,12 +3,12 @@
 use std::fmt::Write;
 
 use super::held;
-use crate::admin::requests;
 use crate::cli::{
     Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, now_ms, paint, print, print_json, span, wrap,
 };
 use crate::cluster::Status;
 use crate::features::members::commands::members;
+use crate::features::status::handlers::STATUS;
 use crate::features::zones::commands::list;
 use crate::service_address::ServiceAddress;
 use crate::working_copy::HeldOn;
@@ -37,7 +37,7 @@ pub(crate) struct StatusArgs {
 }
 
 pub(crate) fn run(args: &StatusArgs) -> Result<Exit, CommandFailure> {
-    let status = match args.control.client().and_then(|client| ask(client.send(requests::STATUS))) {
+    let status = match args.control.client().and_then(|client| ask(client.send(STATUS))) {
         // Monitoring systems show what is on standard output.
         Err(failure) if args.check && failure.exit() == Exit::Unreachable => {
             print(&format!("{failure}\n"))?;

@@ -6,11 +6,11 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::status::glance;
-use crate::admin::requests;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, now_ms, print, wrap};
 use crate::cluster::{HealthReport, Status};
-use crate::features::querylog::SpanArgs;
 use crate::features::querylog::commands::traffic;
+use crate::features::querylog::{FIGURES, SpanArgs};
+use crate::features::status::handlers::STATUS;
 use crate::features::zones::parse_timeout;
 
 /// The control sequences that begin at the upper left corner, and that remove the rest of the screen.
@@ -48,7 +48,7 @@ pub(crate) fn run(args: &TopArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     let figures = || -> Result<String, CommandFailure> {
         let span = args.span.read()?;
-        let request = requests::FIGURES.call().maybe("from", span.from_ms).maybe("until", span.until_ms);
+        let request = FIGURES.call().maybe("from", span.from_ms).maybe("until", span.until_ms);
         let request = request.maybe("client", args.client.as_deref()).maybe("name", args.name.as_deref());
         match ask(client.send(request)) {
             Ok(report) => {
@@ -62,7 +62,7 @@ pub(crate) fn run(args: &TopArgs) -> Result<Exit, CommandFailure> {
         print(&figures()?)?;
         return Ok(Exit::Ok);
     }
-    let live_status = || ask(client.send(requests::STATUS.call().flag("live", true)));
+    let live_status = || ask(client.send(STATUS.call().flag("live", true)));
     let mut before = live_status()?;
     let on_terminal = std::io::stdout().is_terminal();
     for _ in 0..args.updates.unwrap_or(usize::MAX) {

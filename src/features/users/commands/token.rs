@@ -1,11 +1,10 @@
 //! `grapevine token`: tokens for the HTTP interface.
 
 use crate::access::CredentialKind;
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
 use crate::features::access::commands::credentials;
 use crate::features::access::revoke;
-use crate::features::users::token::AddToken;
+use crate::features::users::token::{ADD_TOKEN, AddToken, REMOVE_TOKEN, TOKENS};
 use crate::users::TokenScope;
 
 /// Manages the tokens for the HTTP interface; every node accepts all of them
@@ -67,7 +66,7 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
     match command {
         TokenCommand::Add(args) => {
             let request = AddToken { name: args.name.clone(), scope: args.scope.to_string() };
-            let token = args.control.ask(requests::ADD_TOKEN.with(&request))?;
+            let token = args.control.ask(ADD_TOKEN.with(&request))?;
             if args.json.json {
                 print_json(&token)?;
             } else {
@@ -75,7 +74,7 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
             }
         }
         TokenCommand::List(args) => {
-            let tokens = args.control.ask(requests::TOKENS)?;
+            let tokens = args.control.ask(TOKENS)?;
             if args.json.json {
                 print_json(&tokens)?;
             } else if tokens.is_empty() {
@@ -88,7 +87,7 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
         }
         TokenCommand::Remove(args) => {
             let done = |(), nodes: &str| format!("token {} removed on {nodes}", args.name);
-            return revoke(&args.control, requests::REMOVE_TOKEN.with(&args.name), done);
+            return revoke(&args.control, REMOVE_TOKEN.with(&args.name), done);
         }
     }
     Ok(Exit::Ok)

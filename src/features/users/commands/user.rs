@@ -3,10 +3,11 @@
 use std::net::SocketAddr;
 
 use super::password::{ask_new, hashed};
-use crate::admin::requests;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, now_ms, print, print_json};
 use crate::features::access::revoke;
-use crate::features::users::handlers::{SetUser, UserReport};
+use crate::features::status::STATUS;
+use crate::features::users::certificate::CERTIFICATE;
+use crate::features::users::handlers::{ADD_USER, CHANGE_USER, REMOVE_USER, SetUser, USERS, UserReport};
 use crate::users::UserScope;
 
 /// Manages the people who log in to the page with a password; every node accepts all of them
@@ -77,33 +78,31 @@ pub(crate) fn run(command: &PersonCommand) -> Result<Exit, CommandFailure> {
         PersonCommand::Add(PersonAddArgs { name, rights, control }) => {
             let hash = Some(hashed(&ask_new(name)?)?);
             let (name, rights) = (name.clone(), Some(rights.to_string()));
-            control.ask(requests::ADD_USER.with(&SetUser { name: name.clone(), hash, rights, password: None }))?;
+            control.ask(ADD_USER.with(&SetUser { name: name.clone(), hash, rights, password: None }))?;
             print(&format!("{name} can log in {}\n", where_to(control)?))?;
         }
         PersonCommand::Password(PersonArgs { name, control }) => {
             let hash = Some(hashed(&ask_new(name)?)?);
             let change = SetUser { name: name.clone(), hash, ..SetUser::default() };
             let done = |(), nodes: &str| format!("{name} has another password, and must log in again on {nodes}");
-            return revoke(control, requests::CHANGE_USER.with(&change), done);
+            return revoke(control, CHANGE_USER.with(&change), done);
         }
         PersonCommand::Rights(PersonRightsArgs { name, rights, control }) => {
             let change = SetUser { name: name.clone(), rights: Some(rights.to_string()), ..SetUser::default() };
-            return revoke(control, requests::CHANGE_USER.with(&change), |(), _| format!("{name} may now: {rights}"));
+            return revoke(control, CHANGE_USER.with(&change), |(), _| format!("{name} may now: {rights}"));
         }
         PersonCommand::List(args) => list(args)?,
         PersonCommand::Remove(PersonArgs { name, control }) => {
-            return revoke(control, requests::REMOVE_USER.with(name), |(), _| {
-                format!("{name} may not log in any more")
-            });
+            return revoke(control, REMOVE_USER.with(name), |(), _| format!("{name} may not log in any more"));
         }
         PersonCommand::Certificate(args) => {
-            let certificate = args.control.ask(requests::CERTIFICATE)?;
+            let certificate = args.control.ask(CERTIFICATE)?;
             if args.json.json {
                 print_json(&certificate)?
             } else {
                 print(&certificate)?
             }
-            let status = args.control.ask(requests::STATUS)?;
+            let status = args.control.ask(STATUS)?;
             let members =
                 status.node_status.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
             for member in members.filter(|member| !status.overview.health.contains_key(&member.name)) {
@@ -118,7 +117,7 @@ pub(crate) fn run(command: &PersonCommand) -> Result<Exit, CommandFailure> {
 }
 
 fn list(args: &PersonListArgs) -> Result<(), CommandFailure> {
-    let people = args.control.ask(requests::USERS)?;
+    let people = args.control.ask(USERS)?;
     if args.json.json {
         return print_json(&people);
     }
@@ -139,7 +138,7 @@ fn list(args: &PersonListArgs) -> Result<(), CommandFailure> {
 
 /// Where the page of a node is.
 fn where_to(control: &ControlArgs) -> Result<String, CommandFailure> {
-    let pages = control.ask(requests::STATUS)?.process.http;
+    let pages = control.ask(STATUS)?.process.http;
     Ok(match pages.first() {
         Some(page) if page.ip().is_loopback() => format!("at {}", page_url(*page)),
         Some(page) => format!(

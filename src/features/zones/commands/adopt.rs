@@ -1,8 +1,7 @@
 //! `grapevine zone adopt`: turns a zone that was made elsewhere into one that is edited here.
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, print, print_json, wrap};
-use crate::features::zones::adopt::{AdoptZone, Adopted};
+use crate::features::zones::adopt::{ADOPT_ZONE, AdoptZone, Adopted};
 use crate::zone::Name;
 
 /// Takes over a zone that was mirrored or signed elsewhere, so that its records can be edited here
@@ -24,7 +23,7 @@ pub(crate) struct ZoneAdoptArgs {
 
 pub(crate) fn run(args: &ZoneAdoptArgs) -> Result<Exit, CommandFailure> {
     let request = AdoptZone { only_if_safe: !args.confirm.is_given() };
-    let adopted = args.control.ask(requests::ADOPT_ZONE.with(&Some(request)).of(&args.origin))?;
+    let adopted = args.control.ask(ADOPT_ZONE.with(&Some(request)).of(&args.origin))?;
     if args.json.json {
         print_json(&adopted)?
     } else {

@@ -6,10 +6,11 @@ use std::time::Duration;
 use ipnet::IpNet;
 
 use super::record::{exit_of, outcome, person, unsettled};
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::cluster::Status;
-use crate::features::zones::declare::DeclareRequest;
+use crate::features::status::STATUS;
+use crate::features::zones::declare::{DECLARE_ZONE, DeclareRequest};
+use crate::features::zones::handlers::ZONES;
 use crate::net::{network, reverse_zones};
 use crate::node::WaitFor;
 use crate::text::name_within;
@@ -50,12 +51,12 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
     if let Some(name) = name_meant(&origin.to_string()) {
         return Err(CommandFailure::say(Exit::Usage, format!("{origin} is no name of a zone; write {name}")));
     }
-    if ask(client.send(requests::ZONES))?.iter().any(|zone| zone.origin == *origin) {
+    if ask(client.send(ZONES))?.iter().any(|zone| zone.origin == *origin) {
         let message = format!("zone {origin} exists already; `grapevine zone show {origin}` prints it");
         return Err(CommandFailure::say(Exit::Refused, message));
     }
     // A name server in the zone needs an address. Without any given, it is the node that creates the zone.
-    let address = if args.servers.is_empty() { address_of(&ask(client.send(requests::STATUS))?) } else { None };
+    let address = if args.servers.is_empty() { address_of(&ask(client.send(STATUS))?) } else { None };
     let request = DeclareRequest {
         content: content(origin, &args.servers, address, args.contact.as_deref().unwrap_or("hostmaster"))?,
         only_create: true,
@@ -65,7 +66,7 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
         timeout: Some(format!("{}s", WAIT.as_secs())),
         ..DeclareRequest::default()
     };
-    let created = ask(client.send(requests::DECLARE_ZONE.with(&request).of(origin).longer_by(WAIT)))?;
+    let created = ask(client.send(DECLARE_ZONE.with(&request).of(origin).longer_by(WAIT)))?;
     if args.json.json {
         print_json(&created)?;
         return Ok(exit_of(&created));

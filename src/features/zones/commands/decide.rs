@@ -1,9 +1,9 @@
 //! `grapevine zone approve` and `grapevine zone reject`: decide about a held file, on this node or another.
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::client::{ClientError, WOULD_DELETE};
 use crate::cluster::DecisionReport;
+use crate::features::zones::decide::decision_request;
 use crate::working_copy::Decision;
 use crate::zone::Name;
 
@@ -59,7 +59,7 @@ impl ZoneDecideArgs {
         may_delete: bool,
     ) -> Result<Result<DecisionReport, ClientError>, CommandFailure> {
         let client = self.control.client()?;
-        let request = requests::decide(&self.origin, decision, self.node.as_deref(), may_delete);
+        let request = decision_request(&self.origin, decision, self.node.as_deref(), may_delete);
         ask(async { Ok::<_, CommandFailure>(client.send(request).await) })
     }
 

@@ -1,8 +1,8 @@
 //! `grapevine zone delete`: deletes a zone on every node.
 
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json, wrap};
 use crate::cluster::{Deleted, ZoneReport};
+use crate::features::zones::handlers::{DELETE_ZONE, ZONE};
 use crate::zone::Name;
 
 /// Deletes a zone on every node
@@ -25,12 +25,12 @@ pub(crate) fn run(args: &ZoneDeleteArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     // A zone that was never received from its primary has no content to ask about.
     if args.confirm.asks()
-        && let Ok(ZoneReport { zone, .. }) = ask(client.send(requests::ZONE.of(&args.origin)))
+        && let Ok(ZoneReport { zone, .. }) = ask(client.send(ZONE.of(&args.origin)))
     {
         let question = format!("Delete {} with {} records on every node?", args.origin, zone.records);
         args.confirm.ask(&question, "nothing was deleted")?;
     }
-    let deleted = ask(client.send(requests::DELETE_ZONE.of(&args.origin)))?;
+    let deleted = ask(client.send(DELETE_ZONE.of(&args.origin)))?;
     if args.json.json {
         print_json(&deleted)?;
     } else {

@@ -2,12 +2,12 @@
 
 use std::fmt::Write;
 
-use crate::admin::requests;
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, now_ms, print, print_json, wrap,
 };
 use crate::cluster::ZoneReport;
 use crate::features::status::commands::held;
+use crate::features::zones::handlers::{ZONE, ZONES};
 use crate::node::ZoneStatus;
 use crate::text::plural;
 use crate::zone::Name;
@@ -30,11 +30,11 @@ pub(crate) fn run(args: &ZonesArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     match &args.origin {
         Some(origin) => {
-            let zone = ask(client.send(requests::ZONE.of(origin)))?;
+            let zone = ask(client.send(ZONE.of(origin)))?;
             if args.json.json { print_json(&zone)? } else { print(&render_one(&zone, now_ms()))? }
         }
         None => {
-            let zones = ask(client.send(requests::ZONES))?;
+            let zones = ask(client.send(ZONES))?;
             if args.json.json { print_json(&zones)? } else { print(&render(&zones))? }
         }
     }

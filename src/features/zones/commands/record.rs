@@ -7,17 +7,16 @@ use std::time::Duration;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::wait::parse_timeout;
-use crate::admin::requests;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, print, print_json};
+use crate::features::history::BLAME;
 use crate::features::status::save_is_held;
-use crate::features::zones::records::{Edited, RecordVerb, RecordsRequest};
+use crate::features::zones::records::{EDIT_RECORDS, Edited, RecordVerb, RecordsRequest};
 use crate::inquiry::By;
 use crate::master::parse_ttl;
 use crate::named_file;
 use crate::node::WaitFor;
 use crate::text::legible;
-use crate::zone::rdata::Field;
-use crate::zone::rdata::shape;
+use crate::zone::rdata::{Field, shape};
 use crate::zone::{Name, RecordType};
 
 /// The most bytes of lines. The node takes fewer, and says how many.
@@ -115,7 +114,7 @@ pub(crate) fn run(command: &RecordCommand) -> Result<Exit, CommandFailure> {
         who: person(),
         note: args.note.clone(),
     };
-    let edited = args.control.ask(requests::EDIT_RECORDS.with(&request).of(&args.origin).longer_by(args.timeout))?;
+    let edited = args.control.ask(EDIT_RECORDS.with(&request).of(&args.origin).longer_by(args.timeout))?;
     if args.json.json {
         print_json(&edited)?;
         return Ok(exit_of(&edited));
@@ -135,7 +134,7 @@ pub(crate) fn run(command: &RecordCommand) -> Result<Exit, CommandFailure> {
 
 fn list(args: &RecordListArgs) -> Result<Exit, CommandFailure> {
     let owner = args.name.as_deref().map(|name| in_zone(name, &args.origin)).transpose()?;
-    let blame = args.control.ask(requests::BLAME.of(&args.origin).maybe("name", owner.as_ref()))?;
+    let blame = args.control.ask(BLAME.of(&args.origin).maybe("name", owner.as_ref()))?;
     let records: Vec<&str> =
         blame.records.iter().filter(|record| record.served).map(|record| record.record.as_str()).collect();
     if args.json.json {

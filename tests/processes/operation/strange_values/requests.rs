@@ -57,14 +57,9 @@ pub(super) fn try_all(node: &Node, values: &Values, rng: &mut StdRng) -> Vec<Str
         })
         .collect();
     // The API of PowerDNS has a description of its own.
-    let source = include_str!("../../../../src/admin/routes.rs");
-    let method_of = |line: &'static str| {
-        let (method, rest) = line.trim().split_once("(\"/api")?;
-        Some((method, rest.split_once('"')?.0))
-    };
-    let of_powerdns: Vec<(&str, String)> =
-        source.lines().filter_map(method_of).map(|(method, path)| (method, format!("/api{path}"))).collect();
-    requests.extend(of_powerdns.iter().map(|(method, path)| (*method, path.as_str(), Value::Null)));
+    let of_powerdns = grapevine::features::route_table().into_iter().filter(|(_, path)| path.starts_with("/api"));
+    let of_powerdns = Vec::from_iter(of_powerdns.map(|(method, path)| (method.to_lowercase(), path)));
+    requests.extend(of_powerdns.iter().map(|(method, path)| (method.as_str(), *path, Value::Null)));
     requests.sort_by_key(|(method, path, _)| *method == "delete" || path.ends_with("/delete"));
     let mut problems = Vec::new();
     for (method, path, operation) in requests {

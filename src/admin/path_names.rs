@@ -1,0 +1,23 @@
+//! Domain names in the path of a request.
+
+use axum::http::StatusCode;
+
+use super::error::ApiError;
+use crate::text::asked_name;
+use crate::zone::Name;
+
+/// A name in a path. Browsers drop a dot that stands alone, so `@` stands for the root too.
+pub(crate) fn parse_origin(text: &str) -> Result<Name, ApiError> {
+    if text == "@" {
+        return Ok(Name::root());
+    }
+    text.parse().map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, format!("{text:?} is no zone name: {error}")))
+}
+
+/// The name that a question in a path is about. Users paste URLs and other texts with it.
+pub(crate) fn parse_question(text: &str) -> Result<Name, ApiError> {
+    if text == "@" {
+        return Ok(Name::root());
+    }
+    asked_name(text).map_err(|problem| ApiError::new(StatusCode::BAD_REQUEST, problem))
+}

@@ -1,0 +1,57 @@
+//! The facts about all live nodes.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::lag::Lag;
+use crate::cluster::status::HealthReport;
+use crate::report::{MemberHealth, NodeDetails, NodeReport};
+
+/// The facts about the live nodes, this one included.
+pub(crate) struct ClusterFacts {
+    /// By name. Members that may have crashed are missing.
+    pub(crate) reports: BTreeMap<String, Arc<NodeReport>>,
+    /// The nodes that answer.
+    pub(crate) health: BTreeMap<String, HealthReport>,
+    /// The members that do not answer.
+    pub(crate) silent: Vec<String>,
+    /// Those of them that still answer probes. Their gossiped reports count.
+    pub(crate) unreachable: Vec<String>,
+    /// The members that are behind, the longest first.
+    pub(crate) lags: Vec<Lag>,
+}
+
+impl ClusterFacts {
+    /// The details of each node, by name.
+    pub(crate) fn details(&self) -> impl Iterator<Item = (&String, &NodeDetails)> + Clone {
+        self.reports.iter().filter_map(|(node, report)| Some((node, report.details.as_ref()?)))
+    }
+
+    /// How far the clock of each node is ahead of this node's, in milliseconds.
+    pub(crate) fn clocks(&self) -> BTreeMap<String, i64> {
+        self.health.iter().filter_map(|(node, report)| Some((node.clone(), report.clock_offset_ms?))).collect()
+    }
+
+    pub(super) fn add(&mut self, node: &str, report: Arc<NodeReport>) -> &mut HealthReport {
+        let health = HealthReport {
+            health: health_of(&report),
+            capabilities: report.capabilities.clone(),
+            ..HealthReport::default()
+        };
+        self.reports.insert(node.to_owned(), report);
+        self.health.entry(node.to_owned()).or_insert(health)
+    }
+}
+
+/// The health in a report, without the number of queries.
+pub(crate) fn health_of(report: &NodeReport) -> MemberHealth {
+    let details = report.details.as_ref();
+    MemberHealth {
+        version: report.release.clone(),
+        started_ms: report.started_ms,
+        queries: 0,
+        dns: details.map(|details| details.dns.clone()).unwrap_or_default(),
+        problems: details.map(|details| details.problems.clone()).unwrap_or_default(),
+        warnings: details.map(|details| details.warnings.clone()).unwrap_or_default(),
+    }
+}

@@ -1,0 +1,78 @@
+//! The state behind the node reports, and the way in which features contribute to them.
+
+use std::sync::{Arc, OnceLock, Weak};
+
+use tokio::sync::{Notify, watch};
+
+use super::cluster_facts::ClusterFacts;
+use super::observation::Observations;
+use super::own_report::OwnReport;
+use crate::cluster::handle::Cluster;
+use crate::cluster::parts::{Component, Parts};
+use crate::cluster::status::{Process, Status};
+use crate::cluster::tasks::Tasks;
+use crate::metrics::Metrics;
+use crate::report::{NodeDetails, NodeReport};
+
+/// A feature that adds to this node's report or to the status of the cluster.
+pub(crate) trait ReportSource: Send + Sync {
+    fn report(&self, report: &mut NodeReport, details: &mut NodeDetails);
+    fn notices(&self, status: &Status, facts: &ClusterFacts, notices: &mut Notices);
+}
+
+/// The problems that `status` shows, each with its remedy.
+#[derive(Default)]
+pub(crate) struct Notices {
+    pub(crate) public: Vec<String>,
+    /// Callers without the scope `read` see only their number.
+    pub(crate) restricted: Vec<String>,
+}
+
+/// This node's report, and its observations of the members.
+pub(crate) struct Reports {
+    pub(super) cluster: Cluster,
+    pub(super) process: Process,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) own_report: Arc<OwnReport>,
+    pub(super) observations: Observations,
+    pub(super) changed: Notify,
+    /// They are weak, because features hold this state too.
+    sources: OnceLock<Vec<Weak<dyn ReportSource>>>,
+}
+
+impl Component for Reports {
+    fn new(parts: &mut Parts) -> Reports {
+        let (cluster, process, metrics, own_report) = (parts.get(), parts.get(), parts.get(), parts.get());
+        let (observations, changed, sources) = Default::default();
+        Reports { cluster, process, metrics, own_report, observations, changed, sources }
+    }
+}
+
+impl Reports {
+    /// Only the first call has an effect.
+    pub(crate) fn set_sources(&self, sources: Vec<Weak<dyn ReportSource>>) {
+        self.sources.get_or_init(|| sources);
+    }
+
+    pub(super) fn sources(&self) -> impl Iterator<Item = Arc<dyn ReportSource>> {
+        self.sources.get().into_iter().flatten().filter_map(Weak::upgrade)
+    }
+
+    /// Publishes the report at once after each change of a value, and not only at the next poll.
+    pub(crate) fn follow<T: Send + Sync + 'static>(self: &Arc<Self>, mut value: watch::Receiver<T>, tasks: &mut Tasks) {
+        let reports = Arc::clone(self);
+        tasks.spawn_until_stop("a source of the node report", async move {
+            while value.changed().await.is_ok() {
+                reports.changed.notify_one();
+            }
+            std::future::pending().await
+        });
+    }
+
+    /// The notices of all features.
+    pub(crate) fn notices(&self, status: &Status, facts: &ClusterFacts) -> Notices {
+        let mut notices = Notices::default();
+        self.sources().for_each(|source| source.notices(status, facts, &mut notices));
+        notices
+    }
+}

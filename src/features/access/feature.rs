@@ -1,0 +1,44 @@
+//! Registers TSIG keys, access rules and revocations.
+
+use std::sync::Arc;
+
+use super::revocation::LogoutJob;
+use super::state::AccessFeature;
+use super::{credentials, handlers};
+use crate::admin::Needs::Admin;
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{Parts, Responders, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::inquiry::{ApplyRevocations, LastUses, ListRefusals, StoreRemoval};
+
+impl Feature for AccessFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(handlers::TSIG_KEYS, Admin, handlers::keys),
+            on(handlers::ADD_TSIG_KEYS, Admin, handlers::add_keys),
+            on(handlers::REMOVE_TSIG_KEY, Admin, handlers::remove_key),
+            on(handlers::RULES, Admin, handlers::rules),
+            on(handlers::ADD_RULE, Admin, handlers::add_rule),
+            on(handlers::REMOVE_RULE, Admin, handlers::remove_rule),
+            on(credentials::CREDENTIALS, Admin, credentials::credentials),
+            on(credentials::REFUSED, Admin, credentials::refused),
+        ]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.now(|access, LastUses| access.audit.uses());
+        on.now(|access, ListRefusals| access.audit.refusals());
+        on.later(|access, ApplyRevocations(revocations)| async move {
+            access.apply_revocations(&revocations).await;
+            Some(())
+        });
+        on.later(|access, StoreRemoval(removal, who)| async move {
+            Some(access.store_removal(removal, who).await.map_err(|error| error.to_string()))
+        });
+    }
+
+    fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
+        tasks.spawn_job(LogoutJob(self));
+    }
+}

@@ -1,0 +1,21 @@
+//! The state and the dependencies of TSIG keys, access rules and revocations.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+
+use crate::audit::AuditJournal;
+use crate::cluster::{Cluster, Component, Parts};
+
+pub(crate) struct AccessFeature {
+    pub(super) cluster: Cluster,
+    pub(super) audit: Arc<AuditJournal>,
+}
+
+pub(super) type Ctx = State<Arc<AccessFeature>>;
+
+impl Component for AccessFeature {
+    fn new(parts: &mut Parts) -> AccessFeature {
+        AccessFeature { cluster: parts.get(), audit: parts.get() }
+    }
+}

@@ -1,0 +1,23 @@
+//! Registers ALIAS records.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use super::jobs::{AliasCleanupJob, AliasJob};
+use super::state::AliasFeature;
+use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+
+impl Feature for AliasFeature {
+    fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
+        let (cluster, resolver) = (self.cluster.clone(), self.resolver.clone());
+        tasks.spawn_job(AliasJob { cluster, resolver, began: Instant::now() });
+        tasks.spawn_job(AliasCleanupJob(self.cluster.clone()));
+    }
+
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
+        notices.public.extend(self.alias_notices());
+    }
+}

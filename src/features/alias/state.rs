@@ -1,0 +1,17 @@
+//! The state and the dependencies of ALIAS records.
+
+use std::sync::Arc;
+
+use crate::cluster::{Cluster, Component, Parts};
+use crate::resolver::ResolverSlot;
+
+pub(crate) struct AliasFeature {
+    pub(super) cluster: Cluster,
+    pub(super) resolver: Arc<ResolverSlot>,
+}
+
+impl Component for AliasFeature {
+    fn new(parts: &mut Parts) -> AliasFeature {
+        AliasFeature { cluster: parts.get(), resolver: parts.get() }
+    }
+}

@@ -1,0 +1,73 @@
+//! Registers blocking.
+
+use std::sync::Arc;
+
+use super::change::{self, ChangeOptions};
+use super::lists::inherited_files::InheritedFiles;
+use super::lists::refresh::{ApproveFilesJob, ListJob};
+use super::state::BlockingFeature;
+use super::{list_states, report};
+use crate::admin::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{ClusterFacts, Notices, Parts, Reports, Responders, Status, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::features::console::{ConsoleFile, console_file};
+use crate::inquiry::ListStates;
+use crate::report::{NodeDetails, NodeReport};
+
+impl Feature for BlockingFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(report::BLOCKING, PolicyReader, report::blocking),
+            on(report::POLICY_NAMES, Reader, report::names),
+            on(change::BLOCK, Editor, change::block).query::<ChangeOptions>().may_be_pending(),
+            on(change::ALLOW, Editor, change::allow).query::<ChangeOptions>().may_be_pending(),
+            on(change::UNBLOCK, Editor, change::unblock).query::<ChangeOptions>().may_be_pending(),
+            on(change::PAUSE, PolicyEditor, change::pause).query::<ChangeOptions>().may_be_pending(),
+            on(change::SET_GROUP, PolicyEditor, change::set_group).query::<ChangeOptions>().may_be_pending(),
+            on(change::REMOVE_GROUP, PolicyEditor, change::remove_group).query::<ChangeOptions>().may_be_pending(),
+            on(change::SET_LIST, PolicyEditor, change::set_list).query::<ChangeOptions>().may_be_pending(),
+            on(change::REFRESH_LISTS, PolicyEditor, change::refresh_lists).query::<ChangeOptions>().may_be_pending(),
+            on(change::SET_LIST_GROUPS, PolicyEditor, change::set_list_groups)
+                .query::<ChangeOptions>()
+                .may_be_pending(),
+            on(change::REMOVE_LIST, PolicyEditor, change::remove_list).query::<ChangeOptions>().may_be_pending(),
+            on(list_states::LIST_STATES, PolicyReader, list_states::lists),
+            on(list_states::LIST_URL, Admin, list_states::url),
+        ]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![
+            console_file!("blocking.js").view(40, "Blocking", None),
+            console_file!("pauses.js").preloaded(),
+            console_file!("schedule.js"),
+        ]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.now(|blocking, ListStates| blocking.lists.borrow().clone());
+    }
+
+    fn start(self: Arc<Self>, _: &Config, parts: &mut Parts, tasks: &mut Tasks) {
+        let InheritedFiles(inherited) = parts.take();
+        tasks.spawn_job(ApproveFilesJob { cluster: self.cluster.clone(), inherited: inherited.clone() });
+        tasks.spawn_job(ListJob::new(
+            self.cluster.clone(),
+            self.sealer.clone(),
+            parts.get(),
+            inherited,
+            self.lists.clone(),
+        ));
+        parts.component::<Reports>().follow(self.lists.subscribe(), tasks);
+    }
+
+    fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
+        details.lists.clone_from(&self.lists.borrow());
+    }
+
+    fn notices(&self, _: &Status, facts: &ClusterFacts, notices: &mut Notices) {
+        notices.restricted.extend(self.failing_lists(facts));
+    }
+}

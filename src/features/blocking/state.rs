@@ -1,0 +1,44 @@
+//! The state and the dependencies of blocking.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use tokio::sync::watch;
+
+use super::sources::EditGuard;
+use crate::blocking::ListState;
+use crate::cluster::{Cluster, Component, Parts};
+use crate::encryption::KeySealer;
+use crate::features::devices::DevicesFeature;
+use crate::features::encryption::UrlSealer;
+use crate::features::zones::ZonesFeature;
+use crate::serve::ClientAnswers;
+
+pub(crate) struct BlockingFeature {
+    pub(super) cluster: Cluster,
+    pub(super) answers: ClientAnswers,
+    pub(super) sealer: Arc<KeySealer>,
+    pub(super) urls: Arc<UrlSealer>,
+    pub(super) guard: Arc<EditGuard>,
+    pub(super) devices: Arc<DevicesFeature>,
+    pub(super) zones: Arc<ZonesFeature>,
+    /// The states of the blocklists that this node refreshes.
+    pub(super) lists: watch::Sender<Vec<ListState>>,
+}
+
+pub(super) type Ctx = State<Arc<BlockingFeature>>;
+
+impl Component for BlockingFeature {
+    fn new(parts: &mut Parts) -> BlockingFeature {
+        BlockingFeature {
+            cluster: parts.get(),
+            answers: parts.get(),
+            sealer: parts.get(),
+            urls: parts.component(),
+            guard: parts.component(),
+            devices: parts.component(),
+            zones: parts.component(),
+            lists: Default::default(),
+        }
+    }
+}

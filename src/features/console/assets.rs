@@ -1,0 +1,85 @@
+//! The files of the web console, which are compiled into the program and served from one directory.
+
+use serde::Serialize;
+
+/// The page. It is served at `/`, with the state of the cluster in it.
+const INDEX: &str = "index.html";
+
+/// A script, a style sheet or the page.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ConsoleFile {
+    pub(crate) name: &'static str,
+    pub(crate) text: &'static str,
+    is_preloaded: bool,
+    view: Option<NavigationEntry>,
+}
+
+/// A view in the navigation bar. Its script `NAME.js` exports `open`.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct NavigationEntry {
+    position: u8,
+    name: &'static str,
+    title: &'static str,
+    /// The script for addresses below the view, such as one zone.
+    detail: Option<&'static str>,
+}
+
+/// A file in the folder `console` beside the calling file, or in another one.
+macro_rules! console_file {
+    ($name:literal) => {
+        console_file!("console/", $name)
+    };
+    ($folder:literal, $name:literal) => {
+        $crate::features::console::ConsoleFile::new($name, include_str!(concat!($folder, $name)))
+    };
+}
+pub(crate) use console_file;
+
+impl ConsoleFile {
+    pub(crate) fn new(name: &'static str, text: &'static str) -> ConsoleFile {
+        ConsoleFile { name, text, is_preloaded: false, view: None }
+    }
+
+    /// The first view needs it, so the browser loads it at once.
+    pub(crate) fn preloaded(self) -> ConsoleFile {
+        ConsoleFile { is_preloaded: true, ..self }
+    }
+
+    /// Lists it in the navigation bar, which is sorted by position.
+    pub(crate) fn view(self, position: u8, title: &'static str, detail: Option<&'static str>) -> ConsoleFile {
+        let name = self.name.trim_end_matches(".js");
+        ConsoleFile { view: Some(NavigationEntry { position, name, title, detail }), ..self }
+    }
+}
+
+/// The files of all features.
+#[derive(Debug)]
+pub(crate) struct Assets {
+    files: Vec<ConsoleFile>,
+    /// The page without the state and the session.
+    pub(super) page: String,
+    /// A hash of the files, by which an open console notices an upgrade.
+    pub(crate) release: String,
+}
+
+impl Assets {
+    pub(crate) fn new(mut files: Vec<ConsoleFile>) -> Assets {
+        let mut views: Vec<NavigationEntry> = files.iter().filter_map(|file| file.view).collect();
+        views.sort_by_key(|view| view.position);
+        let preload = files.iter().filter(|file| file.is_preloaded);
+        let preload = preload.map(|file| format!("<link rel=\"modulepreload\" href=\"/console/{}\">\n", file.name));
+        let preload: String = preload.collect();
+        let page: String = files.extract_if(.., |file| file.name == INDEX).map(|file| file.text).collect();
+        let views = serde_json::to_string(&views).unwrap_or_default();
+        let page = page.replace("<!-- modules -->\n", &preload).replace("<!-- views -->", &views);
+        let mut hasher = blake3::Hasher::new();
+        for text in files.iter().map(|file| file.text).chain([page.as_str()]) {
+            hasher.update(text.as_bytes());
+        }
+        Assets { files, page, release: data_encoding::HEXLOWER.encode(&hasher.finalize().as_bytes()[..8]) }
+    }
+
+    pub(super) fn text_of(&self, name: &str) -> Option<&'static str> {
+        self.files.iter().find(|file| file.name == name).map(|file| file.text)
+    }
+}

@@ -1,0 +1,38 @@
+//! Registers the web console.
+
+use super::state::ConsoleFeature;
+use super::{find, page};
+use crate::admin::Needs::{Nobody, Reader};
+use crate::admin::routes::{ApiRoute, get, on};
+use crate::features::Feature;
+use crate::features::console::{ConsoleFile, console_file};
+
+impl Feature for ConsoleFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            get("/", Nobody, page::page),
+            get("/console/{file}", Nobody, page::file),
+            on(find::ZONE_PAGE, Reader, find::zones).query::<find::ZonesQuery>(),
+            on(find::FIND, Reader, find::find).query::<find::FindQuery>(),
+        ]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![
+            console_file!("frame/", "index.html"),
+            console_file!("frame/", "tokens.css"),
+            console_file!("frame/", "parts.css"),
+            console_file!("frame/", "main.js").preloaded(),
+            console_file!("frame/", "words.js").preloaded(),
+            console_file!("frame/", "dom.js").preloaded(),
+            console_file!("frame/", "format.js").preloaded(),
+            console_file!("frame/", "api.js").preloaded(),
+            console_file!("frame/", "login.js").preloaded(),
+            console_file!("frame/", "tray.js").preloaded(),
+            console_file!("frame/", "find.js").preloaded(),
+            console_file!("frame/", "vine.js").preloaded(),
+            console_file!("frame/", "diary.js").preloaded(),
+            console_file!("frame/", "settle.js").preloaded(),
+        ]
+    }
+}

@@ -1,0 +1,45 @@
+//! The state and the dependencies of the web console.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::extract::State;
+use tokio::sync::Mutex;
+
+use super::assets::Assets;
+use crate::cluster::{Cluster, Component, Parts};
+use crate::features::devices::DevicesFeature;
+use crate::features::dnssec::DnssecFeature;
+use crate::features::history::HistoryFeature;
+use crate::features::status::StatusFeature;
+use crate::features::users::UsersFeature;
+use crate::node::NodeStatus;
+
+pub(crate) struct ConsoleFeature {
+    pub(super) cluster: Cluster,
+    pub(super) assets: Arc<Assets>,
+    pub(super) devices: Arc<DevicesFeature>,
+    pub(super) dnssec: Arc<DnssecFeature>,
+    pub(super) history: Arc<HistoryFeature>,
+    pub(super) status: Arc<StatusFeature>,
+    pub(super) users: Arc<UsersFeature>,
+    /// The last status for paged lists, with the generation of its zones.
+    pub(super) recent_status: Mutex<Option<(u64, Instant, Arc<NodeStatus>)>>,
+}
+
+pub(super) type Ctx = State<Arc<ConsoleFeature>>;
+
+impl Component for ConsoleFeature {
+    fn new(parts: &mut Parts) -> ConsoleFeature {
+        ConsoleFeature {
+            cluster: parts.get(),
+            assets: parts.get(),
+            devices: parts.component(),
+            dnssec: parts.component(),
+            history: parts.component(),
+            status: parts.component(),
+            users: parts.component(),
+            recent_status: Mutex::default(),
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! The state and the dependencies of device identification.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use axum::extract::State;
+use tokio::sync::watch;
+
+use super::known_devices::KnownDevices;
+use crate::cluster::{Cluster, Component, Parts};
+
+pub(crate) struct DevicesFeature {
+    pub(super) cluster: Cluster,
+    pub(crate) known: Arc<KnownDevices>,
+    /// The configured lease files.
+    pub(super) leases: watch::Sender<Vec<PathBuf>>,
+}
+
+pub(super) type Ctx = State<Arc<DevicesFeature>>;
+
+impl Component for DevicesFeature {
+    fn new(parts: &mut Parts) -> DevicesFeature {
+        DevicesFeature { cluster: parts.get(), known: parts.get(), leases: Default::default() }
+    }
+}

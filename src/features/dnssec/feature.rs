@@ -1,0 +1,32 @@
+//! Registers DNSSEC signing.
+
+use std::sync::Arc;
+
+use super::renewal::RenewalJob;
+use super::state::DnssecFeature;
+use super::{handlers, signed_zones};
+use crate::admin::Needs::{Admin, Reader};
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+
+impl Feature for DnssecFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(handlers::SIGN, Admin, handlers::sign),
+            on(handlers::ROLL_KEY, Admin, handlers::roll),
+            on(handlers::UNSIGN, Admin, handlers::unsign),
+            on(handlers::SIGNED_ZONES, Reader, handlers::list),
+        ]
+    }
+
+    fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
+        tasks.spawn_named("the signatures", signed_zones::prepare(self.signing.clone(), tasks.stop()));
+        tasks.spawn_job(RenewalJob(self));
+    }
+
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
+        notices.public.extend(self.late_renewals());
+    }
+}

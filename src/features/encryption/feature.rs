@@ -1,0 +1,28 @@
+//! Registers the cluster key.
+
+use std::sync::Arc;
+
+use super::resealing::{ResealJob, SealUrlsJob};
+use super::rotation;
+use super::state::EncryptionFeature;
+use crate::admin::Needs::Admin;
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{Parts, Responders, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::inquiry::ChangeClusterKey;
+
+impl Feature for EncryptionFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![on(rotation::INVITE, Admin, rotation::invite), on(rotation::ROTATE_KEY, Admin, rotation::rotate)]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.later(|encryption, ChangeClusterKey(change)| async move { Some(encryption.change_own_keys(change).await) });
+    }
+
+    fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
+        tasks.spawn_job(ResealJob(self.cluster.clone()));
+        tasks.spawn_job(SealUrlsJob::new(self.urls.clone()));
+    }
+}

@@ -1,0 +1,25 @@
+//! Registers `ask` and `explain`.
+
+use super::state::ExplainFeature;
+use super::{ask, steps};
+use crate::admin::Needs::Reader;
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::Responders;
+use crate::features::Feature;
+use crate::inquiry::{ClientQuery, LocalQuery};
+
+impl Feature for ExplainFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(ask::ASK, Reader, ask::ask).query::<ask::AskQuery>(),
+            on(steps::EXPLAIN, Reader, steps::explain).query::<ask::AskQuery>(),
+        ]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.later(|explain, LocalQuery(name, rtype)| async move { Some(explain.ask_itself(&name, rtype, None).await) });
+        on.later(|explain, ClientQuery(name, rtype, client)| async move {
+            Some(explain.ask_itself(&name, rtype, Some(client)).await)
+        });
+    }
+}

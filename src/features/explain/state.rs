@@ -1,0 +1,32 @@
+//! The state and the dependencies of `ask` and `explain`.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+
+use crate::cluster::{Cluster, Component, Parts, Permissions};
+use crate::features::devices::DevicesFeature;
+use crate::resolver::ResolverSlot;
+use crate::serve::ClientAnswers;
+
+pub(crate) struct ExplainFeature {
+    pub(super) cluster: Cluster,
+    pub(super) answers: ClientAnswers,
+    pub(super) resolver: Arc<ResolverSlot>,
+    pub(super) permissions: Arc<Permissions>,
+    pub(super) devices: Arc<DevicesFeature>,
+}
+
+pub(super) type Ctx = State<Arc<ExplainFeature>>;
+
+impl Component for ExplainFeature {
+    fn new(parts: &mut Parts) -> ExplainFeature {
+        ExplainFeature {
+            cluster: parts.get(),
+            answers: parts.get(),
+            resolver: parts.get(),
+            permissions: parts.component(),
+            devices: parts.component(),
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! The interface through which a feature registers everything that it has.
+
+use std::sync::Arc;
+
+use crate::admin::ApiRoute;
+use crate::cluster::{ClusterFacts, Component, Notices, Parts, ReportSource, Responders, Status, Tasks};
+use crate::config::Config;
+use crate::features::console::ConsoleFile;
+use crate::report::{NodeDetails, NodeReport};
+
+/// One feature. Its state is a [`Component`], which its handlers extract.
+pub(crate) trait Feature: Component {
+    /// Its HTTP routes.
+    fn routes() -> Vec<ApiRoute>
+    where
+        Self: Sized,
+    {
+        Vec::new()
+    }
+
+    /// Its scripts and styles for the web console.
+    fn console() -> Vec<ConsoleFile>
+    where
+        Self: Sized,
+    {
+        Vec::new()
+    }
+
+    /// Registers its answers to the requests of other members.
+    fn responders(_on: &mut Responders<'_, Self>)
+    where
+        Self: Sized,
+    {
+    }
+
+    /// Starts its jobs and tasks.
+    fn start(self: Arc<Self>, _config: &Config, _parts: &mut Parts, _tasks: &mut Tasks) {}
+
+    /// Applies the settings after a reload, or after a change of the cluster's settings.
+    fn reconfigure(&self, _config: &Config) {}
+
+    /// Adds its state and its warnings to this node's report, which all members receive.
+    fn report(&self, _report: &mut NodeReport, _details: &mut NodeDetails) {}
+
+    /// Adds its problems to `status`.
+    fn notices(&self, _status: &Status, _facts: &ClusterFacts, _notices: &mut Notices) {}
+}
+
+impl<F: Feature> ReportSource for F {
+    fn report(&self, report: &mut NodeReport, details: &mut NodeDetails) {
+        Feature::report(self, report, details);
+    }
+
+    fn notices(&self, status: &Status, facts: &ClusterFacts, notices: &mut Notices) {
+        Feature::notices(self, status, facts, notices);
+    }
+}

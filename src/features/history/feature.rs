@@ -1,0 +1,47 @@
+//! Registers the change history.
+
+use super::state::HistoryFeature;
+use super::{change_set, conflicts, log, tables, undo};
+use crate::admin::Needs::{Admin, AnyEditor, Editor, PolicyReader, Reader, RecordEditor};
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::Responders;
+use crate::features::Feature;
+use crate::features::console::{ConsoleFile, console_file};
+use crate::features::zones::declare::MAX_BODY;
+use crate::inquiry::{FetchChange, FindEdits, FindSerial, OutlineChange};
+
+impl Feature for HistoryFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(undo::routes::RESTORE_ZONE, Editor, undo::routes::restore),
+            on(log::ZONE_LOG, Reader, log::log).query::<log::LogQuery>(),
+            on(log::DIFF, Reader, log::diff).query::<log::DiffQuery>(),
+            on(log::SHOW, Reader, log::show).query::<log::ShowQuery>(),
+            on(log::BLAME, Reader, log::blame).query::<log::BlameQuery>(),
+            on(log::ROLL_BACK, RecordEditor, log::rollback).query::<log::RollbackQuery>(),
+            on(undo::zone_edit::UNDO, RecordEditor, undo::zone_edit::undo).query::<undo::zone_edit::UndoQuery>(),
+            on(conflicts::DROP_INCARNATION, Editor, conflicts::drop_incarnation).query::<conflicts::DropQuery>(),
+            on(conflicts::CONFLICTS, Reader, conflicts::conflicts),
+            on(tables::TABLE_ROWS, PolicyReader, tables::rows),
+            on(change_set::CHANGE_TOGETHER, AnyEditor, change_set::change).takes_up_to(MAX_BODY).may_be_pending(),
+            on(undo::routes::UNDO_CHANGE, AnyEditor, undo::routes::undo),
+            on(undo::routes::UNDO_SET, AnyEditor, undo::routes::undo_set).query::<undo::routes::UndoOptions>(),
+            on(undo::routes::UNDO_DECISION, Admin, undo::routes::undo_decision),
+        ]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![console_file!("changes.js").view(50, "Changes", None)]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.later(
+            |history, FindEdits(zone, wanted)| async move { Some(history.cluster.known_edits(&zone, &wanted).await) },
+        );
+        on.later(|history, FindSerial(zone, serial)| async move {
+            Some(Vec::from_iter(history.edit_with_serial(&zone, serial).await))
+        });
+        on.later(|history, OutlineChange(id)| async move { Some(history.outline_of_change(id).await) });
+        on.later(|history, FetchChange(name)| async move { Some(history.whole_change(name).await) });
+    }
+}

@@ -1,0 +1,23 @@
+//! Registers the job list.
+
+use super::handlers::{self, JOBS, ListJobs};
+use super::state::JobsFeature;
+use crate::admin::Needs::Admin;
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::Responders;
+use crate::features::Feature;
+use crate::report::{NodeDetails, NodeReport};
+
+impl Feature for JobsFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![on(JOBS, Admin, handlers::list)]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.now(|it, ListJobs {}| it.jobs.all());
+    }
+
+    fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
+        details.warnings.extend(self.jobs.warnings());
+    }
+}

@@ -1,0 +1,20 @@
+//! The state and the dependencies of the job list.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+
+use crate::cluster::{Cluster, Component, JobResults, Parts};
+
+pub(crate) struct JobsFeature {
+    pub(super) cluster: Cluster,
+    pub(super) jobs: JobResults,
+}
+
+pub(super) type Ctx = State<Arc<JobsFeature>>;
+
+impl Component for JobsFeature {
+    fn new(parts: &mut Parts) -> JobsFeature {
+        JobsFeature { cluster: parts.get(), jobs: parts.get() }
+    }
+}

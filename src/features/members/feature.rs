@@ -1,0 +1,43 @@
+//! Registers the member list.
+
+use std::sync::Arc;
+
+use super::handlers;
+use super::state::MembersFeature;
+use crate::admin::Needs::{Admin, Reader};
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{Parts, Responders, Tasks, health_of, publish_reports, watch_members};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::inquiry::{Capabilities, CurrentVitals, FullReport, LegacyHealth, WallClock};
+use crate::report::{MemberHealth, NodeVitals};
+use crate::wall_clock::wall_ms;
+
+impl Feature for MembersFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(handlers::MEMBERS, Reader, handlers::members),
+            on(handlers::MEMBER_EVENTS, Reader, handlers::member_events).query::<handlers::MemberEventsQuery>(),
+            on(handlers::FORGET_MEMBER, Admin, handlers::forget),
+            on(handlers::NEW_CLUSTER, Admin, handlers::new_cluster),
+        ]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.now(|_, WallClock| wall_ms());
+        on.now(|members, Capabilities| members.reports.capabilities());
+        on.now(|members, CurrentVitals| NodeVitals { wall_ms: wall_ms(), queries: members.reports.queries_received() });
+        on.later(|members, FullReport| async move {
+            Some(Box::new(Arc::unwrap_or_clone(members.reports.present_report().await?)))
+        });
+        on.later(|members, LegacyHealth| async move {
+            let report = members.reports.present_report().await?;
+            Some(MemberHealth { queries: members.reports.queries_received(), ..health_of(&report) })
+        });
+    }
+
+    fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
+        tasks.spawn_named("the node report", publish_reports(self.reports.clone(), tasks.stop()));
+        tasks.spawn_named("the observation of members", watch_members(self.reports.clone(), tasks.stop()));
+    }
+}

@@ -1,0 +1,78 @@
+//! The HTTP handlers for the members and their events.
+
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use serde::Deserialize;
+
+use super::state::Ctx;
+use crate::admin::api_request::{ApiRequest, get, post};
+use crate::admin::{ApiError, Caller};
+use crate::membership::MemberEvent;
+use crate::node::{Command, Inspection, InspectionResult, MemberStatus};
+
+pub(crate) const MEMBERS: ApiRequest<(), Vec<MemberStatus>> = get("/v1/members", "The members");
+
+pub(crate) async fn members(State(shared): Ctx) -> Json<Vec<MemberStatus>> {
+    Json(shared.cluster.node_status().await.members.clone())
+}
+
+/// The number of events in an answer, unless the request has a limit.
+const EVENTS: usize = 100;
+
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct MemberEventsQuery {
+    /// Only events about the member with this name.
+    member: Option<String>,
+    /// Only events after the one with this number.
+    after: Option<u64>,
+    /// The number of events, counted from the newest.
+    limit: Option<usize>,
+}
+
+pub(crate) const MEMBER_EVENTS: ApiRequest<(), Vec<MemberEvent>> =
+    get("/v1/members/events", "The latest joins, suspicions, failures, recoveries and address failovers, oldest first");
+
+pub(crate) async fn member_events(
+    State(shared): Ctx,
+    Query(query): Query<MemberEventsQuery>,
+) -> Result<Json<Vec<MemberEvent>>, ApiError> {
+    let InspectionResult::MemberEvents(mut events) = shared.cluster.inspect(Inspection::MemberEvents).await? else {
+        return Err(ApiError::stopping());
+    };
+    if let Some(name) = &query.member {
+        events.retain(|event| event.member == *name);
+        if events.is_empty() && !shared.cluster.node_status().await.members.iter().any(|member| member.name == *name) {
+            let message = format!("no member is named {name:?}; `grapevine members` lists them");
+            return Err(ApiError::new(StatusCode::NOT_FOUND, message));
+        }
+    }
+    events.retain(|event| query.after.is_none_or(|after| event.number > after));
+    events.drain(..events.len().saturating_sub(query.limit.unwrap_or(EVENTS)));
+    Ok(Json(events))
+}
+
+pub(crate) const FORGET_MEMBER: ApiRequest<(), ()> =
+    post("/v1/members/{name}/forget", "Forget a member that is down and will not return");
+
+/// Treats a member that is down as having left.
+pub(crate) async fn forget(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(member): Path<String>,
+) -> Result<Json<()>, ApiError> {
+    shared.cluster.carry_out(Command::Forget { member: member.clone() }, Duration::ZERO).await?;
+    shared.cluster.record_irreversible(format!("member {member} forgotten"), &caller).await?;
+    Ok(Json(()))
+}
+
+pub(crate) const NEW_CLUSTER: ApiRequest<(), ()> =
+    post("/v1/members/new-cluster", "Start a new cluster from the zone files of a node that waits for its cluster");
+
+/// Starts a cluster from the zone files of a node that waits for one.
+pub(crate) async fn new_cluster(State(shared): Ctx) -> Result<Json<()>, ApiError> {
+    shared.cluster.carry_out(Command::NewCluster, Duration::ZERO).await?;
+    Ok(Json(()))
+}

@@ -1,0 +1,20 @@
+//! The state and the dependencies of the member list.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+
+use crate::cluster::{Cluster, Component, Parts, Reports};
+
+pub(crate) struct MembersFeature {
+    pub(super) cluster: Cluster,
+    pub(super) reports: Arc<Reports>,
+}
+
+pub(super) type Ctx = State<Arc<MembersFeature>>;
+
+impl Component for MembersFeature {
+    fn new(parts: &mut Parts) -> MembersFeature {
+        MembersFeature { cluster: parts.get(), reports: parts.component() }
+    }
+}

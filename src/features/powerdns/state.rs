@@ -1,0 +1,35 @@
+//! The state and the dependencies of the PowerDNS API.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+
+use crate::cluster::{Cluster, Component, Parts, Permissions};
+use crate::features::blocking::EditGuard;
+use crate::features::dnssec::DnssecFeature;
+use crate::features::zones::ZonesFeature;
+use crate::metrics::Metrics;
+
+pub(crate) struct PowerDnsFeature {
+    pub(super) cluster: Cluster,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) guard: Arc<EditGuard>,
+    pub(super) permissions: Arc<Permissions>,
+    pub(super) zones: Arc<ZonesFeature>,
+    pub(super) dnssec: Arc<DnssecFeature>,
+}
+
+pub(super) type Ctx = State<Arc<PowerDnsFeature>>;
+
+impl Component for PowerDnsFeature {
+    fn new(parts: &mut Parts) -> PowerDnsFeature {
+        PowerDnsFeature {
+            cluster: parts.get(),
+            metrics: parts.get(),
+            guard: parts.component(),
+            permissions: parts.component(),
+            zones: parts.component(),
+            dnssec: parts.component(),
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! Registers the query log.
+
+use std::sync::Arc;
+
+use super::handlers;
+use super::state::QueryLogFeature;
+use crate::admin::Needs::QueryReader;
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{Parts, Responders, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::features::console::{ConsoleFile, console_file};
+use crate::inquiry::{QueryStatistics, SearchQueries};
+use crate::query_store::write_at_end;
+
+impl Feature for QueryLogFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(handlers::QUERIES, QueryReader, handlers::queries).query::<handlers::QueriesQuery>(),
+            on(handlers::FIGURES, QueryReader, handlers::figures).query::<handlers::FiguresQuery>(),
+        ]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![console_file!("queries.js").view(30, "Queries", None)]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.later(|log, SearchQueries(search)| async move { log.search_queries(search).await.ok() });
+        on.later(|log, QueryStatistics(search)| async move { Some(log.query_figures(search).await.ok()?.encode()) });
+    }
+
+    fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
+        tasks.spawn_named("the query log", write_at_end(self.queries.clone(), tasks.stop()));
+    }
+
+    fn reconfigure(&self, config: &Config) {
+        self.queries.configure(config.queries.clone());
+    }
+}

@@ -1,0 +1,30 @@
+//! The state and the dependencies of the query log.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+
+use crate::cluster::{Cluster, Component, Parts};
+use crate::features::devices::DevicesFeature;
+use crate::features::explain::ExplainFeature;
+use crate::query_store::QueryStore;
+
+pub(crate) struct QueryLogFeature {
+    pub(super) cluster: Cluster,
+    pub(super) queries: Arc<QueryStore>,
+    pub(super) devices: Arc<DevicesFeature>,
+    pub(super) explain: Arc<ExplainFeature>,
+}
+
+pub(super) type Ctx = State<Arc<QueryLogFeature>>;
+
+impl Component for QueryLogFeature {
+    fn new(parts: &mut Parts) -> QueryLogFeature {
+        QueryLogFeature {
+            cluster: parts.get(),
+            queries: parts.get(),
+            devices: parts.component(),
+            explain: parts.component(),
+        }
+    }
+}

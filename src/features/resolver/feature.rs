@@ -1,0 +1,51 @@
+//! Registers the recursive resolver.
+
+use std::sync::Arc;
+
+use super::handlers;
+use super::sharing::CacheSharing;
+use super::state::ResolverFeature;
+use crate::admin::Needs::{Admin, PolicyReader};
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{Cluster, Parts, Responders, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::inquiry::{FlushCache, LegacyResolution, ProbeUpstreams, SharedResolution};
+use crate::report::{NodeDetails, NodeReport};
+
+impl Feature for ResolverFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(handlers::RESOLVER, PolicyReader, handlers::report),
+            on(handlers::CACHED, PolicyReader, handlers::cached),
+            on(handlers::FLUSH, Admin, handlers::flush),
+        ]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.now(|it, FlushCache(name)| it.resolver.get().map_or(0, |resolver| resolver.flush(&name)));
+        on.later(|it, LegacyResolution(question)| async move {
+            let Some(resolver) = it.resolver.get() else { return Some(None) };
+            Some(resolver.answer_member(question).await)
+        });
+        on.later(|it, SharedResolution(question, upstreams, is_relay)| async move {
+            let Some(resolver) = it.resolver.get() else { return Some(None) };
+            Some(resolver.answer_member_with(question, upstreams, is_relay).await)
+        });
+        on.later(|it, ProbeUpstreams| async move {
+            let Some(resolver) = it.resolver.get() else { return Some(false) };
+            Some(resolver.test_upstreams().await)
+        });
+    }
+
+    fn start(self: Arc<Self>, _: &Config, parts: &mut Parts, tasks: &mut Tasks) {
+        let Cluster { status_handle, members, .. } = self.cluster.clone();
+        let (questions, owners, metrics) = (parts.take(), parts.take(), parts.get());
+        tasks.spawn(CacheSharing { status_handle, members, questions, owners, metrics }.run(tasks.stop()));
+    }
+
+    fn report(&self, report: &mut NodeReport, details: &mut NodeDetails) {
+        report.upstreams = self.resolver.get().map(|resolver| resolver.upstream_facts());
+        details.warnings.extend(self.failing_upstreams());
+    }
+}

@@ -1,0 +1,69 @@
+//! Registers secondary zones and NOTIFY.
+
+use std::sync::Arc;
+use std::time::UNIX_EPOCH;
+
+use super::catalogs::CatalogJob;
+use super::handlers;
+use super::notices::mirror_notices;
+use super::notifier::Notifier;
+use super::refresh_job::RefreshJob;
+use super::state::{NotifiedZones, SecondaryFeature};
+use crate::admin::Needs::{Admin, Reader};
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{ClusterFacts, Notices, Parts, Reports, Responders, Status, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::inquiry::FailingSecondaries;
+use crate::report::{NodeDetails, NodeReport};
+use crate::secondary::SecondarySettings;
+
+impl Feature for SecondaryFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(handlers::MIRROR, Admin, handlers::mirror),
+            on(handlers::KEEP_CATALOG, Admin, handlers::catalog),
+            on(handlers::MIRRORS, Reader, handlers::mirrors),
+        ]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.now(|secondary, FailingSecondaries| secondary.own_failures());
+    }
+
+    fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {
+        self.reconfigure(config);
+        let notifier = Notifier {
+            zones: parts.get(),
+            status_handle: self.cluster.status_handle.clone(),
+            resolver: parts.get(),
+            settings: self.settings.subscribe(),
+            decided: self.cluster.zones.clone(),
+            metrics: parts.get(),
+            audit: parts.get(),
+        };
+        tasks.spawn_named("the NOTIFY sender", notifier.run(tasks.stop()));
+        let NotifiedZones(notified) = parts.take();
+        let (refresh, late) =
+            RefreshJob::new(self.cluster.clone(), (parts.get(), parts.get()), notified, self.mirrors.clone());
+        tasks.spawn_job(refresh);
+        tasks.spawn_job(late);
+        tasks.spawn_job(CatalogJob(self.cluster.clone()));
+        parts.component::<Reports>().follow(self.mirrors.subscribe(), tasks);
+    }
+
+    fn reconfigure(&self, config: &Config) {
+        let (own, shared) = (config.dns.listen.clone(), config.dns.shared());
+        let (notify, also_notify) = (config.dns.notify, config.dns.also_notify.clone());
+        self.settings.send_replace(SecondarySettings { notify, also_notify, own, shared });
+    }
+
+    fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
+        details.mirrors = self.own_failures();
+    }
+
+    fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
+        let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+        notices.public.extend(mirror_notices(&status.not_refreshed, &self.cluster.zones.load(), now));
+    }
+}

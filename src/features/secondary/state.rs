@@ -1,0 +1,29 @@
+//! The state and the dependencies of secondary zones and NOTIFY.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use tokio::sync::{mpsc, watch};
+
+use crate::cluster::{Cluster, Component, Parts};
+use crate::secondary::{MirrorState, SecondarySettings};
+use crate::zone::Name;
+
+pub(crate) struct SecondaryFeature {
+    pub(super) cluster: Cluster,
+    /// The states of the secondary zones that this node refreshes.
+    pub(super) mirrors: watch::Sender<Arc<Vec<MirrorState>>>,
+    /// The settings for outgoing NOTIFY.
+    pub(super) settings: watch::Sender<SecondarySettings>,
+}
+
+pub(super) type Ctx = State<Arc<SecondaryFeature>>;
+
+impl Component for SecondaryFeature {
+    fn new(parts: &mut Parts) -> SecondaryFeature {
+        SecondaryFeature { cluster: parts.get(), mirrors: Default::default(), settings: Default::default() }
+    }
+}
+
+/// The zones for which a primary has sent a NOTIFY.
+pub(crate) struct NotifiedZones(pub(crate) mpsc::Receiver<Name>);

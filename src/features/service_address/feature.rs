@@ -1,0 +1,75 @@
+//! Registers the service addresses.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::control::part::ServicePart;
+use super::state::ServiceAddressFeature;
+use super::{control, handlers};
+use crate::admin::Needs::{Admin, Reader};
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{Parts, Responders, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::inquiry::{
+    AddressConflicts, KeepAnnouncing, KeepAnnouncingFor, RouterSessions, ServiceStates, SetDrained, StartDrain,
+    ValidateAddresses,
+};
+use crate::ports::publish;
+use crate::report::{NodeDetails, NodeReport};
+use crate::service_address::{Drain, Impairment};
+
+impl Feature for ServiceAddressFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(handlers::SERVICE_ADDRESSES, Reader, handlers::service),
+            on(handlers::DRAIN, Admin, handlers::drain),
+            on(handlers::DRAIN_MEMBER, Admin, handlers::drain_member),
+            on(handlers::DRAIN_WITH, Admin, handlers::drain_with),
+            on(handlers::DRAIN_MEMBER_WITH, Admin, handlers::drain_member_with),
+        ]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.now(|it, ServiceStates| it.service.report());
+        on.now(|it, AddressConflicts| it.service.others.borrow().clone());
+        on.now(|it, RouterSessions| it.routes.sessions.borrow().iter().map(|state| state.session.clone()).collect());
+        on.now(|it, KeepAnnouncing(addresses)| it.routes.stays(&addresses, Impairment::None));
+        on.now(|it, KeepAnnouncingFor(addresses, impairment)| it.routes.stays(&addresses, impairment));
+        on.later(
+            |it, SetDrained(is_drained)| async move { Some(it.service.drain(is_drained.then(Drain::default)).await) },
+        );
+        on.later(|it, StartDrain(drain)| async move { Some(it.service.drain(Some(drain)).await) });
+        on.later(|it, ValidateAddresses(addresses)| async move { Some(it.try_for_member(addresses).await) });
+    }
+
+    fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {
+        self.reconfigure(config);
+        let part = ServicePart::new(&self, config, parts);
+        tasks.spawn_named("the service addresses", part.run(parts.take(), tasks.stop()));
+        tasks.before_stop.push(Box::pin(control::leave(self.service.clone())));
+        self.reports.follow(self.service.report.subscribe(), tasks);
+        self.reports.follow(self.service.others.subscribe(), tasks);
+        self.reports.follow(self.routes.sessions.subscribe(), tasks);
+    }
+
+    fn reconfigure(&self, config: &Config) {
+        publish(&self.service.plan, config.service_plan());
+        publish(&self.service.drain_file, config.dns.drain_file.clone());
+        // The content of a password file may have changed.
+        self.routes.settings.send_replace(config.bgp.clone());
+    }
+
+    fn report(&self, report: &mut NodeReport, details: &mut NodeDetails) {
+        details.service = self.service.report();
+        details.other_machines.clone_from(&self.service.others.borrow());
+        details.routers.clone_from(&self.routes.sessions.borrow());
+        details.warnings.extend(self.service.drain_file_problem.borrow().clone());
+        report.in_lan.clone_from(&self.service.in_lan.borrow());
+        let held = details.service.addresses.iter().filter(|state| state.held_since_ms.is_some());
+        report.held = held.map(|state| state.address).filter(|address| report.in_lan.contains(address)).collect();
+        let announced = details.routers.iter().flat_map(|state| state.session.announced.iter().copied());
+        report.announced = Vec::from_iter(BTreeSet::from_iter(announced));
+        report.is_drained = self.service.condition.borrow().is_drained();
+    }
+}

@@ -1,0 +1,31 @@
+//! The state and the dependencies of the service addresses.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+
+use crate::address_holder::{HolderState, StateFiles};
+use crate::cluster::{Cluster, Component, Parts, Process, Reports};
+use crate::route_announcer::RouteState;
+
+pub(crate) struct ServiceAddressFeature {
+    pub(super) cluster: Cluster,
+    pub(super) reports: Arc<Reports>,
+    /// This node's virtual IPs and its condition.
+    pub(crate) service: HolderState,
+    /// This node's BGP announcements.
+    pub(super) routes: RouteState,
+}
+
+pub(super) type Ctx = State<Arc<ServiceAddressFeature>>;
+
+impl Component for ServiceAddressFeature {
+    fn new(parts: &mut Parts) -> ServiceAddressFeature {
+        ServiceAddressFeature {
+            cluster: parts.get(),
+            reports: parts.component(),
+            service: HolderState::new(StateFiles::new(&parts.get::<Process>().data_dir)),
+            routes: RouteState::default(),
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! Registers the cluster's settings.
+
+use std::sync::Arc;
+
+use super::state::SettingsFeature;
+use super::{change, report};
+use crate::admin::Needs::{Admin, PolicyReader};
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{Parts, Reports, Responders, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::inquiry::UsedSettings;
+use crate::report::{NodeDetails, NodeReport};
+use crate::settings::ValueSource;
+
+impl Feature for SettingsFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(report::SETTINGS, PolicyReader, report::settings),
+            on(report::SETTINGS_LOG, PolicyReader, report::log),
+            on(change::CHANGE_SETTING, Admin, change::change),
+            on(change::UNDO_SETTING, Admin, change::undo),
+        ]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.now(|settings, UsedSettings| settings.chosen_settings());
+    }
+
+    fn start(self: Arc<Self>, _: &Config, parts: &mut Parts, tasks: &mut Tasks) {
+        parts.component::<Reports>().follow(self.settings.changes(), tasks);
+    }
+
+    fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
+        details.settings = self.chosen_settings();
+        // A change of the cluster's value is an edit, and changes no report.
+        details.settings.retain(|setting| setting.source == ValueSource::Node || setting.problem.is_some());
+    }
+}

@@ -1,0 +1,21 @@
+//! The status that all open consoles share.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use crate::admin::Caller;
+
+/// A state in JSON.
+pub(super) struct CachedStatusJson {
+    /// When the next one may be made.
+    pub(super) until: Instant,
+    pub(super) text: Arc<str>,
+    /// The same without what only clients with a token may read.
+    pub(super) for_public_readers: Arc<str>,
+}
+
+impl CachedStatusJson {
+    pub(super) fn text_for(&self, caller: &Caller) -> Arc<str> {
+        Arc::clone(if caller.is_public_reader() { &self.for_public_readers } else { &self.text })
+    }
+}

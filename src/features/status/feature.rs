@@ -1,0 +1,35 @@
+//! Registers the status and the metrics.
+
+use super::state::StatusFeature;
+use super::{events, handlers};
+use crate::admin::Needs::{Nobody, Reader};
+use crate::admin::routes::{ApiRoute, get, on};
+use crate::features::Feature;
+use crate::features::console::{ConsoleFile, console_file};
+use crate::report::{NodeDetails, NodeReport};
+
+impl Feature for StatusFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(handlers::STATUS, Reader, handlers::status).query::<handlers::StatusQuery>(),
+            on(events::CHANGES, Reader, events::changes).query::<events::ChangesQuery>(),
+            get("/v1/events", Reader, events::events)
+                .about("The state of the cluster as server-sent events")
+                .sends("text/event-stream"),
+            get("/metrics", Reader, handlers::metrics).about("Counters and gauges for Prometheus").sends("text/plain"),
+            get("/livez", Nobody, handlers::live).about("Whether the process answers").sends("text/plain"),
+            get("/readyz", Nobody, handlers::ready).about("Whether the node should get queries").sends("text/plain"),
+        ]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![
+            console_file!("now.js").view(10, "Now", None).preloaded(),
+            console_file!("cluster.js").view(60, "Cluster", None),
+        ]
+    }
+
+    fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
+        details.warnings.extend(self.missing_addresses().into_iter().chain(self.expiring_certificate()));
+    }
+}

@@ -1,0 +1,70 @@
+//! The state and the dependencies of the status and the metrics.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::extract::State;
+use tokio::sync::Mutex;
+use tokio_util::sync::CancellationToken;
+
+use super::cached::CachedStatusJson;
+use crate::cluster::{Cluster, Component, Parts, Process, Reports};
+use crate::features::dnssec::DnssecFeature;
+use crate::features::history::{HistoryFeature, TableConflicts};
+use crate::features::secondary::SecondaryFeature;
+use crate::features::service_address::ServiceAddressFeature;
+use crate::features::settings::SettingsFeature;
+use crate::metrics::Metrics;
+use crate::ports::FilesHandle;
+use crate::resolver::ResolverSlot;
+use crate::wall_clock::wall_ms;
+
+pub(crate) struct StatusFeature {
+    pub(super) cluster: Cluster,
+    pub(super) files: FilesHandle,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) process: Process,
+    pub(super) resolver: Arc<ResolverSlot>,
+    pub(super) stop: CancellationToken,
+    pub(super) reports: Arc<Reports>,
+    pub(super) table_conflicts: Arc<TableConflicts>,
+    pub(super) dnssec: Arc<DnssecFeature>,
+    pub(super) history: Arc<HistoryFeature>,
+    pub(super) secondary: Arc<SecondaryFeature>,
+    pub(super) service_address: Arc<ServiceAddressFeature>,
+    pub(super) settings: Arc<SettingsFeature>,
+    /// The last status that was sent to open consoles.
+    pub(super) cached_status: Mutex<Option<CachedStatusJson>>,
+    /// The start of the process.
+    pub(super) started: Instant,
+}
+
+pub(super) type Ctx = State<Arc<StatusFeature>>;
+
+impl Component for StatusFeature {
+    fn new(parts: &mut Parts) -> StatusFeature {
+        StatusFeature {
+            cluster: parts.get(),
+            files: parts.get(),
+            metrics: parts.get(),
+            process: parts.get(),
+            resolver: parts.get(),
+            stop: parts.get(),
+            reports: parts.component(),
+            table_conflicts: parts.component(),
+            dnssec: parts.component(),
+            history: parts.component(),
+            secondary: parts.component(),
+            service_address: parts.component(),
+            settings: parts.component(),
+            cached_status: Mutex::default(),
+            started: start_of(&parts.get()),
+        }
+    }
+}
+
+/// The start of the process on the monotonic clock.
+fn start_of(process: &Process) -> Instant {
+    let now = Instant::now();
+    now.checked_sub(Duration::from_millis(wall_ms().saturating_sub(process.started_ms))).unwrap_or(now)
+}

@@ -1,0 +1,39 @@
+//! Registers users, tokens and sessions.
+
+use super::state::UsersFeature;
+use super::{certificate, handlers, session, token};
+use crate::admin::Needs::{Admin, Nobody};
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::Responders;
+use crate::features::Feature;
+use crate::features::console::{ConsoleFile, console_file};
+use crate::inquiry::{ConsoleHostNames, LoginFailures};
+use crate::wall_clock::wall_ms;
+
+impl Feature for UsersFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(token::TOKENS, Admin, token::list),
+            on(token::ADD_TOKEN, Admin, token::add),
+            on(token::REMOVE_TOKEN, Admin, token::remove),
+            on(handlers::USERS, Admin, handlers::list),
+            on(handlers::ADD_USER, Admin, handlers::add),
+            on(handlers::CHANGE_USER, Admin, handlers::change),
+            on(handlers::REMOVE_USER, Admin, handlers::remove),
+            on(session::SESSION, Nobody, session::session),
+            on(session::LOG_IN, Nobody, session::log_in),
+            on(session::LOG_OUT, Nobody, session::log_out),
+            on(session::CHANGE_PASSWORD, Nobody, session::change_password),
+            on(certificate::CERTIFICATE, Nobody, certificate::authority),
+        ]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![console_file!("access.js")]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.now(|users, ConsoleHostNames| users.console_hosts());
+        on.now(|users, LoginFailures(client, name)| users.logins.failed(wall_ms(), client, &name));
+    }
+}

@@ -1,0 +1,43 @@
+//! The state and the dependencies of users, tokens and sessions.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+
+use crate::admin::{Logins, WebCertificates};
+use crate::audit::AuditJournal;
+use crate::cluster::{Cluster, Component, Parts, Process};
+use crate::features::access::AccessFeature;
+use crate::features::console::Assets;
+use crate::features::encryption::ClusterKeys;
+use crate::features::settings::SharedSettings;
+
+pub(crate) struct UsersFeature {
+    pub(super) cluster: Cluster,
+    pub(super) assets: Arc<Assets>,
+    pub(super) audit: Arc<AuditJournal>,
+    pub(super) certificates: Arc<WebCertificates>,
+    pub(super) keys: Arc<dyn ClusterKeys>,
+    pub(super) logins: Arc<Logins>,
+    pub(super) process: Process,
+    pub(super) settings: Arc<dyn SharedSettings>,
+    pub(super) access: Arc<AccessFeature>,
+}
+
+pub(super) type Ctx = State<Arc<UsersFeature>>;
+
+impl Component for UsersFeature {
+    fn new(parts: &mut Parts) -> UsersFeature {
+        UsersFeature {
+            cluster: parts.get(),
+            assets: parts.get(),
+            audit: parts.get(),
+            certificates: parts.get(),
+            keys: parts.get(),
+            logins: parts.get(),
+            process: parts.get(),
+            settings: parts.get(),
+            access: parts.component(),
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! Registers zones and records.
+
+use std::sync::Arc;
+
+use super::held_report::{cut, reported};
+use super::state::ZonesFeature;
+use super::{adopt, decide, declare, handlers, record_pages, records, wait};
+use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
+use crate::admin::routes::{ApiRoute, on};
+use crate::cluster::{ClusterFacts, Notices, Parts, Responders, Status, Tasks, served};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::features::console::{ConsoleFile, console_file};
+use crate::inquiry::{ApproveFile, ListHeldFiles, RejectFile, ServedZone, SettleFile};
+use crate::report::{NodeDetails, NodeReport};
+use crate::working_copy::Decision;
+
+impl Feature for ZonesFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(handlers::ZONES, Reader, handlers::zones),
+            on(handlers::ZONE, Reader, handlers::zone),
+            on(record_pages::RECORDS, Reader, record_pages::records).query::<record_pages::RecordsQuery>(),
+            on(wait::WAIT, Reader, wait::wait).query::<wait::WaitQuery>(),
+            on(records::EDIT_RECORDS, RecordEditor, records::edit).takes_up_to(records::MAX_BODY).may_be_pending(),
+            on(declare::DECLARE_ZONE, RecordEditor, declare::declare).takes_up_to(declare::MAX_BODY).may_be_pending(),
+            on(handlers::DELETE_ZONE, Editor, handlers::delete),
+            on(adopt::ADOPT_ZONE, Admin, adopt::adopt),
+            on(decide::APPROVE_FILE, Editor, decide::approve).query::<decide::DecideQuery>(),
+            on(decide::REJECT_FILE, Editor, decide::reject).query::<decide::DecideQuery>(),
+        ]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![
+            console_file!("zones.js").view(20, "Zones", Some("zone")),
+            console_file!("zone.js"),
+            console_file!("upload.js"),
+        ]
+    }
+
+    fn responders(on: &mut Responders<'_, Self>) {
+        on.now(|zones, ListHeldFiles| reported(&zones.files));
+        on.now(|zones, ServedZone(zone)| served(&zones.cluster.zones, &zone));
+        on.later(|zones, SettleFile(zone)| async move {
+            let held = zones.files.settle(&zone).await.ok()?.map(cut);
+            // A `status` on any node after this answer must show the held file.
+            if held.is_some() {
+                zones.reports.present_report().await;
+            }
+            Some(held)
+        });
+        on.later(|zones, ApproveFile(zone, may_delete)| async move {
+            zones.files.decide(&zone, Decision::Approve, may_delete).await.ok()
+        });
+        on.later(
+            |zones, RejectFile(zone)| async move { zones.files.decide(&zone, Decision::Reject, false).await.ok() },
+        );
+    }
+
+    fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
+        self.reports.follow(self.files.held.clone(), tasks);
+    }
+
+    fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
+        details.files = reported(&self.files);
+    }
+
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
+        notices.public.extend([self.without_servers(), self.expiring_signatures()].concat());
+    }
+}

@@ -1,0 +1,56 @@
+//! Notices for `status` about the content of zones.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use super::state::ZonesFeature;
+use crate::replica::no_server;
+use crate::text::span;
+use crate::zone::RecordType;
+
+/// A signature that is valid for less time than this is reported. Signers renew them days before.
+const SIGNATURE_TIME: Duration = Duration::from_secs(3 * 86_400);
+
+impl ZonesFeature {
+    /// Zones with the invented name server, which have lost their last one or never had one.
+    pub(super) fn without_servers(&self) -> Vec<String> {
+        let (zones, invented) = (self.cluster.zones.load(), no_server());
+        let is_invented = |zone: &crate::zone::Zone| {
+            let servers = zone.apex().get(RecordType::NS);
+            servers.is_some_and(|servers| servers.rdatas().any(|rdata| rdata == invented.as_wire()))
+        };
+        let without = zones.iter().filter(|zone| is_invented(zone)).map(|zone| {
+            let origin = zone.origin();
+            format!(
+                "{origin} has no name server, and is served with an invented one: \
+                    `grapevine record add {origin} '@ NS ns1.example.net.'` with the right name"
+            )
+        });
+        without.collect()
+    }
+
+    /// Signed zones whose signatures expire soon. Their SOA is signed with every new version.
+    pub(super) fn expiring_signatures(&self) -> Vec<String> {
+        let zones = self.cluster.zones.load();
+        let now = std::time::SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let soonest = |zone: &crate::zone::Zone| {
+            let expirations = zone.apex().signatures(RecordType::SOA).filter_map(|rdata| {
+                let expiration = rdata.get(8..12)?.first_chunk().map(|bytes| u32::from_be_bytes(*bytes))?;
+                // Serial arithmetic (RFC 4034 §3.1.5).
+                Some(i64::from(expiration.wrapping_sub(now.as_secs() as u32) as i32))
+            });
+            expirations.max()
+        };
+        let mut notices = Vec::new();
+        for zone in zones.iter().filter(|zone| zone.is_signed()) {
+            match soonest(zone) {
+                Some(left) if left <= 0 => notices.push(format!("the signatures of {} have expired", zone.origin())),
+                Some(left) if left < SIGNATURE_TIME.as_secs() as i64 => {
+                    let left = span(Duration::from_secs(left as u64));
+                    notices.push(format!("the signatures of {} expire in {left}: sign it again", zone.origin()));
+                }
+                _ => {}
+            }
+        }
+        notices
+    }
+}

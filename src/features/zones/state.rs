@@ -1,0 +1,43 @@
+//! The state and the dependencies of zones and records.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use tokio_util::sync::CancellationToken;
+
+use crate::cluster::{Cluster, Component, Parts, Permissions, Reports};
+use crate::features::alias::AliasFeature;
+use crate::features::blocking::EditGuard;
+use crate::features::dnssec::DnssecFeature;
+use crate::features::encryption::UrlSealer;
+use crate::ports::FilesHandle;
+
+pub(crate) struct ZonesFeature {
+    pub(super) cluster: Cluster,
+    pub(super) files: FilesHandle,
+    pub(super) stop: CancellationToken,
+    pub(super) urls: Arc<UrlSealer>,
+    pub(super) guard: Arc<EditGuard>,
+    pub(super) permissions: Arc<Permissions>,
+    pub(super) reports: Arc<Reports>,
+    pub(super) alias: Arc<AliasFeature>,
+    pub(super) dnssec: Arc<DnssecFeature>,
+}
+
+pub(super) type Ctx = State<Arc<ZonesFeature>>;
+
+impl Component for ZonesFeature {
+    fn new(parts: &mut Parts) -> ZonesFeature {
+        ZonesFeature {
+            cluster: parts.get(),
+            files: parts.get(),
+            stop: parts.get(),
+            urls: parts.component(),
+            guard: parts.component(),
+            permissions: parts.component(),
+            reports: parts.component(),
+            alias: parts.component(),
+            dnssec: parts.component(),
+        }
+    }
+}
