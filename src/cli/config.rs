@@ -1,4 +1,4 @@
-//! `grapevine config`: the configuration that `serve` would run with.
+//! `grapevine local-config show`: the configuration that `serve` would run with.
 
 use super::control::JsonArgs;
 use super::exit::{CommandFailure, Exit};
@@ -15,7 +15,7 @@ pub(super) struct ConfigArgs {
     json: JsonArgs,
 }
 
-pub(super) fn run(args: ConfigArgs) -> Result<Exit, CommandFailure> {
+pub(super) fn run(args: &ConfigArgs) -> Result<Exit, CommandFailure> {
     let text = settings::load(&args.settings)?.effective_toml();
     if args.json.json {
         let value: serde_json::Value =

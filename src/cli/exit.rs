@@ -32,14 +32,14 @@ impl Exit {
     /// The table for `--help`.
     pub(super) const HELP: &str = "\
 Exit codes:
-   0  done, or yes
-   1  no, or it could not be done (a check failed, a wait timed out)
-   2  wrong usage or configuration
-   3  no daemon answers on the control socket
-   4  the daemon refused
-   5  the edit is stored here, but the wait for other members timed out
-   6  the edit is stored, but another one stated different records for the same name at the same time
-  70  an error in the program";
+   0  success
+   1  failure, such as a failed check or a timeout
+   2  invalid usage or configuration
+   3  the node is unreachable
+   4  the node refused the request
+   5  the edit is stored, but waiting for other members timed out
+   6  the edit is stored, but conflicts with a concurrent edit
+  70  internal error";
 }
 
 impl From<Exit> for ExitCode {

@@ -1,63 +1,55 @@
 //! The list of commands that `grapevine` prints, in groups.
 
+use clap::Command;
 use clap::builder::StyledStr;
 use clap::builder::styling::Styles;
 
 use super::output::wrap;
-
-/// The commands by what a person wants to do, the first steps first.
-const GROUPS: &[(&str, &[&str])] = &[
-    ("Run nodes", &["serve", "init", "invite", "join", "config", "settings", "keygen", "keys", "service", "drain"]),
-    ("See how the cluster is", &["status", "top", "queries", "members", "ask", "explain", "metrics"]),
-    ("Edit zones", &["zones", "zone", "record", "apply", "conflicts", "changes", "undo", "dnssec"]),
-    ("Say who may do what", &["access", "tsig", "token", "person"]),
-    (
-        "Resolve other names",
-        &["upstreams", "cache", "block", "allow", "unblock", "blocklist", "group", "device", "pause", "import"],
-    ),
-    ("Keep copies", &["backup", "restore"]),
-    ("Know this program", &["completions", "man", "version"]),
-];
+use super::spec::HelpGroup;
 
 /// The width of the names, with the space around them.
-const NAMES: usize = 15;
+const NAMES: usize = 16;
 
-/// Replaces the list of commands in the help by one in groups.
+/// Replaces the list of commands in the help by one in groups, followed by the `former` names with their descriptions.
 ///
 /// Programs read the list: only the name of a command comes after two spaces.
-pub(super) fn grouped(command: clap::Command) -> clap::Command {
+pub(super) fn grouped(root: Command, listed: &[(HelpGroup, &str)], former: &[(&str, String)]) -> Command {
     let styles = Styles::styled();
-    let (header, literal) = (styles.get_header(), styles.get_literal());
+    let header = styles.get_header();
     let mut list = format!("{header}Commands:{header:#}\n");
-    for (title, names) in GROUPS {
-        list.push_str(&format!("{}{header}{title}{header:#}\n", " ".repeat(NAMES)));
-        for name in *names {
-            let about = command.find_subcommand(name).and_then(clap::Command::get_about);
-            let text = wrap(&about.map(StyledStr::to_string).unwrap_or_default(), &" ".repeat(NAMES));
-            let gap = " ".repeat(NAMES - 2 - name.len());
-            list.push_str(&format!("  {literal}{name}{literal:#}{gap}{}", text.trim_start()));
-        }
-        list.push('\n');
+    for group in listed.chunk_by(|one, next| one.0 == next.0) {
+        let about = |name| root.find_subcommand(name).and_then(Command::get_about).map(StyledStr::to_string);
+        let entries: Vec<_> = group.iter().map(|(_, name)| (*name, about(*name).unwrap_or_default())).collect();
+        list.push_str(&section(title(group[0].0), &entries));
+    }
+    if !former.is_empty() {
+        list.push_str(&section("Former names", former));
     }
     let options = format!("{header}Options:{header:#}");
-    command.help_template(format!(
+    root.help_template(format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{list}{options}\n{{options}}{{after-help}}"
     ))
 }
 
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
+fn section(title: &str, entries: &[(&str, String)]) -> String {
+    let styles = Styles::styled();
+    let (header, literal, indent) = (styles.get_header(), styles.get_literal(), " ".repeat(NAMES));
+    let mut text = format!("{indent}{header}{title}{header:#}\n");
+    for (name, about) in entries {
+        let gap = " ".repeat((NAMES - 2).saturating_sub(name.len()).max(1));
+        text.push_str(&format!("  {literal}{name}{literal:#}{gap}{}", wrap(about, &indent).trim_start()));
+    }
+    text + "\n"
+}
 
-    use super::*;
-
-    #[test]
-    fn each_command_is_in_one_group() {
-        let grouped: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| names.iter().copied()).collect();
-        let command = super::super::args::command();
-        let all: BTreeSet<&str> =
-            command.get_subcommands().filter(|it| !it.is_hide_set()).map(clap::Command::get_name).collect();
-        assert_eq!(grouped.iter().copied().collect::<BTreeSet<_>>(), all);
-        assert_eq!(grouped.len(), all.len(), "none is in two groups");
+fn title(group: HelpGroup) -> &'static str {
+    match group {
+        HelpGroup::Cluster => "Nodes and cluster",
+        HelpGroup::Monitoring => "Monitoring and diagnosis",
+        HelpGroup::Zones => "Zones and records",
+        HelpGroup::History => "History and backup",
+        HelpGroup::Resolver => "Recursive resolution and blocking",
+        HelpGroup::Access => "Users and access control",
+        HelpGroup::Other | HelpGroup::Internal => "Other commands",
     }
 }

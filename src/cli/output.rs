@@ -1,4 +1,4 @@
-//! Standard output. It is not an error if the reader is gone, as in `grapevine zones | head -1`.
+//! Standard output. It is not an error if the reader is gone, as in `grapevine zone list | head -1`.
 
 use std::io::{self, ErrorKind, IsTerminal, Write};
 

@@ -14,7 +14,9 @@ pub(super) struct ServeArgs {
     settings: Overrides,
 }
 
-pub(super) fn run(args: ServeArgs) -> Result<Exit, CommandFailure> {
+pub(super) fn run(args: &ServeArgs) -> Result<Exit, CommandFailure> {
     let config = settings::load(&args.settings)?;
-    crate::daemon::run(config, args.settings).map(|()| Exit::Ok).map_err(|error| CommandFailure::new(Exit::No, error))
+    crate::daemon::run(config, args.settings.clone())
+        .map(|()| Exit::Ok)
+        .map_err(|error| CommandFailure::new(Exit::No, error))
 }

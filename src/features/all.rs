@@ -4,6 +4,7 @@ use std::sync::{Arc, Weak};
 
 use super::feature::Feature;
 use crate::admin::{ApiRoute, RouteTable, openapi_route};
+use crate::cli::CommandSpec;
 use crate::cluster::{Parts, ReportSource, Reports, Responder, Responders, Tasks};
 use crate::config::Config;
 use crate::features::console::{Assets, ConsoleFile};
@@ -37,6 +38,7 @@ const ALL: &[Registration] = &[
 /// The functions of a [`Feature`] that need no instance.
 struct Registration {
     routes: fn() -> Vec<ApiRoute>,
+    commands: fn() -> Vec<CommandSpec>,
     console: fn() -> Vec<ConsoleFile>,
     responders: fn(&mut Vec<Responder>),
     create: fn(&mut Parts) -> Created,
@@ -47,6 +49,7 @@ type Created = (Arc<dyn Feature>, Weak<dyn ReportSource>);
 const fn register<F: Feature>() -> Registration {
     Registration {
         routes: F::routes,
+        commands: F::commands,
         console: F::console,
         responders: |all| F::responders(&mut Responders::new(all)),
         create: |parts| {
@@ -92,6 +95,11 @@ pub(crate) fn routes() -> Vec<ApiRoute> {
 /// The method and the path of every route. Tests use it to try them all.
 pub fn route_table() -> Vec<(String, &'static str)> {
     routes().into_iter().map(|route| (route.method.to_string(), route.path)).collect()
+}
+
+/// The commands of all features.
+pub(crate) fn commands() -> Vec<CommandSpec> {
+    ALL.iter().flat_map(|feature| (feature.commands)()).collect()
 }
 
 /// The responders for all requests of other members.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::admin::ApiRoute;
+use crate::cli::CommandSpec;
 use crate::cluster::{ClusterFacts, Component, Notices, Parts, ReportSource, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::console::ConsoleFile;
@@ -12,6 +13,14 @@ use crate::report::{NodeDetails, NodeReport};
 pub(crate) trait Feature: Component {
     /// Its HTTP routes.
     fn routes() -> Vec<ApiRoute>
+    where
+        Self: Sized,
+    {
+        Vec::new()
+    }
+
+    /// Its commands.
+    fn commands() -> Vec<CommandSpec>
     where
         Self: Sized,
     {

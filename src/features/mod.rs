@@ -29,8 +29,8 @@ pub mod zones;
 pub(crate) mod all;
 mod feature;
 
-pub(crate) use all::responders;
 #[cfg(test)]
 pub(crate) use all::routes;
 pub use all::{Features, route_table};
+pub(crate) use all::{commands, responders};
 use feature::Feature;

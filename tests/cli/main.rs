@@ -2,6 +2,7 @@
 
 mod bench;
 mod control;
+mod former_names;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -1,4 +1,4 @@
-//! The command reference lists every command, and says correctly which ones have `--json` and `--server`.
+//! The command reference lists every command and former name, and says correctly which commands have `--json` and `--server`.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -12,25 +12,44 @@ struct Options {
     has_server: bool,
 }
 
-/// Collects the command `path` and its subcommands from `--help`. A mere group, such as `zone`, is no command.
-fn collect(path: &[&str], into: &mut BTreeMap<String, Options>) {
-    let help = Command::new(env!("CARGO_BIN_EXE_grapevine")).args(path).arg("--help").output().expect("it runs").stdout;
+/// The commands and the former names, as `--help` or the page has them.
+#[derive(Default)]
+struct Reference {
+    commands: BTreeMap<String, Options>,
+    /// The current name for each former one.
+    former: BTreeMap<String, String>,
+}
+
+/// Collects the command `path` and its subcommands from `--help`. A noun, such as `zone`, is no command.
+fn collect(path: &[&str], is_current: bool, into: &mut Reference) {
+    let mut program = Command::new(env!("CARGO_BIN_EXE_grapevine"));
+    let help = program.args(path).arg("--help").env("COLUMNS", "4000").output().expect("it runs").stdout;
     let help = String::from_utf8(help).expect("UTF-8");
     let has = |option| {
         help.lines().any(|line| line.starts_with("      --") && line.split_whitespace().next() == Some(option))
     };
-    if !help.lines().find(|line| line.starts_with("Usage:")).expect("a usage line").ends_with("<COMMAND>") {
-        into.insert(path.join(" "), Options { has_json: has("--json"), has_server: has("--server") });
-    }
     let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| *line != "Options:");
-    let named = listed.filter(|line| line.starts_with("  ") && !line.starts_with("   "));
-    for name in named.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help") {
-        collect(&[path, &[name]].concat(), into);
+    let named = listed.filter_map(|line| line.strip_prefix("  ")?.split_once(' '));
+    for (name, about) in named.filter(|(name, _)| !["", "help"].contains(name)) {
+        let path = [path, &[name]].concat();
+        let current = about.trim().strip_prefix("Former name of ");
+        into.former.extend(current.map(|current| (path.join(" "), current.trim_matches('`').to_owned())));
+        collect(&path, is_current && current.is_none(), into);
+    }
+    if is_current {
+        let options = Options { has_json: has("--json"), has_server: has("--server") };
+        let mut usage = help.lines().skip_while(|line| !line.starts_with("Usage:"));
+        if !help.lines().any(|line| line == "Commands:") {
+            into.commands.insert(path.join(" "), options);
+        } else if !usage.next().expect("a usage line").ends_with("<COMMAND>") {
+            let list = format!("{} list", path.join(" "));
+            assert_eq!(into.commands.get(&list), Some(&options), "a noun that runs without a verb means `{list}`");
+        }
     }
 }
 
 /// The rows of the page: the command with its arguments, its purpose, and the marks for the two options.
-fn documented() -> BTreeMap<String, Options> {
+fn documented() -> Reference {
     let page = std::fs::read_to_string(root().join("docs/reference/commands.md")).expect("the page can be read");
     let row = |line: &str| {
         let [usage, _, json, server] = line.strip_prefix("| `")?.strip_suffix('|')?.split('|').collect::<Vec<_>>()[..]
@@ -44,13 +63,21 @@ fn documented() -> BTreeMap<String, Options> {
             Options { has_json: json.contains('✓'), has_server: server.contains('✓') },
         ))
     };
-    page.lines().filter_map(row).collect()
+    let former_row = |line: &str| {
+        let (former, current) = line.strip_prefix("| `")?.strip_suffix("` |")?.split_once("` | `")?;
+        Some((former.to_owned(), current.to_owned()))
+    };
+    let former = page.lines().skip_while(|line| *line != "## Former names").filter_map(former_row).collect();
+    Reference { commands: page.lines().filter_map(row).collect(), former }
 }
 
 #[test]
-fn the_command_reference_has_every_command_with_its_output_options() {
-    let (mut actual, documented) = (BTreeMap::new(), documented());
-    collect(&[], &mut actual);
+fn the_command_reference_has_every_command_with_its_output_options_and_every_former_name() {
+    let (mut actual, documented) = (Reference::default(), documented());
+    collect(&[], true, &mut actual);
+    assert_eq!(documented.former, actual.former, "former names: the page (left) and the program (right)");
+    assert!(actual.former.contains_key("members forget"), "former names were not found: {:?}", actual.former);
+    let (actual, documented) = (actual.commands, documented.commands);
     for command in actual.keys().chain(documented.keys()) {
         assert_eq!(
             documented.get(command),

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use super::revocation::LogoutJob;
 use super::state::AccessFeature;
-use super::{credentials, handlers};
+use super::{commands, credentials, handlers};
 use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
@@ -23,6 +24,13 @@ impl Feature for AccessFeature {
             on(handlers::REMOVE_RULE, Admin, handlers::remove_rule),
             on(credentials::CREDENTIALS, Admin, credentials::credentials),
             on(credentials::REFUSED, Admin, credentials::refused),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::subcommands("access", commands::rules::run).group(HelpGroup::Access),
+            CommandSpec::subcommands("tsig", commands::tsig::run).group(HelpGroup::Access),
         ]
     }
 

@@ -6,9 +6,10 @@ use super::change::{self, ChangeOptions};
 use super::lists::inherited_files::InheritedFiles;
 use super::lists::refresh::{ApproveFilesJob, ListJob};
 use super::state::BlockingFeature;
-use super::{list_states, report};
+use super::{commands, list_states, report};
 use crate::admin::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notices, Parts, Reports, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
@@ -35,6 +36,23 @@ impl Feature for BlockingFeature {
             on(change::REMOVE_LIST, PolicyEditor, change::remove_list).query::<ChangeOptions>().may_be_pending(),
             on(list_states::LIST_STATES, PolicyReader, list_states::lists),
             on(list_states::LIST_URL, Admin, list_states::url),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::args("block", commands::block::block)
+                .about("Blocks names for clients of the resolver")
+                .group(HelpGroup::Resolver),
+            CommandSpec::args("allow", commands::block::allow)
+                .about("Allows names, overriding blocklists and other policy zones")
+                .group(HelpGroup::Resolver),
+            CommandSpec::args("unblock", commands::block::unblock)
+                .about("Removes block and allow rules, so that the blocklists apply again")
+                .group(HelpGroup::Resolver),
+            CommandSpec::args("pause", commands::pause::run).about("Pauses blocking").group(HelpGroup::Resolver),
+            CommandSpec::subcommands("blocklist", commands::blocklist::run).group(HelpGroup::Resolver),
+            CommandSpec::subcommands("group", commands::group::run).group(HelpGroup::Resolver),
         ]
     }
 

@@ -4,7 +4,8 @@ use std::net::IpAddr;
 
 use super::handlers::{DEVICES, DeviceReport, FORGET_DEVICE, NAME_DEVICE, NameDevice};
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, ask, now_ms, print, print_json, wrap,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, now_ms, print, print_json,
+    wrap,
 };
 use crate::features::blocking::commands::policy_zone::change;
 use crate::features::blocking::told;
@@ -12,12 +13,18 @@ use crate::features::blocking::told;
 /// The most addresses that a line of the table shows. Phones have many.
 const MAX_SHOWN: usize = 3;
 
-/// Lists the devices that ask for names, with all their addresses, or names one
+/// Lists and names the devices of clients; the default verb is `list`
 #[derive(clap::Args, Debug)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct DeviceArgs {
     #[command(subcommand)]
     command: Option<DeviceCommand>,
+    #[command(flatten)]
+    list: DeviceListArgs,
+}
+
+#[derive(clap::Args, Debug)]
+struct DeviceListArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -26,14 +33,18 @@ pub(crate) struct DeviceArgs {
 
 #[derive(clap::Subcommand, Debug)]
 enum DeviceCommand {
+    /// Lists the devices with their addresses and groups
+    List(DeviceListArgs),
+    /// Shows a named device with its addresses and group
+    Show(ShowArgs),
     /// Names a device, so that groups can have it whatever its addresses are
-    Name(DeviceNameArgs),
-    /// Takes the name of a device away
-    Forget(DeviceForgetArgs),
+    Set(DeviceSetArgs),
+    /// Removes a device's name
+    Remove(DeviceRemoveArgs),
 }
 
 #[derive(clap::Args, Debug)]
-struct DeviceNameArgs {
+struct DeviceSetArgs {
     /// An address of the device, its hardware address, or the name that it has
     device: String,
     /// The new name: letters, digits and hyphens
@@ -43,7 +54,7 @@ struct DeviceNameArgs {
 }
 
 #[derive(clap::Args, Debug)]
-struct DeviceForgetArgs {
+struct DeviceRemoveArgs {
     /// The name
     name: String,
     #[command(flatten)]
@@ -52,16 +63,22 @@ struct DeviceForgetArgs {
 
 pub(crate) fn run(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
     match &args.command {
-        None => list(args),
-        Some(DeviceCommand::Name(args)) => {
+        None => list(&args.list),
+        Some(DeviceCommand::List(args)) => list(args),
+        Some(DeviceCommand::Show(args)) => {
+            let devices = args.control.ask(DEVICES)?.devices;
+            let device = devices.into_iter().find(|device| device.name.as_ref().is_some_and(|name| args.selects(name)));
+            args.print("device", device, |device| render(&[device], now_ms()))
+        }
+        Some(DeviceCommand::Set(args)) => {
             let request = NameDevice { device: args.device.clone(), name: args.name.clone() };
             told(&change(&args.control.client()?, NAME_DEVICE.with(&request))?)
         }
-        Some(DeviceCommand::Forget(args)) => told(&change(&args.control.client()?, FORGET_DEVICE.with(&args.name))?),
+        Some(DeviceCommand::Remove(args)) => told(&change(&args.control.client()?, FORGET_DEVICE.with(&args.name))?),
     }
 }
 
-fn list(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
+fn list(args: &DeviceListArgs) -> Result<Exit, CommandFailure> {
     let report = ask(args.control.client()?.send(DEVICES))?;
     if args.json.json {
         print_json(&report)?;

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use super::handlers;
 use super::leases::follow_leases;
 use super::neighbour_table::follow_neighbours;
 use super::sharing::DeviceSharing;
 use super::state::DevicesFeature;
+use super::{commands, handlers};
 use crate::admin::Needs::{PolicyEditor, QueryReader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::devices::DeviceIndex;
@@ -24,6 +25,10 @@ impl Feature for DevicesFeature {
             on(handlers::NAME_DEVICE, PolicyEditor, handlers::name).query::<ChangeOptions>().may_be_pending(),
             on(handlers::FORGET_DEVICE, PolicyEditor, handlers::forget).query::<ChangeOptions>().may_be_pending(),
         ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![CommandSpec::args("device", commands::run).group(HelpGroup::Resolver)]
     }
 
     fn responders(on: &mut Responders<'_, Self>) {

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use super::renewal::RenewalJob;
 use super::state::DnssecFeature;
-use super::{handlers, signed_zones};
+use super::{commands, handlers, signed_zones};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
@@ -19,6 +20,10 @@ impl Feature for DnssecFeature {
             on(handlers::UNSIGN, Admin, handlers::unsign),
             on(handlers::SIGNED_ZONES, Reader, handlers::list),
         ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![CommandSpec::subcommands("dnssec", commands::run).group(HelpGroup::Zones)]
     }
 
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use super::resealing::{ResealJob, SealUrlsJob};
-use super::rotation;
 use super::state::EncryptionFeature;
+use super::{commands, rotation};
 use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
@@ -15,6 +16,15 @@ use crate::inquiry::ChangeClusterKey;
 impl Feature for EncryptionFeature {
     fn routes() -> Vec<ApiRoute> {
         vec![on(rotation::INVITE, Admin, rotation::invite), on(rotation::ROTATE_KEY, Admin, rotation::rotate)]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::subcommands("key", commands::change)
+                .about("Generates or rotates the cluster key")
+                .group(HelpGroup::Cluster),
+            CommandSpec::args("key generate", commands::run),
+        ]
     }
 
     fn responders(on: &mut Responders<'_, Self>) {

@@ -1,9 +1,10 @@
 //! Registers `ask` and `explain`.
 
 use super::state::ExplainFeature;
-use super::{ask, steps};
+use super::{ask, commands, steps};
 use crate::admin::Needs::Reader;
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::Responders;
 use crate::features::Feature;
 use crate::inquiry::{ClientQuery, LocalQuery};
@@ -13,6 +14,13 @@ impl Feature for ExplainFeature {
         vec![
             on(ask::ASK, Reader, ask::ask).query::<ask::AskQuery>(),
             on(steps::EXPLAIN, Reader, steps::explain).query::<ask::AskQuery>(),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::args("ask", commands::run).group(HelpGroup::Monitoring),
+            CommandSpec::args("explain", commands::explain).group(HelpGroup::Monitoring),
         ]
     }
 

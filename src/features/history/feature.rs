@@ -1,9 +1,10 @@
 //! Registers the change history.
 
 use super::state::HistoryFeature;
-use super::{change_set, conflicts, log, tables, undo};
+use super::{change_set, commands, conflicts, log, tables, undo};
 use crate::admin::Needs::{Admin, AnyEditor, Editor, PolicyReader, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::Responders;
 use crate::features::Feature;
 use crate::features::console::{ConsoleFile, console_file};
@@ -27,6 +28,29 @@ impl Feature for HistoryFeature {
             on(undo::routes::UNDO_CHANGE, AnyEditor, undo::routes::undo),
             on(undo::routes::UNDO_SET, AnyEditor, undo::routes::undo_set).query::<undo::routes::UndoOptions>(),
             on(undo::routes::UNDO_DECISION, Admin, undo::routes::undo_decision),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::args("apply", commands::apply::run).group(HelpGroup::Zones),
+            CommandSpec::noun("change", "Lists the changes of zones and of the cluster's configuration")
+                .group(HelpGroup::History)
+                .leading(),
+            CommandSpec::args("change list", commands::changes::list),
+            CommandSpec::noun("conflict", "Lists conflicts between concurrent changes")
+                .group(HelpGroup::History)
+                .leading(),
+            CommandSpec::args("conflict list", commands::conflicts::run),
+            CommandSpec::args("undo", commands::undo::run).group(HelpGroup::History).leading(),
+            CommandSpec::args("zone blame", commands::blame::run),
+            CommandSpec::args("zone diff", commands::diff::run),
+            CommandSpec::noun("zone incarnation", "Manages the incarnations of a zone that was created more than once"),
+            CommandSpec::args("zone incarnation remove", commands::drop::run),
+            CommandSpec::args("zone log", commands::log::run),
+            CommandSpec::args("zone rollback", commands::rollback::run),
+            CommandSpec::args("zone show", commands::show::run),
+            CommandSpec::args("zone undo", commands::zone_undo::run),
         ]
     }
 

@@ -1,5 +1,7 @@
 //! Registers the import commands.
 
+use super::{named_conf, publish, resolvers};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Component, Parts};
 use crate::features::Feature;
 
@@ -11,4 +13,14 @@ impl Component for ImportFeature {
     }
 }
 
-impl Feature for ImportFeature {}
+impl Feature for ImportFeature {
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::noun("resolver", "Imports the configuration of another resolver").group(HelpGroup::Resolver),
+            CommandSpec::args("resolver import", resolvers::run),
+            CommandSpec::args("zone follow", publish::follow),
+            CommandSpec::args("zone import", named_conf::run),
+            CommandSpec::args("zone publish", publish::publish),
+        ]
+    }
+}

@@ -1,9 +1,11 @@
 //! Registers the job list.
 
+use super::commands;
 use super::handlers::{self, JOBS, ListJobs};
 use super::state::JobsFeature;
 use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::Responders;
 use crate::features::Feature;
 use crate::report::{NodeDetails, NodeReport};
@@ -11,6 +13,13 @@ use crate::report::{NodeDetails, NodeReport};
 impl Feature for JobsFeature {
     fn routes() -> Vec<ApiRoute> {
         vec![on(JOBS, Admin, handlers::list)]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::noun("job", "Shows the background jobs of all nodes").group(HelpGroup::Monitoring),
+            CommandSpec::args("job list", commands::list),
+        ]
     }
 
     fn responders(on: &mut Responders<'_, Self>) {

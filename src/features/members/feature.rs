@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use super::handlers;
 use super::state::MembersFeature;
+use super::{commands, handlers};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks, health_of, publish_reports, watch_members};
 use crate::config::Config;
 use crate::features::Feature;
@@ -20,6 +21,15 @@ impl Feature for MembersFeature {
             on(handlers::MEMBER_EVENTS, Reader, handlers::member_events).query::<handlers::MemberEventsQuery>(),
             on(handlers::FORGET_MEMBER, Admin, handlers::forget),
             on(handlers::NEW_CLUSTER, Admin, handlers::new_cluster),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::args("init", commands::init::init).group(HelpGroup::Cluster).leading(),
+            CommandSpec::args("invite", commands::init::invite).group(HelpGroup::Cluster).leading(),
+            CommandSpec::args("join", commands::init::join).group(HelpGroup::Cluster).leading(),
+            CommandSpec::args("member", commands::members::run).group(HelpGroup::Cluster),
         ]
     }
 

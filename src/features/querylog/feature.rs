@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use super::handlers;
 use super::state::QueryLogFeature;
+use super::{commands, handlers};
 use crate::admin::Needs::QueryReader;
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
@@ -18,6 +19,13 @@ impl Feature for QueryLogFeature {
         vec![
             on(handlers::QUERIES, QueryReader, handlers::queries).query::<handlers::QueriesQuery>(),
             on(handlers::FIGURES, QueryReader, handlers::figures).query::<handlers::FiguresQuery>(),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::noun("query", "Searches the query log").group(HelpGroup::Monitoring),
+            CommandSpec::args("query list", commands::queries::run),
         ]
     }
 

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use super::handlers;
 use super::sharing::CacheSharing;
 use super::state::ResolverFeature;
+use super::{commands, handlers};
 use crate::admin::Needs::{Admin, PolicyReader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Cluster, Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
@@ -19,6 +20,15 @@ impl Feature for ResolverFeature {
             on(handlers::RESOLVER, PolicyReader, handlers::report),
             on(handlers::CACHED, PolicyReader, handlers::cached),
             on(handlers::FLUSH, Admin, handlers::flush),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::subcommands("cache", commands::cache::run).group(HelpGroup::Resolver),
+            CommandSpec::noun("upstream", "Shows the state of the upstream resolvers").group(HelpGroup::Resolver),
+            CommandSpec::args("upstream list", commands::upstreams::run),
+            CommandSpec::args("resolve-from-root", commands::recursor::run).group(HelpGroup::Internal),
         ]
     }
 

@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use super::catalogs::CatalogJob;
-use super::handlers;
 use super::notices::mirror_notices;
 use super::notifier::Notifier;
 use super::refresh_job::RefreshJob;
 use super::state::{NotifiedZones, SecondaryFeature};
+use super::{commands, handlers};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::CommandSpec;
 use crate::cluster::{ClusterFacts, Notices, Parts, Reports, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
@@ -24,6 +25,13 @@ impl Feature for SecondaryFeature {
             on(handlers::MIRROR, Admin, handlers::mirror),
             on(handlers::KEEP_CATALOG, Admin, handlers::catalog),
             on(handlers::MIRRORS, Reader, handlers::mirrors),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::args("zone catalog", commands::catalog::run),
+            CommandSpec::args("zone mirror", commands::mirror::run),
         ]
     }
 

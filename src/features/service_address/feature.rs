@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use super::control::part::ServicePart;
 use super::state::ServiceAddressFeature;
-use super::{control, handlers};
+use super::{commands, control, handlers};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
@@ -27,6 +28,14 @@ impl Feature for ServiceAddressFeature {
             on(handlers::DRAIN_MEMBER, Admin, handlers::drain_member),
             on(handlers::DRAIN_WITH, Admin, handlers::drain_with),
             on(handlers::DRAIN_MEMBER_WITH, Admin, handlers::drain_member_with),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::subcommands("service", commands::service::run).group(HelpGroup::Cluster),
+            CommandSpec::args("drain", commands::drain::run).group(HelpGroup::Cluster),
+            CommandSpec::args("hold-addresses", commands::holder::run).group(HelpGroup::Internal),
         ]
     }
 

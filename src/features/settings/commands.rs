@@ -4,21 +4,21 @@ use std::fmt::Write;
 
 use super::change::{CHANGE_SETTING, ChangeSetting, ChangedSetting, UNDO_SETTING, UndoSetting, WOULD_LOSE};
 use super::report::{SETTINGS, SETTINGS_LOG, SettingOnNode, SettingReport, SettingsReport};
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ago, ask, now_ms, print, print_json};
+use crate::cli::{
+    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ShowArgs, ago, ask, now_ms, print, print_json,
+};
 use crate::client::{ClientError, ControlClient};
 use crate::encryption::without_secrets;
 use crate::settings::ClusterSetting;
 
-/// Shows the settings that all nodes share, who set them, and which nodes use other values; or changes them
+/// Lists and changes the cluster-wide settings; the default verb is `list`
 #[derive(clap::Args, Debug)]
 #[command(args_conflicts_with_subcommands = true, after_help = EXAMPLES)]
 pub(crate) struct SettingsArgs {
     #[command(subcommand)]
     change: Option<SettingsCommand>,
     #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    list: ListArgs,
 }
 
 const EXAMPLES: &str = "\
@@ -33,16 +33,20 @@ Examples:
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum SettingsCommand {
+    /// Lists the settings with their authors and local overrides
+    List(ListArgs),
+    /// Shows a setting with its author and local overrides
+    Show(ShowArgs),
     /// Sets a value on all nodes, and says which ones use it
     Set(SetArgs),
     /// Adds elements to a list, whose others stay
     Add(ElementArgs),
     /// Removes elements from a list
     Remove(ElementArgs),
-    /// Takes a value away, so that the default counts again
-    Unset(UnsetArgs),
+    /// Resets a setting to its default
+    Reset(ResetArgs),
     /// Lists the changes, the newest first
-    Log(LogArgs),
+    Log(ListArgs),
     /// Takes back the last change, or the last one of a setting
     Undo(UndoArgs),
 }
@@ -70,7 +74,7 @@ pub(super) struct ElementArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct UnsetArgs {
+pub(super) struct ResetArgs {
     /// The setting
     key: String,
     #[command(flatten)]
@@ -78,7 +82,7 @@ pub(super) struct UnsetArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct LogArgs {
+pub(super) struct ListArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -109,14 +113,14 @@ struct ChangeArgs {
 
 pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
     match &args.change {
-        None => {
-            let report = args.control.ask(SETTINGS)?;
-            if args.json.json {
-                print_json(&report)?
-            } else {
-                print(&list(&report, now_ms()))?
-            }
-            Ok(Exit::Ok)
+        None => print_list(&args.list),
+        Some(SettingsCommand::List(args)) => print_list(args),
+        Some(SettingsCommand::Show(args)) => {
+            let SettingsReport { settings, silent } = args.control.ask(SETTINGS)?;
+            let setting = settings.into_iter().find(|setting| args.selects(&setting.key));
+            args.print("settings", setting, |setting| {
+                list(&SettingsReport { settings: vec![setting], silent }, now_ms())
+            })
         }
         Some(SettingsCommand::Set(set)) => {
             set.change.request(&ChangeSetting { value: Some(set.value.clone()), ..ChangeSetting::of(&set.key) })
@@ -127,7 +131,7 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
         Some(SettingsCommand::Remove(list)) => {
             list.change.request(&ChangeSetting { remove: list.elements.clone(), ..ChangeSetting::of(&list.key) })
         }
-        Some(SettingsCommand::Unset(unset)) => unset.change.request(&ChangeSetting::of(&unset.key)),
+        Some(SettingsCommand::Reset(reset)) => reset.change.request(&ChangeSetting::of(&reset.key)),
         Some(SettingsCommand::Undo(undo)) => undo.change.make(async |client, accept_loss| {
             client.send(UNDO_SETTING.with(&UndoSetting { key: undo.key.clone(), accept_loss })).await
         }),
@@ -144,6 +148,16 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
             Ok(Exit::Ok)
         }
     }
+}
+
+fn print_list(args: &ListArgs) -> Result<Exit, CommandFailure> {
+    let report = args.control.ask(SETTINGS)?;
+    if args.json.json {
+        print_json(&report)?
+    } else {
+        print(&list(&report, now_ms()))?
+    }
+    Ok(Exit::Ok)
 }
 
 impl ChangeArgs {

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use super::state::SettingsFeature;
-use super::{change, report};
+use super::{change, commands, report};
 use crate::admin::Needs::{Admin, PolicyReader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Reports, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
@@ -21,6 +22,10 @@ impl Feature for SettingsFeature {
             on(change::CHANGE_SETTING, Admin, change::change),
             on(change::UNDO_SETTING, Admin, change::undo),
         ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![CommandSpec::args("settings", commands::run).group(HelpGroup::Cluster)]
     }
 
     fn responders(on: &mut Responders<'_, Self>) {

@@ -1,9 +1,10 @@
 //! Registers the status and the metrics.
 
 use super::state::StatusFeature;
-use super::{events, handlers};
+use super::{commands, events, handlers};
 use crate::admin::Needs::{Nobody, Reader};
 use crate::admin::routes::{ApiRoute, get, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::features::Feature;
 use crate::features::console::{ConsoleFile, console_file};
 use crate::report::{NodeDetails, NodeReport};
@@ -19,6 +20,14 @@ impl Feature for StatusFeature {
             get("/metrics", Reader, handlers::metrics).about("Counters and gauges for Prometheus").sends("text/plain"),
             get("/livez", Nobody, handlers::live).about("Whether the process answers").sends("text/plain"),
             get("/readyz", Nobody, handlers::ready).about("Whether the node should get queries").sends("text/plain"),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::args("status", commands::status::run).group(HelpGroup::Monitoring).leading(),
+            CommandSpec::args("top", commands::top::run).group(HelpGroup::Monitoring).leading(),
+            CommandSpec::args("metrics", commands::metrics::run).group(HelpGroup::Monitoring),
         ]
     }
 

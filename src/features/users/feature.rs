@@ -1,9 +1,10 @@
 //! Registers users, tokens and sessions.
 
 use super::state::UsersFeature;
-use super::{certificate, handlers, session, token};
+use super::{certificate, commands, handlers, session, token};
 use crate::admin::Needs::{Admin, Nobody};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::Responders;
 use crate::features::Feature;
 use crate::features::console::{ConsoleFile, console_file};
@@ -25,6 +26,14 @@ impl Feature for UsersFeature {
             on(session::LOG_OUT, Nobody, session::log_out),
             on(session::CHANGE_PASSWORD, Nobody, session::change_password),
             on(certificate::CERTIFICATE, Nobody, certificate::authority),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::subcommands("ca", commands::ca::run).group(HelpGroup::Access),
+            CommandSpec::subcommands("token", commands::token::run).group(HelpGroup::Access),
+            CommandSpec::subcommands("user", commands::user::run).group(HelpGroup::Access).leading(),
         ]
     }
 

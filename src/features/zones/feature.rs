@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use super::held_report::{cut, reported};
 use super::state::ZonesFeature;
-use super::{adopt, decide, declare, handlers, record_pages, records, wait};
+use super::{adopt, commands, decide, declare, handlers, record_pages, records, wait};
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notices, Parts, Responders, Status, Tasks, served};
 use crate::config::Config;
 use crate::features::Feature;
@@ -28,6 +29,24 @@ impl Feature for ZonesFeature {
             on(adopt::ADOPT_ZONE, Admin, adopt::adopt),
             on(decide::APPROVE_FILE, Editor, decide::approve).query::<decide::DecideQuery>(),
             on(decide::REJECT_FILE, Editor, decide::reject).query::<decide::DecideQuery>(),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::noun("zone", "Manages zones, their history and their transfers")
+                .group(HelpGroup::Zones)
+                .leading(),
+            CommandSpec::args("zone list", commands::list::run),
+            CommandSpec::args("zone add", commands::create::run),
+            CommandSpec::args("zone remove", commands::delete::run),
+            CommandSpec::args("zone adopt", commands::adopt::run),
+            CommandSpec::args("zone approve", commands::decide::approve),
+            CommandSpec::args("zone reject", commands::decide::reject)
+                .about("Discards a held file, and restores the served zone in it"),
+            CommandSpec::args("zone check", commands::check::run),
+            CommandSpec::args("zone wait", commands::wait::run),
+            CommandSpec::subcommands("record", commands::record::run).group(HelpGroup::Zones),
         ]
     }
 

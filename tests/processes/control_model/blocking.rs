@@ -145,3 +145,17 @@ fn an_undo_keeps_the_clients_that_another_node_has_added_concurrently() {
     run(&cluster.nodes[0], &format!("undo {}", deletion.expect("it is listed")["number"]));
     assert!([2, 5, 6].into_iter().all(|client| is_blocked(&cluster.nodes[0], client)));
 }
+
+#[test]
+fn removing_a_group_without_naming_a_client_says_so_and_how_to_undo_it() {
+    let cluster = start(1);
+    let node = &cluster.nodes[0];
+    run(node, "group add kids 127.0.0.2 127.0.0.3");
+    run(node, "block games.example --group kids");
+    assert!(!run(node, "group remove kids 127.0.0.3").contains("whole group"));
+    let said = run(node, "group remove kids");
+    assert!(said.contains("the whole group was removed; `grapevine undo` restores it"), "{said}");
+    assert_eq!(node.ctl(&["group", "show", "kids"]).status.code(), Some(1));
+    run(node, "undo");
+    assert!(run(node, "group show kids").contains("127.0.0.2") && is_blocked(node, 2));
+}

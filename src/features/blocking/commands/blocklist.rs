@@ -6,7 +6,7 @@ use super::hours::HoursArgs;
 use super::policy_zone::{change, read, told};
 use crate::blocking::checked_source;
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, ask, now_ms, print, print_json,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, now_ms, print, print_json,
 };
 use crate::client::ControlClient;
 use crate::encryption::without_secrets;
@@ -29,6 +29,8 @@ pub(crate) enum BlocklistCommand {
     Remove(RemoveArgs),
     /// Shows the lists with the number of their names
     List(ListArgs),
+    /// Shows a blocklist with its source and state
+    Show(ShowArgs),
     /// Reads a list once, and shows each line that is no rule for names. Nothing changes
     Check(CheckArgs),
 }
@@ -92,6 +94,10 @@ pub(crate) fn run(command: &BlocklistCommand) -> Result<Exit, CommandFailure> {
         BlocklistCommand::Refresh(args) => refresh(args),
         BlocklistCommand::Remove(args) => remove(args),
         BlocklistCommand::List(args) => list(args),
+        BlocklistCommand::Show(args) => {
+            let list = read(&args.control.client()?)?.lists.into_iter().find(|list| args.selects(&list.name));
+            args.print("blocklist", list, |list| render(&[list], now_ms()))
+        }
         BlocklistCommand::Check(args) => check(args),
     }
 }

@@ -4,7 +4,7 @@ use ipnet::IpNet;
 
 use super::policy_zone::{change, read, told};
 use crate::blocking::GroupMember;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, print, print_json};
 use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
 use crate::features::blocking::report::GroupReport;
 
@@ -19,6 +19,8 @@ pub(crate) enum GroupCommand {
     Remove(GroupRemoveArgs),
     /// Lists the groups
     List(GroupListArgs),
+    /// Shows a group with its blocklists and clients
+    Show(ShowArgs),
 }
 
 #[derive(clap::Args, Debug)]
@@ -81,6 +83,10 @@ pub(crate) fn run(command: &GroupCommand) -> Result<Exit, CommandFailure> {
         GroupCommand::Remove(args) if args.clients.is_empty() => remove(args),
         GroupCommand::Remove(args) => change_clients(&args.control, &args.name, &[], &args.clients),
         GroupCommand::List(args) => list(args),
+        GroupCommand::Show(args) => {
+            let group = read(&args.control.client()?)?.groups.into_iter().find(|group| args.selects(&group.name));
+            args.print("group", group, |group| render(&[group]))
+        }
     }
 }
 
@@ -109,7 +115,9 @@ fn change_clients(
 
 fn remove(args: &GroupRemoveArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
-    told(&change(&client, REMOVE_GROUP.with(&args.name))?)
+    let exit = told(&change(&client, REMOVE_GROUP.with(&args.name))?)?;
+    print("no client was given, so the whole group was removed; `grapevine undo` restores it\n")?;
+    Ok(exit)
 }
 
 fn list(args: &GroupListArgs) -> Result<Exit, CommandFailure> {

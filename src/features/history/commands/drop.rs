@@ -4,7 +4,7 @@ use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json}
 use crate::features::history::conflicts::DROP_INCARNATION;
 use crate::zone::Name;
 
-/// Drops, on every node, an incarnation of a zone that is not served
+/// Removes an incarnation that is not served from every node
 ///
 /// First copy the records that you want to keep: `grapevine zone show ORIGIN --incarnation ID` prints them.
 #[derive(clap::Args, Debug)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ago, ask, now_ms, print, print_json,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, now_ms, print, print_json,
 };
 use crate::cluster::HealthReport;
 use crate::features::members::handlers::{FORGET_MEMBER, MEMBER_EVENTS, MEMBERS, NEW_CLUSTER};
@@ -12,22 +12,26 @@ use crate::membership::{MemberEvent, MemberState};
 use crate::node::MemberStatus;
 use crate::report::DEFAULT_SITE;
 
-/// Shows the members of the cluster and their events, or forgets one that is gone
+/// Lists the cluster members and their events, or removes one; the default verb is `list`
 #[derive(clap::Args, Debug)]
 #[command(args_conflicts_with_subcommands = true)]
-pub(crate) struct MembersArgs {
+pub(crate) struct MemberArgs {
     #[command(subcommand)]
-    command: Option<MembersCommand>,
+    command: Option<MemberCommand>,
     #[command(flatten)]
     list: MemberListArgs,
 }
 
 #[derive(clap::Subcommand, Debug)]
-enum MembersCommand {
+enum MemberCommand {
+    /// Lists the members with their state, latency, version and site
+    List(MemberListArgs),
+    /// Shows a member's state, latency, version and site
+    Show(ShowArgs),
     /// Shows joins, suspicions, failures, returns and moves of addresses since this node started, with reasons and witnesses
     Events(EventsArgs),
     /// Removes a member that is down or was stopped, and will not return
-    Forget(ForgetArgs),
+    Remove(RemoveArgs),
     /// Starts a new cluster from the zone files of a node that waits for its cluster
     ///
     /// Use it only if no node with the cluster's data is left. If such a node returns later, zones that were deleted after these
@@ -57,7 +61,7 @@ struct EventsArgs {
 }
 
 #[derive(clap::Args, Debug)]
-struct ForgetArgs {
+struct RemoveArgs {
     /// The member's name
     name: String,
     #[command(flatten)]
@@ -70,37 +74,58 @@ struct NewClusterArgs {
     control: ControlArgs,
 }
 
-pub(crate) fn run(args: &MembersArgs) -> Result<Exit, CommandFailure> {
-    if let Some(MembersCommand::Events(args)) = &args.command {
-        let request = MEMBER_EVENTS.call().query("limit", args.number).maybe("member", args.name.as_ref());
-        let events = args.control.ask(request)?;
-        if args.json.json {
-            print_json(&events)?
-        } else {
-            print(&render_events(&events, now_ms()))?
-        }
-        return Ok(Exit::Ok);
+pub(crate) fn run(args: &MemberArgs) -> Result<Exit, CommandFailure> {
+    match &args.command {
+        None => list(&args.list),
+        Some(MemberCommand::List(args)) => list(args),
+        Some(MemberCommand::Show(args)) => show(args),
+        Some(MemberCommand::Events(args)) => events(args),
+        Some(MemberCommand::Remove(args)) => remove(args),
+        Some(MemberCommand::NewCluster(args)) => new_cluster(args),
     }
-    if let Some(MembersCommand::Forget(args)) = &args.command {
-        args.control.ask(FORGET_MEMBER.of(&args.name))?;
-        print(&format!(
-            "{} is forgotten on all nodes that this one reaches; if it starts again, it joins again\n",
-            args.name
-        ))?;
-        return Ok(Exit::Ok);
+}
+
+fn events(args: &EventsArgs) -> Result<Exit, CommandFailure> {
+    let request = MEMBER_EVENTS.call().query("limit", args.number).maybe("member", args.name.as_ref());
+    let events = args.control.ask(request)?;
+    if args.json.json {
+        print_json(&events)?
+    } else {
+        print(&render_events(&events, now_ms()))?
     }
-    if let Some(MembersCommand::NewCluster(args)) = &args.command {
-        args.control.ask(NEW_CLUSTER)?;
-        print("this node has started a new cluster and imports its zone files; `grapevine status` shows the result\n")?;
-        print(
-            "zone files have no users, tokens, TSIG keys, rules, settings, DNSSEC keys, secondary or catalog zones, or approvals of local \
+    Ok(Exit::Ok)
+}
+
+fn remove(args: &RemoveArgs) -> Result<Exit, CommandFailure> {
+    args.control.ask(FORGET_MEMBER.of(&args.name))?;
+    print(&format!(
+        "{} is forgotten on all nodes that this one reaches; if it starts again, it joins again\n",
+        args.name
+    ))?;
+    Ok(Exit::Ok)
+}
+
+fn new_cluster(args: &NewClusterArgs) -> Result<Exit, CommandFailure> {
+    args.control.ask(NEW_CLUSTER)?;
+    print("this node has started a new cluster and imports its zone files; `grapevine status` shows the result\n")?;
+    print(
+        "zone files have no users, tokens, TSIG keys, rules, settings, DNSSEC keys, secondary or catalog zones, or approvals of local \
              blocklist files: create them again. Zones that were signed \
              are now unsigned, so remove their DS records from the parent zones\n",
-        )?;
-        return Ok(Exit::Ok);
-    }
-    let client = args.list.control.client()?;
-    if args.list.json.json {
+    )?;
+    Ok(Exit::Ok)
+}
+
+fn show(args: &ShowArgs) -> Result<Exit, CommandFailure> {
+    let status = args.control.ask(STATUS)?;
+    let member =
+        status.node_status.members.into_iter().find(|member| args.selects(&member.name) && !member.is_forgotten());
+    args.print("member", member, |member| render(&[member], &status.overview.health, now_ms()))
+}
+
+fn list(args: &MemberListArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    if args.json.json {
         print_json(&ask(client.send(MEMBERS))?)?
     } else {
         let status = ask(client.send(STATUS))?;

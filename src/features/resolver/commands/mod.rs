@@ -1,4 +1,5 @@
 //! The commands of this feature.
 
 pub(crate) mod cache;
+pub(crate) mod recursor;
 pub(crate) mod upstreams;

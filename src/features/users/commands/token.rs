@@ -1,7 +1,7 @@
 //! `grapevine token`: tokens for the HTTP interface.
 
 use crate::access::CredentialKind;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, print, print_json};
 use crate::features::access::commands::credentials;
 use crate::features::access::revoke;
 use crate::features::users::token::{ADD_TOKEN, AddToken, REMOVE_TOKEN, TOKENS};
@@ -15,6 +15,8 @@ pub(crate) enum TokenCommand {
     Add(TokenAddArgs),
     /// Lists the tokens without their secrets: who made each, and when it was last used
     List(TokenListArgs),
+    /// Shows a token's scope
+    Show(ShowArgs),
     /// Removes a token on all nodes
     Remove(TokenNameArgs),
 }
@@ -84,6 +86,10 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
                 let rows = tokens.into_iter().map(|token| [token.name, token.scope.to_string()]).collect();
                 credentials::print_table(["TOKEN", "SCOPE"], rows, known.as_ref())?;
             }
+        }
+        TokenCommand::Show(args) => {
+            let token = args.control.ask(TOKENS)?.into_iter().find(|token| args.selects(&token.name));
+            return args.print("token", token, |token| format!("{}  {}\n", token.name, token.scope));
         }
         TokenCommand::Remove(args) => {
             let done = |(), nodes: &str| format!("token {} removed on {nodes}", args.name);

@@ -5,7 +5,7 @@ use crate::cluster::{Deleted, ZoneReport};
 use crate::features::zones::handlers::{DELETE_ZONE, ZONE};
 use crate::zone::Name;
 
-/// Deletes a zone on every node
+/// Removes a zone from every node
 ///
 /// Removing a zone's file deletes nothing, because a lost directory must not delete the zones of a cluster. This
 /// command does. On a terminal it asks first.

@@ -24,7 +24,7 @@ const MAX_LINES: u64 = 64 << 20;
 /// How many changed records are shown. JSON lists all of them.
 const SHOWN: usize = 20;
 
-/// Lists, adds, replaces or deletes records
+/// Lists, adds, sets or removes records
 ///
 /// All records of one command are one atomic edit: all of them or, if one is wrong, none.
 #[derive(clap::Subcommand, Debug)]
@@ -34,9 +34,9 @@ pub(crate) enum RecordCommand {
     /// Adds records to the existing ones
     Add(RecordArgs),
     /// Replaces all records of a name and type by these
-    Replace(RecordArgs),
-    /// Deletes a record, all of a name and type, or all of a name
-    Delete(RecordArgs),
+    Set(RecordArgs),
+    /// Removes a record, an RRset, or all records of a name
+    Remove(RecordArgs),
     /// Carries out lines that begin with add, replace or delete, either all or none
     Batch(RecordArgs),
 }
@@ -95,8 +95,8 @@ pub(crate) fn run(command: &RecordCommand) -> Result<Exit, CommandFailure> {
     let (verb, args) = match command {
         RecordCommand::List(args) => return list(args),
         RecordCommand::Add(args) => (RecordVerb::Add, args),
-        RecordCommand::Replace(args) => (RecordVerb::Replace, args),
-        RecordCommand::Delete(args) => (RecordVerb::Delete, args),
+        RecordCommand::Set(args) => (RecordVerb::Replace, args),
+        RecordCommand::Remove(args) => (RecordVerb::Delete, args),
         RecordCommand::Batch(args) => (RecordVerb::Batch, args),
     };
     let (source, lines) = args.lines(verb)?;

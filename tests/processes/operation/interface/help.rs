@@ -6,9 +6,12 @@ use std::process::Command;
 use crate::support::harness::*;
 
 /// Every command by its words; the program itself has none.
+#[derive(Default)]
 pub(crate) struct Commands {
     flags: BTreeMap<String, BTreeSet<String>>,
     items: Vec<String>,
+    /// The former names of commands and nouns.
+    former: BTreeSet<String>,
     values: BTreeMap<String, Vec<CommandValue>>,
 }
 
@@ -22,7 +25,7 @@ pub(crate) struct CommandValue {
 
 impl Commands {
     pub(crate) fn read() -> Commands {
-        let mut commands = Commands { flags: BTreeMap::new(), items: Vec::new(), values: BTreeMap::new() };
+        let mut commands = Commands::default();
         let mut open = vec![String::new()];
         while let Some(name) = open.pop() {
             let help = help_of(&name);
@@ -41,9 +44,15 @@ impl Commands {
         self.flags.get(command).is_some_and(|flags| flags.contains(flag))
     }
 
-    /// The commands that take values, with these.
+    /// The commands with the values that they take, each once, under its current name.
     pub(crate) fn with_values(&self) -> impl Iterator<Item = (&str, &[CommandValue])> {
-        self.values.iter().map(|(name, values)| (name.as_str(), values.as_slice()))
+        let is_former = |name: &str| {
+            self.former.contains(name) || name.split_once(' ').is_some_and(|(noun, _)| self.former.contains(noun))
+        };
+        self.values
+            .iter()
+            .filter(move |(name, _)| !is_former(name))
+            .map(|(name, values)| (name.as_str(), values.as_slice()))
     }
 
     /// The commands that can print JSON.
@@ -108,6 +117,8 @@ impl Commands {
         }
         self.values.insert(name.to_owned(), values);
         let below = entries(help, "Commands", 2, |_| true);
+        let former = below.iter().filter_map(|entry| entry.split_once("Former name of"));
+        self.former.extend(former.map(|(word, _)| format!("{name} {word}").trim().to_owned()));
         let words = below.iter().filter_map(|entry| entry.split_whitespace().next());
         words.filter(|word| *word != "help").map(ToOwned::to_owned).collect()
     }

@@ -32,7 +32,7 @@ pub(super) fn try_all(node: &Node, values: &Values, rng: &mut StdRng) -> Vec<Str
     }
     let mut all: Vec<(&str, &[CommandValue])> = commands.with_values().collect();
     all.retain(|(name, _)| !name.is_empty() && !LEFT_OUT.contains(name));
-    all.sort_by_key(|(name, _)| name.contains("delete"));
+    all.sort_by_key(|(name, _)| ["record remove", "zone remove"].contains(name));
     let mut problems = Vec::new();
     for (name, taken) in all {
         let of_control = |flag: &String| OF_CONTROL.contains(&flag.as_str());

@@ -1,0 +1,46 @@
+//! `grapevine job list`.
+
+use super::handlers::{JOBS, JobsReport};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, now_ms, print, print_json, span};
+
+/// Lists the background jobs that have run on each node, with their last results
+#[derive(clap::Args, Debug)]
+pub(super) struct JobListArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(super) fn list(args: &JobListArgs) -> Result<Exit, CommandFailure> {
+    let report = args.control.ask(JOBS)?;
+    if args.json.json {
+        print_json(&report)?
+    } else {
+        print(&render(&report, now_ms()))?
+    }
+    for node in &report.silent {
+        eprintln!("warning: {node} did not answer, or runs a release that cannot list its jobs");
+    }
+    Ok(Exit::Ok)
+}
+
+fn render(report: &JobsReport, now_ms: u64) -> String {
+    let mut table = TextTable::new(&[
+        ("NODE", Alignment::Left),
+        ("JOB", Alignment::Left),
+        ("ITEMS", Alignment::Right),
+        ("FAILING", Alignment::Right),
+        ("LAST RUN", Alignment::Right),
+    ]);
+    let mut errors = String::new();
+    for (node, jobs) in &report.nodes {
+        for job in jobs {
+            let Some(last_run_ms) = job.last_run_ms else { continue };
+            let last_run = format!("{} ago", span(now_ms.saturating_sub(last_run_ms) / 1000));
+            table.row([node.clone(), job.name.clone(), job.items.to_string(), job.failing.to_string(), last_run]);
+            errors.extend(job.error.as_ref().map(|error| format!("{node}: {}: {error}\n", job.name)));
+        }
+    }
+    format!("{}\n{errors}", table.render())
+}

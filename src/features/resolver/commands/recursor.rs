@@ -1,0 +1,12 @@
+//! The internal command that runs full recursion in a child process. See [`crate::recursion`].
+
+use crate::cli::{CommandFailure, Exit, OrExit};
+use crate::recursion;
+
+/// Resolves queries for the node that started this process
+#[derive(clap::Args, Debug)]
+pub(crate) struct RecursorArgs {}
+
+pub(crate) fn run(_: &RecursorArgs) -> Result<Exit, CommandFailure> {
+    recursion::run().or_exit(Exit::Internal).map(|()| Exit::Ok)
+}

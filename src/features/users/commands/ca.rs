@@ -1,0 +1,41 @@
+//! `grapevine ca`: the certificate authority of the web console.
+
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::features::status::STATUS;
+use crate::features::users::certificate::CERTIFICATE;
+
+/// Exports the certificate authority (CA) of the web console
+#[derive(clap::Subcommand, Debug)]
+pub(crate) enum CaCommand {
+    /// Prints the CA certificate with which browsers trust the web console on all nodes
+    ///
+    /// It is constrained to the consoles' current names and addresses. Export it again after you add one, and after `key rotate`.
+    /// Nodes with their own certificate do not need it.
+    Show(CaShowArgs),
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct CaShowArgs {
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(CaCommand::Show(args): &CaCommand) -> Result<Exit, CommandFailure> {
+    let certificate = args.control.ask(CERTIFICATE)?;
+    if args.json.json {
+        print_json(&certificate)?
+    } else {
+        print(&certificate)?
+    }
+    let status = args.control.ask(STATUS)?;
+    let members = status.node_status.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
+    for member in members.filter(|member| !status.overview.health.contains_key(&member.name)) {
+        eprintln!(
+            "warning: {} does not answer, so only its name and gossip address are covered; export again when it is back",
+            member.name
+        );
+    }
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,67 @@
+//! The command names of earlier releases keep working, and only `--help` lists them.
+
+use crate::bench::{Bench, zone};
+
+/// The standard output of a command line that succeeds.
+fn output(bench: &Bench, line: &str) -> String {
+    let run = bench.run(&line.split_whitespace().collect::<Vec<_>>());
+    assert_eq!(run.code, 0, "{line}: {}", run.stderr);
+    run.stdout
+}
+
+/// The entries of the `Commands:` section: each name, and the first line of its description.
+fn entries(help: &str) -> Vec<(&str, &str)> {
+    let section = help.lines().skip_while(|line| *line != "Commands:").take_while(|line| *line != "Options:");
+    let entries = section.filter_map(|line| line.strip_prefix("  ")?.split_once(' '));
+    entries.filter(|(name, _)| !["", "help"].contains(name)).map(|(name, about)| (name, about.trim())).collect()
+}
+
+/// Each former name with its current one.
+fn former_names(bench: &Bench) -> Vec<(String, String)> {
+    let (mut names, mut open) = (Vec::new(), vec![String::new()]);
+    while let Some(noun) = open.pop() {
+        for (name, about) in entries(&output(bench, &format!("{noun} --help"))) {
+            let path = format!("{noun} {name}").trim().to_owned();
+            if let Some(current) = about.strip_prefix("Former name of ") {
+                names.push((path.clone(), current.trim_matches('`').to_owned()));
+            }
+            open.push(path);
+        }
+    }
+    names
+}
+
+#[test]
+fn each_former_name_has_the_help_of_its_current_name_and_is_hidden_from_the_short_help() {
+    let bench = Bench::new();
+    let names = former_names(&bench);
+    assert!(names.contains(&("person certificate".to_owned(), "ca show".to_owned())), "{names:?}");
+    for (former, current) in &names {
+        let (noun, name) = former.rsplit_once(' ').unwrap_or(("", former));
+        assert_eq!(output(&bench, &format!("{former} -h")), output(&bench, &format!("{current} -h")), "{former}");
+        let help = output(&bench, &format!("help {current}"));
+        assert_eq!(output(&bench, &format!("help {former}")), help, "{former}");
+        assert_eq!(output(&bench, &format!("{noun} help {name}")), help, "{former}");
+        let short = output(&bench, &format!("{noun} -h"));
+        assert!(entries(&short).iter().all(|(listed, _)| *listed != name), "{former}: {short}");
+    }
+}
+
+#[test]
+fn a_former_name_runs_the_current_command() {
+    let bench = Bench::new();
+    let _daemon = bench.daemon(vec![zone("example.org.", 7, 2)]);
+    for (former, current) in [("zones --json", "zone list --json"), ("config", "local-config show")] {
+        assert_eq!(output(&bench, former), output(&bench, current), "{former}");
+    }
+}
+
+#[test]
+fn manual_pages_exist_only_for_current_names() {
+    let bench = Bench::new();
+    output(&bench, "man pages");
+    let has_page = |name: &str| bench.path(&format!("pages/grapevine-{}.1", name.replace(' ', "-"))).exists();
+    for (former, current) in former_names(&bench) {
+        assert!(has_page(&current) && !has_page(&former), "`{former}` is now `{current}`");
+    }
+}
