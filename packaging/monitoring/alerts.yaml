@@ -48,7 +48,7 @@ groups:
           or max by (zone) (grapevine_zone_contested) > 0
         for: 10m
         labels: { severity: warning }
-        annotations: { summary: "Edits of {{ $labels.zone }} contradict each other: grapevine conflicts shows them." }
+        annotations: { summary: "Edits of {{ $labels.zone }} contradict each other: grapevine conflict list shows them." }
       - alert: GrapevineAnswersFail
         expr: increase(grapevine_answers_panicked_total[10m]) > 0
         labels: { severity: critical }

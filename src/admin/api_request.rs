@@ -160,7 +160,10 @@ fn escaped(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::features::zones::{WAIT, ZONE};
+    use super::*;
+
+    const ZONE: ApiRequest<(), ()> = get("/v1/zones/{origin}", "One zone");
+    const WAIT: ApiRequest<(), ()> = get("/v1/zones/{origin}/wait", "Wait for a zone");
 
     #[test]
     fn any_name_makes_a_path() {

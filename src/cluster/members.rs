@@ -8,7 +8,6 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
 use crate::inquiry::{AskError, MemberRequest};
-use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::ports::OutgoingInquiry;
 

@@ -249,8 +249,8 @@ fn short_strings<'t>(data: &[Token<'t>]) -> Vec<Token<'t>> {
 fn verb_of(token: &Token<'_>) -> Result<Verb, TextError> {
     match token.text.to_ascii_lowercase().as_slice() {
         b"add" => Ok(Verb::Add),
-        b"replace" => Ok(Verb::Replace),
-        b"delete" | b"del" => Ok(Verb::Delete),
+        b"set" | b"replace" => Ok(Verb::Replace),
+        b"remove" | b"delete" | b"del" => Ok(Verb::Delete),
         _ => Err(TextError::new("a line of a batch begins with add, replace or delete").or_at(token.at)),
     }
 }

@@ -33,4 +33,3 @@ pub(crate) use records::{answer, apply_saves, parse_wait, report, who};
 pub(crate) use state::ZonesFeature;
 pub(crate) use text_search::TextSearch;
 pub use wait::Condition;
-pub(crate) use wait::WAIT;
