@@ -6,7 +6,7 @@ use super::output::{print, print_json};
 use super::settings;
 use crate::config::Overrides;
 
-/// Shows the configuration that `serve` would run with, and where each value comes from
+/// Shows the configuration that `serve` would use, with the source of each value
 #[derive(clap::Args, Debug)]
 pub(super) struct ConfigArgs {
     #[command(flatten)]

@@ -6,7 +6,7 @@ use super::exit::{CommandFailure, Exit, OrExit};
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct ConfirmArgs {
-    /// Do not ask
+    /// Do not ask for confirmation
     #[arg(long, short)]
     yes: bool,
 }

@@ -26,13 +26,13 @@ pub(crate) struct ControlArgs {
     /// data/grapevine.sock] [env: GRAPEVINE_CONTROL]
     #[arg(long, value_name = "PATH")]
     control: Option<PathBuf>,
-    /// The HTTP interface of a node on another machine, such as https://ns1.example.net:8053 [env: GRAPEVINE_SERVER]
+    /// The HTTP API of a remote node, such as https://ns1.example.net:8053 [env: GRAPEVINE_SERVER]
     #[arg(long, value_name = "URL", conflicts_with = "control")]
     server: Option<RemoteServer>,
-    /// The token for it, or `@FILE`; `grapevine token add` makes one
+    /// The API token for --server, or `@FILE`; `grapevine token add` creates one
     #[arg(long, value_name = "TOKEN", env = "GRAPEVINE_TOKEN", hide_env_values = true)]
     token: Option<String>,
-    /// The daemon's configuration file, which names its control socket
+    /// The daemon's configuration file, to find its control socket
     #[arg(long, value_name = "FILE", conflicts_with = "control")]
     config: Option<PathBuf>,
 }

@@ -21,7 +21,7 @@ const VARIABLE: &str = "GRAPEVINE_COMPLETE";
 /// How long a person who pressed the tab key waits for a node at most.
 const ZONES_TIME: Duration = Duration::from_secs(1);
 
-/// Prints the completions for a shell: commands, options and the names of zones
+/// Prints shell completions for commands, options and zone names
 ///
 /// For bash: `source <(grapevine completions bash)`
 #[derive(clap::Args, Debug)]

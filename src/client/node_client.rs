@@ -114,7 +114,7 @@ impl ControlClient {
         let (mut sender, connection) = handshake.map_err(|error| self.broken(error))?;
         let request = self.endpoint.request(Method::GET, "/v1/backup").body(Full::default());
         let request: Request<Full<Bytes>> = request.map_err(|error| self.broken(error))?;
-        let late = || format!("nothing within {} s", TIMEOUT.as_secs());
+        let late = || format!("timed out after {} s", TIMEOUT.as_secs());
         let talk = async move {
             let response = tokio::time::timeout(TIMEOUT, sender.send_request(request)).await.map_err(|_| late())?;
             let mut response = response.map_err(|error| error.to_string())?;
@@ -152,7 +152,7 @@ impl ControlClient {
         limit: Duration,
     ) -> Result<Response<Bytes>, ClientError> {
         let answer = tokio::time::timeout(limit, self.exchange(method, path, body)).await;
-        let answer = answer.unwrap_or_else(|_| Err(self.broken(format!("nothing within {} s", limit.as_secs()))))?;
+        let answer = answer.unwrap_or_else(|_| Err(self.broken(format!("timed out after {} s", limit.as_secs()))))?;
         if answer.status().is_success() {
             return Ok(answer);
         }

@@ -195,10 +195,10 @@ impl Gate {
             return Ok(caller);
         }
         let least = needs.least_scope(zone.as_ref()).to_string();
-        let advice = format!("`grapevine token add NAME --scope {}` on any node makes one", shell_words(&least));
+        let advice = format!("`grapevine token add NAME --scope {}` on any node creates one", shell_words(&least));
         let (reason, status, message) = match caller.has_scope() {
             true if !has_token => {
-                let message = format!("{} may not do that: it takes the right `{least}`", caller.who());
+                let message = format!("{} may not do that: it requires the scope `{least}`", caller.who());
                 (RefusalReason::TokenScope, StatusCode::FORBIDDEN, message)
             }
             false => {
@@ -251,7 +251,7 @@ impl Gate {
         }
         let is_foreign = |origin: &str| origin.split_once("://").is_none_or(|(_, origin)| Some(origin) != host);
         if text(header::ORIGIN).is_some_and(is_foreign) {
-            return refuse(StatusCode::FORBIDDEN, "the request comes from a page of another site".to_owned());
+            return refuse(StatusCode::FORBIDDEN, "the request comes from another origin".to_owned());
         }
         Ok(())
     }

@@ -143,7 +143,7 @@ impl HttpListener {
                         listening.spawn(HttpListener { stop: stop.clone(), ..self.clone() }.accept(socket));
                         open.insert(address, stop);
                     }
-                    Err(error) => tracing::warn!(%address, port, %error, "the page is not at this service address"),
+                    Err(error) => tracing::warn!(%address, port, %error, "no web console at this service address"),
                 }
             }
             if !matches!(self.stop.run_until_cancelled(addresses.changed()).await, Some(Ok(()))) {

@@ -49,7 +49,7 @@ pub enum ControlSocketError {
         path: PathBuf,
     },
     /// Another error, such as a directory that is missing or cannot be written.
-    #[error("cannot make the control socket {}: {source}; its directory must exist and be writable", path.display())]
+    #[error("cannot create the control socket {}: {source}; its directory must exist and be writable", path.display())]
     Io {
         /// The socket.
         path: PathBuf,

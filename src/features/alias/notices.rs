@@ -20,8 +20,8 @@ const LOOK_AGAIN: Duration = Duration::from_millis(50);
 pub(crate) fn foreign_aliases(zone: &Zone) -> impl Iterator<Item = String> {
     zone.aliases_without_address().take(MAX_TOLD).map(|Alias { owner, target, .. }| {
         format!(
-            "{owner} has no address here: it is an alias of {target} (TYPE65401), and its zone is made elsewhere. In PowerDNS, \
-             `outgoing-axfr-expand-alias=yes` sends the addresses too"
+            "{owner} has no address here: it is an alias of {target} (TYPE65401), and its zone is a secondary or \
+             pre-signed zone. In PowerDNS, `outgoing-axfr-expand-alias=yes` sends the addresses too"
         )
     })
 }
@@ -57,13 +57,13 @@ fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasNote, n
         AliasTarget::Answers => None,
         AliasTarget::Silent(since_s) => {
             let time = lasting(since_s).map(|time| format!(" for {time}")).unwrap_or_default();
-            Some(format!("{owner} is an alias of {target}, about which nobody has answered{time}: {}", last("")))
+            Some(format!("{owner} is an alias of {target}, whose lookup has failed{time}: {}", last("")))
         }
         AliasTarget::Missing(since_s) => {
             let none = lasting(since_s).map_or("no address".to_owned(), |time| format!("had no address for {time}"));
             Some(format!("{owner} is an alias of {target}, which has {none}: {}", last(" for a day")))
         }
-        AliasTarget::Circular => Some(format!("the alias {owner} leads back to itself, so it has no address")),
+        AliasTarget::Circular => Some(format!("the alias {owner} forms a loop, so it has no address")),
     }
 }
 
@@ -130,7 +130,7 @@ impl AliasFeature {
             let told = added.iter().filter(|owner| !has_address(zone, owner)).map(|owner| {
                 let alias = zone.get(owner.as_wire()).and_then(|node| node.alias());
                 let problem = alias.and_then(|alias| self.alias_problem(&zones, zone, &alias, notes.get(owner)?));
-                problem.unwrap_or_else(|| format!("{owner} has no address yet; `grapevine status` says if that lasts"))
+                problem.unwrap_or_else(|| format!("{owner} has no address yet; `grapevine status` warns if that lasts"))
             });
             return told.collect();
         }

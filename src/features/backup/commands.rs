@@ -15,15 +15,14 @@ use crate::store::{Backup, BackupError, BackupHead, BackupZone, StoreSnapshot};
 /// How many zones are listed; JSON has them all.
 const SHOWN: usize = 20;
 
-/// Writes all zones of a node to one file, while it runs
+/// Writes a backup of a running node to one file
 ///
-/// The file appears once it is complete and has been read back. It contains everything that the node has, as of one
-/// moment.
+/// The backup is a consistent snapshot of all the node's data. The file appears once it is complete and verified.
 #[derive(clap::Args, Debug)]
 pub(crate) struct BackupArgs {
-    /// The file to write; an earlier one with that name is replaced
+    /// The file to write; an existing file is replaced
     file: PathBuf,
-    /// Take it from this data directory, which no daemon uses
+    /// Back up this data directory offline; no daemon may be using it
     #[arg(long, value_name = "DIR", conflicts_with_all = ["control", "config"])]
     data: Option<PathBuf>,
     #[command(flatten)]
@@ -34,16 +33,16 @@ pub(crate) struct BackupArgs {
 
 /// Creates a data directory from a backup
 ///
-/// A node that starts with this directory has the zones of the backup. It makes edits as a new author, and only joins
-/// the members that it is told to join.
+/// A node that starts with this directory serves the zones of the backup. It makes edits as a new author, and joins
+/// only the members that it is configured to join.
 #[derive(clap::Args, Debug)]
 pub(crate) struct RestoreArgs {
-    /// The backup
+    /// The backup file
     file: PathBuf,
     /// The data directory to create; it must be new or empty
     #[arg(long, value_name = "DIR", required_unless_present = "list")]
     data: Option<PathBuf>,
-    /// Check the backup and show its content, and restore nothing
+    /// Verify the backup and list its content, without restoring it
     #[arg(long, conflicts_with = "data")]
     list: bool,
     #[command(flatten)]

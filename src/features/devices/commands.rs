@@ -37,7 +37,7 @@ enum DeviceCommand {
     List(DeviceListArgs),
     /// Shows a named device with its addresses and group
     Show(ShowArgs),
-    /// Names a device, so that groups can have it whatever its addresses are
+    /// Names a device, so that groups match it even when its addresses change
     Set(DeviceSetArgs),
     /// Removes a device's name
     Remove(DeviceRemoveArgs),
@@ -45,7 +45,7 @@ enum DeviceCommand {
 
 #[derive(clap::Args, Debug)]
 struct DeviceSetArgs {
-    /// An address of the device, its hardware address, or the name that it has
+    /// The device's IP address, MAC address or current name
     device: String,
     /// The new name: letters, digits and hyphens
     name: String,
@@ -85,7 +85,7 @@ fn list(args: &DeviceListArgs) -> Result<Exit, CommandFailure> {
         return Ok(Exit::Ok);
     }
     if report.devices.is_empty() {
-        print("no device has asked yet\n")?;
+        print("no device has sent a query yet\n")?;
     } else {
         print(&render(&report.devices, now_ms()))?;
     }

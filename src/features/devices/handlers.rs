@@ -188,7 +188,7 @@ impl DevicesFeature {
         let has = |member: &GroupMember| present.is_some_and(|group| group.has(member));
         let read = |text: &String| {
             let wrong = || {
-                let message = format!("{text:?} is no address, no network and no device");
+                let message = format!("{text:?} is not an address, a network or a device");
                 ApiError::new(StatusCode::BAD_REQUEST, message)
             };
             let member = GroupMember::read(text).ok_or_else(wrong)?;
@@ -222,9 +222,9 @@ impl DevicesFeature {
         let gateways = crate::cluster::blocking(gateways).await.ok()?.ok()?;
         let router = gateways.into_iter().find(|gateway| self.known.has_asked(*gateway))?;
         Some(format!(
-            "the router {router} asks for the devices behind it, so they look like one: let them ask this cluster directly, by the \
-             router's DHCP settings; or if the router can name them, as dnsmasq does with add-mac and add-subnet=32,128, run \
-             `grapevine settings add devices.forwarders {router}`"
+            "the router {router} forwards queries for the devices behind it, so they look like one: let them query \
+             this cluster directly, by the router's DHCP settings; or if the router can identify them, as dnsmasq \
+             does with add-mac and add-subnet=32,128, run `grapevine settings add devices.forwarders {router}`"
         ))
     }
 }

@@ -23,7 +23,7 @@ pub(crate) async fn follow_neighbours(devices: &KnownDevices, stop: Cancellation
                 // Many devices have changed at once.
                 Err(error) if error.raw_os_error() == Some(libc::ENOBUFS) => None,
                 Err(error) => {
-                    Some(format!("the neighbour table cannot be read, so devices are told by their addresses: {error}"))
+                    Some(format!("the neighbour table cannot be read, so devices are identified by address: {error}"))
                 }
                 Ok(()) => None,
             };

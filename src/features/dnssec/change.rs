@@ -67,8 +67,8 @@ impl DnssecFeature {
     pub(crate) fn present_plan(&self, origin: &Name) -> Result<Option<SigningPlan>, ApiError> {
         self.signing.plan(&self.cluster.zones.load(), origin).map_err(|ClosedPlan| {
             refused(format!(
-                "this node cannot open the keys of {origin}; `grapevine status` says why. If they are lost, end the signing with \
-                 `grapevine dnssec unsign {origin} --now`, and sign the zone again"
+                "this node cannot decrypt the keys of {origin}; `grapevine status` says why. If they are lost, turn \
+                 signing off with `grapevine dnssec unsign {origin} --now`, and sign the zone again"
             ))
         })
     }
@@ -141,7 +141,7 @@ impl DnssecFeature {
     /// The form in which the zone refers to a plan.
     fn in_zone(&self, plan: &SigningPlan) -> Result<Vec<u8>, ApiError> {
         let without_key =
-            || ApiError::new(StatusCode::CONFLICT, "the cluster has no key to seal those of zones".to_owned());
+            || ApiError::new(StatusCode::CONFLICT, "the cluster has no key to encrypt the DNSSEC keys with".to_owned());
         Ok(plan.in_zone(&self.sealer.seal_text(&plan.to_string()).ok_or_else(without_key)?))
     }
 

@@ -11,20 +11,20 @@ use crate::zone::Name;
 /// The shortest time between changes of a key, in days. A change takes some days.
 const MIN_DAYS: u16 = 14;
 
-/// Signs zones with DNSSEC; every node makes the same signatures, and renews them by itself
+/// Manages DNSSEC signing; every node generates the same signatures and renews them automatically
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum DnssecCommand {
     /// Signs a zone, and prints the DS record for its parent zone
     Sign(SignArgs),
-    /// Shows which zones are signed, what happens next, and what a person has to do
+    /// Shows the signed zones, their next step, and any action that you must take
     Status(SignedArgs),
-    /// Gives a signed zone a new key, now or every few months; the old one stays until no cache needs it
+    /// Starts or schedules a key rollover; the old key stays until it has expired from caches
     Roll(RollArgs),
-    /// Ends the signing of a zone
+    /// Turns DNSSEC off for a zone
     ///
-    /// Clients that validate refuse answers without signatures while the parent zone has a DS record, and until caches have
-    /// forgotten it. So long the command refuses, and says until when to wait. With --yes, the signatures leave by themselves at
-    /// the right time.
+    /// Validating resolvers reject unsigned answers until the DS record has been removed from the parent zone and has
+    /// expired from caches. Until then the command refuses, and shows how long to wait. With --yes, the signatures are
+    /// removed automatically when it is safe.
     Unsign(UnsignArgs),
 }
 
@@ -32,20 +32,20 @@ pub(crate) enum DnssecCommand {
 pub(crate) struct SignArgs {
     #[command(flatten)]
     zone: ZoneArgs,
-    /// A private key that signs the zone now, as BIND, PowerDNS or Knot stores it, or the directory with all of them; give
-    /// all, so that clients that validate notice nothing
+    /// Import a current private key in BIND, PowerDNS or Knot format, or a directory of keys; import all of the zone's
+    /// keys, so that validation keeps working
     #[arg(long = "key", value_name = "FILE")]
     keys: Vec<PathBuf>,
-    /// More keys, as a shell makes them of `--key K*`
+    /// More key files, as the shell expands `--key K*`
     #[arg(value_name = "KEYS", requires = "keys")]
     more_keys: Vec<PathBuf>,
-    /// The algorithm of a new key: ecdsa, which all validators know, or ed25519, which is faster
+    /// The algorithm of a new key: ecdsa, which all validators support, or ed25519, which is faster
     #[arg(long, value_name = "ALGORITHM", conflicts_with = "keys")]
     algorithm: Option<String>,
-    /// Makes two keys: one that the parent zone names, and one for the records, which can change without the parent
+    /// Generate a KSK and a ZSK instead of one CSK; a ZSK rollover does not involve the parent zone
     #[arg(long, conflicts_with = "keys")]
     zone_key: bool,
-    /// How missing names are proved: with nsec, anybody can list the names of the zone, and with nsec3 only their hashes
+    /// Authenticated denial of existence: nsec allows zone walking, nsec3 reveals only hashed names
     #[arg(long, value_name = "NSEC|NSEC3")]
     denial: Option<String>,
 }
@@ -54,26 +54,26 @@ pub(crate) struct SignArgs {
 pub(crate) struct RollArgs {
     #[command(flatten)]
     zone: ZoneArgs,
-    /// Removes the old key now, without a look at the parent zone
+    /// Remove the old key now, without checking the parent zone
     #[arg(long)]
     finish: bool,
     /// The algorithm of the new key: ecdsa or ed25519
     #[arg(long, value_name = "ALGORITHM", conflicts_with = "finish")]
     algorithm: Option<String>,
-    /// Changes the key for the records, and not the one that the parent zone names
+    /// Roll the ZSK instead of the KSK
     #[arg(long, conflicts_with = "finish")]
     zone_key: bool,
-    /// Changes the key by itself from now on, such as every 90d; 0d ends that
+    /// Roll the key automatically at this interval, such as 90d; 0d turns that off
     #[arg(long, value_name = "TIME", value_parser = read_days, conflicts_with_all = ["finish", "algorithm", "zone_key"])]
     every: Option<u16>,
 }
 
 /// A whole number of days.
 fn read_days(text: &str) -> Result<u16, String> {
-    let time = humantime::parse_duration(text).map_err(|_| "a time is like 90d".to_owned())?;
+    let time = humantime::parse_duration(text).map_err(|_| "write an interval such as 90d".to_owned())?;
     let days = u16::try_from(time.as_secs() / 86_400).map_err(|_| "it is too long".to_owned())?;
     let is_usual = days >= MIN_DAYS || time.is_zero();
-    if is_usual { Ok(days) } else { Err(format!("keys change every {MIN_DAYS}d at most")) }
+    if is_usual { Ok(days) } else { Err(format!("the minimum rollover interval is {MIN_DAYS}d")) }
 }
 
 #[derive(clap::Args, Debug)]
@@ -100,7 +100,7 @@ pub(crate) struct UnsignArgs {
     /// The zone
     #[arg(value_name = "ORIGIN")]
     zone: Name,
-    /// Removes the signatures now, whatever the parent zone has; if that does harm, --yes is needed too
+    /// Remove the signatures now, regardless of the parent's DS record; needs --yes if that breaks validation
     #[arg(long)]
     now: bool,
     #[command(flatten)]
@@ -132,7 +132,7 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
             if args.json.json {
                 print_json(&signed)?;
             } else if signed.is_empty() {
-                print("the cluster signs no zone; `grapevine dnssec sign ORIGIN` begins\n")?;
+                print("the cluster signs no zone; `grapevine dnssec sign ORIGIN` signs one\n")?;
             } else {
                 let now_s = now_ms() / 1000;
                 print(&signed.iter().map(|zone| describe(zone, now_s)).collect::<Vec<_>>().join("\n"))?;
@@ -164,7 +164,7 @@ fn describe(signed: &SignedZone, now_s: u64) -> String {
     let SignedZone { zone, next, .. } = signed;
     let (renewed, expires) = (within(signed.renewed_s), within(signed.expires_s));
     let ds: String = signed.ds.iter().map(|ds| format!("    {zone} IN DS {ds}\n")).collect();
-    let schedule = signed.roll_days.map_or(String::new(), |days| format!(" Its key changes every {days} days."));
+    let schedule = signed.roll_days.map_or(String::new(), |days| format!(" Its key is rolled every {days} days."));
     let head = format!(
         "{zone} is signed.{schedule} The next signatures are renewed in {renewed}, and the first would expire in {expires}."
     );
@@ -197,7 +197,7 @@ mod tests {
             expires_s: 1_209_600,
             renewed_s: 604_800,
         };
-        let expected = "corp.example. is signed. Its key changes every 90 days. The next signatures are\nrenewed in 7d, and \
+        let expected = "corp.example. is signed. Its key is rolled every 90 days. The next signatures\nare renewed in 7d, and \
                         the first would expire in 14d.\n  Give it these:\n    corp.example. IN DS 1 13 2 AB\n  K1 is left out\n";
         assert_eq!(describe(&signed, 0), expected);
     }

@@ -76,7 +76,7 @@ pub(crate) async fn sign(
 ) -> Result<Json<SignedZone>, ApiError> {
     let origin = parse_origin(&origin)?;
     let request = read::<Option<SignZone>>(&body)?.unwrap_or_default();
-    let problem = || unusable("missing names are proved with nsec or nsec3".to_owned());
+    let problem = || unusable("denial of existence must be nsec or nsec3".to_owned());
     let denial = request.denial.as_deref().map(|text| text.parse::<Denial>().map_err(|()| problem())).transpose()?;
     let algorithm = parse_algorithm(request.algorithm.as_deref())?;
     let node_status = dnssec.cluster.node_status().await;
@@ -87,7 +87,7 @@ pub(crate) async fn sign(
     if let Some(known) = dnssec.present_plan(&origin)? {
         if !request.keys.is_empty() || algorithm.is_some() || request.zone_key {
             return Err(refused(format!(
-                "{origin} has keys already; `grapevine dnssec roll {origin}` gives it a new one"
+                "{origin} has keys already; `grapevine dnssec roll {origin}` starts a key rollover"
             )));
         }
         let plan = if known.is_ending() { dnssec.continued(&known).await } else { known.clone() };
@@ -105,8 +105,8 @@ pub(crate) async fn sign(
     let mut keys: Vec<PlannedKey> = match &request.keys[..] {
         [] if is_foreign => {
             return Err(refused(format!(
-                "{origin} is signed elsewhere or follows another server; give its private keys with --key, so that clients \
-                 that validate go on to get answers"
+                "{origin} is signed elsewhere or is a secondary zone; give its private keys with --key, so that \
+                 validation keeps working"
             )));
         }
         [] => {
@@ -163,7 +163,7 @@ pub(crate) async fn roll(
         }
         (false, false, false) => {
             if request.zone_key && plan.keys.iter().all(|planned| planned.key.is_named()) {
-                return Err(refused(format!("{origin} has one key for everything; change it without --zone-key")));
+                return Err(refused(format!("{origin} has a single key (CSK); roll it without --zone-key")));
             }
             let wanted = wanted_keys(&plan, algorithm, !request.zone_key);
             begin(&plan, new_keys(&plan.keys, &wanted, &mut rand::random))
@@ -172,7 +172,7 @@ pub(crate) async fn roll(
         (true, false, false) => return Err(refused(format!("{origin} has no old key"))),
         _ => {
             return Err(refused(format!(
-                "{origin} is changing its key; `grapevine dnssec status` says what comes next"
+                "{origin} is in a key rollover; `grapevine dnssec status` says what comes next"
             )));
         }
     };
@@ -210,10 +210,10 @@ pub(crate) async fn unsign(
     let reason = dnssec.reason_to_stay_signed(&origin).await;
     if let Some(reason) = reason.as_ref().filter(|_| request.only_if_safe) {
         let way_out = match request.now {
-            true => format!("`grapevine dnssec unsign {origin} --now --yes` removes the signatures all the same"),
-            false => format!(
-                "`grapevine dnssec unsign {origin} --yes` lets the signatures leave by themselves at the right time"
-            ),
+            true => format!("`grapevine dnssec unsign {origin} --now --yes` removes the signatures anyway"),
+            false => {
+                format!("`grapevine dnssec unsign {origin} --yes` removes the signatures automatically when it is safe")
+            }
         };
         return Err(refused(format!("{origin} stays signed: {reason}. {way_out}")));
     }

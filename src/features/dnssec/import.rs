@@ -65,7 +65,7 @@ fn choose(origin: &Name, published: PublishedKeys<'_>, request: &SignZone, now_s
         return Err(format!("{origin} is also signed with the keys {}; give their files, too", tags(&missing)));
     }
     if given.keys.iter().all(|planned| !planned.key.is_named()) {
-        return Err("none of these keys can be named by the parent zone".to_owned());
+        return Err("none of these keys is a KSK or CSK".to_owned());
     }
     if published.is_signed && !revoked.is_empty() {
         given.left_out.push(format!("the key {} leaves the zone: it was revoked", tags(&revoked)));

@@ -56,8 +56,8 @@ impl DnssecFeature {
 /// What to do about a zone that lost its signatures too early.
 pub(crate) fn missing_signatures(origin: &Name) -> String {
     format!(
-        "the parent zone has a DS record for {origin}, which is not signed here any more: clients that validate refuse its \
-         answers until the record is removed there"
+        "the parent zone has a DS record for {origin}, which is not signed here any more: validating resolvers reject \
+         its answers until the record is removed there"
     )
 }
 
@@ -131,18 +131,18 @@ impl DnssecFeature {
         match ParentRecords::departure(parent.as_ref()) {
             Departure::Safe => None,
             Departure::Later(in_s) => Some(format!(
-                "the parent zone has no DS record for {origin}, but caches can have one until {}, and clients that validate \
-                 would refuse answers without signatures",
+                "the parent zone has no DS record for {origin}, but caches can have one until {}, and validating \
+                 resolvers would reject unsigned answers",
                 date(in_s)
             )),
             Departure::Named(wait_s) => Some(format!(
-                "the parent zone has a DS record for {origin}, so clients that validate refuse answers without signatures. Remove \
-                 the record there; the signatures can leave {} after that",
+                "the parent zone has a DS record for {origin}, so validating resolvers reject unsigned answers. \
+                 Remove the record there; the signatures can be removed {} after that",
                 span(Duration::from_secs(wait_s.into()))
             )),
             Departure::Unknown => Some(format!(
-                "this node cannot find out whether the parent zone has a DS record for {origin}. With one, clients that validate \
-                 refuse answers without signatures. If there is one, remove it, and wait until its TTL has passed"
+                "this node cannot find out whether the parent zone has a DS record for {origin}. With one, validating \
+                 resolvers reject unsigned answers. If there is one, remove it, and wait until its TTL has passed"
             )),
         }
     }

@@ -144,8 +144,8 @@ impl DnssecFeature {
         });
         let closed = self.closed_zones().into_iter().map(|zone| {
             format!(
-                "the keys of {zone} were sealed by a cluster with another key or another name, so it has no signatures: start the \
-                 nodes with that name, or add that key as a second line to the key file"
+                "the keys of {zone} were encrypted by a cluster with another key or another name, so it has no \
+                 signatures: start the nodes with that name, or add that key as a second line to the key file"
             )
         });
         let failed = self.signing.failed().into_iter().map(|zone| {
@@ -181,8 +181,8 @@ fn advice(plan: &SigningPlan, parent: Option<&ParentRecords>, next_s: Option<u32
                 .to_owned()
         } else if plan.is_first() {
             format!(
-                "This node cannot find out which DS records the parent zone has. Caches and secondaries can still have answers \
-                 without signatures. {from}, the parent zone can have these:"
+                "This node cannot find out which DS records the parent zone has. Caches and secondaries can still \
+                 have unsigned answers. {from}, the parent zone can have these:"
             )
         } else if has_named(KeyUse::Next) {
             format!(
@@ -200,30 +200,30 @@ fn advice(plan: &SigningPlan, parent: Option<&ParentRecords>, next_s: Option<u32
     let names = |is_for| parent.names_one(plan, is_for);
     if plan.is_ending() {
         return if parent.ds.is_empty() {
-            format!("The signatures leave {when}: no cache has a DS record of the zone then. There is nothing to do.")
+            format!("The signatures are removed {when}: no cache has its DS record then. There is nothing to do.")
         } else {
             let after = span(Duration::from_secs(parent.forgotten_after_s.into()));
             format!(
-                "The signing ends. Remove the DS records from the parent zone; some parents do that by themselves. The signatures \
-                 leave {after} after that."
+                "The signing ends. Remove the DS records from the parent zone; some parents do that automatically. \
+                 The signatures are removed {after} after that."
             )
         };
     }
     if plan.is_first() {
         return if parent.ds.is_empty() {
             format!(
-                "The parent zone has no DS record, so clients do not check the signatures yet. Caches and secondaries can still \
-                 have answers without signatures. {from}, give the parent zone these:"
+                "The parent zone has no DS record, so resolvers do not validate the signatures yet. Caches and \
+                 secondaries can still have unsigned answers. {from}, give the parent zone these:"
             )
         } else {
             format!(
-                "The parent zone has a DS record already, so clients that validate refuse the answers without signatures that \
+                "The parent zone has a DS record already, so validating resolvers reject the unsigned answers that \
                  caches and secondaries can still have, {until}. These are the right records:"
             )
         };
     }
     if parent.ds.is_empty() {
-        return "The parent zone has no DS record, so clients do not check the signatures yet. Give it these:"
+        return "The parent zone has no DS record, so resolvers do not validate the signatures yet. Give it these:"
             .to_owned();
     }
     match (names(KeyUse::Current), names(KeyUse::Past)) {
@@ -233,18 +233,18 @@ fn advice(plan: &SigningPlan, parent: Option<&ParentRecords>, next_s: Option<u32
             )
         }
         (true, true) => {
-            "The parent zone names the new key and the old one. Remove the DS record of the old key, and keep these:".to_owned()
+            "The parent zone has DS records for the new key and the old one. Remove the DS record of the old key, and keep these:".to_owned()
         }
         (false, true) => "The zone has a new key. Replace the DS records at the parent zone by these:".to_owned(),
         (true, false) if has_named(KeyUse::Past) => {
-            format!("The parent zone names the new key. The old one leaves {when}. There is nothing to do. The DS records:")
+            format!("The parent zone has the new key's DS record. The old key is removed {when}. There is nothing to do. The DS records:")
         }
         (true, false) => {
-            let next = next_s.map(|next_s| format!(" The key changes next on {}.", date(next_s))).unwrap_or_default();
-            format!("The parent zone names the key.{next} There is nothing to do. The DS records:")
+            let next = next_s.map(|next_s| format!(" The next rollover is on {}.", date(next_s))).unwrap_or_default();
+            format!("The parent zone has the key's DS record.{next} There is nothing to do. The DS records:")
         }
         (false, false) => {
-            "The parent zone names other keys, so clients that validate get no answers. Replace its DS records by these:".to_owned()
+            "The parent zone has DS records for other keys, so validation fails. Replace its DS records by these:".to_owned()
         }
     }
 }
@@ -275,7 +275,7 @@ mod tests {
         assert!(said(&[KeyUse::Past, KeyUse::Current], None).contains("roll --finish"));
         assert!(said(&one, Some(&[])).contains("no DS record"));
         assert!(said(&one, Some(&[1])).contains("nothing to do"));
-        assert!(said(&one, Some(&[9])).contains("names other keys"));
+        assert!(said(&one, Some(&[9])).contains("for other keys"));
         let first = [KeyUse::Next];
         assert!(said(&first, None).contains("From 1970-01-02T00:00:00Z on"));
         assert!(said(&first, Some(&[])).contains("From 1970-01-02T00:00:00Z on, give"));
@@ -284,11 +284,11 @@ mod tests {
         let changed = [KeyUse::Past, KeyUse::Current];
         assert!(said(&changed, Some(&[1])).contains("Replace the DS records"));
         assert!(said(&changed, Some(&[1, 2])).contains("Remove the DS record of the old key"));
-        assert!(said(&changed, Some(&[2])).contains("leaves on 1970-01-02T00:00:00Z"));
+        assert!(said(&changed, Some(&[2])).contains("removed on 1970-01-02T00:00:00Z"));
         let ending = [KeyUse::Past];
         assert!(said(&ending, None).contains("--now"));
-        assert!(said(&ending, Some(&[1])).contains("leave 1day 1h after that"));
-        assert!(said(&ending, Some(&[])).contains("leave on 1970-01-02T00:00:00Z"));
+        assert!(said(&ending, Some(&[1])).contains("removed 1day 1h after that"));
+        assert!(said(&ending, Some(&[])).contains("removed on 1970-01-02T00:00:00Z"));
         assert_eq!(ds_text(&[1, 2, 13, 2, 0xab]), "258 13 2 AB");
     }
 }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-
 use super::parent_watch::ParentWatch;
 use crate::cluster::{Cluster, Component, Parts};
 use crate::dnssec::Signer;

@@ -8,25 +8,25 @@ use super::rotation::ROTATE_KEY;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, print, print_json};
 use crate::gossip::{ClusterKey, Keyring};
 
-/// Creates a new cluster key
+/// Generates a cluster key
 ///
 /// Every machine with the key can join the cluster and change its zones. Copy the file to every node, and pass it with
 /// --key-file.
 #[derive(clap::Args, Debug)]
 pub(crate) struct KeygenArgs {
-    /// Write the key to this file, which only you can read; an existing file is never overwritten. Without a file it is
-    /// printed
+    /// Write the key to this file, readable only by you; an existing file is never overwritten. Without a file, the key
+    /// is printed
     file: Option<PathBuf>,
     #[command(flatten)]
     json: JsonArgs,
 }
 
-/// Changes the key that the nodes of the cluster share
+/// Manages the cluster key
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum KeysCommand {
-    /// Gives all nodes a new key, and removes the old one
+    /// Rotates the cluster key on all nodes, and removes the old key
     ///
-    /// The nodes go on in the meantime. All of them must run, and must be able to write their key files.
+    /// Service is not interrupted. All nodes must be running and able to write their key files.
     Rotate(KeysRotateArgs),
 }
 

@@ -113,7 +113,7 @@ impl ClusterKeys for NodeKeys {
             && *key != change.key
             && since.elapsed() < EXCHANGE_TIME
         {
-            return Err(format!("{by} is changing the key at the moment; try again in two minutes"));
+            return Err(format!("{by} is rotating the key at the moment; try again in two minutes"));
         }
         let key = ClusterKey::parse(&change.key.0).ok_or("the new key is malformed")?;
         let old = Keyring::load(&file).map_err(text)?.keyring;

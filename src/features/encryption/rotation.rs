@@ -78,7 +78,7 @@ pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<Ke
     }
     let unfinished = |reason: String| {
         refused(format!(
-            "{reason}; all nodes go on, and accept the old key too: run the command again when this is solved"
+            "{reason}; all nodes keep running, and accept the old key too: run the command again when this is solved"
         ))
     };
     shared.change_keys(&change(KeyStep::SealWith)).await.map_err(unfinished)?;
@@ -132,7 +132,7 @@ impl EncryptionFeature {
         {
             if since.elapsed() > SEAL_TIME {
                 return Err(
-                    "the TSIG keys, the keys of signed zones and the URLs with passwords are not sealed with the new key yet"
+                    "the TSIG keys, the keys of signed zones and the URLs with passwords are not encrypted with the new key yet"
                         .to_owned(),
                 );
             }

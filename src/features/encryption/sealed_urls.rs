@@ -10,7 +10,7 @@ use crate::inquiry::SEALED_URLS;
 use crate::settings::ClusterSetting;
 use crate::zone::{Change, Name, Record, RecordKey, Zone};
 
-const NO_KEY: &str = "this cluster has no key to seal it with; `grapevine keygen` makes one";
+const NO_KEY: &str = "this cluster has no key to encrypt it with; `grapevine keygen` generates one";
 
 /// Encrypts the secrets in URLs.
 pub(crate) struct UrlSealer {
@@ -53,11 +53,11 @@ impl UrlSealer {
         if let Some(away) = node_status.missing().next() {
             let name = &away.name;
             return Some(format!(
-                "it is sealed once {name} is back, or is removed with `grapevine members forget {name}`"
+                "it is encrypted once {name} is back, or is removed with `grapevine members forget {name}`"
             ));
         }
         let old = self.cluster.member_without(&node_status, ability).await?;
-        Some(format!("it is sealed once {old} runs this release and answers"))
+        Some(format!("it is encrypted once {old} runs this release and answers"))
     }
 
     /// A warning if a change of the settings has a secret that cannot be sealed.

@@ -78,7 +78,7 @@ impl AskQuery {
         text.parse()
             .ok()
             .filter(is_askable)
-            .ok_or_else(|| ApiError::new(StatusCode::BAD_REQUEST, format!("{text:?} is not a type of records")))
+            .ok_or_else(|| ApiError::new(StatusCode::BAD_REQUEST, format!("{text:?} is not a record type")))
     }
 }
 

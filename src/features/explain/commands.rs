@@ -13,19 +13,19 @@ use crate::zone::{Name, RecordType};
 /// The most members whose names are shown for one answer.
 const AT_A_GLANCE: usize = 12;
 
-/// Asks every member, and shows the answers side by side
+/// Queries every member, and compares the responses
 #[derive(clap::Args, Debug)]
 pub(crate) struct AskArgs {
-    /// The name, or a URL or another text with it
+    /// The domain name, or a URL or other string that contains it
     #[arg(value_parser = asked_name)]
     name: Name,
     /// The record type
     #[arg(default_value = "A", value_name = "TYPE")]
     rtype: RecordType,
-    /// As this client gets it: its address, or its name if the cluster has it
+    /// Query as this client: its address, or its name if the cluster knows it
     #[arg(long, value_name = "CLIENT", conflicts_with = "group")]
     client: Option<String>,
-    /// As the clients of this group get it
+    /// Query as a client of this group
     #[arg(long, value_name = "GROUP")]
     group: Option<String>,
     #[command(flatten)]
@@ -34,7 +34,7 @@ pub(crate) struct AskArgs {
     json: JsonArgs,
 }
 
-/// Explains an answer: the zone, the wildcard or the delegation, who wrote the records, and whether they were cached
+/// Explains a response: the zone, wildcard or delegation, the authors of the records, and whether they were cached
 #[derive(clap::Args, Debug)]
 pub(crate) struct ExplainArgs {
     #[command(flatten)]
@@ -98,10 +98,10 @@ fn render(report: &AskReport, explaining: &str) -> String {
         text.push_str(&answered(answer));
     }
     if !report.down.is_empty() {
-        text.push_str(&format!("\n{}", wrap(&format!("not asked, because down: {}", report.down.join(", ")), "")));
+        text.push_str(&format!("\n{}", wrap(&format!("not queried, because down: {}", report.down.join(", ")), "")));
     }
     if report.answers.iter().any(|answer| answer.blocked_by.is_some()) {
-        text.push_str(&format!("\n`{explaining}` names the rule and the way out\n"));
+        text.push_str(&format!("\n`{explaining}` shows the rule and how to override it\n"));
     }
     let count = report.answers.len();
     match (report.is_same, count) {

@@ -18,7 +18,7 @@ impl ExplainFeature {
         let began = Instant::now();
         let answer = timeout(ANSWER_TIME, self.answers.answer(&query(name, rtype), client)).await;
         let message = match answer {
-            Ok(message) => message.ok_or_else(|| "it gives this client no answer".to_owned()),
+            Ok(message) => message.ok_or_else(|| "it does not answer this client".to_owned()),
             Err(_) => Err(format!("no answer within {} seconds", ANSWER_TIME.as_secs())),
         };
         OwnAnswer { message, took_us: began.elapsed().as_micros() as u64 }

@@ -172,15 +172,15 @@ pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
         PolicyEffect::Canary => {
             let place = if list.is_some() { "" } else { &place };
             format!(
-                "{who} blocks names: programs ask for {rule} to find out whether they may go around this server, and may \
-                 not if it does not exist; `grapevine allow {rule}{place}` lets them"
+                "{who} blocks names: applications query {rule} to find out whether they may bypass this server, and \
+                 may not if it does not exist; `grapevine allow {rule}{place}` lets them"
             )
         }
         PolicyEffect::Replaced => format!("{who} has another answer: {shown}"),
         PolicyEffect::Blocked if is_about_clients => format!("{who} blocks everything for this client: {rule}"),
         PolicyEffect::Blocked if list.is_some() => {
             let name = name.to_string();
-            format!("{who} blocks it: {shown}; `grapevine allow {}` overrules that", name.trim_end_matches('.'))
+            format!("{who} blocks it: {shown}; `grapevine allow {}` overrides that", name.trim_end_matches('.'))
         }
         PolicyEffect::Blocked => {
             let blocked = rule.trim_start_matches("*.");
@@ -223,7 +223,7 @@ fn describe(step: &TraceStep, rtype: RecordType) -> (Option<Name>, RecordType, S
         Match::Outside => (None, rtype, "no zone of this cluster has it".to_owned()),
         Match::Exact => (Some(name.clone()), used, format!("the name exists{}", has(name))),
         Match::Wildcard(owner) => {
-            (Some(owner.clone()), used, format!("the name does not exist, and {owner} stands for it{}", has(owner)))
+            (Some(owner.clone()), used, format!("the name does not exist, and {owner} matches it{}", has(owner)))
         }
         Match::Delegation(cut) => {
             (Some(cut.clone()), RecordType::NS, format!("{cut} is delegated to other name servers"))
@@ -287,10 +287,10 @@ impl ExplainFeature {
             (None, Some(own)) => format!("{place}, and {own}"),
             (None, None) if is_first && answers.is_paused(client) => {
                 format!(
-                    "{place}, and `grapevine pause` says until when nothing is blocked; upstream resolvers are asked"
+                    "{place}, and `grapevine pause` says until when nothing is blocked; upstream resolvers are queried"
                 )
             }
-            (None, None) if is_first => format!("{place}, so upstream resolvers are asked"),
+            (None, None) if is_first => format!("{place}, so upstream resolvers are queried"),
             (None, None) => place.to_owned(),
         };
         OutsideStep { name, why, rule }

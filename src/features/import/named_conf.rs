@@ -14,11 +14,11 @@ use crate::named_conf::{BindServer, BindZone, LeftOut, ZoneSource, expand, parse
 use crate::text::{plural, text_of};
 use crate::zone::{Name, RecordType, Zone};
 
-/// Takes over the zones, keys and rights in a configuration of BIND
+/// Imports the zones, TSIG keys and ACLs of a BIND configuration
 ///
-/// Zones are read from their files. With --from they are transferred from the running server and follow it, until
-/// `grapevine zone adopt` takes them over. Secondary zones follow their own primaries. The last lines name each statement
-/// that has no counterpart here, and what to do about it.
+/// Zones are read from their files. With --from they become secondary zones of the running server, until
+/// `grapevine zone adopt` makes them editable. Secondary zones keep their own primaries. The output ends with each
+/// unsupported statement and what to do about it.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneImportArgs {
     /// named.conf, or the output of `named-checkconf -p`
@@ -26,7 +26,7 @@ pub(crate) struct ZoneImportArgs {
     /// The view to import, if there are several
     #[arg(long, value_name = "NAME")]
     view: Option<String>,
-    /// The address of the running server, to mirror its zones
+    /// The address of the running server, to transfer its zones from
     #[arg(long, value_name = "ADDRESS")]
     from: Option<String>,
     /// The TSIG key for these transfers
@@ -88,7 +88,7 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
         print(&format!("{} imported\n", plural(done, "zone")))?;
     }
     if !left_out.is_empty() {
-        print(&format!("\nnot taken over:\n  {}\n", left_out.join("\n  ")))?;
+        print(&format!("\nnot imported:\n  {}\n", left_out.join("\n  ")))?;
     }
     Ok(exit)
 }

@@ -20,24 +20,25 @@ use crate::zone::Name;
 /// The setting with the servers that are notified of changes.
 const SECONDARIES: &str = "dns.also-notify";
 
-/// Lets another cluster answer for zones, without private keys or the right to edit
+/// Makes this cluster the hidden primary of another cluster, which gets no private keys and cannot edit
 ///
-/// Prints the command that makes it do so. The other cluster gets the finished zones, with their signatures, and every later change. Run it
-/// again to add zones.
+/// Prints the command to run on the other cluster. That cluster transfers the zones with their signatures, and every
+/// later change. Run this command again to add zones.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZonePublishArgs {
     /// A name for the other cluster, such as edge
     name: String,
-    /// The zones, or `all` for all that there are and will be; its key may then also read the settings
+    /// The zones, or `all` for all current and future zones; with `all`, its key may also read the settings
     #[arg(value_name = "ZONE", required_unless_present = "remove")]
     zones: Vec<String>,
-    /// An address of a node there, which is notified of changes; without any, it looks by itself from time to time
+    /// The address of a secondary node that gets NOTIFY messages; without any, the other cluster polls
     #[arg(long, value_name = "ADDRESS")]
     notify: Vec<String>,
-    /// The address at which it reaches a node of this cluster, as often as there are some [default: those of all members]
+    /// The address at which the secondaries reach a node of this cluster; may be repeated [default: those of all
+    /// members]
     #[arg(long, value_name = "ADDR:PORT")]
     at: Vec<SocketAddr>,
-    /// Take back these zones, or without any the whole offer, with its key
+    /// Stop publishing these zones; without zones, remove the whole offer and its key
     #[arg(long, conflicts_with_all = ["at", "notify"])]
     remove: bool,
     #[command(flatten)]
@@ -46,10 +47,10 @@ pub(crate) struct ZonePublishArgs {
     control: ControlArgs,
 }
 
-/// Answers for the zones of another cluster that `grapevine zone publish` there offers
+/// Makes this cluster a secondary for the zones that another cluster offers with `grapevine zone publish`
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneFollowArgs {
-    /// The words that `zone publish` has printed
+    /// The offer that `zone publish` printed
     offer: String,
     #[command(flatten)]
     control: ControlArgs,
@@ -84,7 +85,7 @@ const ALGORITHM: &str = "hmac-sha256";
 pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
     // Nobody can ask the Internet for a name below `invalid` (RFC 9432 §5.1).
     let name: Name = format!("{}.catalog.invalid", args.name).parse().map_err(|_| {
-        CommandFailure::say(Exit::Usage, format!("{:?} cannot be part of a name; take a word such as edge", args.name))
+        CommandFailure::say(Exit::Usage, format!("{:?} cannot be part of a name; use a word such as edge", args.name))
     })?;
     let client = args.control.client()?.in_one_change();
     let rules = args.zones.iter().map(|zone| rule(&client, &name, zone)).collect::<Result<Vec<String>, _>>()?;
@@ -111,7 +112,7 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
             let request =
                 AddKeys { new: Some(name.clone()), algorithm: Some(ALGORITHM.to_owned()), ..AddKeys::default() };
             let added = ask(client.send(ADD_TSIG_KEYS.with(&request)))?.into_iter().next();
-            added.ok_or_else(|| CommandFailure::say(Exit::No, "the node has made no key".to_owned()))?
+            added.ok_or_else(|| CommandFailure::say(Exit::No, "the node generated no key".to_owned()))?
         }
     };
     for rule in rules.iter().chain([&transfer(&name, &name.to_string())]) {
@@ -185,7 +186,7 @@ pub(crate) fn follow(args: &ZoneFollowArgs) -> Result<Exit, CommandFailure> {
     let primaries = offer.primaries.iter().map(ToString::to_string).collect();
     let request = MirrorRequest { primaries, key: Some(offer.name.clone()), catalog: true };
     ask(client.send(MIRROR.with(&request).of(&offer.name)))?;
-    print("this cluster answers for the zones of the other one; `grapevine zone mirror` shows their state\n")?;
+    print("this cluster is a secondary for the zones of the other one; `grapevine zone mirror` shows their state\n")?;
     Ok(Exit::Ok)
 }
 

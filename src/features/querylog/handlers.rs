@@ -428,14 +428,12 @@ fn kept_on(node: &str, kept: KeptSpan, took: Duration) -> KeptOnNode {
     let problems: Vec<String> = disk.into_iter().chain(clock).collect();
     let missing = kept.gaps.into_iter().map(|QueryGap { from_ms, until_ms, queries, cause }| {
         let reason = match cause {
-            GapCause::TooFast => "they came faster than the node could note them".to_owned(),
-            GapCause::Disk(problem) => format!("the disk did not take them: {problem}"),
+            GapCause::TooFast => "they came faster than the node could log them".to_owned(),
+            GapCause::Disk(problem) => format!("writing to disk failed: {problem}"),
             GapCause::Flood(AskingClient { address: Some(address), .. }) => {
-                format!("{address} asked so much that there was no room for the queries of others")
+                format!("{address} sent so many queries that those of other clients were dropped")
             }
-            GapCause::Flood(_) => {
-                "one client asked so much that there was no room for the queries of others".to_owned()
-            }
+            GapCause::Flood(_) => "one client sent so many queries that those of other clients were dropped".to_owned(),
         };
         MissingQueries { from_ms, until_ms, queries, reason }
     });
@@ -523,7 +521,7 @@ impl QueryLogFeature {
             AnswerSource::Blocked(zone) if rule.as_ref().is_none_or(|rule| rule.zone.to_string() != **zone) => {
                 // The rule can also be about an alias behind the name.
                 format!(
-                    "{} blocked it, or an alias that it leads to; `grapevine explain` says what holds now",
+                    "{} blocked it, or an alias that it leads to; `grapevine explain` shows the current result",
                     query.source
                 )
             }

@@ -48,7 +48,7 @@ pub(crate) async fn flush(State(shared): Ctx, Path(name): Path<String>) -> Resul
 
 impl ResolverFeature {
     fn resolver(&self) -> Result<Arc<Resolver>, ApiError> {
-        let message = "this node resolves no names outside its zones; name a resolver with --upstream";
+        let message = "recursive resolution is off on this node; set an upstream with --upstream";
         self.resolver.get().ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, message))
     }
 }
@@ -59,7 +59,7 @@ impl ResolverFeature {
         let Some(resolver) = self.resolver.get() else { return Vec::new() };
         if resolver.settings().is_without_system {
             let reason = "/etc/resolv.conf names no resolver except this node";
-            return vec![format!("names outside the zones do not resolve: {reason}")];
+            return vec![format!("recursive resolution fails: {reason}")];
         }
         let upstreams = resolver.failing();
         let by_domain = upstreams.chunk_by(|a, b| a.domain == b.domain);
@@ -72,7 +72,7 @@ impl ResolverFeature {
                 "." if resolver.is_relayed() => {
                     format!("other members resolve for it, because its upstreams fail: {problems}")
                 }
-                "." => format!("names outside the zones do not resolve: {problems}"),
+                "." => format!("recursive resolution fails: {problems}"),
                 domain => format!("names below {domain} do not resolve: {problems}"),
             })
         });

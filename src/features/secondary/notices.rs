@@ -65,8 +65,8 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
     }
     notices.extend(contested_zones(zones).into_iter().take(MAX_REASONS).map(|(zone, catalog)| {
         format!(
-            "several followed catalogs list {zone}, and it follows {catalog}, which had it first: remove it there, or name its next \
-             catalog there (coo)"
+            "several followed catalogs list {zone}, and it follows {catalog}, which had it first: remove it there, or \
+             set its coo property to the new catalog"
         )
     }));
     notices

@@ -122,7 +122,7 @@ impl ServiceAddressFeature {
             return drained.map(Json).map_err(|reason| ApiError::new(StatusCode::CONFLICT, reason));
         };
         let Some(member) = others(&node_status).find(|member| member.name == name) else {
-            let message = format!("no member that runs is named {name:?}");
+            let message = format!("no running member is named {name:?}");
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         };
         let options = drain.filter(|drain| *drain != Drain::default());

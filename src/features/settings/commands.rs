@@ -22,8 +22,8 @@ pub(crate) struct SettingsArgs {
 }
 
 const EXAMPLES: &str = "\
-The names and values are those of the configuration file (docs/reference/configuration.md). What a node's own file or flags set
-counts on that node.
+The keys and values are those of the configuration file (docs/reference/configuration.md). A node's own file and flags
+override them on that node.
 
 Examples:
   grapevine settings set resolver.upstreams 192.0.2.53 198.51.100.53
@@ -37,17 +37,17 @@ pub(super) enum SettingsCommand {
     List(ListArgs),
     /// Shows a setting with its author and local overrides
     Show(ShowArgs),
-    /// Sets a value on all nodes, and says which ones use it
+    /// Sets a value on all nodes, and reports which nodes use it
     Set(SetArgs),
-    /// Adds elements to a list, whose others stay
+    /// Adds elements to a list
     Add(ElementArgs),
     /// Removes elements from a list
     Remove(ElementArgs),
     /// Resets a setting to its default
     Reset(ResetArgs),
-    /// Lists the changes, the newest first
+    /// Lists the changes of settings, newest first
     Log(ListArgs),
-    /// Takes back the last change, or the last one of a setting
+    /// Undoes the last change, or the last change of one setting
     Undo(UndoArgs),
 }
 
@@ -100,7 +100,7 @@ pub(super) struct UndoArgs {
 /// The options of every change.
 #[derive(clap::Args, Debug)]
 struct ChangeArgs {
-    /// End with 5 unless every live member has answered that it has the change
+    /// Exit with 5 unless every live member confirms the change
     #[arg(long, value_name = "LEVEL", value_parser = ["all"])]
     wait: Option<String>,
     #[command(flatten)]
@@ -139,7 +139,7 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
             let changes = log.control.ask(SETTINGS_LOG)?;
             match (&changes[..], log.json.json) {
                 (changes, true) => print_json(&changes)?,
-                ([], false) => print("nobody has changed a setting of the cluster\n")?,
+                ([], false) => print("no cluster setting has been changed\n")?,
                 (changes, false) => {
                     let lines = changes.iter().map(|change| format!("{}  {}\n", told(change), by(change, now_ms())));
                     print(&lines.collect::<String>())?
@@ -220,7 +220,7 @@ pub(crate) fn confirmed<T>(
             if !confirm.asks() {
                 return Err(CommandFailure::say(Exit::Usage, format_args!("{message}; confirm it with --yes")));
             }
-            confirm.ask(&format!("{message}.\nChange it all the same?"), "nothing was changed")?;
+            confirm.ask(&format!("{message}.\nChange it anyway?"), "nothing was changed")?;
             send(true)?
         }
         made => made,

@@ -15,13 +15,11 @@ type ZoneGauge = (&'static str, &'static str, fn(&ZoneStatus) -> u64);
 
 const ZONE_GAUGES: &[ZoneGauge] = &[
     ("zone_serial", "The SOA serial as served.", |zone| zone.serial.into()),
-    ("zone_records", "Records served, the SOA counted.", |zone| zone.records as u64),
+    ("zone_records", "Records served, including the SOA.", |zone| zone.records as u64),
     ("zone_same_on", "Live members that serve the same content, including this node.", |zone| zone.same_on as u64),
     ("zone_live_members", "Live members, including this node.", |zone| zone.live as u64),
-    ("zone_shadowed", "Records that are not served because others exclude them.", |zone| zone.shadowed as u64),
-    ("zone_contested", "Names and types that clients stated differently at the same time.", |zone| {
-        zone.contested as u64
-    }),
+    ("zone_shadowed", "Records that are not served because they conflict with others.", |zone| zone.shadowed as u64),
+    ("zone_contested", "RRsets with conflicting concurrent edits.", |zone| zone.contested as u64),
     ("zone_drift", "Declared records that were removed by hand since the last deployment.", |zone| zone.drift as u64),
     ("zone_conflicts", "Other incarnations of the zone that are kept but not served.", |zone| zone.conflicts as u64),
     ("zone_quarantined", "Edits of other nodes that this node cannot apply.", |zone| zone.quarantined as u64),
@@ -42,7 +40,7 @@ pub(crate) fn render(
     answers(&mut page, &metrics.answers);
     let blocked = metrics.blocked.by_zone();
     if !blocked.is_empty() {
-        head(&mut page, "blocked_total", "Answers that a policy zone or a blocklist blocks, by its zone.", "counter");
+        head(&mut page, "blocked_total", "Answers blocked by a policy zone or a blocklist, by zone.", "counter");
         for (zone, count) in blocked {
             write(&mut page, format_args!("grapevine_blocked_total{{zone={}}} {count}\n", label(&zone)));
         }
@@ -55,7 +53,7 @@ pub(crate) fn render(
         version.",
         [(format!("{{version={version}}}"), 1)],
     );
-    gauge(&mut page, "uptime_seconds", "How long the process has run.", [(String::new(), status.uptime_ms / 1000)]);
+    gauge(&mut page, "uptime_seconds", "The uptime of the process.", [(String::new(), status.uptime_ms / 1000)]);
     let initialised = u64::from(status.node_status.initialised);
     gauge(&mut page, "initialised", "1 once the node has a cluster's zones.", [(String::new(), initialised)]);
     let states = [
@@ -92,7 +90,7 @@ pub(crate) fn render(
     }
     let signed =
         signed.iter().map(|plan| (format!("{{zone={}}}", label(&plan.origin.to_string())), plan.expiration_s()));
-    let help = "When the first signatures of a zone expire that the cluster signs, in seconds since 1970.";
+    let help = "The earliest signature expiry of a zone that the cluster signs, as Unix time.";
     gauge(&mut page, "zone_signatures_expire_timestamp_seconds", help, signed);
     lags(&mut page, status);
     let held = status.overview.service.iter().map(|address| {
@@ -111,7 +109,7 @@ pub(crate) fn render(
     let established = own.clone().map(|it| (of(it), u64::from(it.session.since_ms.is_some())));
     gauge(&mut page, "router_session_established", "1 if the BGP session with the router is established.", established);
     let announced = own.clone().map(|it| (of(it), it.session.announced.len() as u64));
-    gauge(&mut page, "router_session_announced", "Service addresses that the router has been told.", announced);
+    gauge(&mut page, "router_session_announced", "Service addresses announced to the router.", announced);
     gauge(
         &mut page,
         "router_bfd_up",
@@ -157,7 +155,7 @@ const FORMER_NAMES: [&str; 26] = [
 /// Counters that are one metric with a label: the beginning of their names, the metric, the label, and the help text.
 const GROUPS: [(&str, &str, &str, &str); 2] = [
     ("queries_", "queries_total", "transport", "DNS queries received, by transport."),
-    ("resolved_", "resolved_total", "by", "Questions about other zones, by the way in which they were answered."),
+    ("resolved_", "resolved_total", "by", "Recursive queries, by how they were answered."),
 ];
 /// A counter that begins like those of a group and is not one of them.
 const UNGROUPED: &str = "queries_dropped";
@@ -203,7 +201,7 @@ fn answers(page: &mut String, counts: &AnswerCounts) {
     }
     let times = counts.times();
     let name = "answer_seconds";
-    head(page, name, "The time from the receipt of a query over UDP to its answer, of one in 64.", "histogram");
+    head(page, name, "The response latency of UDP queries, sampled one in 64.", "histogram");
     for (end, count) in &times.buckets {
         let end = if end.is_finite() { end.to_string() } else { "+Inf".to_owned() };
         write(page, format_args!("grapevine_{name}_bucket{{le=\"{end}\"}} {count}\n"));
@@ -226,8 +224,8 @@ fn lags(page: &mut String, status: &Status) {
 }
 
 fn resolver_gauges(page: &mut String, resolver: &ResolverReport) {
-    gauge(page, "cache_answers", "Cached answers about other zones.", [(String::new(), resolver.answers)]);
-    gauge(page, "cache_bytes", "Their size in memory.", [(String::new(), resolver.bytes)]);
+    gauge(page, "cache_answers", "Answers in the resolver cache.", [(String::new(), resolver.answers)]);
+    gauge(page, "cache_bytes", "The memory size of the cache.", [(String::new(), resolver.bytes)]);
     let each = |value: fn(&UpstreamReport) -> f64| {
         resolver.upstreams.iter().map(move |upstream| {
             let (address, domain) = (label(&upstream.address), label(&upstream.domain));
@@ -235,9 +233,9 @@ fn resolver_gauges(page: &mut String, resolver: &ResolverReport) {
         })
     };
     let latency = each(|upstream| f64::from(upstream.latency_ms.unwrap_or(0)) / 1000.0);
-    gauge(page, "upstream_latency_seconds", "The moving average for each upstream resolver.", latency);
+    gauge(page, "upstream_latency_seconds", "The average latency of each upstream.", latency);
     gauge(page, "upstream_asked", "Queries to each upstream resolver since the start.", each(|up| up.asked as f64));
-    gauge(page, "upstream_failed", "Those of them without a usable answer.", each(|up| up.failed as f64));
+    gauge(page, "upstream_failed", "Upstream queries that failed.", each(|up| up.failed as f64));
 }
 
 fn gauge<T: Display>(page: &mut String, name: &str, help: &str, samples: impl IntoIterator<Item = (String, T)>) {

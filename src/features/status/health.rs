@@ -18,7 +18,7 @@ impl StatusFeature {
             Some(left) if left < CERTIFICATE_TIME => format!("expires in {} days", left.as_secs() / 86_400),
             Some(_) => return None,
         };
-        Some(format!("the certificate {} {when}; the node notices a new file by itself", path.display()))
+        Some(format!("the certificate {} {when}; the node reloads a new file automatically", path.display()))
     }
 
     /// The addresses on which clients do not reach the node.
@@ -26,7 +26,7 @@ impl StatusFeature {
         let own = self.process.dns.iter().chain(&self.process.service);
         let missing = own.filter(|address| !late_address::is_here(address.ip()));
         let tell =
-            |address| format!("no interface has the address of {address}; the node answers there once one has it");
+            |address| format!("no interface has the address of {address}; the node serves it once it is assigned");
         missing.map(tell).collect()
     }
 }

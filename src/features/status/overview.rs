@@ -148,7 +148,7 @@ fn of_zone(zone: &ZoneStatus) -> Vec<String> {
     let origin = &zone.origin;
     let mut notices = Vec::new();
     if zone.conflicts + zone.shadowed > 0 {
-        notices.push(format!("{origin} has edits that exclude each other: `grapevine conflicts` shows both sides"));
+        notices.push(format!("{origin} has conflicting edits: `grapevine conflicts` shows both sides"));
     }
     if zone.contested > 0 {
         let names = match zone.contested {
@@ -156,15 +156,15 @@ fn of_zone(zone: &ZoneStatus) -> Vec<String> {
             count => format!("{count} names"),
         };
         notices.push(format!(
-            "{origin} has {names} for which two edits stated different records at the same time, and both are served: \
-             `grapevine conflicts` shows them"
+            "{origin} has {names} with different records from concurrent edits, and both are served: `grapevine \
+             conflicts` shows them"
         ));
     }
     if zone.drift > 0 {
         let records =
             if zone.drift == 1 { "a declared record".to_owned() } else { format!("{} declared records", zone.drift) };
         notices.push(format!(
-            "{origin} lacks {records} that somebody removed by hand; to restore them, deploy the same file again: \
+            "{origin} lacks {records} that were removed manually; to restore them, deploy the same file again: \
                 `grapevine apply FILE`"
         ));
     }

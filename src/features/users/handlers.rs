@@ -115,10 +115,10 @@ impl UsersFeature {
             }
             (None, Some(hash)) => Some(
                 hash_within_limits(&hash)
-                    .ok_or_else(|| refuse("this is no hash of Argon2id with up to 64 MiB and 4 passes".to_owned()))?,
+                    .ok_or_else(|| refuse("this is not an Argon2id hash with up to 64 MiB and 4 passes".to_owned()))?,
             ),
             (None, None) if !is_new => None,
-            _ => return Err(refuse("a new person needs a password, or its hash".to_owned())),
+            _ => return Err(refuse("a new user needs a password, or its hash".to_owned())),
         };
         if is_new {
             let rights = rights.map_or_else(|| "admin".parse(), Ok).map_err(refuse)?;

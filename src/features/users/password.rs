@@ -16,7 +16,7 @@ const OF_NOBODY: &str =
 /// The hash of a new password, or what is wrong with it.
 pub fn hash_password(password: &str) -> Result<String, String> {
     if password.chars().count() < SHORTEST || password.len() > LONGEST {
-        return Err(format!("a password has at least {SHORTEST} characters, and at most {LONGEST} bytes"));
+        return Err(format!("a password needs at least {SHORTEST} characters, and at most {LONGEST} bytes"));
     }
     let mut random = [0; 16];
     SysRng.try_fill_bytes(&mut random).map_err(|error| format!("the system has no random numbers: {error}"))?;

@@ -93,7 +93,7 @@ impl UsersFeature {
     async fn check_password(&self, caller: &Caller, name: &str, password: String) -> Result<User, Response> {
         if !caller.is_protected() {
             let message =
-                "passwords need an encrypted connection: open this page with https:// in front of its address";
+                "passwords need an encrypted connection: open the console with https:// in front of its address";
             return Err(ApiError::new(StatusCode::FORBIDDEN, message).into_response());
         }
         let _turn = self.logins.checks.acquire().await;
@@ -200,7 +200,7 @@ pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: By
     let NewPassword { old, new } = read(&body)?;
     let is_person = shared.cluster.decisions().user(caller.who()).is_some();
     if !is_person || caller.address().is_none() {
-        return Err(ApiError::new(StatusCode::FORBIDDEN, "log in with your present password first"));
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "log in with your current password first"));
     }
     let person = match shared.check_password(&caller, caller.who(), old).await {
         Ok(person) => person,

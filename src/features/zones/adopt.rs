@@ -58,9 +58,9 @@ pub(crate) async fn adopt(
     let warning = if is_signed { shared.dnssec.reason_to_stay_signed(&origin).await } else { None };
     if let Some(reason) = warning.as_ref().filter(|_| request.only_if_safe) {
         let message = format!(
-            "{origin} stays as it is, because its signatures would be removed: {reason}. `grapevine dnssec sign {origin} --key \
-             FILE` takes the zone over with its keys, and needs no waiting. `grapevine zone adopt {origin} --yes` removes the \
-             signatures all the same"
+            "{origin} stays as it is, because its signatures would be removed: {reason}. `grapevine dnssec sign \
+             {origin} --key FILE` takes the zone over with its keys, and needs no waiting. `grapevine zone adopt \
+             {origin} --yes` removes the signatures anyway"
         );
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }

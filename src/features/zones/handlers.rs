@@ -63,8 +63,8 @@ pub(crate) async fn delete(
     let origin = parse_origin(&origin)?;
     if let Some(catalog) = mirrored_catalog_of(&shared.cluster.zones.load(), &origin) {
         let message = format!(
-            "zone {origin} would return, because the mirrored catalog {catalog} lists it; remove it from the catalog at the \
-             primary, or end the mirroring: `grapevine zone adopt {catalog}`"
+            "zone {origin} would return, because the catalog zone {catalog} lists it; remove it from the catalog at \
+             the primary, or stop following the catalog: `grapevine zone adopt {catalog}`"
         );
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }

@@ -21,8 +21,8 @@ impl ZonesFeature {
         let without = zones.iter().filter(|zone| is_invented(zone)).map(|zone| {
             let origin = zone.origin();
             format!(
-                "{origin} has no name server, and is served with an invented one: \
-                    `grapevine record add {origin} '@ NS ns1.example.net.'` with the right name"
+                "{origin} has no NS record, and is served with a placeholder; run `grapevine record add {origin} '@ \
+                    NS ns1.example.net.'` with the right name"
             )
         });
         without.collect()

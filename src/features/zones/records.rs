@@ -234,7 +234,7 @@ fn unserved(plan: &SigningPlan, zone: &Zone, record: &Record) -> Option<String> 
             "the cluster signs {origin}, and makes such records itself; those of another provider need its DNSKEY records, too"
         ),
     };
-    Some(format!("nobody gets the {rtype} record: {why}"))
+    Some(format!("the {rtype} record is not served: {why}"))
 }
 
 pub(crate) fn answer(edited: Edited) -> (StatusCode, Json<Edited>) {

@@ -97,7 +97,7 @@ fn what_two_people_stated_stays_in_sight_until_somebody_decides() {
     for node in [&one, &two] {
         until("the conflict", || node.told(&["conflicts"]) != "no conflicts\n");
         let shown = node.told(&["conflicts"]);
-        assert!(shown.contains(&format!("{WWW} A was stated differently at the same time")), "{shown}");
+        assert!(shown.contains(&format!("{WWW} A has conflicting concurrent edits")), "{shown}");
         let keep = format!("grapevine record replace {ORIGIN}. '{WWW} 300 A 192.0.2.2'");
         assert!(shown.contains(&keep) && shown.contains("served now:"), "{shown}");
         assert!(node.told(&["status"]).contains("`grapevine conflicts`"));

@@ -66,7 +66,7 @@ fn every_answer_is_explained_on_every_node() {
     assert!(same.contains("192.0.2.5") && same.contains("all 3 nodes give the same answer"), "{same}");
     let plain = |text: String| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let why = plain(cluster.nodes[2].told(&["explain", "alias.example.test"]));
-    for words in ["as an alias for x.dev.example.test.", "*.dev.example.test. stands for it", "on node2, api"] {
+    for words in ["as an alias for x.dev.example.test.", "*.dev.example.test. matches it", "on node2, api"] {
         assert!(why.contains(words), "{words}: {why}");
     }
     let why = plain(node.told(&["explain", "nothing.example.test"]));

@@ -194,7 +194,7 @@ fn the_api_of_powerdns_takes_what_powerdns_takes_and_refuses_the_rest() {
     });
     let (well, remarks) = status.split_once("\n\n").expect("the second name server has no address");
     assert_eq!(well, "1 node serves 1 zone", "nothing was declared");
-    assert!(remarks.starts_with("served, though probably not meant:\n"), "{status}");
+    assert!(remarks.starts_with("served, but probably unintended:\n"), "{status}");
     for (method, path, body, reason) in [
         ("PATCH", "/t.example.", records("a.t.example.", "CNAME", "mail.example.net"), "Not in expected format"),
         ("PATCH", "/t.example.", records("a.t.example.", "TXT", "v=spf1 ; -all"), "should start with quote"),

@@ -45,7 +45,7 @@ fn one_node_fetches_a_blocklist_for_all_and_any_node_blocks_its_names() {
     let plain = |text: String| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let why = plain(second.told(&["explain", "alias.corp.example"]));
     let reason = "www.corp.example.: an alias leads here, and the blocklist ads blocks it: www.corp.example; \
-                  `grapevine allow www.corp.example` overrules that";
+                  `grapevine allow www.corp.example` overrides that";
     assert!(why.contains(reason), "{why}");
 
     let rules = scene.path("rules");
@@ -84,7 +84,7 @@ fn one_node_fetches_a_blocklist_for_all_and_any_node_blocks_its_names() {
     assert!(of_group("mail.corp.example").contains("(Blocked)"));
     second.told(&["blocklist", "add", "good", text(&good), "--allow", "--group", "kids"]);
     until("the allowed name", || of_group("mail.corp.example").contains("NOERROR"));
-    assert!(second.told(&["blocklist", "check", "good"]).contains("\n  0.0.0.0 com: no list can decide"));
+    assert!(second.told(&["blocklist", "check", "good"]).contains("\n  0.0.0.0 com: a list cannot match"));
     let names: String = (0..100).map(|number| format!("n{number}.corp.example\n")).collect();
     std::fs::write(&good, names).expect("it is ours");
     until("the longer list", || {
@@ -184,7 +184,7 @@ fn urls_are_sealed_once_every_member_can_read_that() {
     let url = format!("http://ann:{PASSWORD}@{}/hosts", free_address());
     first.told(&["block", "ads.example"]);
     let added = said(&first.ctl(&["record", "add", "rpz", &format!("paid.rpz-list TXT {url}")]));
-    assert!(added.contains("sealed once n2"), "{added}");
+    assert!(added.contains("encrypted once n2"), "{added}");
     let stored = |node: &Node| node.told(&["zone", "show", "rpz"]);
     assert!(stored(&first).contains(PASSWORD));
     second.start();

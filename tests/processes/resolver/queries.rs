@@ -68,7 +68,7 @@ fn what_clients_ask_of_any_node_is_found_on_all() {
     follow.wait().expect("it ends");
 
     let top = one.told(&["top", "-n", "1", "--interval", "100ms"]);
-    assert!(top.contains("MOST ASKED") && top.contains("BUSIEST CLIENTS"), "{top}");
+    assert!(top.contains("MOST QUERIED") && top.contains("BUSIEST CLIENTS"), "{top}");
 
     // Who may read the cluster may not see this, and it is in no metric.
     let token = |name: &str, scope: &str| {

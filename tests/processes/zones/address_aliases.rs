@@ -82,7 +82,7 @@ fn an_alias_has_the_addresses_of_its_target_and_people_see_only_the_alias() {
     until("no address", || nodes.iter().all(|node| addresses(node, "A").is_empty()));
 
     let circular = nodes[0].ctl(&["record", "add", SHOP, "@", "ANAME", "shop.test."]);
-    assert!(circular.status.success() && said(&circular).contains("leads back to itself"), "{circular:?}");
+    assert!(circular.status.success() && said(&circular).contains("forms a loop"), "{circular:?}");
     let here = nodes[0].ctl(&["record", "replace", SHOP, "@", "ALIAS", "www.provider.invalid."]);
     assert!(said(&here).contains("which has no address") && said(&here).contains("resolver.routes"), "{here:?}");
     nodes[0].told(&["record", "replace", SHOP, "@", "ALIAS", "missing.corp.example."]);

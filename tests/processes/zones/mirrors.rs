@@ -130,7 +130,7 @@ fn a_mirrored_zone_can_be_deleted_before_its_first_transfer_too() {
     assert!(node.told(&["zone", "mirror"]).contains("old.example"), "it is still mirrored");
     let deleted = node.told(&["zone", "delete", "old.example", "--yes"]);
     assert!(deleted.contains(&format!("`grapevine zone mirror old.example. {nobody}`")), "{deleted}");
-    assert!(node.told(&["zone", "mirror"]).contains("no mirrored zones"));
+    assert!(node.told(&["zone", "mirror"]).contains("no secondary zones"));
 
     // Any other zone returns with its content.
     let deleted = node.told(&["zone", "delete", ORIGIN, "--yes"]);

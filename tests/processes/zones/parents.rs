@@ -124,7 +124,7 @@ fn signatures_leave_only_after_every_cache_has_forgotten_the_key() {
     let status = || -> Value { serde_json::from_str(&node.told(&["dnssec", "status", "--json"])).expect("it is JSON") };
     parent.always_resolves(|| {
         let told = plain(&node.told(&["dnssec", "sign", ORIGIN]));
-        assert!(told.contains("can still have answers without signatures. From 20"), "{told}");
+        assert!(told.contains("can still have unsigned answers. From 20"), "{told}");
         assert_eq!(records("CDS"), "", "the parent must not act yet");
         assert_eq!(parent.internet.dig(RESOLVER, &["+short", ORIGIN, "DS"]), "", "the node's resolver remembers that");
         until("the offer to the parent", || records("CDS").contains(" 13 2 "));

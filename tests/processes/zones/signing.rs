@@ -174,7 +174,7 @@ fn a_zone_can_have_two_keys_of_another_algorithm() {
     let second = valid();
     assert_eq!((count(&second, "\tDNSKEY\t"), count(&second, "\tRRSIG\tSOA 15 ")), (3, 2));
     let told = cluster.nodes[0].told(&["dnssec", "roll", ORIGIN, "--every", "90d"]);
-    assert!(told.contains("Its key changes every 90 days"), "{told}");
+    assert!(told.contains("Its key is rolled every 90 days"), "{told}");
 }
 
 #[test]
@@ -199,7 +199,7 @@ fn signatures_stay_until_the_parent_zone_has_forgotten_the_key() {
     assert_eq!(records("DNSKEY").lines().count(), 1);
     assert!(said(&node.ctl(&["dnssec", "roll", ORIGIN])).contains("`grapevine dnssec sign"));
     let stays = plain(node.told(&["dnssec", "sign", ORIGIN]));
-    assert!(stays.contains("The parent zone names the key"), "{stays}");
+    assert!(stays.contains("The parent zone has the key's"), "{stays}");
     until("the other node to sign", || records("CDS").contains(" 13 2 "));
 
     // The zone of the cluster that is closest above is not always the parent.
@@ -213,7 +213,7 @@ fn signatures_stay_until_the_parent_zone_has_forgotten_the_key() {
     let refused = plain(said(&node.ctl(&["dnssec", "unsign", ORIGIN])));
     assert!(refused.contains("caches can have one until 20"), "{refused}");
     let ending = plain(node.told(&["dnssec", "unsign", ORIGIN, "--yes"]));
-    assert!(ending.contains("The signatures leave on 20") && !records("DNSKEY").is_empty(), "{ending}");
+    assert!(ending.contains("The signatures are removed on 20") && !records("DNSKEY").is_empty(), "{ending}");
 }
 
 #[test]
@@ -349,7 +349,7 @@ fn a_zone_that_is_signed_elsewhere_moves_here_and_changes_its_key_without_an_inv
         let keys = dig(nodes[0].dns, &[ORIGIN, "DNSKEY", "+short"]);
         assert_eq!(keys.lines().count(), 2, "{keys}");
         let again = nodes[0].ctl(&["dnssec", "roll", ORIGIN]);
-        assert!(said(&again).contains("is changing its key"), "{}", said(&again));
+        assert!(said(&again).contains("is in a key rollover"), "{}", said(&again));
         nodes[0].told(&["record", "add", ORIGIN, "last 60 A 192.0.2.7", "--wait", "all"]);
     });
 }

@@ -15,7 +15,7 @@ pub(super) struct LongArgs {
     /// Print JSON instead of text
     #[arg(long)]
     pub(super) json: bool,
-    /// With --json: also who made each entry, and when it was last used
+    /// With --json: include the creator and the last use of each entry
     #[arg(long, requires = "json")]
     long: bool,
 }
@@ -39,7 +39,7 @@ pub(super) fn if_known<T>(answer: Result<T, ClientError>) -> Result<Option<T>, C
 
 /// The node runs a release without what was asked.
 pub(super) fn too_old() -> CommandFailure {
-    CommandFailure::say(Exit::No, "this node runs an earlier release, which does not know that: ask another node")
+    CommandFailure::say(Exit::No, "this node runs an earlier release, which does not record that; use another node")
 }
 
 impl LongArgs {
@@ -70,7 +70,7 @@ pub(crate) fn print_table<const N: usize>(
     print(&table.render())?;
     match report {
         Some(report) => print(&unknown("last uses", &report.unknown_on)),
-        None => print("\nthis node runs an earlier release, which does not know who made and used them\n"),
+        None => print("\nthis node runs an earlier release, which does not record creators and last uses\n"),
     }
 }
 

@@ -7,7 +7,7 @@ use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, ask, now_ms, 
 use crate::features::access::credentials::{REFUSED, RefusedOn};
 use crate::features::access::handlers::{ADD_RULE, AddedRule, REMOVE_RULE, RULES};
 
-/// Manages the rules for updates, transfers and notifications; nothing is allowed without a rule
+/// Manages access rules (ACLs) for dynamic updates, zone transfers and NOTIFY; the default is to deny
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum AccessCommand {
     /// Adds a rule: CLIENT ACTION ZONE [NAMES [TYPES]]
@@ -15,14 +15,14 @@ pub(crate) enum AccessCommand {
     Add(RuleArgs),
     /// Removes a rule
     Remove(RuleArgs),
-    /// Lists the rules: who made each, and when it last allowed something
+    /// Lists the rules, with their creator and last use
     List(AccessListArgs),
-    /// Lists the clients that the nodes refused, and what would permit it
+    /// Lists refused clients, each with the command that would allow it
     Refused(AccessRefusedArgs),
 }
 
 const EXAMPLES: &str = "\
-CLIENT is the name of a key or a network, ACTION is update, transfer or notify, and ZONE is a zone or `all`.
+CLIENT is a TSIG key name or a network, ACTION is update, transfer or notify, and ZONE is a zone or `all`.
 For updates, NAMES is a name, `*.NAME` for all names below it, `LABEL.*` for all names that begin with a label,
 `self` for the name of the key, or `all`.
 
@@ -33,7 +33,7 @@ Examples:
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct RuleArgs {
-    /// The words of the rule
+    /// The rule, as separate arguments
     #[arg(required = true, value_name = "WORD")]
     rule: Vec<String>,
     #[command(flatten)]
@@ -97,7 +97,7 @@ fn refused(args: &AccessRefusedArgs) -> Result<(), CommandFailure> {
         return print_json(&report);
     }
     if report.refused.is_empty() {
-        print("nobody was refused in the last 30 days\n")?;
+        print("no client was refused in the last 30 days\n")?;
     }
     let now_ms = now_ms();
     for RefusedOn { node, attempts } in &report.refused {
@@ -122,10 +122,10 @@ fn described(node: &str, attempts: &RefusedAttempts, now_ms: u64) -> String {
         RefusalReason::NoToken => "it needs a token",
         RefusalReason::UnknownToken => "the token does not exist",
         RefusalReason::TokenScope => "the token does not permit it",
-        RefusalReason::OtherSite => "it came from a page of another site, or for another host",
-        RefusalReason::WrongPassword => "the password is wrong, or nobody has the name",
+        RefusalReason::OtherSite => "it came from another origin, or for another host",
+        RefusalReason::WrongPassword => "the user name or the password is wrong",
         RefusalReason::UnknownKey => "the key does not exist",
-        RefusalReason::WrongSignature => "the signature is wrong: another secret, or another time",
+        RefusalReason::WrongSignature => "the signature is wrong: the secrets or the clocks differ",
         RefusalReason::Update | RefusalReason::Transfer | RefusalReason::Notify => "no rule allows it",
     };
     let mut text = format!("{} on {node}: {client}{}{times}\n", ago(*last_ms, now_ms), with.unwrap_or_default());

@@ -13,14 +13,14 @@ use crate::named_file;
 use crate::text::{plural, text_of};
 use crate::zone::Name;
 
-/// Manages the TSIG keys of the cluster; every node has all of them
+/// Manages TSIG keys, which are replicated to all nodes
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum TsigCommand {
-    /// Makes a key, or takes over existing ones
+    /// Generates a key, or imports existing keys
     Add(TsigAddArgs),
-    /// Lists the keys without their secrets: who made each, and when it was last used
+    /// Lists the keys with their creator and last use, without secrets
     List(TsigListArgs),
-    /// Shows a key as other programs need it
+    /// Prints a key with its secret, for use in other programs
     Show(TsigShowArgs),
     /// Removes a key
     Remove(TsigNameArgs),
@@ -34,10 +34,10 @@ pub(crate) struct TsigAddArgs {
     /// hmac-sha1, hmac-sha256, hmac-sha384 or hmac-sha512
     #[arg(long, value_name = "ALGORITHM")]
     algorithm: Option<String>,
-    /// The secret of a key that exists elsewhere, in base64
+    /// The secret of an existing key, in base64
     #[arg(long, value_name = "BASE64")]
     secret: Option<String>,
-    /// Take over the keys in a configuration of BIND, or in a key file (`K*.private`)
+    /// Import the keys from a BIND configuration or a key file (`K*.private`)
     #[arg(long, value_name = "FILE", conflicts_with_all = ["name", "algorithm", "secret"])]
     from: Option<PathBuf>,
     #[command(flatten)]
@@ -124,7 +124,7 @@ fn list(args: &TsigListArgs) -> Result<Exit, CommandFailure> {
         let names: Vec<_> = keys.iter().map(|key| (key.name.to_string(), key.algorithm.clone())).collect();
         print_json(&names)?;
     } else if keys.is_empty() {
-        print("no keys; make one with `grapevine tsig add NAME`\n")?;
+        print("no keys; create one with `grapevine tsig add NAME`\n")?;
     } else {
         let known = credentials::find(&args.control, CredentialKind::Key)?;
         let rows = keys.iter().map(|key| [key.name.to_string(), key.algorithm.clone()]).collect();

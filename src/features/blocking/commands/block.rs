@@ -13,8 +13,8 @@ use crate::zone::Name;
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct BlockArgs {
-    /// The names; everything below them is included. ads-*.example.net and /EXPRESSION/ stand for all names that match.
-    /// Without any, all that are blocked and allowed are listed
+    /// The domains, including their subdomains. ads-*.example.net is a wildcard, and /EXPRESSION/ a regular expression.
+    /// Without any, lists the blocked and allowed names
     #[arg(value_name = "NAME", value_parser = Subject::read)]
     names: Vec<Subject>,
     #[command(flatten)]
@@ -37,10 +37,10 @@ pub(crate) struct UnblockArgs {
 struct PolicyPlace {
     #[command(flatten)]
     group: GroupArg,
-    /// The policy zone
+    /// The response policy zone (RPZ)
     #[arg(long, value_name = "ORIGIN", default_value = POLICY_ZONE, conflicts_with = "group")]
     zone: Name,
-    /// The reason, for the zone's history
+    /// A note for the zone's history
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
     #[command(flatten)]

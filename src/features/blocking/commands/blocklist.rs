@@ -18,20 +18,20 @@ use crate::features::status::STATUS;
 use crate::tables::IgnoredRecord;
 use crate::text::plural;
 
-/// Subscribes to public blocklists; one node refreshes each list every day for all
+/// Manages blocklist subscriptions; one node refreshes each list daily for the cluster
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum BlocklistCommand {
-    /// Subscribes to a list: a hosts file, names, rules of an ad blocker, or a policy zone (RPZ)
+    /// Subscribes to a list: a hosts file, a domain list, Adblock rules, or a response policy zone (RPZ)
     Add(AddArgs),
-    /// Reads lists again now, and takes them as they are, even if they have become much shorter
+    /// Refreshes lists now, and accepts them even if they have become much shorter
     Refresh(RefreshArgs),
-    /// Ends the subscription
+    /// Unsubscribes from a list
     Remove(RemoveArgs),
-    /// Shows the lists with the number of their names
+    /// Lists the blocklists with their number of entries
     List(ListArgs),
     /// Shows a blocklist with its source and state
     Show(ShowArgs),
-    /// Reads a list once, and shows each line that is no rule for names. Nothing changes
+    /// Parses a list and shows the skipped lines, without changing anything
     Check(CheckArgs),
 }
 
@@ -39,13 +39,13 @@ pub(crate) enum BlocklistCommand {
 pub(crate) struct AddArgs {
     /// A short name for the list
     name: String,
-    /// Its URL, or a file on this node, which is read again when it changes
+    /// A URL, or a file on this node, which is reloaded when it changes
     #[arg(value_name = "URL|FILE")]
     source: String,
-    /// Only for the clients of these groups; see `grapevine group`
+    /// Apply the list only to these client groups; see `grapevine group`
     #[arg(long, value_name = "GROUP", value_delimiter = ',')]
     group: Vec<String>,
-    /// Allows the names, whatever other lists say
+    /// Use it as an allowlist, which overrides other lists
     #[arg(long)]
     allow: bool,
     #[command(flatten)]
@@ -56,7 +56,7 @@ pub(crate) struct AddArgs {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct RefreshArgs {
-    /// The names of the lists. Without any, all are read
+    /// The lists to refresh; all by default
     #[arg(value_name = "NAME")]
     names: Vec<String>,
     #[command(flatten)]
@@ -166,7 +166,7 @@ fn subscribed_source(args: &CheckArgs) -> Result<String, CommandFailure> {
     match source.strip_prefix("file://").and_then(|file| file.split_once('/')) {
         Some((node, path)) if ask(client.send(STATUS))?.node_status.name == node => Ok(format!("/{path}")),
         Some((node, path)) => {
-            Err(CommandFailure::say(Exit::No, format!("the list is the file /{path} on {node}; ask there")))
+            Err(CommandFailure::say(Exit::No, format!("the list is the file /{path} on {node}; run it there")))
         }
         None => Ok(source),
     }

@@ -8,14 +8,14 @@ use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArg
 use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
 use crate::features::blocking::report::GroupReport;
 
-/// Groups of clients, each with blocklists and blocked names of its own
+/// Manages client groups, each with its own blocklists and blocked names
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum GroupCommand {
-    /// Makes a group of these clients, or changes its clients
+    /// Creates a group, or replaces its clients
     Set(GroupSetArgs),
-    /// Adds clients to a group, and leaves the others
+    /// Adds clients to a group
     Add(GroupAddArgs),
-    /// Removes clients from a group, or the whole group with the names that are blocked and allowed for it
+    /// Removes clients from a group, or the whole group with its block and allow rules
     Remove(GroupRemoveArgs),
     /// Lists the groups
     List(GroupListArgs),
@@ -27,11 +27,11 @@ pub(crate) enum GroupCommand {
 pub(crate) struct GroupSetArgs {
     /// A short name for the group
     name: String,
-    /// Devices by their names or hardware addresses, addresses, and networks such as 198.51.100.0/24. The device decides, and
-    /// then the smallest network. `new` stands for all devices that nobody has named or put into a group
+    /// Device names, MAC addresses, IP addresses, or networks such as 198.51.100.0/24. A device match takes precedence,
+    /// then the longest prefix. `new` matches all devices without a name or a group
     #[arg(required = true, value_name = "CLIENT", value_parser = read_client)]
     clients: Vec<String>,
-    /// Nothing is blocked for these clients, except what is blocked for the group itself
+    /// Exempt these clients from all blocking except the group's own rules
     #[arg(long)]
     exempt: bool,
     #[command(flatten)]
@@ -53,7 +53,7 @@ pub(crate) struct GroupAddArgs {
 pub(crate) struct GroupRemoveArgs {
     /// The name of the group
     name: String,
-    /// Only these clients, as `grapevine group list` shows them
+    /// Remove only these clients, written as in `grapevine group list`
     #[arg(value_name = "CLIENT", value_parser = read_client)]
     clients: Vec<String>,
     #[command(flatten)]
@@ -69,7 +69,7 @@ pub(crate) struct GroupListArgs {
 }
 
 fn read_client(text: &str) -> Result<String, String> {
-    let advice = if text.contains([',', ';']) { "; several are divided by blanks" } else { "" };
+    let advice = if text.contains([',', ';']) { "; separate several with spaces" } else { "" };
     let problem = || {
         format!("a client is a device, an address or a network, such as tablet, 192.0.2.17 or 198.51.100.0/24{advice}")
     };
@@ -125,7 +125,7 @@ fn list(args: &GroupListArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&groups)?;
     } else if groups.is_empty() {
-        print("no groups; make one with `grapevine group add NAME DEVICE`\n")?;
+        print("no groups; create one with `grapevine group add NAME DEVICE`\n")?;
     } else {
         print(&render(&groups))?;
     }

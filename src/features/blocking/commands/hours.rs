@@ -4,16 +4,16 @@ use crate::blocking::Hours;
 use crate::cli::{CommandFailure, Exit};
 use crate::features::blocking::change::HoursRequest;
 
-/// When a rule counts, if not always.
+/// The schedule of a rule.
 #[derive(clap::Args, Debug, Default)]
 pub(super) struct HoursArgs {
-    /// Only from this time of the day on, such as 20:00; see the setting resolver.time-zone
+    /// Start of the daily schedule, such as 20:00; see the setting resolver.time-zone
     #[arg(long, value_name = "TIME", requires = "to")]
     from: Option<String>,
-    /// Until this time, such as 07:00, which can be on the next day
+    /// End of the daily schedule, such as 07:00; may be on the next day
     #[arg(long, value_name = "TIME", requires = "from")]
     to: Option<String>,
-    /// Only if it begins on these days: weekdays, weekends, or days such as mon,wed or sun-thu
+    /// Days on which the schedule starts: weekdays, weekends, or days such as mon,wed or sun-thu
     #[arg(long, value_name = "DAYS", requires = "from")]
     days: Option<String>,
 }

@@ -8,10 +8,10 @@ use crate::features::blocking::change::{PAUSE, PauseRequest};
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct PauseArgs {
-    /// For how long, such as 10m or 2h. Without a time, the command says whether there is a pause
+    /// The duration, such as 10m or 2h. Without it, lists the active pauses
     #[arg(value_name = "TIME", value_parser = read_time)]
     time: Option<Duration>,
-    /// Ends the pause now
+    /// End the pause now
     #[arg(long, conflicts_with = "time")]
     end: bool,
     #[command(flatten)]

@@ -36,7 +36,7 @@ pub(super) fn is_hiding(line: &str) -> bool {
 /// Adds a rule.
 pub(super) fn add(line: &str, rules: &mut Rules) -> LineResult {
     if is_hiding(line) {
-        return Err("it hides parts of pages");
+        return Err("it is an element hiding rule");
     }
     let (rule, modifiers) = split_modifiers(line);
     let (pattern, mut action) =
@@ -58,7 +58,7 @@ pub(super) fn add(line: &str, rules: &mut Rules) -> LineResult {
             }
             // All types but one that clients do not ask for.
             ("dnstype", "~CNAME") => {}
-            ("client" | "ctag" | "dnstype", _) => return Err("it holds for some clients or record types only"),
+            ("client" | "ctag" | "dnstype", _) => return Err("it applies to some clients or record types only"),
             _ => return Err("it has a modifier that DNS filtering does not know"),
         }
     }

@@ -57,7 +57,7 @@ pub(super) fn convert(
         &*if text.contains(NO_BREAK_SPACE) { Cow::Owned(text.replace(NO_BREAK_SPACE, " ")) } else { text.into() };
     let allows = purpose == ListPurpose::Allow;
     if let Some(form) = policy_zone::form_of(text) {
-        let problem = "it is a policy zone, which says itself what is allowed: add it without --allow";
+        let problem = "it is a policy zone, which has its own allow rules: add it without --allow";
         return if allows { Err(problem.to_owned()) } else { policy_zone::take_over(origin, text, form) };
     }
     let mut list = read(text, disabling)?;

@@ -52,7 +52,7 @@ fn after_label(label: &str, domains: &[&str]) -> Result<String, &'static str> {
         Ok(set) if is_simple && !domains.iter().any(|domain| set.is_match(domain.as_bytes())) => {
             Ok(format!("{start}{}$", names_except(domains)))
         }
-        _ => Err("names cannot be excluded from this expression"),
+        _ => Err("names cannot be excluded from this regular expression"),
     }
 }
 

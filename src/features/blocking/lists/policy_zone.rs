@@ -117,8 +117,8 @@ fn unsupported(relative: &[u8]) -> Option<&'static str> {
         rest = after;
     }
     match labels.last() {
-        Some(last) if OTHER_TRIGGERS.contains(last) => Some("a list cannot decide by addresses or name servers"),
-        _ if labels.len() < 2 => Some("no list can decide about a whole top-level domain"),
+        Some(last) if OTHER_TRIGGERS.contains(last) => Some("a list cannot match addresses or name servers"),
+        _ if labels.len() < 2 => Some("a list cannot match a whole top-level domain"),
         _ => None,
     }
 }

@@ -17,7 +17,7 @@ type LineReader = fn(&str, &mut Rules) -> LineResult;
 /// Reads a list. `disabling` are lines of other lists that disable rules. An error says what it is instead.
 pub(super) fn read(text: &str, disabling: &[String]) -> Result<Rules, String> {
     if text.trim_start().starts_with('<') {
-        return Err("it is a web page and no list".to_owned());
+        return Err("it is a web page, not a list".to_owned());
     }
     let is_for_browsers = text.lines().map(str::trim).take(LOOKED_AT).any(|line| is_header(line) || is_typical(line));
     let text = &*if is_for_browsers { text.into() } else { server_line::without_comments(text) };

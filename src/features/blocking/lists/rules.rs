@@ -144,11 +144,11 @@ impl Rules {
 
     /// Adds a rule for all names that match a regular expression.
     pub(super) fn add_pattern(&mut self, expression: &str, action: ListAction) -> LineResult {
-        let action = action.for_pattern().ok_or("only names can get another answer, and no expressions")?;
+        let action = action.for_pattern().ok_or("only names can be rewritten, not regular expressions")?;
         if self.patterns.len() >= MAX_EXPRESSIONS {
-            return Err("the list has too many rules with wildcards or expressions");
+            return Err("the list has too many rules with wildcards or regular expressions");
         }
-        check_expression(expression).map_err(|_| "the expression is wrong, or matches nearly all names")?;
+        check_expression(expression).map_err(|_| "the regular expression is invalid, or matches nearly all names")?;
         self.patterns.push(NamePattern { action, expression: expression.to_owned() });
         Ok(())
     }

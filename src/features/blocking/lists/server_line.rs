@@ -47,7 +47,7 @@ pub(super) fn add(line: &str, rules: &mut Rules) -> LineResult {
     let first = words.next().unwrap_or_default();
     let Ok(address) = first.parse::<IpAddr>() else {
         if words.next().is_some() {
-            return Err("it is a sentence, and no rule");
+            return Err("it is a sentence, not a rule");
         }
         if first.starts_with('.') && first.ends_with('.') {
             return Err("it is a part of an address");
@@ -77,7 +77,7 @@ pub(super) fn add(line: &str, rules: &mut Rules) -> LineResult {
 /// Adds a regular expression that is alone on its line. Options behind a semicolon are not supported.
 pub(super) fn add_expression(line: &str, rules: &mut Rules) -> LineResult {
     let is_expression = line.contains(OF_EXPRESSIONS) && !line.contains([' ', '\t', ';', '/']);
-    if is_expression { rules.add_pattern(line, ListAction::Block) } else { Err("it is no expression for names") }
+    if is_expression { rules.add_pattern(line, ListAction::Block) } else { Err("it is not a pattern for names") }
 }
 
 /// A name server whose configuration can be a list.

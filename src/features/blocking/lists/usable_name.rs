@@ -34,7 +34,7 @@ pub(super) fn usable(word: &str) -> Result<String, &'static str> {
     match () {
         () if name.len() > MAX_NAME || !name.split('.').all(is_label) => Err(no_name),
         () if is_own_name(&name) => Err("it is an address, or a name of the machine itself"),
-        () if !name.contains('.') => Err("no list can decide about a whole top-level domain"),
+        () if !name.contains('.') => Err("a list cannot match a whole top-level domain"),
         () => Ok(name),
     }
 }

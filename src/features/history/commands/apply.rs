@@ -18,7 +18,7 @@ use crate::master::{Level, ZoneFile, render};
 use crate::node::WaitFor;
 use crate::zone::Name;
 
-/// Deploys zone files: makes zones equal to what the files declare
+/// Deploys zone files declaratively
 ///
 /// Records that the last deployment declared and this one lacks are removed, and missing ones are added. Records that
 /// were never declared, such as those from `grapevine record`, stay. All files are checked before the first zone is
@@ -30,25 +30,25 @@ pub(crate) struct ApplyArgs {
     /// Also remove records that no deployment has declared
     #[arg(long)]
     prune: bool,
-    /// Go on even if much of a zone would be removed
+    /// Proceed even if a large part of a zone would be removed
     #[arg(long, visible_alias = "yes", short = 'y')]
     force: bool,
-    /// Refuse the deployment of a zone that has another serial, because somebody has changed it since you looked
+    /// Deploy a zone only if it still has the expected serial
     #[arg(long, value_name = "ORIGIN=SERIAL", value_parser = expected)]
     expect: Vec<(Name, u32)>,
-    /// Change all zones or none, as one change that `grapevine undo` takes back
+    /// Change all zones atomically, as one change that `grapevine undo` reverts
     #[arg(long)]
     together: bool,
     /// Show what would change, and change nothing
     #[arg(long)]
     dry_run: bool,
-    /// Return when the zones are on the disk of this node, of more than half of the live members, or of all
+    /// Return when the zones are on disk on this node, on a majority of the live members, or on all
     #[arg(long, value_name = "WHERE", default_value = "local", value_parser = level())]
     wait: WaitFor,
-    /// How long to wait for other members, for each zone, as 30s or 2m
+    /// How long to wait for other members per zone, such as 30s or 2m
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_timeout)]
     timeout: Duration,
-    /// Why, for the zones' history
+    /// A note for the history of the zones
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
     #[command(flatten)]

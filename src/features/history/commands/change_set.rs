@@ -16,7 +16,7 @@ pub(crate) fn show(changed: &ChangedSet) -> Result<Exit, CommandFailure> {
     match &changed.set {
         _ if changed.dry_run => print("this is a dry run: nothing was changed\n")?,
         Some(set) if changed.repeated => print(&format!("these changes were made before, as set {set}\n"))?,
-        Some(set) => print(&format!("made as one change: `grapevine undo --set {set}` takes all of it back\n"))?,
+        Some(set) => print(&format!("made as one change: `grapevine undo --set {set}` reverts all of it\n"))?,
         None => print("nothing had to change\n")?,
     }
     Ok(exit(changed))

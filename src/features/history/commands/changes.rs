@@ -8,7 +8,7 @@ use crate::features::status::{CHANGES, ZoneChange};
 /// How many changes are asked for at once.
 const PAGE: usize = 200;
 
-/// Lists the changes of everything that the cluster has, the newest first: zones, settings, keys, rules, tokens, users and blocking
+/// Lists all changes, newest first: zones, settings, keys, rules, tokens, users and blocking
 #[derive(clap::Args, Debug)]
 pub(crate) struct ChangesArgs {
     /// The number of changes to show
@@ -31,7 +31,7 @@ pub(crate) fn list(args: &ChangesArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&changes)?;
     } else if changes.is_empty() {
-        print("nobody has changed anything yet\n")?;
+        print("no changes yet\n")?;
     } else {
         print(&changes.iter().map(line).collect::<String>())?;
     }

@@ -91,7 +91,7 @@ fn write_shadowed(zone: &ZoneConflictsReport, shadowed: &ShadowedReport, text: &
 
 fn write_contested(zone: &ZoneConflictsReport, contested: &ContestedReport, text: &mut String) -> std::fmt::Result {
     let side = |records: &[String]| if records.is_empty() { "no record".to_owned() } else { records.join("\n    ") };
-    writeln!(text, "{}: {} was stated differently at the same time", zone.origin, contested.rrset)?;
+    writeln!(text, "{}: {} has conflicting concurrent edits", zone.origin, contested.rrset)?;
     for StatedValue { records, written_ms, edit, keep } in &contested.values {
         writeln!(text, "  {}:\n    {}", edited_by(edit.as_ref(), *written_ms), side(records))?;
         writeln!(text, "    to keep only this:  {keep}")?;
@@ -169,7 +169,7 @@ mod tests {
             "  served instead: w.a. 60 IN CNAME b.a.",
             "  to keep it so:  keep it",
             "  to serve it instead:  restore it",
-            "a.: x.a. A was stated differently at the same time",
+            "a.: x.a. A has conflicting concurrent edits",
             "    to keep only this:  keep 2",
             "    to keep it so:  keep both",
             "  not served: incarnation bb (serial 9, 3 records)",

@@ -11,7 +11,7 @@ use crate::zone::Name;
 pub(crate) struct ZoneDropArgs {
     /// The zone
     origin: Name,
-    /// The id of the incarnation, or its first characters if they are unique; `grapevine conflicts` lists them
+    /// The incarnation's id, or a unique prefix of it; `grapevine conflicts` lists them
     incarnation: String,
     #[command(flatten)]
     control: ControlArgs,

@@ -15,10 +15,10 @@ const SHOWN: usize = 10;
 /// How many entries are asked for at once.
 const PAGE: usize = 500;
 
-/// Shows the changes of a zone on this node, the newest first
+/// Lists the changes of a zone on this node, newest first
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneLogArgs {
-    /// The zone; a deleted one has a log too
+    /// The zone, which may be a deleted one
     origin: Name,
     /// The number of entries to show
     #[arg(short, long, value_name = "N", default_value_t = 20)]

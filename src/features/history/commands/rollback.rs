@@ -7,10 +7,10 @@ use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, 
 use crate::features::history::log::ROLL_BACK;
 use crate::zone::Name;
 
-/// Restores the version of a zone with an earlier serial
+/// Reverts a zone to the version with an earlier serial
 ///
-/// This is a new edit like any other: the serial rises, all nodes follow, and it can be rolled back too. The changes
-/// are printed, and on a terminal the command asks first.
+/// The rollback is a new edit: it increments the serial, replicates to all nodes, and can itself be rolled back. The
+/// command prints the changes, and asks for confirmation on a terminal.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneRollbackArgs {
     /// The zone

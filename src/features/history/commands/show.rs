@@ -15,7 +15,7 @@ pub(crate) struct ZoneShowArgs {
     /// The id of an incarnation, served or not; `grapevine conflicts` lists them
     #[arg(long, value_name = "ID", conflicts_with = "at")]
     incarnation: Option<String>,
-    /// The served version with the signatures that the cluster makes
+    /// Include the DNSSEC signatures that the cluster generates (served version only)
     #[arg(long, conflicts_with_all = ["at", "incarnation"])]
     signed: bool,
     #[command(flatten)]

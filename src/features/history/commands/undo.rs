@@ -18,18 +18,18 @@ use crate::zone::Name;
 /// The HTTP status for a change that the history does not have.
 const NOT_FOUND: u16 = 404;
 
-/// Undoes a change of any kind, completely or not at all, and keeps the later ones
+/// Undoes any change atomically, and keeps later changes
 #[derive(clap::Args, Debug)]
 pub(crate) struct UndoArgs {
-    /// Its number in `grapevine changes`; without it, the newest change that a user made
+    /// The change's number in `grapevine changes`; by default the latest change by a user
     number: Option<u64>,
-    /// The last change of each zone with this note, such as a deployment of several zones
+    /// Undo the last change with this note in each zone, such as a deployment of several zones
     #[arg(long, value_name = "TEXT", conflicts_with = "number")]
     note: Option<String>,
-    /// Its cluster-wide id in `grapevine changes --json`
+    /// The change's cluster-wide id in `grapevine changes --json`
     #[arg(long, value_name = "ID", conflicts_with_all = ["number", "note", "set"])]
     id: Option<String>,
-    /// The id of a set in `grapevine changes`
+    /// The id of a change set in `grapevine changes`
     #[arg(long, value_name = "ID", conflicts_with_all = ["number", "note"])]
     set: Option<String>,
     /// Show what would be undone, and change nothing
@@ -169,7 +169,7 @@ fn show(
     warnings.for_each(|warning| eprintln!("warning: {warning}"));
     print(&match (result.changed, result.dry_run) {
         (false, _) => format!("nothing had to change: no effect remains of {description}\n"),
-        (true, true) => format!("this would be taken back: {description}\n"),
+        (true, true) => format!("this would be undone: {description}\n"),
         (true, false) => format!("{note}\n"),
     })?;
     report_unconfirmed(confirmation)

@@ -5,16 +5,16 @@ use crate::features::history::undo::zone_edit::UNDO;
 use crate::features::zones::{Edited, outcome, render_changes};
 use crate::zone::Name;
 
-/// Takes back one edit of a zone, and leaves the later ones
+/// Undoes one edit of a zone, and keeps later edits
 ///
 /// This is a new edit like any other. To restore a whole earlier version, use `grapevine zone rollback`.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneUndoArgs {
     /// The zone
     origin: Name,
-    /// The serial that the edit led to; `grapevine zone log` lists them
+    /// The serial that the edit produced; `grapevine zone log` lists them
     serial: u32,
-    /// The node whose log has the serial; only needed if separated nodes gave it to different edits
+    /// The node whose log has the serial; needed only if partitioned nodes used it for different edits
     #[arg(long, value_name = "NODE")]
     log_of: Option<String>,
     /// Show the changes without making them

@@ -132,7 +132,7 @@ impl HistoryFeature {
             && let Some((node, other)) = elsewhere.iter().find(|(_, other)| other.id != *id)
         {
             let message = format!(
-                "nodes that were separated gave serial {serial} to different edits: in the log of {here} it is the one {}, \
+                "partitioned nodes gave serial {serial} to different edits: in the log of {here} it is the one {}, \
                  and in the log of {node} the one {}; add `--log-of {here}` or `--log-of {node}`",
                 author(made),
                 author(&other.by),

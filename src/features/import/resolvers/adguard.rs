@@ -15,7 +15,7 @@ const OWN_HOSTS: [&str; 3] = ["version.bind", "id.server", "hostname.bind"];
 
 /// Reads the file. `look_up` finds the address of an upstream.
 pub(super) fn read(text: &str, look_up: &dyn Fn(&str) -> Option<IpAddr>) -> Result<Imported, String> {
-    let wrong = |problem| format!("it is no AdGuardHome.yaml: {problem}");
+    let wrong = |problem| format!("it is not an AdGuardHome.yaml: {problem}");
     let root: Value = serde_saphyr::from_str(text).map_err(|error| wrong(error.to_string()))?;
     if !root["dns"].is_object() || root["schema_version"].is_null() {
         return Err(wrong("it has no schema_version and no section dns".to_owned()));
@@ -91,7 +91,7 @@ fn upstream(text: &str, look_up: &dyn Fn(&str) -> Option<IpAddr>) -> Result<Stri
     const UNKNOWN: &str = "its address was not found; write it as tls://ADDRESS#NAME or https://ADDRESS/PATH#NAME";
     let (scheme, rest) = text.split_once("://").unwrap_or(("udp", text));
     if !matches!(scheme, "udp" | "tcp" | "tls" | "https") {
-        return Err("nodes ask upstreams over UDP, TCP, TLS and HTTPS");
+        return Err("nodes query upstreams over UDP, TCP, DoT and DoH");
     }
     if text == "#" {
         return Err("names without a route go to resolver.upstreams");
@@ -155,7 +155,7 @@ fn switches<'v>(root: &'v Value, moved: &dyn Fn(&str) -> &'v Value, imported: &m
             "`grapevine blocklist add` takes lists for them",
         );
     }
-    let by_list = "it asks a service of AdGuard; `grapevine blocklist add` takes lists of such names";
+    let by_list = "it queries a service of AdGuard; `grapevine blocklist add` takes lists of such names";
     for (is_on, what, why) in [
         (is_on(&moved("safe_search")["enabled"]) || is_on(&dns["safesearch_enabled"]), "safe search", by_list),
         (is_on(moved("parental_enabled")), "parental control", by_list),
@@ -165,11 +165,7 @@ fn switches<'v>(root: &'v Value, moved: &dyn Fn(&str) -> &'v Value, imported: &m
             "disallowed clients",
             "only clients in resolver.allow are answered",
         ),
-        (
-            is_on(&root["dhcp"]["enabled"]),
-            "the DHCP server",
-            "nodes give devices no addresses: let the router or Kea do it",
-        ),
+        (is_on(&root["dhcp"]["enabled"]), "the DHCP server", "nodes have no DHCP server: use the router or Kea"),
         (
             is_on(&root["tls"]["enabled"]),
             "encryption for clients",
@@ -178,7 +174,7 @@ fn switches<'v>(root: &'v Value, moved: &dyn Fn(&str) -> &'v Value, imported: &m
         (
             items(&root["users"]).next().is_some(),
             "the users",
-            "`grapevine token add` makes tokens for the page and the API",
+            "`grapevine token add` creates tokens for the console and API",
         ),
     ] {
         if is_on {
@@ -422,7 +418,7 @@ schema_version: 29
             "$ORIGIN example.\n@ SOA a b 1 2 3 4 5",
         ] {
             assert!(
-                imported(wrong).is_err_and(|problem| problem.starts_with("it is no AdGuardHome.yaml")),
+                imported(wrong).is_err_and(|problem| problem.starts_with("it is not an AdGuardHome.yaml")),
                 "{wrong:?}"
             );
         }

@@ -43,7 +43,7 @@ pub(super) fn read(text: &str, include: Include<'_>) -> Result<Imported, String>
     };
     let lines = || text.lines().map(without_remark).filter(|line| !line.is_empty());
     if !lines().any(known) || lines().filter(|line| !known(line)).count() > lines().count() / 2 {
-        return Err("it is no configuration that is known".to_owned());
+        return Err("it is not a known configuration format".to_owned());
     }
     let mut imported = Imported::default();
     let mut reader = Reader::default();
@@ -103,7 +103,7 @@ impl Reader {
             let what = format!("the DHCP server ({})", plural(self.dhcp.len() - before, "line"));
             imported.leave_out(
                 what,
-                "nodes give devices no addresses: let dnsmasq go on with that, with port=0, or the router or Kea",
+                "nodes have no DHCP server: keep dnsmasq for that, with port=0, or use the router or Kea",
             );
         }
     }
@@ -130,14 +130,14 @@ impl Reader {
                         Ok(target) => {
                             aliases.iter().for_each(|alias| imported.answer(alias, &format!("CNAME {target}")))
                         }
-                        Err(_) => imported.leave_out(line, "its target is no name"),
+                        Err(_) => imported.leave_out(line, "its target is not a name"),
                     },
                     _ => imported.leave_out(line, "it has no target"),
                 }
             }
             "ptr-record" | "mx-host" | "srv-host" | "txt-record" | "caa-record" => match record(key, &parts) {
                 Some((name, data)) => imported.answer(name, &data),
-                None => imported.leave_out(line, "it is no whole record"),
+                None => imported.leave_out(line, "it is an incomplete record"),
             },
             "dhcp-host" => self.dhcp_host(&line, &parts, imported),
             "domain-needed" => imported.set("resolver.domain-needed", "true"),
@@ -164,7 +164,7 @@ impl Reader {
                 }
             }
             "add-mac" | "add-subnet" | "add-cpe-id" | "umbrella" => {
-                imported.leave_out(line, "nodes tell upstreams nothing about clients");
+                imported.leave_out(line, "nodes send no client data to upstreams");
             }
             "ipset" | "nftset" | "connmark-allowlist" | "connmark-allowlist-enable" => {
                 imported.leave_out(line, "nodes change no firewall");
@@ -203,7 +203,7 @@ impl Reader {
         if domains.contains(&"") {
             return match server {
                 "" => imported.set("resolver.domain-needed", "true"),
-                _ => imported.leave_out(line, "names without a dot have no upstream of their own"),
+                _ => imported.leave_out(line, "single-label names have no upstream of their own"),
             };
         }
         match (server, upstream(server)) {

@@ -94,7 +94,7 @@ impl Imported {
     /// Gives a name an answer: a type and its data.
     pub(super) fn answer(&mut self, name: &str, data: &str) {
         let Some(owner) = name.parse::<Name>().ok().filter(|name| !name.is_root()) else {
-            return self.leave_out(format!("the answer {data} for {name:?}"), "that is no name");
+            return self.leave_out(format!("the answer {data} for {name:?}"), "that is not a name");
         };
         // An alias stands alone, and the first one counts.
         let is_alias = |data: &str| data.starts_with("CNAME");

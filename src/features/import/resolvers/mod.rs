@@ -26,14 +26,14 @@ mod unbound;
 /// How long to wait for the other nodes.
 const SPREAD_TIME: Duration = Duration::from_secs(10);
 
-/// Takes over the configuration of Pi-hole, AdGuard Home, dnsmasq, Unbound or Technitium
+/// Imports the configuration of Pi-hole, AdGuard Home, dnsmasq, Unbound or Technitium
 ///
-/// All of it is one change, which `grapevine undo` takes back. What is set here already stays. The last lines name what has no
-/// counterpart, and the way out.
+/// The import is one change, which `grapevine undo` reverts. Existing settings are kept. The output ends with the
+/// unsupported options and their workarounds.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ImportArgs {
-    /// A backup of Pi-hole, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, the answer of Technitium's /api/settings/get, or a zone or
-    /// list of names that it has exported
+    /// A Pi-hole backup, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, the response of Technitium's /api/settings/get,
+    /// or a zone or domain list exported from Technitium
     file: PathBuf,
     /// Show what would be done, and do nothing
     #[arg(long)]
@@ -58,14 +58,14 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
         ..ChangeSet::default()
     };
     let exit = if request.changes.is_empty() {
-        print("there is nothing to take over\n")?;
+        print("there is nothing to import\n")?;
         Exit::Ok
     } else {
         let call = CHANGE_TOGETHER.with(&request).longer_by(SPREAD_TIME);
         change_set::show(&args.control.ask(call)?)?
     };
     if !left_out.is_empty() {
-        print(&format!("\n{} not taken over:\n", plural(left_out.len(), "thing")))?;
+        print(&format!("\n{} not imported:\n", plural(left_out.len(), "thing")))?;
         let line = |(what, why): (String, String)| wrap(&format!("{what}: {why}"), "  ");
         print(&left_out.into_iter().map(line).collect::<String>())?;
     }

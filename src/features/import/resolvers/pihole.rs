@@ -99,7 +99,7 @@ impl Backup {
         }
         match self.tables.contains_key("adlist") || has("setupVars.conf") || has("pihole.toml") {
             true => Ok(self),
-            false => Err("the archive is no backup of Pi-hole: make one under Settings, Teleporter".to_owned()),
+            false => Err("the archive is not a Pi-hole backup: create one under Settings, Teleporter".to_owned()),
         }
     }
 
@@ -339,7 +339,7 @@ fn rule(domain: &str, kind: i64, is_common: bool, groups: &[String], imported: &
         let shown = domain.parse::<Name>().map(|name| name.to_string());
         match shown {
             Ok(name) => imported.answer(&name, if is_allowed { REAL_ANSWER } else { BLOCKED }),
-            Err(_) => imported.leave_out(domain, "it is no name"),
+            Err(_) => imported.leave_out(domain, "it is not a name"),
         }
     } else if is_common {
         imported.decide(domain, &format!("/{expression}/"), is_allowed);
@@ -378,7 +378,8 @@ fn upstreams_of(upstreams: &[&str], imported: &mut Imported) {
         }
     }
     if upstreams.iter().any(|upstream| upstream.starts_with("127.") || upstream.starts_with("::1")) {
-        let why = "it is a resolver on that machine; `grapevine settings set resolver.upstreams root` makes nodes resolve by themselves";
+        let why =
+            "it is a resolver on that machine; `grapevine settings set resolver.upstreams root` enables full recursion";
         imported.leave_out("an upstream at 127.0.0.1", why);
     }
 }
@@ -410,7 +411,7 @@ fn blocked_reply(mode: &str, is_on: bool, imported: &mut Imported) {
 
 fn dhcp(is_on: bool, imported: &mut Imported) {
     if is_on {
-        imported.leave_out("the DHCP server", "nodes give devices no addresses: let the router or Kea do it");
+        imported.leave_out("the DHCP server", "nodes have no DHCP server: use the router or Kea");
     }
 }
 

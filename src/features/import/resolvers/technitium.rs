@@ -13,14 +13,14 @@ const PROTOCOLS: [(&str, &str); 5] =
 
 /// Reads the answer of `/api/settings/get`.
 pub(super) fn read(text: &str, look_up: LookUp<'_>) -> Result<Imported, String> {
-    let root: Value = serde_json::from_str(text).map_err(|error| format!("it is no JSON: {error}"))?;
+    let root: Value = serde_json::from_str(text).map_err(|error| format!("it is not JSON: {error}"))?;
     if root["status"] == "error" || root["status"] == "invalid-token" {
         let why = root["errorMessage"].as_str().unwrap_or("the token is not valid");
         return Err(format!("the server has refused the request: {why}"));
     }
     let settings = if root["response"].is_object() { &root["response"] } else { &root };
     if settings["dnsServerDomain"].is_null() {
-        return Err("it is no answer of Technitium's /api/settings/get".to_owned());
+        return Err("it is not a response of Technitium's /api/settings/get".to_owned());
     }
     let mut imported = Imported::default();
     forwarders(settings, look_up, &mut imported);
@@ -36,8 +36,8 @@ pub(super) fn read(text: &str, look_up: LookUp<'_>) -> Result<Imported, String> 
     let transfers: Vec<String> = networks(&settings["zoneTransferAllowedNetworks"]);
     imported.add_to("dns.allow-transfer", transfers);
     for (is_on, what, why) in [
-        (!settings["proxy"].is_null(), "the proxy", "nodes ask upstreams directly"),
-        (settings["eDnsClientSubnet"] == true, "EDNS client subnet", "nodes tell upstreams nothing about clients"),
+        (!settings["proxy"].is_null(), "the proxy", "nodes query upstreams directly"),
+        (settings["eDnsClientSubnet"] == true, "EDNS client subnet", "nodes send no client data to upstreams"),
         (settings["clusterInitialized"] == true, "the cluster", "`grapevine invite` brings further machines in"),
         (
             ["enableDnsOverTls", "enableDnsOverHttps", "enableDnsOverQuic"].iter().any(|key| settings[*key] == true),
@@ -71,7 +71,7 @@ fn forwarders(settings: &Value, look_up: LookUp<'_>, imported: &mut Imported) {
     let protocol = settings["forwarderProtocol"].as_str().unwrap_or("Udp");
     let Some((_, scheme)) = PROTOCOLS.iter().find(|(known, _)| *known == protocol) else {
         return imported
-            .leave_out(format!("forwarders over {protocol}"), "nodes ask upstreams over UDP, TCP, TLS and HTTPS");
+            .leave_out(format!("forwarders over {protocol}"), "nodes query upstreams over UDP, TCP, DoT and DoH");
     };
     let mut upstreams = Vec::new();
     for text in texts(&settings["forwarders"]).filter_map(Value::as_str) {
@@ -110,8 +110,7 @@ fn who_may_ask(settings: &Value, imported: &mut Imported) {
             }
             imported.add_to("resolver.allow", networks(list));
         }
-        "Deny" => imported
-            .leave_out("recursion: Deny", "without clients in resolver.allow, nobody is answered about other names"),
+        "Deny" => imported.leave_out("recursion: Deny", "without clients in resolver.allow, recursion is refused"),
         _ => imported.add_to("resolver.allow", PRIVATE_NETWORKS.map(str::to_owned).to_vec()),
     }
 }

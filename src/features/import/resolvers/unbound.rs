@@ -48,7 +48,7 @@ pub(super) fn read(text: &str, look_up: LookUp<'_>, include: Include<'_>) -> Res
     let mut clauses = Vec::<Clause>::new();
     collect(text, include, 0, &mut clauses, &mut imported);
     if !clauses.iter().any(|clause| clause.kind == "server") {
-        return Err("it is no configuration of Unbound: it has no part `server:`".to_owned());
+        return Err("it is not an Unbound configuration: it has no `server:` clause".to_owned());
     }
     let mut has_general = false;
     for clause in &clauses {
@@ -61,8 +61,8 @@ pub(super) fn read(text: &str, look_up: LookUp<'_>, include: Include<'_>) -> Res
                 let primary = clause.one("primary").or(clause.one("master"));
                 let advice = match (primary, clause.one("zonefile")) {
                     (Some(primary), _) => format!("`grapevine zone mirror {name} {primary}` follows it"),
-                    (None, Some(file)) => format!("`grapevine apply {file}` takes it over"),
-                    _ => "`grapevine zone mirror` follows zones of other servers".to_owned(),
+                    (None, Some(file)) => format!("`grapevine apply {file}` imports it"),
+                    _ => "`grapevine zone mirror` adds secondary zones".to_owned(),
                 };
                 imported.leave_out(format!("the zone {name}"), advice);
             }
@@ -141,7 +141,7 @@ fn server_clause(clause: &Clause, imported: &mut Imported) {
             }
             "domain-insecure" => imported.leave_out(line, "names with a route in resolver.routes are not validated"),
             "send-client-subnet" | "client-subnet-zone" | "client-subnet-always-forward" => {
-                imported.leave_out(line, "nodes tell upstreams nothing about clients");
+                imported.leave_out(line, "nodes send no client data to upstreams");
             }
             _ if OF_MACHINE
                 .split_whitespace()
@@ -176,7 +176,7 @@ fn local_data(clause: &Clause, types: &BTreeMap<String, String>, imported: &mut 
         }
         let data: Vec<&str> = words.collect();
         let [rtype, rest @ ..] = &data[..] else {
-            imported.leave_out(format!("local-data: {record}"), "it is no whole record");
+            imported.leave_out(format!("local-data: {record}"), "it is an incomplete record");
             continue;
         };
         let data = format!("{} {}", rtype.to_uppercase(), rest.join(" "));
@@ -235,7 +235,7 @@ fn forward(clause: &Clause, look_up: LookUp<'_>, imported: &mut Imported) -> boo
                 Some(server) if is_encrypted && name.is_empty() => servers.push(format!("tls://{server}")),
                 Some(server) if is_encrypted => servers.push(format!("tls://{server}#{name}")),
                 Some(server) => servers.push(server),
-                None => imported.leave_out(format!("{key}: {address}"), "it is no address"),
+                None => imported.leave_out(format!("{key}: {address}"), "it is not an address"),
             }
         }
     }

@@ -33,9 +33,9 @@ const PAGE_PORT: u16 = 8053;
 /// Any addresses outside: those for documentation (RFC 5737, RFC 3849).
 const OUTSIDE: &[&str] = &["192.0.2.1:53", "[2001:db8::1]:53"];
 
-/// Makes this machine the first node of a new cluster: writes its configuration and the cluster's key
+/// Sets up this machine as the first node of a new cluster: writes the configuration and the cluster key
 ///
-/// On a terminal it suggests the values, and one Enter accepts them.
+/// On a terminal it suggests values; press Enter to accept them.
 #[derive(clap::Args, Debug)]
 pub(crate) struct InitArgs {
     #[command(flatten)]
@@ -43,12 +43,12 @@ pub(crate) struct InitArgs {
     /// The cluster's name [default: grapevine]
     #[arg(long, value_name = "NAME")]
     cluster: Option<String>,
-    /// An address that belongs to no machine, and that clients ask: one node at a time holds it
+    /// A virtual IP (VIP) for clients to query; one node at a time holds it
     #[arg(long, value_name = "ADDRESS")]
     service: Option<String>,
 }
 
-/// Makes this machine a node of an existing cluster, with an invitation from one of its nodes
+/// Joins this machine to an existing cluster, with an invitation from one of its nodes
 #[derive(clap::Args, Debug)]
 pub(crate) struct JoinArgs {
     /// The node where `grapevine invite` was run, with its gossip port if that is not 7946
@@ -62,10 +62,10 @@ pub(crate) struct JoinArgs {
 
 /// Prints an invitation with which another machine can join the cluster
 ///
-/// Earlier invitations stay valid until their time has passed.
+/// Earlier invitations stay valid until they expire.
 #[derive(clap::Args, Debug)]
 pub(crate) struct InviteArgs {
-    /// How long it is valid, at most a day; 0s withdraws all invitations of this node
+    /// The invitation's lifetime, at most a day; 0s revokes all invitations of this node
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_timeout)]
     valid: Duration,
     #[command(flatten)]
@@ -75,7 +75,7 @@ pub(crate) struct InviteArgs {
 /// The options about this machine.
 #[derive(clap::Args, Debug)]
 struct MachineArgs {
-    /// The node's name, unique in the cluster [default: the machine's name]
+    /// The node's name, unique in the cluster [default: the host name]
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
     /// The address by which clients and other nodes reach this machine
@@ -147,11 +147,11 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
     node.write()?;
     let page = match &person {
         Some(name) => format!(
-            "{name} can log in at {}; browsers warn about the certificate, which the cluster makes itself",
+            "{name} can log in at {}; browsers warn about the certificate, which the cluster's own CA issues",
             page_url(node.at(PAGE_PORT))
         ),
-        None if has_page => format!("the page for browsers will be at http://{}/", node.at(PAGE_PORT)),
-        None => format!("for a page for browsers, enable [http] in {}", node.file.display()),
+        None if has_page => format!("the web console will be at http://{}/", node.at(PAGE_PORT)),
+        None => format!("for the web console, enable [http] in {}", node.file.display()),
     };
     print(&format!(
         "{} is ready for {} at {}; start the node with {}\nto add another machine, run `grapevine invite` here and `grapevine join {}` there\n{page}\n",
@@ -204,15 +204,11 @@ impl FirstNode {
             line("name", machine.name.clone().or_else(|| Some(usual_name())), "of this node"),
             line("address", own.map(|own| own.to_string()), "by which other machines reach it"),
             line("cluster", args.cluster.clone().or_else(|| Some("grapevine".to_owned())), "the name of the cluster"),
-            line("clients", args.service.clone().or_else(free), "free address that clients ask, whichever node is up"),
-            line(
-                "upstreams",
-                Some("root".to_owned()),
-                "resolvers for all other names; root for none but the node itself",
-            ),
-            line("networks", Some(networks.join(" ")), "may ask for all other names"),
-            line("queries", Some("7d".to_owned()), "how long each node keeps who asked what; off for not at all"),
-            line("page", Some("yes".to_owned()), "for browsers; whoever reaches it can read the zones"),
+            line("clients", args.service.clone().or_else(free), "virtual IP: a free address for failover"),
+            line("upstreams", Some("root".to_owned()), "upstream resolvers; root for full recursion"),
+            line("networks", Some(networks.join(" ")), "may use recursion"),
+            line("queries", Some("7d".to_owned()), "retention time of the query log; off disables it"),
+            line("page", Some("yes".to_owned()), "web console; anyone who reaches it can read the zones"),
             line("person", Some("admin".to_owned()), "logs in there with a password, which comes next"),
         ];
         let title = "This machine becomes the first node of a new cluster.";
@@ -243,7 +239,7 @@ impl FirstNode {
             queries: match value("queries") {
                 "" | "no" | "off" => None,
                 time if query_age(time).is_some() => Some(time.to_owned()),
-                time => return Err(format!("{time:?} is no time from an hour on, such as 7d")),
+                time => return Err(format!("{time:?} is not a time of at least 1h, such as 7d")),
             },
             has_page: !matches!(value("page"), "" | "no"),
             person: match value("person") {
@@ -302,7 +298,7 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
     let (start, NewNode { name, address, cluster, file, .. }) = (node.start(), &node);
     let file = file.display();
     let page = if node.has_page {
-        format!("it will have the page too, at {}\n", page_url(node.at(PAGE_PORT)))
+        format!("its web console will be at {}\n", page_url(node.at(PAGE_PORT)))
     } else {
         String::new()
     };
@@ -458,7 +454,7 @@ listen = [\"{dns}\"]
 # upstreams = [\"system\"]
 # allow = [\"192.0.2.0/24\"]
 
-# A page for browsers, metrics, and an API. Changes need a token: `grapevine token add`.
+# The web console, metrics, and the API. Changes need a token: `grapevine token add`.
 {off}[http]
 {off}listen = [\"{http}\"]
 

@@ -28,7 +28,8 @@ enum MemberCommand {
     List(MemberListArgs),
     /// Shows a member's state, latency, version and site
     Show(ShowArgs),
-    /// Shows joins, suspicions, failures, returns and moves of addresses since this node started, with reasons and witnesses
+    /// Lists joins, suspicions, failures, recoveries and address moves since this node started, with reasons and
+    /// witnesses
     Events(EventsArgs),
     /// Removes a member that is down or was stopped, and will not return
     Remove(RemoveArgs),

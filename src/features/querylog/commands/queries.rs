@@ -19,12 +19,12 @@ const FOLLOW_EVERY: Duration = Duration::from_secs(1);
 /// The characters at the beginning of a cell that make spreadsheets calculate.
 const FORMULAS: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
 
-/// Shows who asked what, on all nodes, the newest last
+/// Searches the query log of all nodes, newest last
 ///
-/// The nodes keep queries once the setting `queries.keep` says for how long.
+/// The setting `queries.keep` enables the query log and sets its retention time.
 #[derive(clap::Args, Debug)]
 pub(crate) struct QueriesArgs {
-    /// Only this name and those below it, or all names with this word in them
+    /// Only this domain and its subdomains, or all names that contain this word
     name: Option<String>,
     /// Only this device, address or network
     #[arg(long, value_name = "DEVICE")]
@@ -33,16 +33,16 @@ pub(crate) struct QueriesArgs {
     span: SpanArgs,
     #[command(flatten)]
     answers: AnswerArgs,
-    /// Wait for new queries, and show them as they come
+    /// Keep running, and print new queries as they arrive
     #[arg(long, short, conflicts_with_all = ["until", "json", "csv"])]
     follow: bool,
-    /// Say below each query why it got its answer
+    /// Show the reason for the response below each query
     #[arg(long, conflicts_with_all = ["json", "csv"])]
     why: bool,
-    /// The number of queries
+    /// The number of queries to show
     #[arg(long, short = 'n', value_name = "N", default_value_t = 50)]
     limit: usize,
-    /// Print a table for spreadsheets (CSV)
+    /// Print CSV
     #[arg(long, conflicts_with = "json")]
     csv: bool,
     #[command(flatten)]
@@ -51,7 +51,7 @@ pub(crate) struct QueriesArgs {
     control: ControlArgs,
 }
 
-/// Which answers count.
+/// Filters by response.
 #[derive(clap::Args, Debug)]
 #[group(multiple = false)]
 struct AnswerArgs {
@@ -61,7 +61,7 @@ struct AnswerArgs {
     /// Only errors, such as SERVFAIL
     #[arg(long)]
     errors: bool,
-    /// Only answers that took a tenth of a second or longer
+    /// Only responses that took 100 ms or longer
     #[arg(long)]
     slow: bool,
 }

@@ -8,16 +8,16 @@ use jiff::{Timestamp, ToSpan, Zoned};
 
 use crate::cli::{CommandFailure, Exit, span};
 
-/// The options for a part of the past.
+/// The options that select a time range.
 #[derive(clap::Args, Debug, Default)]
 pub(crate) struct SpanArgs {
-    /// Only the last part of the time, such as 1h or 7d
+    /// Only the most recent period, such as 1h or 7d
     #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, conflicts_with_all = ["since", "until"])]
     last: Option<Duration>,
-    /// From this time on: 21:00, 2026-12-24, or "2026-12-24 21:00"
+    /// Start of the time range: 21:00, 2026-12-24, or "2026-12-24 21:00"
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
-    /// Up to this time, written in the same way
+    /// End of the time range, in the same format
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
 }
@@ -111,7 +111,7 @@ fn read_time(text: &str) -> Result<WrittenTime, String> {
     }
     let midnight = |date: Date| date.to_datetime(Time::midnight());
     let exact = text.parse::<DateTime>().or_else(|_| text.parse::<Date>().map(midnight));
-    exact.map(WrittenTime::Exact).map_err(|_| format!("{text:?} is no time, such as 21:00 or \"2026-12-24 21:00\""))
+    exact.map(WrittenTime::Exact).map_err(|_| format!("{text:?} is not a time, such as 21:00 or \"2026-12-24 21:00\""))
 }
 
 fn on_clock(time: DateTime, zone: &TimeZone) -> Result<Zoned, String> {

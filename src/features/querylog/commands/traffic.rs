@@ -17,7 +17,7 @@ pub(crate) fn notes(nodes: &[KeptOnNode]) -> String {
     let mut notes = Vec::new();
     match since {
         None if nodes.iter().all(|node| node.problem.is_none()) => {
-            notes.push("no queries are kept; `grapevine settings set queries.keep 7d` begins to keep them".to_owned());
+            notes.push("the query log is off; `grapevine settings set queries.keep 7d` enables it".to_owned());
         }
         None => {}
         Some(since) => notes.push(format!("kept since {}", ClockTimes::since(since).show(since))),
@@ -70,7 +70,7 @@ pub(crate) fn render(report: &FiguresReport, time: &str) -> String {
         (short(&client.device.clone().unwrap_or_else(address)), client.queries)
     });
     let lists = [names(&report.names), names(&report.blocked_names), clients.collect()];
-    let titles = ["MOST ASKED", "MOST BLOCKED", "BUSIEST CLIENTS"];
+    let titles = ["MOST QUERIED", "MOST BLOCKED", "BUSIEST CLIENTS"];
     let columns = titles.iter().flat_map(|title| [(*title, Alignment::Left), ("", Alignment::Right)]);
     let mut table = TextTable::new(&columns.collect::<Vec<_>>());
     let rows = lists.iter().map(Vec::len).max().unwrap_or(0).min(MAX_ROWS);
@@ -142,7 +142,7 @@ mod tests {
         let expected = "\
 200 queries in the last hour, 30 blocked (15 %), 1 with an error; half of the answers within 90 µs, 99 % within 34 ms
 
-MOST ASKED                                MOST BLOCKED      BUSIEST CLIENTS
+MOST QUERIED                              MOST BLOCKED      BUSIEST CLIENTS
 www.example.com                       90  ads.example   30  tv               150
 long.long.long.long.long.long.long.…   7                    192.0.2.17        50
 

@@ -6,18 +6,18 @@ use crate::resolution::{CachedAnswer, FlushReport};
 use crate::text::{asked_name, plural};
 use crate::zone::Name;
 
-/// Shows or removes cached answers about names outside the cluster's zones
+/// Shows or flushes entries of the resolver cache
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum CacheCommand {
-    /// Shows the cached answers about a name on this node
+    /// Shows the cached answers for a name on this node
     Show(CacheArgs),
-    /// Removes the answers about a name and all names below it, on every node
+    /// Flushes a domain and its subdomains from the cache of every node
     Flush(CacheArgs),
 }
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct CacheArgs {
-    /// The name, or a URL or another text with it
+    /// The domain name, or a URL or other string that contains it
     #[arg(value_parser = asked_name)]
     name: Name,
     #[command(flatten)]

@@ -6,14 +6,14 @@ use crate::features::secondary::handlers::KEEP_CATALOG;
 use crate::features::zones::DELETE_ZONE;
 use crate::zone::Name;
 
-/// Keeps a catalog of all zones (RFC 9432), by which BIND, Knot, NSD and PowerDNS add and remove zones by themselves
+/// Maintains a catalog zone (RFC 9432), from which BIND, Knot, NSD and PowerDNS provision zones automatically
 ///
 /// The catalog is an ordinary zone. Add the properties `group` and `coo` to it as records.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneCatalogArgs {
-    /// The name of the catalog
+    /// The name of the catalog zone
     origin: Name,
-    /// Stop to keep it, and delete it
+    /// Stop maintaining the catalog zone, and delete it
     #[arg(long)]
     remove: bool,
     #[command(flatten)]

@@ -4,10 +4,10 @@ use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTab
 use crate::features::secondary::handlers::{MIRROR, MIRRORS, MirrorRequest};
 use crate::zone::Name;
 
-/// Follows a zone at another server; without arguments, lists such zones
+/// Adds a secondary zone; without arguments, lists the secondary zones
 ///
-/// All nodes serve the zone with the content and the serial of its primary. `grapevine zone adopt` makes it a zone of this
-/// cluster.
+/// All nodes serve the zone with the content and the serial of its primary. `grapevine zone adopt` makes this cluster
+/// its primary.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneMirrorArgs {
     /// The zone
@@ -16,7 +16,7 @@ pub(crate) struct ZoneMirrorArgs {
     /// The addresses of its primaries
     #[arg(value_name = "ADDRESS")]
     primaries: Vec<String>,
-    /// The zone is a catalog (RFC 9432): mirror all zones in it as well
+    /// The zone is a catalog zone (RFC 9432): add its member zones as secondary zones too
     #[arg(long)]
     catalog: bool,
     /// The TSIG key for transfers
@@ -40,7 +40,7 @@ pub(crate) fn run(args: &ZoneMirrorArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&mirrors)?;
     } else if mirrors.is_empty() {
-        print("no mirrored zones; add one with `grapevine zone mirror ZONE ADDRESS`\n")?;
+        print("no secondary zones; add one with `grapevine zone mirror ZONE ADDRESS`\n")?;
     } else {
         let titles = [
             ("ZONE", Alignment::Left),

@@ -16,16 +16,16 @@ const LOOK_AGAIN: Duration = Duration::from_millis(200);
 
 /// Moves the service addresses of this node to other nodes, before maintenance
 ///
-/// Returns when the node serves none. It stays drained even if it loses the cluster, or the other nodes fail.
+/// Returns when the node serves none. It stays drained even during a network partition, or if the other nodes fail.
 #[derive(clap::Args, Debug)]
 pub(crate) struct DrainArgs {
-    /// Lets the node take addresses again
+    /// End the drain, so that the node can hold addresses again
     #[arg(long, conflicts_with_all = ["persist", "force"])]
     end: bool,
-    /// Stays drained after a restart, until --end
+    /// Stay drained after a restart, until --end
     #[arg(long)]
     persist: bool,
-    /// Also gives up the addresses that no other node serves; their clients get no answers
+    /// Also release addresses that no other node serves; their clients get no responses
     #[arg(long)]
     force: bool,
     #[command(flatten)]

@@ -28,19 +28,19 @@ const DROP_IN_DIRECTORY: &str = "/etc/systemd/system/grapevine.service.d";
 /// Manages service addresses: virtual IPs in a LAN, and anycast addresses announced by BGP
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum ServiceCommand {
-    /// Gives the cluster addresses that belong to no machine
+    /// Adds service addresses to the cluster
     Add(AddArgs),
-    /// Takes addresses from the cluster
+    /// Removes service addresses from the cluster
     Remove(AddressArgs),
-    /// Shows who holds each address, who would take it next, and which nodes cannot
+    /// Lists each address with its holder, the next node in line, and the nodes that cannot hold it
     List(HolderArgs),
-    /// Lets the package's service set addresses on this machine, and restarts it
+    /// Grants the packaged systemd service the capabilities for service addresses, and restarts it
     Permit,
 }
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct AddressArgs {
-    /// Such as 192.0.2.53 or 2001:db8::53
+    /// IP addresses, such as 192.0.2.53 or 2001:db8::53
     #[arg(required = true, value_name = "ADDRESS")]
     addresses: Vec<IpAddr>,
     #[command(flatten)]
@@ -53,10 +53,10 @@ pub(crate) struct AddressArgs {
 pub(crate) struct AddArgs {
     #[command(flatten)]
     addresses: AddressArgs,
-    /// Limits the addresses to the nodes of this site; repeat it for several. It replaces their earlier limit
+    /// Limit the addresses to the nodes of this site, replacing any earlier limit; may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     site: Vec<String>,
-    /// Removes the site limit of the addresses
+    /// Remove the site limit of the addresses
     #[arg(long, conflicts_with = "site")]
     all_sites: bool,
 }
@@ -76,7 +76,7 @@ pub(crate) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
             let client = args.control.client()?;
             let known = plan_of(&client)?.addresses;
             if let Some(unknown) = args.addresses.iter().find(|address| !known.contains(address)) {
-                let message = format!("{unknown} is no service address; `grapevine service list` shows all");
+                let message = format!("{unknown} is not a service address; `grapevine service list` shows all");
                 return Err(CommandFailure::say(Exit::No, message));
             }
             edit(&client, args, &ChangeSetting { remove: texts(&args.addresses), ..ChangeSetting::of(SETTING) })

@@ -184,7 +184,7 @@ impl Anycast {
         let unsent = || {
             offer
                 .filter(|_| !self.served.contains_key(&address))
-                .map(|_| "no router takes it from this node".to_owned())
+                .map(|_| "no router accepts it from this node".to_owned())
         };
         failure.or_else(|| offer?.problem.clone()).or_else(unsent)
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 
-/// Shows the counters and gauges in the text format of Prometheus
+/// Prints the metrics in the Prometheus text format
 #[derive(clap::Args, Debug)]
 pub(crate) struct MetricsArgs {
     #[command(flatten)]

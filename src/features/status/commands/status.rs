@@ -21,13 +21,13 @@ const MAX_HELD: usize = 4;
 const MAX_REMARKS: usize = 3;
 const MAX_SETTINGS: usize = 3;
 
-/// Shows in one sentence whether all nodes serve the same, and then what needs attention on any node
+/// Shows whether all nodes serve the same zones, and what needs attention on any node
 #[derive(clap::Args, Debug)]
 pub(crate) struct StatusArgs {
     /// Also show this node, its members and its zones
     #[arg(long, short)]
     all: bool,
-    /// Exit with 1 if anything needs attention, and with 3 if the node does not answer, for cron and monitoring systems
+    /// Exit with 1 if anything needs attention, or 3 if the node is unreachable; for cron and monitoring
     #[arg(long)]
     check: bool,
     #[command(flatten)]
@@ -81,7 +81,7 @@ pub(super) fn glance(status: &Status, now_ms: u64, all: bool) -> String {
 /// `192.0.2.53 is held by ns1, for 3h 2m`, or `192.0.2.53 is announced by ns1, ns2`.
 fn service_holder(address: &ServiceAddress, now_ms: u64) -> String {
     match &address.holders[..] {
-        [] => format!("{} is held by nobody", address.address),
+        [] => format!("{} has no holder", address.address),
         holders if address.routers.iter().any(|router| router.is_announced) => {
             let mut names: Vec<String> = holders.iter().take(MAX_NAMES).map(|holder| holder.node.clone()).collect();
             if holders.len() > MAX_NAMES {
@@ -111,14 +111,14 @@ fn attention(status: &Status, now_ms: u64, all: bool) -> String {
     text.push_str(&held::render(&files[..files_shown], now_ms));
     let remarks_shown = if all { overview.remarks.len() } else { overview.remarks.len().min(MAX_REMARKS) };
     if remarks_shown > 0 {
-        text.push_str("\nserved, though probably not meant:\n");
+        text.push_str("\nserved, but probably unintended:\n");
     }
     for remark in &overview.remarks[..remarks_shown] {
         text.push_str(&wrap(remark, "  "));
     }
     let settings_shown = if all { overview.settings.len() } else { overview.settings.len().min(MAX_SETTINGS) };
     if settings_shown > 0 {
-        text.push_str("\nsettings that are not the same on all nodes:\n");
+        text.push_str("\nsettings that differ between nodes:\n");
     }
     for setting in &overview.settings[..settings_shown] {
         text.push_str(&wrap(setting, "  "));

@@ -20,16 +20,16 @@ const CLEAR_REST: &str = "\x1b[J";
 /// The most members that are shown. The busiest come first.
 const MAX_ROWS: usize = 12;
 
-/// Shows the state of the cluster live, with the queries of each node, the most frequent names and the busiest clients
+/// Shows live statistics: the cluster's state, queries per node, top names and top clients
 ///
-/// The time of these figures is the last hour, unless another one is given. With an end, such as `--since 21:00 --until 22:00`, they
-/// are shown once.
+/// The statistics cover the last hour by default. A time range with an end, such as `--since 21:00 --until 22:00`, is
+/// printed once.
 #[derive(clap::Args, Debug)]
 pub(crate) struct TopArgs {
-    /// The time between two updates
+    /// The refresh interval
     #[arg(long, short, value_name = "TIME", default_value = "2s", value_parser = parse_timeout)]
     interval: Duration,
-    /// End after this many updates
+    /// Exit after this many updates
     #[arg(long, short = 'n', value_name = "N")]
     updates: Option<usize>,
     #[command(flatten)]
@@ -37,7 +37,7 @@ pub(crate) struct TopArgs {
     /// Only the queries of this device, address or network
     #[arg(long, value_name = "DEVICE")]
     client: Option<String>,
-    /// Only the queries for this name and those below it, or for names with this word
+    /// Only the queries for this domain and its subdomains, or for names that contain this word
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
     #[command(flatten)]

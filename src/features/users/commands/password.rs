@@ -19,10 +19,10 @@ pub(crate) fn ask_new(name: &str) -> Result<String, CommandFailure> {
             eprintln!("{problem}");
             continue;
         }
-        if ask("The same again: ".to_owned())? == password {
+        if ask("Repeat it: ".to_owned())? == password {
             return Ok(password);
         }
-        eprintln!("these were not the same");
+        eprintln!("the passwords do not match");
     }
 }
 

@@ -7,28 +7,28 @@ use crate::features::access::revoke;
 use crate::features::users::token::{ADD_TOKEN, AddToken, REMOVE_TOKEN, TOKENS};
 use crate::users::TokenScope;
 
-/// Manages the tokens for the HTTP interface; every node accepts all of them
+/// Manages API tokens, which are valid on every node
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum TokenCommand {
-    /// Makes a token and prints it once
+    /// Creates a token and prints it once
     #[command(after_help = EXAMPLES)]
     Add(TokenAddArgs),
-    /// Lists the tokens without their secrets: who made each, and when it was last used
+    /// Lists the tokens with their creator and last use, without secrets
     List(TokenListArgs),
     /// Shows a token's scope
     Show(ShowArgs),
-    /// Removes a token on all nodes
+    /// Revokes a token on all nodes
     Remove(TokenNameArgs),
 }
 
 const EXAMPLES: &str = "\
 SCOPE is `read`, `records:ZONE,ZONE:NAMES:TYPES`, `edit`, `edit:ZONE,ZONE` or `admin`.
-`edit` also deletes zones; `records` changes records of zones that exist. ZONE can be `all`.
+`edit` can also delete zones; `records` only changes records of existing zones. ZONE can be `all`.
 NAMES is a name, `*.NAME` for all names below it, `LABEL.*` for all names that begin with a label,
 `self` for the name of the token, or `all`.
 
-Without TYPES, the records at the zone's own name that speak for all of it stay as they are:
-SOA, NS, CSYNC and those for signing. Name such types, or `all`.
+Without TYPES, the token cannot change the apex records that affect the whole zone:
+SOA, NS, CSYNC and the DNSSEC records. To allow that, list those types, or `all`.
 
 Examples:
   grapevine token add certbot --scope 'records:corp.example:_acme-challenge.*:TXT'
@@ -37,9 +37,9 @@ Examples:
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct TokenAddArgs {
-    /// Its name, which appears in the history of zones
+    /// The token's name, which appears in the history of zones
     name: String,
-    /// What it permits: read, records:ZONE, edit:ZONE, admin, …
+    /// The token's scope: read, records:ZONE, edit:ZONE, admin, …
     #[arg(long, default_value = "read")]
     scope: TokenScope,
     #[command(flatten)]
@@ -58,7 +58,7 @@ pub(crate) struct TokenListArgs {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct TokenNameArgs {
-    /// Its name
+    /// The token's name
     name: String,
     #[command(flatten)]
     control: ControlArgs,
@@ -80,7 +80,7 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
             if args.json.json {
                 print_json(&tokens)?;
             } else if tokens.is_empty() {
-                print("no tokens; make one with `grapevine token add NAME`\n")?;
+                print("no tokens; create one with `grapevine token add NAME`\n")?;
             } else {
                 let known = credentials::find(&args.control, CredentialKind::Token)?;
                 let rows = tokens.into_iter().map(|token| [token.name, token.scope.to_string()]).collect();

@@ -39,13 +39,13 @@ pub(crate) enum UserSetCommand {
 
 const RIGHTS: &str = "\
 RIGHTS are `admin`, `edit`, `edit:ZONE,ZONE`, `records:ZONE`, `queries` or `read`, as for tokens.
-With `+queries` after them, the person also sees who asked what, such as `edit+queries`.";
+Append `+queries` to let the user read the query log too, such as `edit+queries`.";
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct UserAddArgs {
-    /// The name, which appears in the history
+    /// The user name, which appears in the history
     name: String,
-    /// What the person may do
+    /// The user's scope
     #[arg(long, default_value = "admin")]
     rights: UserScope,
     #[command(flatten)]
@@ -54,9 +54,9 @@ pub(crate) struct UserAddArgs {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct UserScopeArgs {
-    /// The name
+    /// The user name
     name: String,
-    /// What the person may do from now on
+    /// The new scope
     rights: UserScope,
     #[command(flatten)]
     control: ControlArgs,
@@ -64,7 +64,7 @@ pub(crate) struct UserScopeArgs {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct UserArgs {
-    /// The name
+    /// The user name
     name: String,
     #[command(flatten)]
     control: ControlArgs,
@@ -89,12 +89,12 @@ pub(crate) fn run(command: &UserCommand) -> Result<Exit, CommandFailure> {
         UserCommand::Set(UserSetCommand::Password(UserArgs { name, control })) => {
             let hash = Some(hashed(&ask_new(name)?)?);
             let change = SetUser { name: name.clone(), hash, ..SetUser::default() };
-            let done = |(), nodes: &str| format!("{name} has another password, and must log in again on {nodes}");
+            let done = |(), nodes: &str| format!("{name} has a new password, and must log in again on {nodes}");
             return revoke(control, CHANGE_USER.with(&change), done);
         }
         UserCommand::Set(UserSetCommand::Scope(UserScopeArgs { name, rights, control })) => {
             let change = SetUser { name: name.clone(), rights: Some(rights.to_string()), ..SetUser::default() };
-            return revoke(control, CHANGE_USER.with(&change), |(), _| format!("{name} may now: {rights}"));
+            return revoke(control, CHANGE_USER.with(&change), |(), _| format!("{name} has scope {rights}"));
         }
         UserCommand::List(args) => list(args)?,
         UserCommand::Show(args) => {
@@ -102,7 +102,7 @@ pub(crate) fn run(command: &UserCommand) -> Result<Exit, CommandFailure> {
             return args.print("user", user, |user| render(vec![user]));
         }
         UserCommand::Remove(UserArgs { name, control }) => {
-            return revoke(control, REMOVE_USER.with(name), |(), _| format!("{name} may not log in any more"));
+            return revoke(control, REMOVE_USER.with(name), |(), _| format!("{name} was removed"));
         }
     }
     Ok(Exit::Ok)
@@ -141,7 +141,7 @@ fn where_to(control: &ControlArgs) -> Result<String, CommandFailure> {
             "at {}\nBrowsers warn about a certificate that the cluster has made itself; `grapevine ca show` prints what ends that",
             page_url(*page)
         ),
-        None => "as soon as a node has a page: set http.listen in its configuration, such as [\"127.0.0.1:8053\"]"
+        None => "as soon as a node has a console: set http.listen in its configuration, such as [\"127.0.0.1:8053\"]"
             .to_owned(),
     })
 }

@@ -4,11 +4,11 @@ use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, print
 use crate::features::zones::adopt::{ADOPT_ZONE, AdoptZone, Adopted};
 use crate::zone::Name;
 
-/// Takes over a zone that was mirrored or signed elsewhere, so that its records can be edited here
+/// Makes a secondary or pre-signed zone editable in this cluster
 ///
-/// Its serial goes on, and its signatures are removed. Clients that validate refuse answers without signatures while the parent
-/// zone has a DS record, and until caches have forgotten it. So long the command refuses, says until when to wait, and needs
-/// --yes. `grapevine dnssec sign ORIGIN --key FILE` takes a zone over with its signatures.
+/// The serial continues, and the signatures are removed. Validating resolvers reject unsigned answers until the DS
+/// record has been removed from the parent zone and has expired from caches. Until then the command refuses without
+/// --yes, and shows how long to wait. `grapevine dnssec sign ORIGIN --key FILE` adopts a zone and keeps it signed.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneAdoptArgs {
     /// The zone

@@ -11,7 +11,7 @@ use crate::master::{Diagnostic, Level, ZoneFile};
 use crate::text::plural;
 use crate::zone::Name;
 
-/// Checks zone files without a daemon, and shows all errors in them
+/// Checks zone files offline, and reports all errors
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneCheckArgs {
     #[command(flatten)]

@@ -30,10 +30,10 @@ const TIMERS: &str = "86400 7200 3600000 3600";
 pub(crate) struct ZoneCreateArgs {
     /// The zone
     origin: Name,
-    /// A name server of the zone; a single label is in the zone [default: ns1]
+    /// A name server of the zone; a single label is relative to the zone [default: ns1]
     #[arg(long = "ns", value_name = "NAME")]
     servers: Vec<String>,
-    /// The mailbox of the person in charge [default: hostmaster in the zone]
+    /// The contact mailbox in the SOA record [default: hostmaster in the zone]
     #[arg(long, value_name = "ADDRESS")]
     contact: Option<String>,
     #[command(flatten)]
@@ -49,7 +49,7 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
         return Err(CommandFailure::say(Exit::Usage, message));
     }
     if let Some(name) = name_meant(&origin.to_string()) {
-        return Err(CommandFailure::say(Exit::Usage, format!("{origin} is no name of a zone; write {name}")));
+        return Err(CommandFailure::say(Exit::Usage, format!("{origin} is not a zone name; write {name}")));
     }
     if ask(client.send(ZONES))?.iter().any(|zone| zone.origin == *origin) {
         let message = format!("zone {origin} exists already; `grapevine zone show {origin}` prints it");
@@ -92,7 +92,7 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
     if let Some(label) = origin.labels().find(|label| label.is_ascii() && !is_usual(label)) {
         let label = String::from_utf8_lossy(label);
         eprintln!(
-            "warning: {label:?} is not a usual part of a domain name; to take it back: `grapevine zone delete '{origin}'`"
+            "warning: {label:?} is not a usual part of a domain name; to undo this: `grapevine zone delete '{origin}'`"
         );
     }
     Ok(Exit::Ok)

@@ -8,7 +8,7 @@ use crate::zone::Name;
 /// Removes a zone from every node
 ///
 /// Removing a zone's file deletes nothing, because a lost directory must not delete the zones of a cluster. This
-/// command does. On a terminal it asks first.
+/// command does. On a terminal it asks for confirmation.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneDeleteArgs {
     /// The zone

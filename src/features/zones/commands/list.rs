@@ -15,7 +15,7 @@ use crate::zone::Name;
 /// How many characters of a digest are shown. They are enough to see a difference.
 const DIGEST_SHOWN: usize = 12;
 
-/// Shows the zones, or one of them in detail
+/// Lists the zones, or shows one in detail
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZonesArgs {
     /// Show this zone in detail

@@ -26,18 +26,18 @@ const SHOWN: usize = 20;
 
 /// Lists, adds, sets or removes records
 ///
-/// All records of one command are one atomic edit: all of them or, if one is wrong, none.
+/// Each command is one atomic edit: if any record is invalid, nothing changes.
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum RecordCommand {
     /// Lists the records of a zone, or of one name in it
     List(RecordListArgs),
     /// Adds records to the existing ones
     Add(RecordArgs),
-    /// Replaces all records of a name and type by these
+    /// Replaces an RRset: all records of a name and type
     Set(RecordArgs),
     /// Removes a record, an RRset, or all records of a name
     Remove(RecordArgs),
-    /// Carries out lines that begin with add, replace or delete, either all or none
+    /// Applies lines that begin with add, replace or delete as one atomic edit
     Batch(RecordArgs),
 }
 
@@ -67,22 +67,22 @@ pub(crate) struct RecordArgs {
     /// The TTL for records without one [default: that of their RRset, or of the SOA record]
     #[arg(long, value_name = "TTL", value_parser = ttl)]
     ttl: Option<u32>,
-    /// Return when the edit is on the disk of this node, of more than half of the live members, or of all
+    /// Return when the edit is on disk on this node, on a majority of the live members, or on all
     #[arg(long, value_name = "WHERE", default_value = "local", value_parser = level())]
     wait: WaitFor,
     /// How long to wait for other members, such as 30s or 2m
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_timeout)]
     timeout: Duration,
-    /// Your own id for this edit; if it is sent again with this id, to any node that has it, nothing happens
+    /// An idempotency key: a retry with the same id has no effect on any node that has the edit
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
-    /// Change nothing if the zone has another serial, because somebody has changed it since you looked
+    /// Make the edit only if the zone still has this serial
     #[arg(long, value_name = "SERIAL")]
     expect: Option<u32>,
     /// Show the changes without making them
     #[arg(long)]
     dry_run: bool,
-    /// The reason, for the zone's history
+    /// A note for the zone's history
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
     #[command(flatten)]
@@ -188,7 +188,7 @@ fn standard_input() -> Result<(String, String), CommandFailure> {
 
 /// A text as any editor saves it. PowerShell writes UTF-16.
 fn lines_of(bytes: &[u8]) -> Result<String, &'static str> {
-    String::from_utf8(legible(bytes).into_owned()).map_err(|_| "it has letters that are not in UTF-8; save it as UTF-8")
+    String::from_utf8(legible(bytes).into_owned()).map_err(|_| "it is not valid UTF-8; save it as UTF-8")
 }
 
 /// Makes lines from the arguments: one line, or one for each datum if the type allows several.

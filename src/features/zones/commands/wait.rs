@@ -8,7 +8,7 @@ use crate::features::status::save_is_held;
 use crate::features::zones::wait::{Condition, MAX_WAIT};
 use crate::zone::Name;
 
-/// Waits until a zone fulfils all given conditions at once
+/// Waits until a zone meets all given conditions at once
 ///
 /// `--converged` covers every save that was complete when the command started, on any live member. If such a file is
 /// held, the command fails at once and shows the reason. `--serial` does the same, unless the serial is reached without
@@ -27,7 +27,7 @@ pub(crate) struct ZoneWaitArgs {
     /// Until at least this many members are alive, including this node
     #[arg(long, value_name = "N")]
     live: Option<usize>,
-    /// The longest time to wait, such as 30s or 2m
+    /// The timeout, such as 30s or 2m
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_timeout)]
     timeout: Duration,
     #[command(flatten)]
