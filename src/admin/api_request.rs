@@ -1,4 +1,4 @@
-//! The declaration of a request of the HTTP interface, and a call of one.
+//! The declaration of an API request, and a call of one.
 
 use std::fmt::Display;
 use std::marker::PhantomData;
@@ -10,20 +10,20 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 
-/// The longest time for any request. It is longer than the daemon's own limit for a command.
+/// The timeout of a request. It is longer than the daemon's own limit for a command.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(40);
 
 /// The characters that are escaped in a part of a path or a query.
 const PART: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_');
 
-/// Makes the schema of a type, and keeps those of the types in it.
+/// Generates the schema of a type, and collects those of the types in it.
 pub(super) type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
 
-/// One request: `B` is in its body and `A` in its answer, both as JSON.
+/// One request: `B` is its body and `A` its response, both as JSON.
 #[derive(Debug)]
 pub struct ApiRequest<B, A> {
     pub(super) method: Method,
-    /// Each part in braces stands for a name.
+    /// Each segment in braces is a path parameter.
     pub(super) path: &'static str,
     pub(super) summary: &'static str,
     /// `None` if it has no body.
@@ -62,7 +62,7 @@ const fn request<B, A: JsonSchema>(
 }
 
 impl<B, A> ApiRequest<B, A> {
-    /// The same with this much more time.
+    /// Extends the timeout by this many seconds.
     pub(crate) const fn longer_by(mut self, seconds: u64) -> ApiRequest<B, A> {
         self.longer = Duration::from_secs(seconds);
         self
@@ -110,7 +110,7 @@ pub struct ApiCall<A> {
     pub(crate) method: Method,
     pub(crate) path: String,
     pub(crate) body: Bytes,
-    /// How long to wait for the answer.
+    /// How long to wait for the response.
     pub(crate) limit: Duration,
     answer: PhantomData<fn() -> A>,
 }
@@ -146,7 +146,7 @@ impl<A> ApiCall<A> {
         self.maybe(key, is_set.then_some(true))
     }
 
-    /// Waits this much longer, because the node waits for others for that time.
+    /// Extends the timeout by the time that the node waits for others.
     pub fn longer_by(mut self, time: Duration) -> ApiCall<A> {
         self.limit += time;
         self

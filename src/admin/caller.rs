@@ -1,6 +1,5 @@
-//! The client of a request: the user at the other end of the control socket according to the kernel, or the name of a
-//! token. Clients without a token do not get the records of zones that say what is blocked, nor the secrets in settings. Neither
-//! do those whose token is only for some records.
+//! The client of a request: the peer user of the control socket, as the kernel reports it, or a token's name. Anonymous
+//! clients and tokens limited to some records cannot read policy zones or the secrets in settings.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -22,7 +21,7 @@ use crate::tables::Permission;
 use crate::users::{RecordsScope, TokenScope, User, UserScope};
 use crate::zone::{Change, Name, RecordType, Zone};
 
-/// Clients with a token have this before its name in the history.
+/// The prefix of a token's name in the history.
 const TOKEN: &str = "token ";
 /// The header with which a client joins several requests into one change. Its value is a random 64-bit number in decimal.
 pub(crate) const CHANGE_HEADER: &str = "x-grapevine-change";
@@ -37,15 +36,15 @@ pub(crate) struct Caller {
     address: Option<IpAddr>,
     /// Set if the client may only change some records.
     records: Option<Arc<RecordRights>>,
-    /// What its token or its password permits, if it has one.
+    /// The scope of its token or user, if it has one.
     scope: Option<Arc<TokenScope>>,
-    /// Whether it sees who asked what, though the scope does not say so.
+    /// Whether it may read the query log, regardless of its scope.
     sees_queries: bool,
-    /// Whether others could read along: the connection is neither encrypted nor within the machine.
+    /// Whether others could eavesdrop: the connection is neither encrypted nor local.
     is_exposed: bool,
-    /// Whether it may read what everybody may.
+    /// Whether it has public read access.
     reads: bool,
-    /// Whether its session should begin anew.
+    /// Whether its session should be renewed.
     has_old_session: bool,
     /// The login time of its session, in milliseconds since 1970.
     login_ms: Option<u64>,
@@ -90,55 +89,55 @@ impl Caller {
         Caller { is_public_reader: true, ..Caller::default() }
     }
 
-    /// A client at this address, before its request has told more.
+    /// A client at this address, before its request is authenticated.
     pub(super) fn at(address: IpAddr) -> Caller {
         Caller { address: Some(address), ..Caller::public_reader() }
     }
 
-    /// The same client if others could read along.
+    /// Sets whether others could eavesdrop.
     pub(super) fn exposed(self, is_exposed: bool) -> Caller {
         Caller { is_exposed, ..self }
     }
 
-    /// The same client, which may read what everybody may.
+    /// Sets whether the client has public read access.
     pub(super) fn reading(self, reads: bool) -> Caller {
         Caller { reads, ..self }
     }
 
-    /// The same client after it has logged out.
+    /// The client after logout.
     pub(crate) fn anonymous(&self) -> Caller {
         let Caller { address, is_exposed, reads, .. } = *self;
         Caller { address, is_exposed, reads, ..Caller::public_reader() }
     }
 
-    /// The same client as a user who has logged in.
+    /// Authenticates the client as this user.
     pub(crate) fn with_user(&self, person: &User) -> Caller {
         let UserScope { scope, sees_queries } = &person.rights;
         let caller = self.with_token(&person.name, scope);
         Caller { name: person.name[..].into(), sees_queries: *sees_queries, has_old_session: false, ..caller }
     }
 
-    /// The same client with its session.
+    /// Attaches its session.
     pub(super) fn with_session(self, login_ms: u64, has_old_session: bool) -> Caller {
         Caller { has_old_session, login_ms: Some(login_ms), ..self }
     }
 
-    /// The same client with the check of its token or session.
+    /// Attaches the check of its token or session.
     pub(super) fn with_credential(self, credential: CredentialCheck) -> Caller {
         Caller { credential, ..self }
     }
 
-    /// The same client, whose edits from now on are one change.
+    /// Groups the client's further edits into one change.
     pub(crate) fn in_one_change(&self) -> Caller {
         Caller { change_key: self.change_key.or_else(|| Some(rand::random())), ..self.clone() }
     }
 
-    /// What its edits have in common if they are one change.
+    /// The key that its edits share if they are one change.
     pub(crate) fn change_key(&self) -> Option<u64> {
         self.change_key
     }
 
-    /// The check of its token or session, for rights that outlast the request.
+    /// The check of its token or session, for permissions that outlast the request.
     pub(crate) fn credential(&self) -> CredentialCheck {
         self.credential.clone()
     }
@@ -148,7 +147,7 @@ impl Caller {
         self.login_ms
     }
 
-    /// Whether its session should begin anew.
+    /// Whether its session should be renewed.
     pub(crate) fn has_old_session(&self) -> bool {
         self.has_old_session
     }
@@ -158,17 +157,17 @@ impl Caller {
         !self.is_exposed
     }
 
-    /// Whether it may read what everybody may.
+    /// Whether it has public read access.
     pub(crate) fn reads(&self) -> bool {
         self.reads
     }
 
-    /// Whether it has said who it is.
+    /// Whether it is authenticated.
     pub(crate) fn has_scope(&self) -> bool {
         self.scope.is_some()
     }
 
-    /// The same client with its token.
+    /// Authenticates the client with a token.
     pub(super) fn with_token(&self, name: &str, scope: &TokenScope) -> Caller {
         let records = match scope {
             TokenScope::Records(scope) => Some(Arc::new(RecordRights { token: name.to_owned(), scope: scope.clone() })),
@@ -189,7 +188,8 @@ impl Caller {
         self.records.as_ref()
     }
 
-    /// Whether the client may make a request about this zone, or about all. Whoever is on the control socket may make all.
+    /// Whether the client may make a request about this zone, or about all. A client on the control socket may make
+    /// all.
     pub(crate) fn may(&self, needs: Needs, zone: Option<&Name>) -> bool {
         let is_seen = needs == Needs::QueryReader && self.sees_queries;
         self.scope.as_ref().map_or(!self.is_public_reader, |scope| is_seen || needs.are_within(scope, zone))
@@ -208,7 +208,7 @@ impl Caller {
         self.scope.as_ref().and_then(|_| self.name.strip_prefix(TOKEN))
     }
 
-    /// What its token permits.
+    /// The scope of its token.
     pub(crate) fn scope_text(&self) -> String {
         self.scope.as_ref().map(ToString::to_string).unwrap_or_default()
     }
@@ -223,12 +223,12 @@ impl Caller {
         &self.name
     }
 
-    /// Whether the client may only read what everybody may.
+    /// Whether the client has only public read access.
     pub(crate) fn is_public_reader(&self) -> bool {
         self.is_public_reader
     }
 
-    /// Whether the client may read passwords and tokens in the settings, and quotations from blocklists.
+    /// Whether the client may read passwords and tokens in the settings, and excerpts from blocklists.
     pub(crate) fn sees_secrets(&self) -> bool {
         self.is_admin
     }

@@ -1,4 +1,4 @@
-//! The OpenAPI document of the interface, made from the list of requests.
+//! The OpenAPI document, generated from the list of requests.
 
 use std::sync::OnceLock;
 

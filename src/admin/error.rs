@@ -1,4 +1,4 @@
-//! The reason why a request over the control socket was refused, as a status and a JSON body.
+//! API errors: an HTTP status and a JSON body.
 
 use axum::Json;
 use axum::http::StatusCode;
@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 use crate::node::CommandError;
 use crate::tables::ChangeRefused;
 
-/// The body of every refusal.
+/// The body of every error response.
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct ErrorBody {
     /// The problem and its solution.
     pub(crate) error: String,
 }
 
-/// A refusal.
+/// An API error.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct ApiError {
@@ -33,17 +33,17 @@ impl ApiError {
         &self.message
     }
 
-    /// The status of the answer.
+    /// The HTTP status.
     pub(crate) fn status(&self) -> StatusCode {
         self.status
     }
 
-    /// The same refusal with more advice.
+    /// Appends advice to the message.
     pub(crate) fn and(self, advice: &str) -> ApiError {
         ApiError { message: format!("{}; {advice}", self.message), ..self }
     }
 
-    /// The same refusal after a part of the request was carried out.
+    /// Adds to the message which part of the request was already applied.
     pub(crate) fn after(self, done: &str) -> ApiError {
         ApiError { message: format!("{done}, but then: {}", self.message), ..self }
     }

@@ -1,23 +1,23 @@
-//! The rights that requests need.
+//! The permissions that requests require.
 
-/// The permission that a client needs for a request. The zone is the first name in the path; without one, all zones are meant.
-/// Each right includes those before it.
+/// The permission that a client needs for a request. The zone is the first name in the path; without one, all zones are
+/// meant. Each permission includes those before it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Needs {
-    /// It needs no right.
+    /// No permission is needed.
     Nobody,
     Reader,
-    /// Whoever may change anything. The handler checks each change with `HandlerState::check_right`.
+    /// Any permission to edit. The handler checks each change with `HandlerState::check_right`.
     AnyEditor,
-    /// Whoever may change some records of the zone. The handler checks which, with `HandlerState::permitted`.
+    /// Permission to change some records of the zone. The handler checks which, with `HandlerState::permitted`.
     RecordEditor,
-    /// Whoever may edit the zone as a whole, and delete it.
+    /// Permission to edit the zone as a whole, and delete it.
     Editor,
     /// The scope `read`: blocking, settings and the resolver.
     PolicyReader,
-    /// Whoever may know the devices of clients, and what they ask for.
+    /// Permission to read client devices and the query log.
     QueryReader,
-    /// Whoever may edit the cluster's policy zone.
+    /// Permission to edit the cluster's policy zone.
     PolicyEditor,
     Admin,
 }

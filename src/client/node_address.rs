@@ -1,4 +1,4 @@
-//! Where a client reaches a node: a control socket, or an HTTP interface on another machine.
+//! The address of a node: a control socket, or an HTTP interface on another machine.
 
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -38,7 +38,7 @@ pub(crate) trait AnyStream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> AnyStream for S {}
 
 impl RemoteServer {
-    /// The same server, asked with this token.
+    /// Sets the token for requests to this server.
     pub fn with_token(self, token: Option<String>) -> RemoteServer {
         RemoteServer { token, ..self }
     }

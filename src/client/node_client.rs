@@ -14,13 +14,13 @@ use super::node_address::{NodeAddress, RemoteServer};
 use crate::admin::{ApiCall, CHANGE_HEADER, ErrorBody, TIMEOUT};
 use crate::features::access::Confirmation;
 
-/// The largest answer that is read: the list of some hundred thousand zones.
+/// The maximum response size: a list of a few hundred thousand zones.
 const MAX_ANSWER: usize = 256 << 20;
 
 /// The status of a refusal to approve a missing file before the user has confirmed that the zone will be deleted.
 pub const WOULD_DELETE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
 
-/// The reason why a request has no answer.
+/// The reason why a request failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
     /// No process listens on the socket.
@@ -34,7 +34,7 @@ pub enum ClientError {
         /// The error of the system.
         source: io::Error,
     },
-    /// The socket exists but must not be opened.
+    /// The socket exists but permission to open it is denied.
     #[error("the control socket {} cannot be opened: run this with sudo, or as the user of the node", path.display())]
     Closed {
         /// The socket.
@@ -87,17 +87,17 @@ impl ControlClient {
         ControlClient { endpoint: NodeAddress::Server(server), change_key: None }
     }
 
-    /// The same client, whose requests are one change in the history, with one undo.
+    /// Groups the client's requests into one change in the history, with one undo.
     pub fn in_one_change(self) -> ControlClient {
         ControlClient { change_key: Some(rand::random()), ..self }
     }
 
-    /// Sends a request and waits for its answer.
+    /// Sends a request and waits for its response.
     pub async fn send<A: DeserializeOwned>(&self, call: impl Into<ApiCall<A>>) -> Result<A, ClientError> {
         Ok(self.send_confirmed(call.into()).await?.0)
     }
 
-    /// The same for a request that can revoke a credential.
+    /// Sends a request that can revoke a credential.
     pub async fn send_confirmed<A: DeserializeOwned>(
         &self,
         call: ApiCall<A>,
@@ -138,7 +138,7 @@ impl ControlClient {
         }
     }
 
-    /// The metrics as Prometheus reads them.
+    /// The metrics in the Prometheus format.
     pub async fn metrics(&self) -> Result<String, ClientError> {
         let body = self.bytes(Method::GET, "/metrics", Bytes::new(), TIMEOUT).await?.into_body();
         String::from_utf8(body.into()).map_err(|error| self.broken(error))

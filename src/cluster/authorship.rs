@@ -16,10 +16,10 @@ const SET: &str = ClientRequest::SET;
 /// The prefix for the edits of a command that takes several requests. The nonce keeps them from counting as retries.
 const PART: &str = "part:";
 
-/// The beginnings of the notes of the edits that change how a zone is signed.
+/// The prefixes of the notes of the edits that change how a zone is signed.
 pub(crate) const SIGNED: &str = "signed";
 pub(crate) const UNSIGNED: &str = "not signed any more";
-/// The end of such a note if the zone was a secondary zone, or signed elsewhere.
+/// The suffix of such a note if the zone was a secondary zone, or signed elsewhere.
 pub(crate) const TAKEN_OVER: &str = "taken over";
 
 pub(crate) fn by(made: &Authorship) -> By {
@@ -66,7 +66,7 @@ pub(crate) fn change_id(entry: &HistoryEntry) -> Option<String> {
     })
 }
 
-/// The same, only if the change can have several entries.
+/// The change id, only if the change can have several entries.
 pub(crate) fn set_id(entry: &HistoryEntry) -> Option<String> {
     set_of(&entry.cause.made()?.source).and_then(|_| change_id(entry))
 }
@@ -90,7 +90,7 @@ pub(crate) fn source_of(caller: &Caller) -> EditSource {
     EditSource { who: caller.who().to_owned(), request, ..EditSource::new(EditOrigin::Api) }
 }
 
-/// Identifies a request. Without an id of the client, it is a new one.
+/// Identifies a request. If the client gave no id, a new one is generated.
 pub(crate) fn request_of(id: Option<String>, body: &[u8]) -> Result<ClientRequest, ApiError> {
     let most = MAX_SOURCE_TEXT - SET.len();
     let id = match id {

@@ -15,12 +15,12 @@ use crate::wall_clock::wall_ms;
 /// A clock that differs by more than this is reported. Synchronised clocks differ by milliseconds.
 const MAX_DIFFERENCE_MS: u64 = 5_000;
 
-/// What to do about a clock that is wrong.
+/// The remedy for a wrong clock.
 const REMEDY: &str = "synchronise it, such as with chrony; TSIG keys and signatures depend on it";
 
 impl Cluster {
-    /// How far the clocks of the live members are ahead of this node's, in milliseconds, with this node at 0. Members of
-    /// older versions do not tell theirs.
+    /// How far the clocks of the live members are ahead of this node's, in milliseconds, with this node at 0. Members
+    /// of older versions do not report theirs.
     pub(crate) async fn clocks(&self, node_status: &NodeStatus) -> BTreeMap<String, i64> {
         let (began_ms, replies) =
             (wall_ms() as i64, self.members.ask_each(node_status, |_| WallClock, ANSWER_TIME).await);
@@ -32,7 +32,7 @@ impl Cluster {
     }
 }
 
-/// The clocks that differ from most. Of two clocks nobody knows which one is wrong.
+/// The clocks that differ from the majority. With only two, it is unknown which one is wrong.
 pub(crate) fn differing(clocks: &BTreeMap<String, i64>) -> Vec<String> {
     let differs = |one: i64, other: i64| one.saturating_sub(other).unsigned_abs() > MAX_DIFFERENCE_MS;
     let time = |ms: i64| span(Duration::from_secs((ms.unsigned_abs() + 500) / 1000));

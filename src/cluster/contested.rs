@@ -1,4 +1,4 @@
-//! RRsets that several clients stated differently at the same time, in words.
+//! Describes RRsets that several clients set to different values concurrently.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,14 +11,14 @@ use crate::replica::{LiveStatement, Rival, Standing, StatedRrset};
 use crate::text::shell_word;
 use crate::zone::{Name, Record, RecordType};
 
-/// What another client stated differently while an edit was made.
+/// A different value that another client set concurrently with an edit.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ContestedEdit {
     /// The name and the type, such as `www.corp.example. A`.
     pub rrset: String,
     /// The records of this edit.
     pub own: Vec<String>,
-    /// The records that the other client stated. Without any, it removed them all.
+    /// The records that the other client set. Empty if it removed them all.
     pub other: Vec<String>,
     /// The other edit.
     pub by: By,
@@ -53,7 +53,7 @@ pub(crate) fn standing(live: &LiveStatement) -> Standing {
     Standing { record, served: true, stamps: live.stamps.clone(), made: live.made.clone() }
 }
 
-/// An RRset about which clients disagree. `served` has its present records.
+/// An RRset about which clients disagree. `served` has its current records.
 pub(crate) fn contested_report(
     origin: &Name,
     statements: &[LiveStatement],
@@ -76,7 +76,7 @@ pub(crate) fn contested_report(
     })
 }
 
-/// The command that makes these the records of a name and type.
+/// The command that sets an RRset to these records.
 fn settle(origin: &Name, owner: &Name, rtype: RecordType, records: &[Record]) -> String {
     let data: Vec<String> = records.iter().map(|record| rdata_to_text(rtype, record.rdata.as_wire())).collect();
     let (zone, owner) = (shell_word(&origin.to_string()), owner.to_string());

@@ -1,5 +1,5 @@
-//! The edits that the records of a zone come from. This node's history tells most of them. A node that joined later has
-//! received older edits as one state, so it asks the other members.
+//! Maps a zone's records to the edits that wrote them. The local history has most of them. A node that joined later
+//! received older edits as a snapshot, so it queries the other members.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::master::record_to_text;
 use crate::replica::{ActorId, Authorship, Cause, Dot, HistoryEntry, Standing, VersionVector};
 use crate::zone::{Name, served_serial};
 
-/// The most edits that are asked for at once.
+/// The maximum number of edits per request.
 const MAX_ASKED: usize = 1000;
 
 /// The edits that added certain records, as far as they are known.
@@ -117,7 +117,7 @@ impl EditIndex {
 }
 
 impl Cluster {
-    /// The edits of another member's question that are in this node's history.
+    /// The edits of another member's request that are in this node's history.
     pub(crate) async fn known_edits(&self, zone: &Name, wanted: &[EditId]) -> Vec<KnownEdit> {
         let mut wanted: EditTimes = wanted.iter().take(MAX_ASKED).map(|id| (dot_of(id), 0)).collect();
         // The other member treats an error like an unknown edit.

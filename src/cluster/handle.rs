@@ -38,7 +38,7 @@ pub struct Cluster {
     pub members: MemberClient,
 }
 
-/// Why a command of a background job was not carried out.
+/// Why a command of a background job failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CommandFailed {
     /// The node refused it, and nothing has changed.
@@ -50,14 +50,14 @@ pub(crate) enum CommandFailed {
 }
 
 impl Cluster {
-    /// Carries out a command of a background job. Unlike a client, it waits without a time limit.
+    /// Executes a command of a background job. Unlike a client, it waits without a time limit.
     pub(crate) async fn execute(&self, command: Command) -> Result<Applied, CommandFailed> {
         let (reply, result) = oneshot::channel();
         self.commands.send((command, reply)).await.map_err(|_| CommandFailed::Stopping)?;
         Ok(result.await.map_err(|_| CommandFailed::Stopping)??)
     }
 
-    /// The node's present status. If the node does not answer in time, its last one.
+    /// The node's current status. If the node does not answer in time, its last one.
     pub(crate) async fn node_status(&self) -> Arc<NodeStatus> {
         let now = tokio::time::timeout(COMMAND_TIMEOUT, self.status_handle.now());
         now.await.unwrap_or_else(|_| self.status_handle.last())
@@ -68,12 +68,12 @@ impl Cluster {
         Arc::clone(self.zones.load().state().decisions())
     }
 
-    /// Gives the node a command that may take this long besides the usual time.
+    /// Submits a command to the node, with this much extra time.
     pub(crate) async fn carry_out(&self, command: Command, patience: Duration) -> Result<Applied, ApiError> {
         Ok(self.command(command, patience).await??)
     }
 
-    /// The same for a client that tells the node's refusals apart.
+    /// Submits a command, for a caller that distinguishes the node's errors.
     pub(crate) async fn command(
         &self,
         command: Command,
@@ -83,20 +83,20 @@ impl Cluster {
         ask_within(patience, self.commands.send((command, reply)), result).await
     }
 
-    /// Changes something that the cluster has decided.
+    /// Changes the cluster's configuration.
     pub(crate) async fn decide_for_all(&self, change: EntryChange, caller: &Caller) -> Result<(), ApiError> {
         let source = source_of(caller);
         let decide = Decide { change: change.into(), wait: None, source };
         self.carry_out(Command::Decide(decide), Duration::ZERO).await.map(drop)
     }
 
-    /// Puts a command that has been carried out, and cannot be undone, into the history.
+    /// Records a completed command that cannot be undone in the history.
     pub(crate) async fn record_irreversible(&self, what: String, caller: &Caller) -> Result<(), ApiError> {
         let change = RowChange::put(&Irreversible { what: what.clone(), at_ms: wall_ms() }).into();
         self.decide_for_all(change, caller).await.map_err(|error| error.after(&what))
     }
 
-    /// Sends a question to the node.
+    /// Sends an inspection request to the node.
     pub(crate) async fn inspect(&self, question: Inspection) -> Result<InspectionResult, ApiError> {
         let (reply, answer) = oneshot::channel();
         Ok(ask(self.questions.send((question, reply)), answer).await??)
@@ -141,7 +141,7 @@ impl Cluster {
         join_all(others(status).map(lacks)).await.into_iter().flatten().next()
     }
 
-    /// Whether a member has a capability. It is asked only if it has no report.
+    /// Whether a member has a capability. It is queried only if it has no report.
     pub(super) async fn has_capability(&self, member: &MemberStatus, capability: &str) -> bool {
         match &member.report {
             Some(report) => report.has(capability),

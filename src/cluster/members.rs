@@ -40,7 +40,7 @@ impl MemberClient {
         MemberClient { ordinary, urgent }
     }
 
-    /// Asks the member with this gossip address.
+    /// Sends a request to the member with this gossip address.
     pub(crate) async fn ask<Q: MemberRequest>(
         &self,
         to: SocketAddr,
@@ -50,7 +50,7 @@ impl MemberClient {
         timeout(limit, send(&self.ordinary, to, request)).await.unwrap_or(Err(AskError::TimedOut))
     }
 
-    /// The same, also while this node is in a long step.
+    /// Sends a request that goes out even while this node is in a long step.
     pub(crate) async fn ask_urgently<Q: MemberRequest>(
         &self,
         to: SocketAddr,
@@ -63,7 +63,7 @@ impl MemberClient {
         }
     }
 
-    /// Asks all other live members concurrently, each with the request for its name. The replies are sorted by name.
+    /// Queries all other live members concurrently, each with the request for its name. The replies are sorted by name.
     pub(crate) async fn ask_each<Q: MemberRequest>(
         &self,
         status: &NodeStatus,

@@ -1,5 +1,5 @@
-//! The changes of records that a client may make. Most tokens permit all changes of a zone or none. One with the scope
-//! `records` permits some, and this is only known when the changes are.
+//! The record changes that a client may make. Most tokens permit all changes of a zone or none. A token with the scope
+//! `records` permits some, so it can be checked only once the changes are known.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -31,7 +31,7 @@ impl Component for Permissions {
 }
 
 impl Permissions {
-    /// The changes of records that a client may make of those that it wants. Refuses them if one is not permitted.
+    /// Checks the record changes that a client requests. Refuses all if one is not permitted.
     pub(crate) fn permitted(
         &self,
         caller: &Caller,
@@ -49,7 +49,7 @@ impl Permissions {
         caller.record_rights().map_or(Ok(()), |_| Err(self.needs_editor(caller, origin, what)))
     }
 
-    /// Refuses a client that may not make one of several changes.
+    /// Refuses a client that may not make one change of a set.
     pub(crate) fn check_right(&self, caller: &Caller, needs: Needs, zone: Option<&Name>) -> Result<(), ApiError> {
         if caller.may_in(&self.cluster.zones.load(), needs, zone) {
             return Ok(());
@@ -63,7 +63,7 @@ impl Permissions {
         self.lacks(caller, &format!("{what} of {origin}"), &least)
     }
 
-    /// A warning if a deployment has a higher serial that does not count, because the client may not change the SOA.
+    /// A warning if a deployment has a higher serial that is ignored, because the client may not change the SOA.
     pub(crate) fn unused_serial(&self, caller: &Caller, content: &Zone) -> Option<String> {
         let (origin, serial) = (content.origin(), content.soa().serial);
         let rights = caller.record_rights().filter(|rights| !rights.covers(origin, origin, RecordType::SOA))?;
@@ -79,7 +79,7 @@ impl Permissions {
         self.lacks(caller, &format!("the change of {owner} {rtype}"), &least)
     }
 
-    /// Notes and returns the refusal of a client whose token does not permit a request.
+    /// Records and returns the refusal of a client whose token does not permit a request.
     pub(crate) fn lacks(&self, caller: &Caller, what: &str, least: &str) -> ApiError {
         let advice = format!("grapevine token add NAME --scope {}", shell_words(least));
         self.metrics.http_refused.inc();

@@ -1,4 +1,4 @@
-//! The reports of the control interface in JSON.
+//! The API's JSON reports.
 //!
 //! Scripts read them, so fields are only ever added.
 
@@ -33,7 +33,7 @@ pub struct Status {
     /// Live members that did not answer within a second.
     #[serde(default)]
     pub silent: Vec<String>,
-    /// Zones that follow a primary outside the cluster and were not refreshed, with the reasons.
+    /// Secondary zones that were not refreshed, with the reasons.
     #[serde(default)]
     pub not_refreshed: Vec<MirrorState>,
     /// The state of the cluster in one sentence, and what needs attention.
@@ -46,7 +46,7 @@ pub struct Status {
 pub struct Process {
     /// The version of the program.
     pub version: String,
-    /// The process number.
+    /// The process id.
     pub pid: u32,
     /// The start time, in milliseconds since 1970.
     pub started_ms: u64,
@@ -61,7 +61,7 @@ pub struct Process {
     /// The certificate for DNS over TLS.
     #[serde(default)]
     pub certificate: Option<PathBuf>,
-    /// The addresses of its page for browsers.
+    /// The addresses of its web console.
     #[serde(default)]
     pub http: Vec<SocketAddr>,
 }
@@ -82,7 +82,7 @@ pub struct ZoneReport {
     pub held: Option<HeldOn>,
 }
 
-/// The numbers of a SOA record (RFC 1035 §3.3.13). All but the serial are in seconds.
+/// The fields of a SOA record (RFC 1035 §3.3.13). All but the serial are in seconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct SoaReport {
     /// The serial as served.
@@ -102,7 +102,7 @@ pub struct SoaReport {
 /// The result of a wait.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct WaitReport {
-    /// Whether the condition was fulfilled in time.
+    /// Whether the condition was met in time.
     pub reached: bool,
     /// The zone at that moment. `null` if this node does not have it.
     pub zone: Option<ZoneStatus>,
@@ -119,14 +119,14 @@ pub struct WaitReport {
 pub struct Deleted {
     /// The zone.
     pub origin: Name,
-    /// Its last serial. 0 if it followed a primary and had no content yet.
+    /// Its last serial. 0 if it was a secondary zone without content yet.
     pub serial: u32,
-    /// Whether this node still answers for it, because its disk fails at present.
+    /// Whether this node still serves it, because its disk is failing.
     pub still_served: bool,
-    /// The command that brings it back, on any node. `null` from older nodes.
+    /// The command that restores it, on any node. `null` from older nodes.
     #[serde(default)]
     pub restore: Option<String>,
-    /// Why clients that validate can get no answers about its names now.
+    /// Why validating resolvers may fail to resolve its names now.
     #[serde(default)]
     pub warning: Option<String>,
 }
@@ -139,7 +139,7 @@ pub struct DecisionReport {
     /// The node that has the file.
     #[serde(default)]
     pub node: String,
-    /// The result in words.
+    /// A description of the result.
     pub outcome: String,
 }
 
@@ -152,7 +152,7 @@ pub struct Overview {
     pub is_well: bool,
     /// Problems, without held files. The most urgent comes first.
     pub notices: Vec<String>,
-    /// Warnings about zone files of this node that are served all the same.
+    /// Warnings about zone files of this node that are served anyway.
     #[serde(default)]
     pub remarks: Vec<String>,
     /// The nodes whose own settings differ from the cluster's.
@@ -163,7 +163,7 @@ pub struct Overview {
     /// The members that lack edits of a zone.
     #[serde(default)]
     pub lags: Vec<LagReport>,
-    /// Who holds the service addresses.
+    /// The holders of the service addresses.
     #[serde(default)]
     pub service: Vec<ServiceAddress>,
     /// The members of an earlier release. Until they are upgraded or forgotten, its limits apply to the configuration.
@@ -190,7 +190,7 @@ pub struct HealthReport {
     /// The report.
     #[serde(flatten)]
     pub health: MemberHealth,
-    /// The time until its answer, in microseconds. `null` for this node.
+    /// Its response time, in microseconds. `null` for this node.
     pub latency_us: Option<u64>,
     /// When `queries` and `latency_us` were measured, in milliseconds since 1970. `null` if they are not known yet.
     #[serde(default)]
@@ -198,7 +198,7 @@ pub struct HealthReport {
     /// How far its clock is ahead of this node's, in milliseconds.
     #[serde(default)]
     pub clock_offset_ms: Option<i64>,
-    /// The features of its program that not every release has.
+    /// The capabilities that not every release has.
     #[serde(default)]
     pub capabilities: Vec<String>,
 }

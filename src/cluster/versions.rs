@@ -1,5 +1,4 @@
-//! Finds older versions of a zone by going back through the history from the served one, and lists the differences
-//! between versions.
+//! Reconstructs older versions of a zone by walking the history back from the served one, and diffs versions.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +13,7 @@ use crate::ports::HistoryRequest;
 use crate::replica::{HistoryPage, HistoryQuery, HistoryWalk, Unreachable};
 use crate::zone::{Name, Record, RecordType, Soa, Zone, ZoneDelta, catalog_name, served_serial};
 
-/// How many entries are read at once on the way back.
+/// How many entries are read at once while walking back.
 const STRIDE: usize = 100;
 
 /// The versions with these serials, in the same order. `None` stands for the served one. Those of the catalog lack its
@@ -39,7 +38,7 @@ pub(crate) async fn versions(cluster: &Cluster, origin: &Name, wanted: &[Option<
     .await?
 }
 
-/// Asks the store for entries, and waits for them.
+/// Requests entries from the store, and waits for them.
 fn page(history: &mpsc::Sender<HistoryRequest>, zone: &Name, older_than: Option<u64>) -> Result<HistoryPage, ApiError> {
     let (reply, answer) = oneshot::channel();
     let query = HistoryQuery { zone: Some(zone.clone()), older_than, limit: STRIDE };
@@ -120,7 +119,7 @@ fn never_served(origin: &Name, missing: u32, seen: &[u32], end: Option<Unreachab
     ApiError::new(StatusCode::NOT_FOUND, message)
 }
 
-/// Runs work that may take long for a large zone on a thread where nothing else waits.
+/// Runs work that may take long for a large zone on a blocking thread.
 pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, ApiError> {
     tokio::task::spawn_blocking(work).await.map_err(|error| {
         ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("an error in the program, please report it: {error}"))

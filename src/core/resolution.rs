@@ -1,15 +1,15 @@
-//! Names outside the cluster's zones: what members ask each other about them, and what people see.
+//! Recursive resolution: the messages that members exchange, and the reports for users.
 
 use serde::{Deserialize, Serialize};
 
-/// A question that the cluster has one cached answer to.
+/// The key of one answer in the cluster's shared cache.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct OutsideQuestion {
     /// In wire form and lower case.
     pub name: Box<[u8]>,
     /// The type's number.
     pub rtype: u16,
-    /// Whether the client validates itself. Such answers may be invalid.
+    /// The CD bit: the client validates itself, so such answers may be bogus.
     pub checking_disabled: bool,
     /// Whether the node validates all other answers.
     pub is_validated: bool,
@@ -31,7 +31,7 @@ pub struct UpstreamFacts {
 /// The answer of another member.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SharedAnswer {
-    /// A message with the question and the records.
+    /// A DNS message with the question and answer records.
     #[serde(with = "serde_bytes")]
     pub message: Vec<u8>,
     /// How long ago it came from an upstream.
@@ -56,23 +56,23 @@ pub struct ResolverReport {
 pub struct UpstreamReport {
     /// Its address.
     pub address: String,
-    /// The domain that it is asked about.
+    /// The domain that is forwarded to it.
     pub domain: String,
-    /// The moving average of its latency. `None` if it was not asked yet.
+    /// The moving average of its latency. `None` if it was not queried yet.
     pub latency_ms: Option<u32>,
     /// The queries that it got since the start.
     pub asked: u64,
-    /// Those of them without a usable answer.
+    /// The number of queries without a usable answer.
     pub failed: u64,
-    /// What is wrong with it, if it fails.
+    /// Its problem, if it fails.
     #[serde(default)]
     pub problem: Option<UpstreamProblem>,
 }
 
-/// What is wrong with an upstream resolver.
+/// A problem of an upstream resolver.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct UpstreamProblem {
-    /// The words to follow its address, such as "refuses the connection".
+    /// The phrase that follows its address, such as "refuses the connection".
     pub reason: String,
     /// Since when, in milliseconds since 1970.
     pub since_ms: u64,
@@ -81,15 +81,15 @@ pub struct UpstreamProblem {
 /// One cached answer.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct CachedAnswer {
-    /// The name that was asked.
+    /// The queried name.
     pub name: String,
-    /// The type that was asked.
+    /// The queried type.
     pub rtype: String,
     /// The response code, such as NOERROR.
     pub rcode: String,
-    /// How long it is still used, in seconds.
+    /// Its remaining lifetime, in seconds.
     pub remaining_s: u64,
-    /// The records as text, with their present TTLs.
+    /// The records as text, with their current TTLs.
     pub records: Vec<String>,
 }
 

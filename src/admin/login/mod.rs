@@ -1,4 +1,4 @@
-//! How users log in: passwords, and sessions that are valid on all nodes.
+//! User authentication: passwords, and sessions that are valid on all nodes.
 
 pub(crate) mod sessions;
 
@@ -16,10 +16,10 @@ pub fn misnamed(name: &str) -> Option<String> {
     User::misnamed(name)
 }
 
-/// Passwords that are checked at a time. Each takes one core and 19 MiB.
+/// The maximum number of concurrent password checks. Each takes one core and 19 MiB.
 const MAX_CHECKS: usize = 2;
 
-/// The attempts to log in on this node.
+/// The login attempts on this node.
 #[derive(Debug)]
 pub struct Logins {
     wrong: Mutex<WrongPasswords>,
@@ -28,7 +28,7 @@ pub struct Logins {
 }
 
 impl Logins {
-    /// `sealer` has the cluster's key, with which sessions are sealed.
+    /// `sealer` holds the cluster key, which encrypts sessions.
     pub fn new(sealer: Arc<KeySealer>) -> Logins {
         Logins { wrong: Mutex::default(), checks: Semaphore::new(MAX_CHECKS), sessions: Sessions::new(sealer) }
     }
@@ -37,12 +37,12 @@ impl Logins {
         self.wrong.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes a wrong password.
+    /// Records a failed login.
     pub(crate) fn note(&self, now_ms: u64, client: IpAddr, name: &str) {
         self.wrong().note(now_ms, client, name);
     }
 
-    /// The wrong passwords that count for this client and this name.
+    /// The failed logins that count for this client and this name.
     pub(crate) fn failed(&self, now_ms: u64, client: IpAddr, name: &str) -> FailedLogins {
         self.wrong().count(now_ms, client, name)
     }

@@ -1,5 +1,5 @@
-//! Sessions without a store: the browser keeps a text that only the cluster's nodes can make and read. It ends after some weeks, with
-//! the user, with the password, and when the catalog records a logout.
+//! Stateless sessions: encrypted cookies that only the cluster's nodes can create and read. A session ends after some
+//! weeks, when its user is removed or the password changes, and when the catalog records a logout.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,26 +9,26 @@ use crate::cluster_state::Decisions;
 use crate::encryption::KeySealer;
 use crate::users::User;
 
-/// The cookie.
+/// The cookie's name.
 const COOKIE: &str = "grapevine-session";
-/// Tells sessions from other texts that are sealed with the same key.
+/// Distinguishes sessions from other data that is encrypted with the same key.
 const PURPOSE: &str = "session";
-/// How long a session lasts that nobody uses.
+/// The idle timeout of a session.
 const LIFETIME: Duration = Duration::from_secs(30 * 86400);
-/// After this time, a session that is used begins anew.
+/// The age at which a session in use is renewed.
 const RENEWED_AFTER: Duration = Duration::from_secs(86400);
-/// How much clocks of nodes may differ.
+/// The tolerated clock skew between nodes.
 const CLOCKS_DIFFER_S: u64 = 300;
 
-/// Makes and reads sessions.
+/// Creates and validates session cookies.
 #[derive(Debug)]
 pub(crate) struct Sessions {
     sealer: Arc<KeySealer>,
-    /// For a node without a key of the cluster, which is alone or on one machine with the others.
+    /// The sealer for a node that has no cluster key, and so is alone or on one machine with the others.
     own: KeySealer,
 }
 
-/// A session that is valid.
+/// A valid session.
 pub(crate) struct ValidSession<'d> {
     pub(crate) person: &'d User,
     /// The login time in milliseconds since 1970. A renewed cookie keeps it, so a logout ends the older cookies too.
@@ -42,7 +42,7 @@ impl Sessions {
         Sessions { sealer, own: KeySealer::new(vec![rand::random()]) }
     }
 
-    /// Everybody could open what a cluster without a key seals.
+    /// The sealer for cookies. Without a cluster key, anyone could decrypt what the cluster's sealer encrypts.
     fn sealer(&self, is_secret: bool) -> &KeySealer {
         if is_secret { &self.sealer } else { &self.own }
     }
@@ -53,7 +53,7 @@ impl Sessions {
         Some(cookie(&self.sealer(is_secret).seal_text(&text)?, LIFETIME.as_secs()))
     }
 
-    /// The record of a logout. A member without contact to others can renew the cookie for a while, so it lasts longer.
+    /// The record of a logout. A partitioned member can renew the cookie for a while, so it lasts longer.
     pub(crate) fn ended(user: &str, login_ms: u64, now_s: u64) -> EndedSessions {
         let expires_s = now_s + 2 * LIFETIME.as_secs();
         EndedSessions { user: user.to_owned(), first_ms: login_ms, last_ms: login_ms, expires_s }

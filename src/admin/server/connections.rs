@@ -1,7 +1,7 @@
-//! HTTP on the connections of this interface: the limits on them, and the order in which they make room for others.
+//! HTTP connection handling: the limits, and the order of eviction.
 //!
-//! A connection is busy while a request is carried out. After that it only counts from when its client last read
-//! something, so that endless responses and clients that do not read make room first.
+//! A connection is busy while a request is handled. After that it is idle since its client last read data, so endless
+//! responses and clients that do not read are evicted first.
 
 use std::convert::Infallible;
 use std::pin::{Pin, pin};
@@ -28,9 +28,9 @@ use crate::admission::Admitted;
 /// How long running requests may take when the node stops.
 const DRAIN_TIME: Duration = Duration::from_secs(5);
 
-/// Serves a connection until the client closes it, another one takes its place, or `stop`. Then the running request is
+/// Serves a connection until the client closes it, the server evicts it, or `stop`. Then the running request is
 /// finished. `caller` is the client, if that is known before the request. `head_time` is how long the client may take
-/// for the head of a request.
+/// to send the request headers.
 pub(crate) async fn converse(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     router: Router,
@@ -65,7 +65,7 @@ pub(crate) async fn converse(
     let _ = timeout(DRAIN_TIME, connection).await;
 }
 
-/// The body of a response. It notes when the client last took a part of it.
+/// A response body that records when the client last read from it.
 struct WatchedBody {
     body: Body,
     admitted: Arc<Admitted>,

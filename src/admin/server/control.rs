@@ -1,4 +1,4 @@
-//! Serves the interface on the control socket.
+//! Serves the API on the control socket.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use crate::cluster::Registry;
 /// How soon to try again if all connections to the control socket are busy.
 const FULL_PAUSE: Duration = Duration::from_millis(10);
 
-/// The most bytes of a refusal from the HTTP library.
+/// The maximum size of an error body from the HTTP library.
 const MAX_REFUSAL: usize = 4096;
 
 /// The most requests at once, besides waits. More are probably the fault of a script.
@@ -96,7 +96,7 @@ async fn limit(State(slots): State<Arc<Slots>>, request: Request, next: Next) ->
     }
 }
 
-/// Refusals of the HTTP library in the form of the others.
+/// Converts errors of the HTTP library to the API's JSON format.
 async fn in_json(response: Response) -> Response {
     let status = response.status();
     let has_body = response.headers().get(header::CONTENT_TYPE).is_some_and(|kind| kind == "application/json");

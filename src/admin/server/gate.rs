@@ -40,7 +40,7 @@ fn rights_of(routes: Vec<ApiRoute>) -> Vec<Right> {
     routes.into_iter().map(|route| Right { method: route.method, path: route.path, needs: route.needs }).collect()
 }
 
-/// Who may do what.
+/// The access policy of the HTTP server.
 pub(super) struct Gate {
     cluster: Cluster,
     logins: Arc<Logins>,
@@ -48,13 +48,13 @@ pub(super) struct Gate {
     audit: Arc<AuditJournal>,
     metrics: Arc<Metrics>,
     rights: Vec<Right>,
-    /// Names under which browsers may open the page.
+    /// The host names at which browsers may open the web console.
     hosts: Vec<String>,
     /// Whether clients without a token may read.
     anonymous: bool,
 }
 
-/// Who a client says it is.
+/// The identity that a client claims.
 #[derive(Clone)]
 enum Identity {
     Nobody,
@@ -70,7 +70,7 @@ enum Identity {
     },
 }
 
-/// Why a request is not admitted.
+/// Why a request is not authorised.
 struct Refused {
     reason: RefusalReason,
     status: StatusCode,
@@ -79,7 +79,7 @@ struct Refused {
     least: Option<String>,
 }
 
-/// Admits a request, or says what it lacks.
+/// Authorises a request, or reports the missing permission.
 pub(super) async fn admit(
     State(gate): State<Arc<Gate>>,
     mut request: Request,
@@ -144,7 +144,7 @@ impl Gate {
         }
     }
 
-    /// Checks that the credential would still be admitted, with the same rights.
+    /// Checks that the credential would still be accepted, with the same scope.
     fn credential_check(&self, identity: &Identity) -> CredentialCheck {
         let zones = Arc::clone(&self.cluster.zones);
         match identity.clone() {
@@ -211,7 +211,7 @@ impl Gate {
         Err(Refused { reason, status, message, least: Some(least) })
     }
 
-    /// Notes a refusal, and makes the response.
+    /// Records a refusal, and builds the response.
     fn refuse(&self, request: &Request, peer: &Caller, token: Option<String>, refused: Refused) -> Response {
         let Refused { reason, status, message, least } = refused;
         self.metrics.http_refused.inc();
@@ -234,9 +234,9 @@ impl Gate {
         })
     }
 
-    /// Refuses requests that a page of another site makes. A browser sends the site's name in `Host` if somebody has
-    /// pointed that name at this address (DNS rebinding), and the name of the page in `Origin`. Such a page knows no token,
-    /// so a client with one can use any name for the node.
+    /// Refuses cross-site requests. A browser sends the site's name in `Host` if an attacker has pointed that name at
+    /// this address (DNS rebinding), and the name of the page in `Origin`. Such a page knows no token, so a client with
+    /// one can use any name for the node.
     fn check_origin(&self, request: &Request, has_token: bool) -> Result<(), Refused> {
         let refuse = |status, message| Err(Refused { reason: RefusalReason::OtherSite, status, message, least: None });
         let text = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
@@ -263,7 +263,7 @@ impl Gate {
     }
 }
 
-/// The secret that a request brings, as this API and PowerDNS want it.
+/// The token in a request, in this API's or PowerDNS's header.
 fn secret(request: &Request) -> Option<&str> {
     let text = |name: &str| request.headers().get(name).and_then(|value| value.to_str().ok());
     let bearer = text("authorization").and_then(|value| value.strip_prefix("Bearer "));
@@ -278,7 +278,7 @@ fn host_name(host: &str) -> &str {
     }
 }
 
-/// The permission that a request needs, and the zone that it is about. An unknown request needs the most.
+/// The permission that a request needs, and the zone that it is about. An unknown request needs the highest.
 fn needed(rights: &[Right], method: &Method, path: &str) -> (Needs, Option<Name>) {
     let wanted = if *method == Method::HEAD { &Method::GET } else { method };
     let of_route = |right: &Right| Some((right.needs, name_in(path, right.path)?)).filter(|_| right.method == *wanted);
@@ -303,7 +303,7 @@ fn needed(rights: &[Right], method: &Method, path: &str) -> (Needs, Option<Name>
     }
 }
 
-/// The zone or the name that a path of a reading request is about, in each way that its handler could read it.
+/// The zone or the name that the path of a read request is about, in each way that its handler could parse it.
 fn names_in(rights: &[Right], path: &str) -> Vec<Name> {
     let reading = rights.iter().filter(|right| right.method == Method::GET);
     let text = reading.filter_map(|right| name_in(path, right.path)).find(|text| !text.is_empty());
@@ -314,7 +314,7 @@ fn names_in(rights: &[Right], path: &str) -> Vec<Name> {
     texts.flat_map(|text| [parse_origin(&text).ok(), parse_question(&text).ok()]).flatten().collect()
 }
 
-/// The first name in a path that has this form, or an empty one. `None` if it has another form.
+/// The first parameter of a path that matches this pattern, or an empty string. `None` if it does not match.
 fn name_in<'p>(path: &'p str, form: &str) -> Option<&'p str> {
     let (mut parts, mut name) = (path.trim_matches('/').split('/'), None);
     for expected in form.trim_matches('/').split('/') {
@@ -328,7 +328,7 @@ fn name_in<'p>(path: &'p str, form: &str) -> Option<&'p str> {
     parts.next().is_none().then_some(name.unwrap_or_default())
 }
 
-/// The text of an escaped part of a path.
+/// Percent-decodes a path segment.
 pub(crate) fn unescaped(part: &str) -> Option<String> {
     let mut bytes = Vec::new();
     let mut rest = part.as_bytes();

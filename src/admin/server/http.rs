@@ -1,8 +1,7 @@
-//! The HTTP interface on TCP addresses: the page for browsers, metrics, probes, and the API for other machines.
+//! The HTTP server on TCP addresses: the web console, metrics, probes and the remote API.
 //!
-//! The requests are those of the control socket. Here a client needs a token for changes and secrets. Whoever reaches the
-//! address can read the rest, unless the configuration says otherwise. There is a limit on connections, and those whose
-//! clients neither ask nor read make room for new ones.
+//! The requests are those of the control socket. Here a client needs a token for changes and secrets. Anonymous clients
+//! can read the rest, unless that is disabled. Connections are limited, and idle ones are evicted for new ones.
 
 use std::collections::HashMap;
 use std::io;
@@ -28,24 +27,24 @@ use crate::admission::{Admission, Admitted, Limits};
 use crate::cluster::Registry;
 use crate::late_address;
 
-/// How long a client may take for the TLS handshake, and for the head of a request. An idle connection is closed after
+/// How long a client may take for the TLS handshake, and for the request headers. An idle connection is closed after
 /// this time too.
 const HEAD_TIME: Duration = Duration::from_secs(15);
 /// How long to pause when the process has no file descriptors left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// The settings of the interface.
+/// The settings of the HTTP server.
 pub struct HttpOptions {
     /// The sockets.
     pub listeners: Vec<TcpListener>,
-    /// The most connections at a time.
+    /// The maximum number of concurrent connections.
     pub connections: usize,
-    /// The TLS configuration, if the interface uses TLS alone, with a certificate of its own. Otherwise clients choose, and get the
-    /// certificates of the cluster.
+    /// The TLS configuration, if the server is TLS-only with its own certificate. Otherwise clients choose, and get the
+    /// cluster's certificates.
     pub tls: Option<TlsAcceptor>,
-    /// The service addresses. The interface is there too, so that a page goes on at the next node.
+    /// The service addresses. The server listens there too, so that an open console fails over to the next node.
     pub service: watch::Receiver<Vec<IpAddr>>,
-    /// Names under which browsers may open the page, besides addresses and `localhost`.
+    /// The host names at which browsers may open the web console, besides addresses and `localhost`.
     pub hosts: Vec<String>,
     /// Whether clients without a token may read.
     pub anonymous: bool,
@@ -75,7 +74,7 @@ pub async fn serve_http(options: HttpOptions, registry: Registry, stop: Cancella
     listening.join_all().await;
 }
 
-/// The port at service addresses. `None` if the interface is only for this machine, or on all addresses already.
+/// The port at service addresses. `None` if the server listens only locally, or on all addresses already.
 fn port_of_service(own: &[SocketAddr]) -> Option<u16> {
     let is_everywhere = own.iter().any(|address| address.ip().is_unspecified());
     own.iter().find(|address| !address.ip().is_loopback()).map(SocketAddr::port).filter(|_| !is_everywhere)
@@ -179,7 +178,7 @@ impl HttpListener {
     }
 }
 
-/// Whether a client begins with a TLS handshake (RFC 8446 §5.1), and not with the name of a method.
+/// Whether a client begins with a TLS handshake (RFC 8446 §5.1), and not with an HTTP method.
 async fn begins_with_tls(stream: &TcpStream) -> bool {
     const HANDSHAKE: u8 = 22;
     let mut first = [0];

@@ -14,7 +14,7 @@ pub(super) const LOCALHOST: &str = "localhost";
 const SUBNET_V4: u8 = 24;
 const SUBNET_V6: u8 = 64;
 
-/// The names and networks for which an authority may vouch.
+/// The names and networks for which a CA may issue certificates.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct PermittedNames {
     names: BTreeSet<String>,
@@ -70,7 +70,8 @@ fn has_name_below(names: &BTreeSet<String>, parent: &str) -> bool {
     names.iter().any(|name| name.strip_suffix(parent).is_some_and(|labels| labels.ends_with('.')))
 }
 
-/// Whether clients accept it as a constraint. One malformed constraint invalidates the authority, and an empty one permits all names.
+/// Whether clients accept it as a constraint. One malformed constraint invalidates the CA, and an empty one permits all
+/// names.
 fn is_host_name(name: &str) -> bool {
     let is_label = |label: &str| {
         let has_host_bytes = label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));

@@ -1,4 +1,4 @@
-//! Ends a request when its token or session is revoked while the request is under way.
+//! Aborts a request in progress when its token or session is revoked.
 //!
 //! A client can hold back the body of a request for as long as it likes, and some responses never end. So the credential is
 //! checked again when the body is complete, and for each part of a streamed response. A handler that has begun is not
@@ -39,7 +39,8 @@ pub(super) async fn run_while_valid(request: Request, next: Next, credential: Cr
     Some(response.map(|body| if body.size_hint().exact().is_some() { body } else { checked(body, credential) }))
 }
 
-/// A streamed body that fails once the credential is revoked. So the client cannot take a part for the whole.
+/// A streamed body that fails once the credential is revoked. So the client cannot mistake a partial response for a
+/// complete one.
 fn checked(body: Body, credential: CredentialCheck) -> Body {
     Body::from_stream(stream::unfold(Some(body.into_data_stream()), move |parts| {
         let credential = credential.clone();

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::net::{UnixListener, UnixStream};
 use tokio::time::timeout;
 
-/// The longest path of a socket in the kernel: on Linux, without the final zero.
+/// The maximum length of a socket path on Linux, without the trailing NUL.
 const MAX_PATH: usize = 107;
 
 /// How long a process may take to accept a connection. After that it counts as alive but busy.
@@ -22,10 +22,10 @@ const LOOK_AGAIN: Duration = Duration::from_secs(1);
 /// How long to pause after the system refused a connection, as when it has no file descriptors left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// The reason why there is no control socket. Nothing was changed.
+/// The reason why the control socket could not be created. Nothing was changed.
 #[derive(Debug, thiserror::Error)]
 pub enum ControlSocketError {
-    /// Another process answers on it.
+    /// Another process listens on it.
     #[error(
         "another grapevine answers on {}: stop that one, or give this one its own --data or --control", path.display()
     )]

@@ -29,14 +29,15 @@ use tokio_rustls::TlsAcceptor;
 use super::name_constraints::{LOCALHOST, PermittedNames};
 use crate::encryption::KeySealer;
 
-/// The certificate for a name changes after this time. It is valid for two such times, because clocks differ and pages stay open.
+/// The rotation period of a certificate. It is valid for two periods, because of clock skew and consoles that stay
+/// open.
 const PERIOD: Duration = Duration::from_secs(180 * 86400);
-/// The most names and addresses whose certificates are kept.
+/// The maximum number of cached certificates.
 const MAX_KEPT: usize = 64;
-/// The most different messages about refused certificates in one run. Clients can cause them.
+/// The maximum number of distinct log messages about refused certificates in one run. Clients can cause them.
 const MAX_LOGGED: usize = 32;
 
-/// Makes the certificates.
+/// Issues the certificates.
 #[derive(Debug)]
 pub struct WebCertificates {
     sealer: Arc<KeySealer>,
@@ -47,7 +48,7 @@ pub struct WebCertificates {
     logged: Mutex<HashSet<String>>,
 }
 
-/// What a certificate is for, and what it was made from.
+/// The subject of a certificate, and the inputs that it was derived from.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Subject {
     name: String,
@@ -55,14 +56,14 @@ struct Subject {
     root: [u8; 32],
 }
 
-/// A key of the cluster.
+/// A key derived from the cluster key.
 struct DerivedKey {
     key: EcdsaKey,
     public: Vec<u8>,
 }
 
 impl DerivedKey {
-    /// The key with this seed. Nearly all seeds are keys; the others are hashed again.
+    /// The key with this seed. Nearly all seeds are valid keys; the others are hashed again.
     fn new(seed: [u8; 32]) -> DerivedKey {
         let mut seeds = std::iter::successors(Some(seed), |seed| Some(*blake3::hash(seed).as_bytes()));
         let key = seeds.find_map(|seed| EcdsaKey::from_slice(&seed).ok()).expect("nearly all seeds are keys");
@@ -86,7 +87,7 @@ impl PublicKeyData for DerivedKey {
     }
 }
 
-/// The signatures are deterministic (RFC 6979), so all nodes make the same certificates.
+/// The signatures are deterministic (RFC 6979), so all nodes issue the same certificates.
 impl SigningKey for DerivedKey {
     fn sign(&self, message: &[u8]) -> Result<Vec<u8>, rcgen::Error> {
         let signature: Signature = self.key.sign(message);
@@ -95,7 +96,7 @@ impl SigningKey for DerivedKey {
 }
 
 impl WebCertificates {
-    /// Those of a node with these host names.
+    /// The issuer for a node with these host names.
     pub fn new(sealer: Arc<KeySealer>, cluster: String, hosts: Vec<String>) -> WebCertificates {
         WebCertificates { sealer, cluster, hosts, kept: Mutex::default(), logged: Mutex::default() }
     }
@@ -254,7 +255,7 @@ fn with_serial(
     sign(&params).ok().map(Into::into)
 }
 
-/// Chooses the certificate for the name that a browser wants, or for the address that it has connected to.
+/// Chooses the certificate for the SNI name, or for the address that the client connected to.
 #[derive(Debug)]
 struct CertificateFor {
     certificates: Arc<WebCertificates>,

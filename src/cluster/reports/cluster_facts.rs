@@ -15,7 +15,7 @@ pub(crate) struct ClusterFacts {
     pub(crate) health: BTreeMap<String, HealthReport>,
     /// The members that do not answer.
     pub(crate) silent: Vec<String>,
-    /// Those of them that still answer probes. Their gossiped reports count.
+    /// The silent members that still answer probes. Their gossiped reports count.
     pub(crate) unreachable: Vec<String>,
     /// The members that are behind, the longest first.
     pub(crate) lags: Vec<Lag>,

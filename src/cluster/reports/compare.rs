@@ -13,9 +13,9 @@ use crate::node::{MemberStatus, NodeStatus};
 use crate::wall_clock::wall_ms;
 use crate::zone::{Name, serial_gt, served_serial};
 
-/// The most zones in which a member is compared. If more differ, the cause is the same.
+/// The maximum number of zones in which a member is compared. If more differ, the cause is the same.
 const MAX_COMPARED: usize = 8;
-/// The most entries of the history that are read to find how long a member has been behind.
+/// The maximum number of history entries read to find how long a member has been behind.
 const MAX_ENTRIES: usize = 200;
 
 impl Reports {

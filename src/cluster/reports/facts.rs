@@ -14,21 +14,21 @@ use crate::membership::MemberState;
 use crate::metrics::Metrics;
 use crate::node::{MemberStatus, NodeStatus};
 
-/// The most members that differ and are asked for one status. The others are shown as they were last observed.
+/// The maximum number of differing members queried per status. The others are shown as they were last observed.
 const MAX_ASKED: usize = 32;
 /// A member that is silent for this long and is not suspected still runs.
 const NOT_CRASHED: Duration = Duration::from_secs(10);
 
-/// The members that are asked before their facts are read.
+/// The members that are queried before their facts are read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Refresh {
     /// Nothing is sent.
     Nobody,
-    /// Those that are suspected, serve another version, have problems, or whose facts are incomplete.
+    /// Members that are suspected, serve another version, have problems, or whose facts are incomplete.
     Differing,
-    /// Those, and as many others as the limit allows, for their present numbers of queries.
+    /// The differing members, and as many others as the limit allows, for their current query counts.
     Live,
-    /// All.
+    /// All members.
     Everybody,
 }
 

@@ -9,7 +9,7 @@ use crate::cluster::status::{HealthReport, LagReport};
 use crate::text::span;
 use crate::zone::Name;
 
-/// A member that lacks an edit for less time is not behind: the edit is on its way.
+/// A member that lacks an edit for less time is not behind: the edit is in flight.
 const ON_ITS_WAY: Duration = Duration::from_secs(2);
 
 /// A member that does not serve the newest version of a zone.
@@ -26,7 +26,7 @@ pub(crate) struct Lag {
 }
 
 impl Lag {
-    /// The lags with their causes and present ages, the longest first. Edits on their way do not count.
+    /// The lags with their causes and current ages, the longest first. Edits in flight do not count.
     pub(super) fn worth_reporting(mut lags: Vec<Lag>, health: &BTreeMap<String, HealthReport>) -> Vec<Lag> {
         lags.retain_mut(|lag| {
             let problem = health.get(&lag.node).and_then(|report| report.health.problems.first());

@@ -16,7 +16,7 @@ use crate::wall_clock::wall_ms;
 #[derive(Debug, Default)]
 pub(super) struct Observations(Mutex<HashMap<SocketAddr, Observation>>);
 
-/// What this node has requested from one member.
+/// This node's observation of one member.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Observation {
     /// The time of the last request.
@@ -71,7 +71,7 @@ impl Observation {
         }
     }
 
-    /// The later of the gossiped and the requested report. Of equal ones, that with the details.
+    /// The later of the gossiped and the requested report. If they are equal, the one with the details.
     pub(super) fn report_of(&self, member: &MemberStatus) -> Option<Arc<NodeReport>> {
         let is_usable = |here: &&Arc<NodeReport>| {
             member.report.as_ref().is_none_or(|gossiped| {

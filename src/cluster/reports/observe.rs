@@ -64,7 +64,7 @@ impl Reports {
         self.cluster.members.ask(member.gossip, request, ANSWER_TIME).await
     }
 
-    /// The same, with the default if its release does not know the request. `None` if it does not answer.
+    /// Queries a member, with the default if its release does not know the request. `None` if it does not answer.
     async fn ask_old<Q: MemberRequest<Response: Default>>(
         &self,
         member: &MemberStatus,

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use crate::report::NodeReport;
 use crate::wall_clock::wall_ms;
 
-/// The last report, and the way to membership for the next one.
+/// The last report, and the channel to membership for the next one.
 #[derive(Debug)]
 pub struct OwnReport {
     pub(super) site: String,

@@ -49,7 +49,7 @@ impl Reports {
         answer.await.ok()?.ok()
     }
 
-    /// The present report, which is also published. `None` if the node is stopping.
+    /// The current report, which is also published. `None` if the node is stopping.
     pub(crate) async fn present_report(&self) -> Option<Arc<NodeReport>> {
         let InspectionResult::Condition { problems, warnings, .. } = self.condition().await? else { return None };
         Some(self.publish_report(problems, warnings).await)

@@ -17,7 +17,7 @@ use crate::ports::RecentStatus;
 
 /// The pause between two rounds. Each round observes the member whose turn it is.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The most further members in a round: those that are behind or silent, or whose facts are unknown.
+/// The maximum number of extra members per round: those that are behind or silent, or whose facts are unknown.
 const URGENT: usize = 4;
 /// Each pass over the members lasts one round more for this many of them, so that its cost for each second stays flat.
 const MEMBERS_PER_ROUND: usize = 100;

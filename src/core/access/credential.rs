@@ -4,15 +4,15 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-/// What a client was let in by.
+/// The kind of credential that authorised a client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum CredentialKind {
-    /// A token for the HTTP interface.
+    /// An API token.
     Token,
     /// A TSIG key.
     Key,
-    /// A rule about updates, transfers and notifications.
+    /// An access rule for updates, transfers or NOTIFY.
     Rule,
     /// A user with a password.
     Person,
@@ -21,7 +21,7 @@ pub enum CredentialKind {
 /// A token, a key or a rule.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Credential {
-    /// What it is.
+    /// Its kind.
     pub kind: CredentialKind,
     /// The name of the token or the key, or the text of the rule.
     pub name: String,
@@ -30,11 +30,11 @@ pub struct Credential {
 /// The last time at which a node accepted a token, a key or a rule.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct CredentialUse {
-    /// What was used.
+    /// The credential.
     pub credential: Credential,
     /// When, in milliseconds since 1970.
     pub at_ms: u64,
-    /// The address of the client. Of the other server if the node itself has signed a message with a key.
+    /// The client's address, or the remote server's if the node itself signed a message with the key.
     pub client: IpAddr,
 }
 
@@ -48,7 +48,7 @@ pub enum RefusalReason {
     UnknownToken,
     /// The token does not permit the request.
     TokenScope,
-    /// The request came through a browser from a page of another site, or named a host that is not this node.
+    /// The request was cross-site, or named a host that is not this node.
     OtherSite,
     /// The TSIG key does not exist.
     UnknownKey,
@@ -58,9 +58,9 @@ pub enum RefusalReason {
     Update,
     /// No rule allows the transfer.
     Transfer,
-    /// No rule allows the notification.
+    /// No rule allows the NOTIFY.
     Notify,
-    /// The password is wrong, or nobody has the name.
+    /// The password is wrong, or the user does not exist.
     WrongPassword,
 }
 
@@ -69,17 +69,17 @@ pub enum RefusalReason {
 pub struct RefusedAttempts {
     /// The reason.
     pub reason: RefusalReason,
-    /// The address of the last attempt. `None` for many clients that had no room in the list.
+    /// The address of the last attempt. `None` for the many clients that did not fit in the list.
     pub client: Option<IpAddr>,
     /// The name of the token or key, if the client had one. Never a secret.
     pub credential: Option<String>,
-    /// How often.
+    /// The number of attempts.
     pub count: u64,
     /// The first time, in milliseconds since 1970.
     pub first_ms: u64,
     /// The last time, in milliseconds since 1970.
     pub last_ms: u64,
-    /// What the last attempt asked for.
+    /// The request of the last attempt.
     pub wanted: String,
     /// The command that would permit it.
     pub advice: Option<String>,

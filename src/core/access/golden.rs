@@ -1,4 +1,4 @@
-//! The texts of keys and rules in the catalog.
+//! Golden tests for the stored form of keys and rules in the catalog.
 
 use super::rule::AccessRule;
 use super::tsig_key::TsigKey;

@@ -1,12 +1,12 @@
-//! The records that a client may change: some names and some types. Rules for updates have such limits, and so do tokens of
-//! the HTTP interface.
+//! The records that a client may change: some names and some types. Update rules have such limits, and so do API
+//! tokens.
 
 use std::fmt;
 
 use super::rule::RuleError;
 use crate::zone::{Change, Name, RecordType, Zone};
 
-/// The names and types that a client may change. One limit covers a record if both fit.
+/// The names and types that a client may change. One limit covers a record if both match.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RecordLimits {
     names: NameLimit,
@@ -31,7 +31,7 @@ enum NameLimit {
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum TypeLimit {
     All,
-    /// All but the records with which a zone speaks for itself as a whole, see [`speaks_for_zone`].
+    /// All types except those that configure the whole zone, see [`speaks_for_zone`].
     Ordinary,
     Only(Vec<RecordType>),
 }
@@ -59,8 +59,8 @@ impl RecordLimits {
         Ok(RecordLimits { names: read_names(names)?, types: types.map_or(Ok(TypeLimit::All), read_types)? })
     }
 
-    /// Reads the same words for a token. Without types, the records that speak for the whole zone are not covered. `all`
-    /// stands for every type.
+    /// Reads the same words for a token. Without types, the records that configure the whole zone are not covered.
+    /// `all` stands for every type.
     pub fn of_token(names: Option<&str>, types: Option<&str>) -> Result<RecordLimits, String> {
         let types = match types {
             None => Ok(TypeLimit::Ordinary),
@@ -145,11 +145,11 @@ impl fmt::Display for RecordLimits {
     }
 }
 
-/// Checks the changes that a client asks for against all limits that it has in a zone. Each change must be covered by one of
-/// them. Returns the changes to carry out.
+/// Checks the changes that a client requests against all limits that it has in a zone. Each change must be covered by
+/// one of them. Returns the changes to apply.
 ///
-/// Removing a whole name needs the right for each type there, according to `served`. Another client may add a type before the
-/// change is carried out. So if only some types are covered, exactly these are removed, by name.
+/// Removing a whole name needs permission for each type there, according to `served`. Another client may add a type
+/// before the change is applied. So if only some types are covered, exactly these are removed, by name.
 pub fn within(
     limits: &[&RecordLimits],
     own: Option<&Name>,
@@ -197,8 +197,8 @@ pub fn within(
     Ok(permitted)
 }
 
-/// Whether a record at the apex says who serves the zone and how it is signed. Other servers and the parent zone act on such
-/// records, and taking the change back does not undo that.
+/// Whether a record at the apex defines the zone's name servers or its signing. Other servers and the parent zone act
+/// on such records, and reverting the change does not undo that.
 fn speaks_for_zone(zone: &Name, owner: &Name, rtype: RecordType) -> bool {
     owner == zone
         && (matches!(rtype, RecordType::SOA | RecordType::NS | RecordType::CSYNC) || rtype.belongs_to_signing())

@@ -11,7 +11,7 @@ use crate::tables::Tables;
 use crate::users::Logout;
 use crate::zone::Zone;
 
-/// The most ended sessions that are stored one by one.
+/// The maximum number of ended sessions stored individually.
 const MAX_ENDED: usize = 500;
 
 impl Revocations {
@@ -48,7 +48,7 @@ impl Revocations {
 /// Keeps the list short without making any cookie valid again. Expired entries go first. Then the entries of the user with
 /// the most are merged into one range, which also ends that user's other sessions from the same period.
 ///
-/// A list with room keeps its expired entries, so a wrong clock does no harm.
+/// A list below the limit keeps its expired entries, so a wrong clock does no harm.
 pub(crate) fn bounded(mut ended: BTreeSet<EndedSessions>, now_s: u64) -> BTreeSet<EndedSessions> {
     if ended.len() > MAX_ENDED {
         ended.retain(|sessions| sessions.expires_s > now_s);

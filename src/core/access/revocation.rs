@@ -45,11 +45,11 @@ pub enum Removal {
     Rule(String),
     /// These sessions.
     Sessions(EndedSessions),
-    /// The password or the rights of a user. What is not given stays.
+    /// The password or the scope of a user. Absent fields stay unchanged.
     UserEntry {
         /// The user's name.
         name: String,
-        /// The new rights.
+        /// The new scope.
         rights: Option<String>,
         /// The hash of the new password.
         hash: Option<String>,

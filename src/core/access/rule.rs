@@ -1,4 +1,4 @@
-//! Rules about what clients may do, one line each: `acme update corp.example _acme-challenge.* TXT`.
+//! Access rules, one line each: `acme update corp.example _acme-challenge.* TXT`.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -28,18 +28,18 @@ impl fmt::Display for Requester {
     }
 }
 
-/// What a client asks for.
+/// The action that a client requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ClientAction {
     /// Change records.
     Update,
     /// Transfer the zone.
     Transfer,
-    /// Announce that the zone has changed at its primary.
+    /// Send a NOTIFY for the zone.
     Notify,
 }
 
-/// One rule: it allows something, and nothing is allowed without one.
+/// One access rule. Rules only allow; the default is to deny.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AccessRule {
     client: RuleClient,
@@ -56,7 +56,7 @@ enum RuleClient {
     Network(IpNet),
 }
 
-/// Why a text is not a rule.
+/// Why a rule cannot be parsed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error(
     "{0}; a rule is CLIENT ACTION ZONE [NAMES [TYPES]], such as `acme update corp.example _acme-challenge.* TXT` or \
@@ -136,7 +136,7 @@ impl AccessRule {
         self.zone.as_ref()
     }
 
-    /// The same rule for all zones. `None` if it names records, which are those of one zone.
+    /// This rule for all zones. `None` if it names records, which belong to one zone.
     pub fn for_all_zones(&self) -> Option<AccessRule> {
         (self.records == RecordLimits::ALL).then(|| AccessRule { zone: None, ..self.clone() })
     }
@@ -150,7 +150,7 @@ impl AccessRule {
         is_client && self.action == action && self.zone.as_ref().is_none_or(|only| only == zone)
     }
 
-    /// The records that the rule allows to change.
+    /// The records that the rule allows a client to change.
     pub(super) fn records(&self) -> &RecordLimits {
         &self.records
     }

@@ -1,4 +1,4 @@
-//! The keys and rules of the cluster, and the decision what a client may do.
+//! The cluster's TSIG keys and access rules, and the authorisation of clients.
 
 use std::sync::Arc;
 
@@ -38,7 +38,7 @@ impl Access {
         }
     }
 
-    /// Adds or removes a rule. One that cannot be read permits nothing.
+    /// Adds or removes a rule. One that cannot be parsed permits nothing.
     pub fn set_rule(&mut self, text: &str, exists: bool) {
         let Ok(rule) = text.parse::<AccessRule>() else { return };
         let place = (rule.key().cloned(), text.to_owned());
@@ -66,7 +66,7 @@ impl Access {
         sign_request(self.keys.get(key)?, message)
     }
 
-    /// Whether a catalog is for the holder of one key: the key has its name, and a rule for it.
+    /// Whether a catalog zone is meant for one key: the key has its name, and a rule covers it.
     pub fn is_for_one_key(&self, catalog: &Name) -> bool {
         self.rules_of(Some(catalog)).any(|rule| rule.zone() == Some(catalog))
     }
@@ -81,7 +81,7 @@ impl Access {
         self.candidates(requester).find(|rule| rule.covers(requester, action, zone))
     }
 
-    /// Checks the changes of an update, see [`within`]. Returns what to carry out, or the rule that is missing.
+    /// Checks the changes of an update, see [`within`]. Returns the changes to apply, or the rule that is missing.
     pub fn check_update(
         &self,
         requester: &Requester,
@@ -107,7 +107,7 @@ impl Access {
 /// An update that the rules allow.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PermittedUpdate {
-    /// The changes to carry out.
+    /// The changes to apply.
     pub changes: Vec<Change>,
     /// The rules that allow them.
     pub rules: Vec<String>,

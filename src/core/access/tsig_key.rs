@@ -10,12 +10,12 @@ use crate::zone::Name;
 
 /// The algorithm of new keys.
 const USUAL: Algorithm = Algorithm::Sha256;
-/// The shortest accepted secret in bytes. Shorter ones can be guessed.
+/// The minimum secret length in bytes. Shorter ones can be guessed.
 const MIN_SECRET: usize = 10;
-/// The longest accepted secret in bytes, so that it fits a TXT record several times.
+/// The maximum secret length in bytes, so that it fits a TXT record several times.
 const MAX_SECRET: usize = 512;
 
-/// A key that several programs share.
+/// A TSIG key: a shared secret.
 #[derive(Clone, PartialEq, Eq)]
 pub struct TsigKey {
     /// Its name.
@@ -26,7 +26,7 @@ pub struct TsigKey {
     pub secret: Vec<u8>,
 }
 
-/// Why a text is not a key.
+/// Why a key cannot be parsed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum TsigKeyError {
     /// The algorithm is unknown.

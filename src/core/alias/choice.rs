@@ -1,5 +1,5 @@
-//! Which addresses a name has by its alias. Large providers answer with some of many addresses, in turns, and nobody wants a new
-//! version of the zone for each answer.
+//! Selects the addresses of an ALIAS record. Large providers rotate through many addresses, and each answer must not
+//! cause a new version of the zone.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -7,32 +7,32 @@ use std::time::Duration;
 
 use crate::replica::AliasTarget;
 
-/// An address stays for so long after the target has last answered it.
+/// How long an address is kept after the target last returned it.
 const KEPT: Duration = Duration::from_secs(300);
-/// How long the last addresses stay after the target has gone, in seconds.
+/// How long the last addresses stay after the target has disappeared, in seconds.
 const MISSED_S: u64 = 24 * 3600;
-/// The most addresses of one type.
+/// The maximum number of addresses per type.
 pub(super) const MOST: usize = 200;
 
-/// What a look at the target has found.
+/// The result of a lookup of the target.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TargetLook {
-    /// Its IPv4 and IPv6 addresses, if somebody could tell, and for how long that holds.
+    /// Its IPv4 and IPv6 addresses, where known, and their TTL.
     Addresses([Option<BTreeSet<IpAddr>>; 2], Duration),
     /// It does not exist, or has no address at all.
     Missing,
-    /// Nobody can tell.
+    /// The lookup was inconclusive.
     Silent,
     /// The alias leads back to itself.
     Circular,
 }
 
-/// When the target last answered each address.
+/// When the target last returned each address.
 #[derive(Clone, Debug, Default)]
 pub struct AnsweredAddresses(BTreeMap<IpAddr, Duration>);
 
 impl TargetLook {
-    /// What is known about the target after this look. `now_s` is in seconds since 1970.
+    /// The target's state after this lookup. `now_s` is in seconds since 1970.
     pub fn target(&self, before: Option<AliasTarget>, now_s: u64) -> AliasTarget {
         match (self, before) {
             (TargetLook::Addresses(..), _) => AliasTarget::Answers,
@@ -46,7 +46,7 @@ impl TargetLook {
 }
 
 impl AnsweredAddresses {
-    /// The addresses that the name should have now. `served` are those that it has by its alias.
+    /// The addresses that the name should have now. `served` are its current ALIAS addresses.
     pub fn wanted(
         &mut self,
         served: &BTreeSet<IpAddr>,

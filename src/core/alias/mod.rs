@@ -1,4 +1,4 @@
-//! ALIAS records: which addresses a name gets from the answers for its target.
+//! ALIAS records: derives a name's addresses from the answers for its target.
 
 mod choice;
 

@@ -1,7 +1,7 @@
-//! Changes of what users decide, and how those of blocking are carried out.
+//! Typed configuration changes, and how the blocking changes are applied.
 //!
-//! A change is checked when its edit is made, against everything that was decided before. The result
-//! changes single records and cells, so that concurrent changes merge.
+//! A change is validated when its edit is made, against the current configuration. The result changes single records
+//! and cells, so that concurrent changes merge.
 
 use std::net::IpAddr;
 
@@ -14,18 +14,18 @@ use super::subject::Subject;
 use crate::tables::ChangeRefused;
 use crate::zone::{Change, Name};
 
-/// A change of what is blocked for whom.
+/// A change of the blocking configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum BlockingChange {
     /// Blocks or allows names, or leaves the decision about them to the lists.
     Names {
-        /// For whom.
+        /// The clients that it applies to.
         place: ForWhom,
         /// The names.
         names: Vec<Subject>,
         /// `None` if the lists decide.
         action: Option<ListPurpose>,
-        /// When that counts, if not always.
+        /// The schedule. `None` means always.
         hours: Option<Hours>,
     },
     /// Adds a list, or changes one.
@@ -36,49 +36,49 @@ pub enum BlockingChange {
         source: String,
         /// Whether its names are blocked or allowed.
         purpose: ListPurpose,
-        /// The groups that it is for. Without any, it is for all clients.
+        /// The groups that it applies to. Empty means all clients.
         groups: Vec<String>,
-        /// When it counts, if not always.
+        /// The schedule. `None` means always.
         hours: Option<Hours>,
     },
     /// Sets the groups of a list, and keeps its other fields.
     SetListGroups {
         /// Its short name.
         name: String,
-        /// The groups. Without any, it is for all clients.
+        /// The groups. Empty means all clients.
         groups: Vec<String>,
     },
-    /// Reads lists again now. Without names, that is all of them.
+    /// Refreshes these lists now, or all if no name is given.
     RefreshLists(Vec<String>),
     /// Removes a list.
     RemoveList(String),
-    /// Makes a group, or changes one.
+    /// Creates or changes a group.
     SetGroup {
         /// Its short name.
         name: String,
         /// Its clients.
         clients: GroupClients,
-        /// Whether what is blocked for all clients does not count for it. `None` leaves that as it is.
+        /// Whether the group is exempt from the rules for all clients. `None` leaves it unchanged.
         exempt: Option<bool>,
     },
     /// Removes a group.
     RemoveGroup(String),
-    /// Names a device, or gives it another name.
+    /// Names or renames a device.
     NameDevice {
         /// Its MAC address, or one of its addresses.
         mark: GroupMember,
-        /// Its addresses. Groups that have one of them have the device from now on.
+        /// Its addresses. Groups that contain one of them contain the device instead.
         addresses: Vec<IpAddr>,
         /// Its short name.
         name: String,
     },
-    /// Takes the name of a device away.
+    /// Removes a device's name.
     ForgetDevice(String),
-    /// Blocks nothing for a while.
+    /// Pauses blocking.
     Pause {
         /// For the clients of this group only.
         group: Option<String>,
-        /// For how long.
+        /// The duration.
         seconds: u64,
     },
     /// Ends a pause now.
@@ -90,32 +90,32 @@ pub enum BlockingChange {
     },
 }
 
-/// Whom the names are blocked for.
+/// The clients that a rule applies to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ForWhom {
     /// All clients.
     Everybody,
     /// The clients of a group.
     Group(String),
-    /// The clients for whom another policy zone counts.
+    /// The clients that another policy zone applies to.
     Zone(Name),
 }
 
 /// The clients of a group after a change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum GroupClients {
-    /// These.
+    /// Exactly these clients.
     All(Vec<GroupMember>),
-    /// The present ones, with these and without those.
+    /// The current clients, with additions and removals.
     But {
-        /// The clients that come.
+        /// The clients to add.
         add: Vec<GroupMember>,
-        /// The clients that go.
+        /// The clients to remove.
         remove: Vec<GroupMember>,
     },
 }
 
-/// A change as records, with the words for users.
+/// A change as records, with its messages.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct CheckedChange {
     /// The record changes. Empty if the zone is already in the requested state.
@@ -150,12 +150,12 @@ pub(super) fn short_name(name: &str) -> Result<String, ChangeRefused> {
     check_short_name(name).map(|()| name.to_ascii_lowercase()).or_else(wrong)
 }
 
-/// A refusal of something that can never be.
+/// Refuses a change that is always invalid.
 pub(super) fn wrong<T>(why: impl Into<String>) -> Result<T, ChangeRefused> {
     Err(ChangeRefused::Wrong(why.into()))
 }
 
-/// A refusal because of what is decided now.
+/// Refuses a change that conflicts with the current configuration.
 pub(crate) fn unfitting<T>(why: impl Into<String>) -> Result<T, ChangeRefused> {
     Err(ChangeRefused::Unfitting(why.into()))
 }

@@ -1,4 +1,4 @@
-//! Names devices, so that groups can have them whatever their addresses are.
+//! Names devices, so that groups can contain them regardless of their addresses.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -8,7 +8,7 @@ use super::client_index::ClientIndex;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::group_member::{EXEMPT, GroupMember};
 
-/// The most MAC addresses of a device. Some phones generate a new one each day.
+/// The maximum number of MAC addresses per device. Some phones generate a new one each day.
 const MAX_MARKS: usize = 64;
 
 impl BlockingDraft {

@@ -151,7 +151,7 @@ impl ClientIndex {
         clients.iter().map(resolve).collect()
     }
 
-    /// The member of a group that a user means by this client.
+    /// The group member that this client refers to.
     fn find(&self, group: &str, client: &GroupMember) -> Result<GroupMember, ChangeRefused> {
         let mut forms = [Some(client.clone()), self.as_device(client)].into_iter().flatten();
         if let Some(member) = forms.find(|member| self.has_client(group, member)) {

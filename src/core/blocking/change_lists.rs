@@ -138,7 +138,7 @@ pub fn file_of(source: &str) -> Option<(&str, &str)> {
     Some(place.split_at(place.find('/')?))
 }
 
-/// The URL of a list, or the place of its file on a node. An error says what is wrong with it.
+/// The URL of a list, or the location of its file on a node. An error explains why it is invalid.
 pub fn checked_source(text: &str) -> Result<String, String> {
     if text.starts_with("file://") {
         let is_whole = file_of(text).is_some_and(|(node, path)| !node.is_empty() && path != "/");
@@ -173,7 +173,7 @@ pub fn checked_source(text: &str) -> Result<String, String> {
     Ok(if sealed.is_empty() { url.trim().replace(' ', "%20") } else { text.to_owned() })
 }
 
-/// What has happened to a list. `known` is how it was before.
+/// Describes the change of a list. `known` is its previous state.
 fn told(known: Option<&Subscription>, list: &Subscription) -> String {
     let (Subscription { name, source, groups, .. }, hours) = (list, list.hours);
     let what = if list.is_allowlist { "allowed" } else { "blocked" };
@@ -207,7 +207,7 @@ fn told(known: Option<&Subscription>, list: &Subscription) -> String {
     format!("list {name} was there already, and has changed: {changes}; for a second list, choose another name\n")
 }
 
-/// The zones that belong to a list or a group. They go with it.
+/// The zones that belong to a list or a group. They are deleted with it.
 pub fn zone_of_removed(change: &super::change::BlockingChange) -> Option<Name> {
     match change {
         super::change::BlockingChange::RemoveList(name) => list_origin(&name.to_ascii_lowercase()),

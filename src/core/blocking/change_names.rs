@@ -14,10 +14,10 @@ use crate::text::plural;
 use crate::zone::rdata::txt;
 use crate::zone::{Name, Rdata, RecordType};
 
-/// The target of an alias that stands for no name, and the one for the real answer.
+/// The CNAME targets for the RPZ actions NXDOMAIN and PASSTHRU.
 const NO_NAME: &[u8] = b"\0";
 const REAL_ANSWER: &[u8] = b"\x0crpz-passthru\0";
-/// The most different schedules in one zone. Each costs every query a lookup.
+/// The maximum number of distinct schedules per zone. Each costs every query a lookup.
 const MAX_SCHEDULES: usize = 1000;
 
 impl BlockingDraft {
@@ -77,7 +77,7 @@ impl BlockingDraft {
         Ok(ChangeTexts { note: String::new(), said })
     }
 
-    /// Lists hours in a policy zone, so that nodes look for names that have them.
+    /// Registers a schedule in a policy zone, so that nodes look up its names.
     fn note_hours(&mut self, origin: &Name, hours: Hours) -> Result<(), ChangeRefused> {
         let Some(owner) = hours_owner(origin) else {
             return wrong(format!("the name {origin} is too long for a policy zone with hours"));
@@ -92,7 +92,7 @@ impl BlockingDraft {
         Ok(())
     }
 
-    /// Policies do not concern the node's own zones.
+    /// Policies do not apply to the node's own zones.
     fn refuse_own(&self, subject: &Subject) -> Result<(), ChangeRefused> {
         let Subject::Domain(name) = subject else { return Ok(()) };
         // A copy of the root zone has only delegations.

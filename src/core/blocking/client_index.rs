@@ -134,7 +134,7 @@ impl ClientIndex {
         self.changed_groups.iter().map(|name| (name.clone(), row(name))).collect()
     }
 
-    /// The same for devices.
+    /// The rows of the devices that were changed or removed.
     pub(super) fn changed_devices(&self) -> BTreeMap<String, Option<Device>> {
         let row = |name: &String| Some(Device { name: name.clone(), addresses: self.devices.get(name)?.clone() });
         self.changed_devices.iter().map(|name| (name.clone(), row(name))).collect()

@@ -1,4 +1,4 @@
-//! The policy zones that count for each client, in their order.
+//! The policy zones that apply to each client, in order.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::zone::{Name, NameMap};
 /// The rules for all clients.
 #[derive(Clone, Debug, Default)]
 pub struct ClientRules {
-    /// Those for clients without a group.
+    /// The rules for clients without a group.
     everybody: RulesOfGroup,
     groups: Vec<RulesOfGroup>,
     /// The group of each device.
@@ -28,20 +28,20 @@ pub struct ClientRules {
     networks: HashMap<IpNet, usize>,
     /// The lengths of the networks' prefixes, the longest first.
     prefixes: [Vec<u8>; 2],
-    /// The group of devices that nobody has named or put into a group, if there is one.
+    /// The group of devices without a name or a group, if there is one.
     newcomers: Option<usize>,
     /// The devices that users have named.
     named: HashSet<GroupMember>,
-    /// Whether some rules count only in some hours.
+    /// Whether any rule has a schedule.
     pub has_hours: bool,
 }
 
-/// A policy zone with its regular expressions, or the part of one that counts in some hours.
+/// A policy zone with its regular expressions, or the part of one that has a schedule.
 #[derive(Clone, Debug)]
 pub struct PolicyZone {
     /// The zone.
     pub name: Name,
-    /// When it counts, if not always.
+    /// The schedule. `None` means always.
     pub hours: Option<Hours>,
     /// The labels in wire form below which the names of this part are, without the root. Empty for the whole zone.
     pub part: Box<[u8]>,
@@ -49,14 +49,13 @@ pub struct PolicyZone {
 }
 
 impl PolicyZone {
-    /// A zone with the rules that it has now.
+    /// A zone with its current rules.
     pub(super) fn new(name: &Name, zones: &NameMap<Arc<ZoneRules>>) -> PolicyZone {
         let expressions = zones.get(name).and_then(|rules| rules.expressions.clone());
         PolicyZone { name: name.clone(), hours: None, part: Box::default(), expressions }
     }
 
-    /// The parts of a zone that count in some hours, and then the whole one: what users decide for an evening is an exception
-    /// to what they decide for ever.
+    /// The scheduled parts of a zone, then the whole zone: a scheduled rule overrides a permanent one.
     pub(crate) fn with_parts(name: &Name, zones: &NameMap<Arc<ZoneRules>>) -> Vec<PolicyZone> {
         let hours = zones.get(name).into_iter().flat_map(|rules| &rules.hours);
         let part = |hours: &Hours| {
@@ -66,7 +65,7 @@ impl PolicyZone {
         hours.map(part).chain([PolicyZone::new(name, zones)]).collect()
     }
 
-    /// The first of its rules with expressions that matches a name in wire form.
+    /// The first regular expression rule that matches a name in wire form.
     pub fn find(&self, name: &[u8]) -> Option<&NamePattern> {
         self.expressions.as_ref()?.find(name)
     }
@@ -75,18 +74,19 @@ impl PolicyZone {
 /// The rules for the clients of one group, or for those without one.
 #[derive(Clone, Debug, Default)]
 pub struct RulesOfGroup {
-    /// The zone with the names that users block and allow for the group, and its parts. It counts before all others.
+    /// The zone with the names that users block and allow for the group, and its parts. It takes precedence over all
+    /// others.
     pub own: Vec<PolicyZone>,
-    /// Whether the policy zones for all clients do not count.
+    /// Whether the group is exempt from the policy zones for all clients.
     pub is_exempt: bool,
-    /// The lists. An exception in any of them counts for all.
+    /// The lists. An exception in any of them applies to all.
     pub lists: Arc<[PolicyZone]>,
-    /// Until this time nothing counts, in seconds since 1970.
+    /// The end of the pause, in seconds since 1970.
     pub paused_until_s: u64,
 }
 
 impl ClientRules {
-    /// The rules that follow from these decisions, with what the zones say themselves.
+    /// The rules that follow from this configuration and from the zones' own rules.
     pub(crate) fn new(blocking: &Blocking, zones: &NameMap<Arc<ZoneRules>>) -> ClientRules {
         let ready = |name: &Name| PolicyZone::new(name, zones);
         let ready_list = |list: &Blocklist| PolicyZone { hours: list.hours, ..ready(&list.zone) };
@@ -137,13 +137,13 @@ impl ClientRules {
         rules
     }
 
-    /// Whether there are groups, so that it matters who a client is.
+    /// Whether there are groups, so that clients must be identified.
     pub fn has_groups(&self) -> bool {
         !self.groups.is_empty()
     }
 
-    /// The rules for a client. What is known about its device counts before its address, so that another address frees nobody:
-    /// first the device itself, then a single address that it has or had, and then the smallest network.
+    /// The rules for a client. Its device takes precedence over its address, so that changing the address evades
+    /// nothing. The order is: the device, a single address that it has or had, then the smallest network.
     pub fn of(&self, client: IpAddr, device: Option<&ClientDevice>) -> &RulesOfGroup {
         if self.groups.is_empty() {
             return &self.everybody;

@@ -1,7 +1,7 @@
-//! The regular expressions of a policy zone, ready for names.
+//! The compiled regular expressions of a policy zone.
 //!
-//! To compile thousands takes long. So a change compiles only some of them: new rules get a set of their own, which is joined with
-//! the sets before it once it is a good part of their size.
+//! Compiling thousands is slow, so a change compiles only some: new rules get their own set, which is merged with the
+//! preceding sets once it reaches a fraction of their size.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,16 +12,16 @@ use smallvec::SmallVec;
 use super::name_pattern::NamePattern;
 use crate::zone::MAX_NAME;
 
-/// Smaller sets are always joined with new rules. It takes some milliseconds to compile as many.
+/// Smaller sets are always merged with new rules. Compiling this many takes a few milliseconds.
 const SMALL: usize = 256;
-/// A set is joined with new rules if it has fewer than so many times their number. So there are only a few sets.
+/// A set is merged with new rules if it has fewer than this many times their number. So there are only a few sets.
 const GROWTH: usize = 4;
 
 /// The compiled rules of a policy zone.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CompiledRules {
     levels: Vec<CompiledLevel>,
-    /// The rules that are wrong, with the reasons.
+    /// The invalid rules, with the reasons.
     pub(super) wrong: BTreeMap<NamePattern, String>,
 }
 
@@ -29,20 +29,20 @@ pub(super) struct CompiledRules {
 #[derive(Clone, Debug)]
 struct CompiledLevel {
     set: Arc<RuleSet>,
-    /// The places of rules that have been removed since.
+    /// The indexes of rules that have been removed since.
     gone: BTreeSet<usize>,
 }
 
 #[derive(Debug)]
 struct RuleSet {
-    /// In the order in which they count.
+    /// In order of precedence.
     rules: Vec<NamePattern>,
-    /// Each part with the place of its first rule.
+    /// Each part with the index of its first rule.
     parts: Vec<(usize, RegexSet)>,
 }
 
 impl CompiledRules {
-    /// The same for these rules, which are sorted.
+    /// The compiled form of these sorted rules, which reuses the existing sets.
     pub(super) fn after(&self, rules: &[NamePattern]) -> CompiledRules {
         let is_wanted = |rule: &NamePattern| rules.binary_search(rule).is_ok();
         let (mut levels, mut proven) = (Vec::new(), BTreeSet::new());

@@ -1,4 +1,4 @@
-//! Everything that is decided about blocking, except the names themselves: those stay in their zones, where answers look them up.
+//! The blocking configuration, except the names themselves: those stay in their zones, where queries look them up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -14,7 +14,7 @@ use crate::net::HardwareAddress;
 use crate::tables::{IgnoredRecord, PolicyRecord, PolicyRecords, PolicyRows, Tables};
 use crate::zone::{Name, Zone};
 
-/// The lists, the groups of clients, the devices that have names, and the pauses.
+/// The blocklists, client groups, named devices and pauses.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Blocking {
     /// The lists, in the order of their names.
@@ -23,7 +23,7 @@ pub struct Blocking {
     pub groups: Vec<ClientGroup>,
     /// The devices that users have named, in the order of their names.
     pub devices: Vec<NamedDevice>,
-    /// Until this time nothing is blocked, in seconds since 1970.
+    /// The end of the pause for all clients, in seconds since 1970.
     pub paused_until_s: u64,
     /// The parts that have no effect.
     pub ignored: Vec<IgnoredRecord>,
@@ -39,7 +39,7 @@ pub enum ListPurpose {
     /// Its names are blocked, except for its exceptions.
     #[default]
     Block,
-    /// All its names are allowed, whatever other lists say.
+    /// All its names are allowed, overriding other lists.
     Allow,
 }
 
@@ -48,17 +48,17 @@ pub enum ListPurpose {
 pub struct Blocklist {
     /// The name that a user gave it.
     pub name: String,
-    /// The policy zone that is made of it.
+    /// The policy zone that is generated from it.
     pub zone: Name,
     /// Its URL, or `file://NODE/PATH` for a file on one node. It is encrypted only if no cluster key decrypts it.
     pub source: String,
-    /// When a user last wanted it to be read, as RFC 3339 has it. Empty if nobody did.
+    /// When a user last requested a refresh (RFC 3339). Empty if never.
     pub wanted: String,
     /// Whether its names are blocked or allowed.
     pub purpose: ListPurpose,
-    /// The groups that it is for. Without any, it is for all clients.
+    /// The groups that it applies to. Empty means all clients.
     pub groups: Vec<String>,
-    /// When it counts, if not always.
+    /// The schedule. `None` means always.
     pub hours: Option<Hours>,
 }
 
@@ -67,14 +67,14 @@ pub struct Blocklist {
 pub struct NamedDevice {
     /// Its name.
     pub name: String,
-    /// Its MAC addresses. One that changes them has several.
+    /// Its MAC addresses. A device that randomises them has several.
     pub hardware: Vec<HardwareAddress>,
-    /// The addresses by which it is known, if its MAC address does not tell it from others.
+    /// The IP addresses that identify it, if its MAC address is not unique.
     pub addresses: Vec<IpAddr>,
 }
 
 impl NamedDevice {
-    /// Its MAC addresses and its addresses, as groups have them.
+    /// Its MAC addresses and IP addresses, as group members.
     pub fn marks(&self) -> impl Iterator<Item = GroupMember> {
         let addresses = self.addresses.iter().map(|address| GroupMember::Network((*address).into()));
         self.hardware.iter().copied().map(GroupMember::Hardware).chain(addresses)
@@ -102,9 +102,9 @@ pub struct ClientGroup {
     pub clients: Vec<GroupMember>,
     /// The policy zone with the names that are blocked and allowed for this group.
     pub zone: Name,
-    /// Whether lists and names for all clients do not count for it.
+    /// Whether the group is exempt from the lists and names for all clients.
     pub is_exempt: bool,
-    /// Until this time nothing is blocked for the group, in seconds since 1970.
+    /// The end of the group's pause, in seconds since 1970.
     pub paused_until_s: u64,
     /// The same clients, for lookups.
     sorted: BTreeSet<GroupMember>,
@@ -141,8 +141,8 @@ impl Blocking {
         }
     }
 
-    /// Whether a zone belongs to a list or a group. `group` is a domain of the Internet too, so others of
-    /// its zones are ordinary ones.
+    /// Whether a zone belongs to a list or a group. `group` is also a public TLD, so other zones below it are ordinary
+    /// ones.
     pub(crate) fn has_zone(&self, origin: &Name) -> bool {
         self.zones.contains(origin)
     }
@@ -153,7 +153,7 @@ impl Blocking {
         [(None, self.paused_until_s)].into_iter().chain(groups).filter(move |(_, end_s)| *end_s > now_s)
     }
 
-    /// The pauses that last, each in words and with its group. Without a group it is for all clients.
+    /// Describes each active pause, with its group. No group means all clients.
     pub fn pauses(&self, now_s: u64) -> impl Iterator<Item = (String, Option<&str>)> {
         self.active_pauses(now_s).map(|(group, end_s)| {
             let whom = group.map_or(String::new(), |group| format!(" for the group {group}"));
@@ -161,7 +161,7 @@ impl Blocking {
         })
     }
 
-    /// The pauses that last, a line each with its way out.
+    /// The active pauses, one per line, each with how to end it.
     pub fn told_pauses(&self, now_s: u64) -> String {
         let tell = |(pause, group): (String, Option<&str>)| {
             let option = group.map_or(String::new(), |group| format!(" --group {group}"));
@@ -254,7 +254,7 @@ fn paused_until_s(rows: &PolicyRows, group: &str) -> u64 {
     rows.pauses.get(group).map_or(0, |pause| pause.until_s)
 }
 
-/// A time in the format of RFC 3339.
+/// A time in RFC 3339 format.
 pub(super) fn time_text(seconds: u64) -> String {
     humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(seconds)).to_string()
 }

@@ -54,7 +54,7 @@ struct ZoneEdit {
     said: String,
 }
 
-/// The texts about one change.
+/// The messages for one change.
 #[derive(Default)]
 pub(super) struct ChangeTexts {
     /// The reason for the zone's history.
@@ -87,7 +87,7 @@ impl BlockingDraft {
         }
     }
 
-    /// Checks a change and adds it. `zone` is the present version of [`BlockingChange::zone`], if that exists.
+    /// Checks a change and adds it. `zone` is the current version of [`BlockingChange::zone`], if that exists.
     pub fn apply(&mut self, change: &BlockingChange, zone: Option<&Arc<Zone>>) -> Result<(), ChangeRefused> {
         let origin = change.zone();
         let begin = || ZoneEdit { records: RecordDraft::new(zone.cloned()), ..ZoneEdit::default() };
@@ -141,7 +141,7 @@ impl BlockingDraft {
         Ok(edits)
     }
 
-    /// Marks the rows as changed that are not stored in the form which the cluster uses.
+    /// Marks as changed the rows that are not stored in the cluster's current format.
     fn rewrite(&mut self, is_for_old_nodes: bool) -> ChangeTexts {
         fn stored<K: PolicyKind>(rows: &BTreeMap<String, K>, ids: &[RowId]) -> Changed<K> {
             ids.iter()
@@ -165,7 +165,7 @@ impl BlockingDraft {
         ChangeTexts::default()
     }
 
-    /// The records of the zone that the present change edits.
+    /// The records of the zone that the current change edits.
     pub(super) fn records_of(&mut self, origin: &Name) -> &mut RecordDraft {
         &mut self.edits.get_mut(origin).expect("`apply` has added the zone of the change").records
     }

@@ -1,4 +1,4 @@
-//! Rules with wildcards and regular expressions: how lists write them, and how policy zones keep them.
+//! Wildcard and regular expression rules: their syntax in lists, and their encoding in policy zones.
 //!
 //! ```text
 //! 4f.rpz-pattern  TXT "block" "^ads[0-9]+[.]"   the label is the hash of the expression
@@ -7,11 +7,11 @@
 use super::name_pattern::{NamePattern, PatternAction};
 use crate::zone::{Name, Rdata, RecordType, Zone, rdata};
 
-/// The most rules of this kind in a list. The largest public lists have some hundred.
+/// The maximum number of such rules per list. The largest public lists have a few hundred.
 pub const MAX_EXPRESSIONS: usize = 10_000;
 /// The label that their records are below.
 const LABEL: &str = "rpz-pattern";
-/// The longest expression, which fits into one record.
+/// The maximum length of a regular expression, which fits in one record.
 pub const MAX_EXPRESSION: usize = 4096;
 /// The names of the actions in records.
 const ACTIONS: [(PatternAction, &str); 4] = [
@@ -20,7 +20,7 @@ const ACTIONS: [(PatternAction, &str); 4] = [
     (PatternAction::Allow, "allow"),
     (PatternAction::Block, "block"),
 ];
-/// Names that nobody has. An expression that matches one of them would match nearly all names.
+/// Improbable names. A regular expression that matches one of them would match nearly all names.
 const UNLIKELY: [&str; 8] = [
     "qzxjvk7w3.com",
     "qzxjvk7w3.net",
@@ -32,7 +32,7 @@ const UNLIKELY: [&str; 8] = [
     "qzxjvk7w3",
 ];
 
-/// Checks that an expression is right, and does not match nearly all names.
+/// Checks that a regular expression is valid, and does not match nearly all names.
 pub fn check_expression(expression: &str) -> Result<(), String> {
     if expression.len() > MAX_EXPRESSION {
         return Err(format!("it has more than {MAX_EXPRESSION} letters"));
@@ -44,8 +44,8 @@ pub fn check_expression(expression: &str) -> Result<(), String> {
     }
 }
 
-/// The expression for a pattern as ad blockers write it: `||` begins a label, `|` begins or ends the name, `^` ends it, and
-/// `*` is any text. `None` if it has letters that no name has, or is all of a top-level domain.
+/// The regular expression for an Adblock-style pattern: `||` begins a label, `|` begins or ends the name, `^` ends it,
+/// and `*` is any string. `None` if it has characters that are invalid in names, or covers all of a top-level domain.
 pub fn expression_of(pattern: &str) -> Option<String> {
     let (start, rest) = match (pattern.strip_prefix("||"), pattern.strip_prefix('|')) {
         (Some(rest), _) => (r"(^|\.)", rest),
@@ -62,13 +62,13 @@ pub fn expression_of(pattern: &str) -> Option<String> {
     Some(format!("{start}{}{end}", text.to_ascii_lowercase().replace('.', r"\.").replace('*', ".*")))
 }
 
-/// The owner of the record for an expression.
+/// The owner of the record for a regular expression.
 pub fn expression_owner(expression: &str, policy_zone: &Name) -> Option<Name> {
     let hash = blake3::hash(expression.as_bytes()).as_bytes()[0];
     owner(hash, policy_zone)
 }
 
-/// `None` if the zone's name leaves no room for it.
+/// `None` if the zone's name is too long.
 fn owner(hash: u8, policy_zone: &Name) -> Option<Name> {
     format!("{hash:02x}.{LABEL}.{policy_zone}").parse().ok()
 }
@@ -79,12 +79,12 @@ pub fn expression_strings(pattern: &NamePattern) -> [&str; 2] {
     [action, &pattern.expression]
 }
 
-/// The rules with expressions that a policy zone has, in the order in which they count.
+/// The regular expression rules of a policy zone, in order of precedence.
 pub(crate) fn read_expressions(zone: &Zone) -> Vec<NamePattern> {
     read_all(zone).0
 }
 
-/// The same with the number of records in another form.
+/// The regular expression rules, and the number of records in an unknown format.
 pub(super) fn read_all(zone: &Zone) -> (Vec<NamePattern>, usize) {
     let origin = zone.origin();
     let label = format!("{LABEL}.{origin}").parse::<Name>();

@@ -3,7 +3,7 @@
 use super::policy_zones::{group_of, list_of};
 use crate::zone::{Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent};
 
-/// A policy zone without rules. It is the same on every node, so two separated nodes make the same one.
+/// A policy zone without rules. It is the same on every node, so partitioned nodes create the same one.
 pub fn new_policy_zone(origin: &Name) -> Zone {
     let name = |text: &str| Rdata::new(text.parse::<Name>().expect("a name").as_wire());
     let (mname, rname) = (name("localhost."), name("nobody.invalid."));

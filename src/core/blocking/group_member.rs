@@ -1,4 +1,4 @@
-//! The members of groups of clients, as users write them.
+//! The members of client groups, and their syntax.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -8,28 +8,28 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::net::{HardwareAddress, network};
 
-/// The word for all devices that nobody has named or put into a group.
+/// The keyword for all devices without a name or a group.
 const NEW: &str = "new";
-/// The word that marks an exempt group in the zone `rpz`. No device has this name.
+/// The keyword that marks an exempt group in the zone `rpz`. No device has this name.
 pub const EXEMPT: &str = "exempt";
-/// The longest name of a device, a group or a list. It is a label of a name.
+/// The maximum name length of a device, a group or a list. It is used as a DNS label.
 const MAX_NAME: usize = 63;
 
 /// Clients that belong to a group.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum GroupMember {
-    /// The client with this address, or all in this network. Bits behind the prefix are zero.
+    /// The client with this address, or all in this network. The host bits are zero.
     Network(IpNet),
     /// The device with this MAC address.
     Hardware(HardwareAddress),
     /// The device with this name.
     Device(String),
-    /// All devices that nobody has named or put into a group.
+    /// All devices without a name or a group.
     New,
 }
 
 impl GroupMember {
-    /// Reads `192.0.2.17`, `198.51.100.0/24`, `00:00:5e:00:53:01`, `kitchen-tablet` or `new`.
+    /// Parses `192.0.2.17`, `198.51.100.0/24`, `00:00:5e:00:53:01`, `kitchen-tablet` or `new`.
     pub fn read(text: &str) -> Option<GroupMember> {
         if let Some(network) = network(text) {
             // Nodes see clients with IPv4-mapped addresses (RFC 4291 §2.5.5.2) as IPv4 clients.

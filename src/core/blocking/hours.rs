@@ -1,4 +1,4 @@
-//! Hours of days of the week in which a rule counts, such as from 20:00 to 07:00 on weekdays.
+//! Weekly schedules during which a rule applies, such as 20:00 to 07:00 on weekdays.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ const ALL_DAYS: u8 = 0b111_1111;
 const WEEKDAYS: u8 = 0b001_1111;
 const WEEKENDS: u8 = 0b110_0000;
 
-/// A period on some days of each week. One that ends on the next day belongs to the day on which it begins.
+/// A weekly schedule. A period that ends on the next day belongs to the day on which it begins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Hours {
     /// The first minute of the day.
@@ -30,8 +30,8 @@ pub struct LocalMinute {
 }
 
 impl Hours {
-    /// Reads the hours as users write them: `20:00`, `7:00`, and `weekdays`, `weekends`, `mon,wed` or `sun-thu`. Without days,
-    /// all are meant. An error says what to write instead.
+    /// Parses a schedule: `20:00`, `7:00`, and `weekdays`, `weekends`, `mon,wed` or `sun-thu`. Without days, all are
+    /// meant. An error explains the syntax.
     pub fn read(from: &str, to: &str, days: Option<&str>) -> Result<Hours, String> {
         if from.is_empty() || to.is_empty() {
             return Err("a schedule needs a start and an end, such as from 20:00 to 07:00".to_owned());
@@ -62,7 +62,7 @@ impl Hours {
         minutes.filter_map(|minutes| minutes.checked_sub(at.minute.into())).min().unwrap_or(0)
     }
 
-    /// The hours as a label of a name, such as `2000-0700-sat-sun`.
+    /// The schedule as a DNS label, such as `2000-0700-sat-sun`.
     pub fn to_label(self) -> String {
         let time = |minute: u16| format!("{:02}{:02}", minute / 60, minute % 60);
         let days: String =
@@ -70,7 +70,7 @@ impl Hours {
         format!("{}-{}{days}", time(self.from), time(self.to))
     }
 
-    /// Reads such a label.
+    /// Parses such a label.
     pub fn of_label(label: &str) -> Option<Hours> {
         let time = |text: &str| -> Option<u16> {
             let digits = text.len() == 4 && text.bytes().all(|byte| byte.is_ascii_digit());

@@ -1,4 +1,4 @@
-//! The names that a policy zone blocks and allows, for users.
+//! Lists the names that a policy zone blocks and allows.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,14 +17,14 @@ const REAL_ANSWER: &str = "the real answer";
 pub struct ListedName {
     /// The name, a name with wildcards, or a regular expression between slashes.
     pub name: String,
-    /// What clients get, in words.
+    /// A description of the action.
     pub action: String,
-    /// When that counts, such as `from 20:00 to 07:00 on weekdays`. `null` if always.
+    /// Its schedule, such as `from 20:00 to 07:00 on weekdays`. `null` if always.
     #[serde(default)]
     pub hours: Option<String>,
 }
 
-/// All names in a policy zone in their order, and then all expressions.
+/// All names in a policy zone in their order, and then all regular expressions.
 pub fn listed_names(zone: &Zone) -> Vec<ListedName> {
     let below = format!(".{}", zone.origin());
     let names = zone.iter().filter_map(|entry| {

@@ -1,19 +1,20 @@
-//! Rules of policy zones for all names that match a regular expression.
+//! Policy zone rules that match names by regular expression.
 
 use std::fmt;
 
 use regex::bytes::{RegexSet, RegexSetBuilder};
 
-/// The most memory for a compiled expression, and for all in one set, in bytes. Public lists need a tenth of the first.
+/// The memory limit for a compiled regular expression, and for all in one set, in bytes. Public lists need a tenth of
+/// the first.
 const COMPILED: usize = 256 << 10;
 const COMPILED_SET: usize = 64 << 20;
 
-/// The action for names that match. If rules of lists contradict each other, the first one in this order counts.
+/// The action for names that match. If rules of lists conflict, the first one in this order wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum PatternAction {
-    /// The real answer, whatever other rules say.
+    /// The real answer, overriding all other rules.
     AllowAlways,
-    /// The name is blocked, whatever exceptions say.
+    /// The name is blocked, overriding exceptions.
     BlockAlways,
     /// The real answer.
     Allow,
@@ -26,7 +27,7 @@ pub enum PatternAction {
 pub struct NamePattern {
     /// The action.
     pub action: PatternAction,
-    /// The expression. Names are compared in lower case and without the last dot.
+    /// The regular expression. Names are compared in lower case and without the trailing dot.
     pub expression: String,
 }
 
@@ -41,7 +42,7 @@ impl fmt::Display for NamePattern {
 }
 
 impl NamePattern {
-    /// The name with wildcards that the expression was made of, such as `ads-*.example.net`.
+    /// The wildcard pattern that the regular expression came from, such as `ads-*.example.net`.
     fn wildcard(&self) -> Option<String> {
         let pattern = self.expression.strip_prefix(r"(^|\.)")?.strip_suffix('$')?;
         let name = pattern.replace(".*", "*").replace(r"\.", ".");
@@ -51,7 +52,7 @@ impl NamePattern {
         (is_wildcard && is_same).then_some(name)
     }
 
-    /// Compiles expressions. An error says which one is wrong, or that they are too large together.
+    /// Compiles regular expressions. An error identifies the invalid one, or reports that they are too large together.
     pub fn compile<'p>(expressions: impl IntoIterator<Item = &'p str>) -> Result<RegexSet, String> {
         let expressions: Vec<&str> = expressions.into_iter().collect();
         let limit = COMPILED_SET.min(COMPILED * expressions.len().max(1));

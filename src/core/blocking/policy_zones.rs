@@ -1,10 +1,10 @@
-//! The names of the zones that say what is blocked: one for all clients, one for each group, and one for each list.
+//! The names of the policy zones: one for all clients, one per group, and one per list.
 
 use crate::zone::Name;
 
 /// The policy zone for all clients, which users edit.
 pub const POLICY_ZONE: &str = "rpz.";
-/// The domains that the others are in.
+/// The parent domains of the other policy zones.
 const LISTS: &str = "list.";
 const GROUPS: &str = "group.";
 /// The part of the policy zone with the sources of lists.
@@ -15,8 +15,8 @@ pub fn policy_zone() -> Name {
     POLICY_ZONE.parse().expect("a name")
 }
 
-/// Splits the owner of a record that is no rule about a name: the part before the special label, and that label. Both are in wire
-/// form, the label without its length. `None` for all other names in the zone.
+/// Splits the owner of a record that is not a rule about a name: the part before the special label, and that label.
+/// Both are in wire form, the label without its length. `None` for all other names in the zone.
 pub fn special_label<'o>(owner: &'o [u8], origin: &Name) -> Option<(&'o [u8], &'o [u8])> {
     let relative = owner.get(..owner.len().checked_sub(origin.as_wire().len())?)?;
     let (mut start, mut last) = (0, None);
@@ -34,7 +34,7 @@ pub fn list_origin(list: &str) -> Option<Name> {
     format!("{list}.{LISTS}").parse().ok()
 }
 
-/// The zone with the names that are blocked and allowed for a group.
+/// The zone with a group's blocked and allowed names.
 pub fn group_origin(group: &str) -> Option<Name> {
     format!("{group}.{GROUPS}").parse().ok()
 }

@@ -1,4 +1,4 @@
-//! Pending changes of one policy zone, on top of its present version. The zone is never copied.
+//! Pending changes of one policy zone, on top of its current version. The zone is never copied.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -53,7 +53,7 @@ impl RecordDraft {
             && std::mem::take(self.at(owner)).values().any(|rdatas| !rdatas.is_empty())
     }
 
-    /// Notes that this owner has a rule with a schedule. `timed` is the name above all schedules.
+    /// Records that this owner has a rule with a schedule. `timed` is the name above all schedules.
     pub(super) fn note_timed(&mut self, owner: &Name, timed: &Name) {
         self.timed.add(owner, timed);
     }

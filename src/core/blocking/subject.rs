@@ -1,4 +1,4 @@
-//! The names that a user blocks or allows at once, as users write them.
+//! The set of names that one rule blocks or allows, and its syntax.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -9,7 +9,7 @@ use super::expressions::{check_expression, expression_of};
 use crate::text::{expression_within, name_within};
 use crate::zone::Name;
 
-/// Some names.
+/// A set of names.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Subject {
     /// This name and everything below it.
@@ -28,7 +28,7 @@ impl fmt::Display for Subject {
 }
 
 impl Subject {
-    /// A text that is read as the same names.
+    /// A string that parses to the same names.
     pub fn to_text(&self) -> String {
         match self {
             // A top-level domain needs its dot.
@@ -37,7 +37,7 @@ impl Subject {
         }
     }
 
-    /// Reads a name, a name with wildcards, or a regular expression. An error says what to write instead.
+    /// Parses a name, a wildcard pattern, or a regular expression. An error explains the syntax.
     pub fn read(text: &str) -> Result<Subject, String> {
         // Only an expression has a backslash before its dots.
         let expression = expression_within(text).or_else(|| text.contains('\\').then_some(text));
@@ -60,7 +60,7 @@ impl Subject {
     }
 }
 
-/// Reads a name. Much that users paste instead contains one.
+/// Parses a name, or extracts it from pasted input.
 fn read_name(text: &str) -> Result<Name, String> {
     if text.parse::<IpAddr>().is_ok() || text.parse::<IpNet>().is_ok() {
         return Err("names are blocked, and not addresses".to_owned());

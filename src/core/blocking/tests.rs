@@ -1,4 +1,4 @@
-//! Changes, and what is read from the records that they make.
+//! Tests of changes, and of reading back the records that they write.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -97,7 +97,7 @@ impl Decisions {
         }
     }
 
-    /// Makes a change, and returns what it says.
+    /// Makes a change, and returns its message.
     pub(super) fn make(&mut self, change: BlockingChange) -> String {
         let edits = self.check(&change).unwrap_or_else(|refused| panic!("{change:?}: {refused}"));
         self.commit(&edits);

@@ -1,4 +1,4 @@
-//! Time zones, from the table in the program: all nodes of a release have the same one, whatever their systems have.
+//! Time zones, from the embedded database: all nodes of a release agree, regardless of their systems.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,10 +12,10 @@ use super::hours::{Hours, LocalMinute};
 /// The minutes of a week.
 const WEEK: i64 = 7 * 24 * 60;
 
-/// The table. It is never read from the system.
+/// The time zone database. It is never read from the system.
 static TABLE: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
 
-/// The time zone in which users mean hours.
+/// The time zone of schedules.
 #[derive(Clone, PartialEq, Eq)]
 pub struct TimeZone(tz::TimeZone);
 
@@ -34,7 +34,7 @@ impl TimeZone {
         LocalMinute { day: local.weekday().to_monday_zero_offset().unsigned_abs(), minute }
     }
 
-    /// The seconds until these hours begin, if they do not include this time.
+    /// The seconds until this schedule begins, if it does not include this time.
     pub fn seconds_until(&self, hours: Hours, now_s: u64) -> u64 {
         let of_week = |at: LocalMinute| i64::from(at.day) * 24 * 60 + i64::from(at.minute);
         let now = self.minute_at(now_s);
@@ -49,7 +49,7 @@ impl TimeZone {
 impl FromStr for TimeZone {
     type Err = ();
 
-    /// Reads a name such as `Europe/Berlin`.
+    /// Parses a name such as `Europe/Berlin`.
     fn from_str(name: &str) -> Result<TimeZone, ()> {
         TABLE.get(name).map(TimeZone).map_err(drop)
     }

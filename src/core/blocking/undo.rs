@@ -14,13 +14,13 @@ pub struct BlockingUndo<'a> {
     pub rows: &'a RowDelta,
     /// Its edit of the zone `rpz`.
     pub edit: &'a [Change],
-    /// The changes that revert this edit in the present zone.
+    /// The changes that revert this edit in the current zone.
     pub revert: &'a [Change],
 }
 
 impl ClusterState {
-    /// The rows of an undo that have moved since. It would find nothing to revert in their former place, and report success.
-    /// `zone` is the present zone `rpz`.
+    /// The rows of an undo that have moved since. It would find nothing to revert in their former place, and report
+    /// success. `zone` is the current zone `rpz`.
     pub fn moved_rows(&self, zone: &Zone, undo: BlockingUndo<'_>) -> BTreeSet<RowId> {
         let (written, reverted) =
             (undo.rows.ids(self.tables()), BTreeSet::from_iter(undo.revert.iter().filter_map(row_of)));

@@ -1,4 +1,4 @@
-//! What a policy zone says beyond the names in it: rules with expressions, and for other lists.
+//! The rules of a policy zone besides plain names: regular expressions, and rules that affect other lists.
 
 use std::sync::Arc;
 
@@ -8,8 +8,8 @@ use super::hours::Hours;
 use super::name_pattern::NamePattern;
 use crate::zone::{Name, RecordType, Zone, rdata};
 
-/// The label above the names that count in some hours only: `games.example.2000-0700.rpz-time` is for the nights. A TXT record
-/// there lists the hours.
+/// The label above the names with a schedule: `games.example.2000-0700.rpz-time` is for the nights. A TXT record there
+/// lists the schedules.
 pub(super) const TIMED: &str = "rpz-time";
 
 /// The rules of one version of a policy zone.
@@ -18,14 +18,14 @@ pub(crate) struct ZoneRules {
     pub(crate) zone: Arc<Zone>,
     /// `None` if it has none.
     pub(super) expressions: Option<Arc<CompiledRules>>,
-    /// Records for expressions that have another form.
+    /// The number of regular expression records in an unknown format.
     pub(crate) unknown: usize,
-    /// Whether the list gives other answers for names. Such lists come before those that only block. Otherwise a search engine
-    /// without adult pages would be lost as soon as another list blocks its name.
+    /// Whether the list has rewrites. Such lists come before those that only block. Otherwise a safe search rewrite
+    /// would be lost as soon as another list blocks its name.
     pub(super) has_answers: bool,
     /// The lines that disable rules, also those of other lists.
     pub(crate) disabling: Arc<[String]>,
-    /// The hours for which it has names of their own.
+    /// The schedules that it has names for.
     pub(super) hours: Vec<Hours>,
 }
 
@@ -46,7 +46,7 @@ impl ZoneRules {
         ZoneRules { zone: Arc::clone(zone), expressions, unknown, has_answers, disabling, hours: hours_of(zone) }
     }
 
-    /// Whether clients get the same by the rules of another version.
+    /// Whether another version's rules have the same effect on clients.
     pub(crate) fn counts_same(&self, other: &ZoneRules) -> bool {
         let same_expressions = match (&self.expressions, &other.expressions) {
             (Some(one), Some(other)) => Arc::ptr_eq(one, other),
@@ -55,13 +55,13 @@ impl ZoneRules {
         same_expressions && (self.has_answers, &self.hours) == (other.has_answers, &other.hours)
     }
 
-    /// The rules that are wrong, with the reasons.
+    /// The invalid rules, with the reasons.
     pub(crate) fn wrong(&self) -> impl Iterator<Item = (&NamePattern, &String)> {
         self.expressions.iter().flat_map(|expressions| &expressions.wrong)
     }
 }
 
-/// The owner of the record that a list with other answers for names has. `None` if the list's name leaves no room for it.
+/// The owner of the record that marks a list with rewrites. `None` if the list's name is too long.
 pub fn answers_owner(list: &Name) -> Option<Name> {
     special_owner("rpz-answers", list)
 }
@@ -71,12 +71,12 @@ pub fn disabled_owner(list: &Name) -> Option<Name> {
     special_owner("rpz-disabled", list)
 }
 
-/// The owner of the record with the hours for which a policy zone has names.
+/// The owner of the record that lists a policy zone's schedules.
 pub(super) fn hours_owner(origin: &Name) -> Option<Name> {
     special_owner(TIMED, origin)
 }
 
-/// The hours for which a policy zone has names.
+/// The schedules of a policy zone.
 pub(super) fn hours_of(zone: &Zone) -> Vec<Hours> {
     let texts = texts_at(zone, hours_owner(zone.origin()));
     let words = texts.flat_map(rdata::strings).filter_map(|word| std::str::from_utf8(word).ok());

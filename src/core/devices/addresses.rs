@@ -6,26 +6,26 @@ use std::net::IpAddr;
 use super::sighting::{ClientDevice, Sighting};
 use crate::net::HardwareAddress;
 
-/// The most addresses that are kept. Beyond, those go that were not in use for longest.
+/// The maximum number of addresses. Beyond it, the least recently used are evicted.
 const MAX_ADDRESSES: usize = 1 << 18;
-/// The most addresses of a device. IPv6 devices make up new ones each day, and leave the old ones.
+/// The maximum number of addresses per device. IPv6 devices generate temporary ones daily, and abandon the old ones.
 const MAX_OF_DEVICE: usize = 32;
 /// With more IPv4 addresses at a time than this, a MAC address belongs to a router or a repeater.
 const MAX_IPV4: usize = 4;
-/// If a device returns to earlier IPv4 addresses as often within this time, it uses several at once.
+/// If a device returns to earlier IPv4 addresses this often within this time, it uses several at once.
 const RETURNS: u8 = 2;
 const RETURN_TIME_S: u64 = 600;
-/// The longest name that a device can give itself (RFC 1035 §2.3.4). Longer ones are cut.
+/// The maximum length of a device's host name (RFC 1035 §2.3.4). Longer ones are truncated.
 const MAX_HOST: usize = 63;
 
-/// The device that has an address, and the name that it gave itself.
+/// The device that has an address, and its host name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct KnownAddress {
     /// The MAC address of the device that has it, if a node knows it.
     pub hardware: Option<HardwareAddress>,
-    /// The name that the device has given to the network.
+    /// The host name that the device announced.
     pub host: Option<String>,
-    /// When a node last told something about it, in seconds since 1970.
+    /// When a node last reported it, in seconds since 1970.
     pub told_s: u64,
 }
 
@@ -42,7 +42,7 @@ struct AddressesOfDevice {
     all: Vec<IpAddr>,
     /// The IPv4 address that was used last.
     ipv4: Option<IpAddr>,
-    /// How often it was an earlier one again, and when for the first time.
+    /// How often it returned to an earlier address, and when it first did.
     returns: u8,
     returning_since_s: u64,
     /// Whether several devices are behind this MAC address.
@@ -50,7 +50,7 @@ struct AddressesOfDevice {
 }
 
 impl AddressesOfDevice {
-    /// Notes that another IPv4 address is in use now. Returns whether several devices have been found out.
+    /// Records that another IPv4 address is in use. Returns whether this revealed several devices.
     fn uses(&mut self, address: IpAddr, now_s: u64) -> bool {
         let before = self.ipv4.replace(address);
         if self.is_shared || before.is_none() {
@@ -66,7 +66,8 @@ impl AddressesOfDevice {
 }
 
 impl DeviceTable {
-    /// Takes in what a node has seen. If it knows the device already, a client has used the address again. Returns the addresses about whose devices something has changed.
+    /// Records a sighting. If it knows the device already, a client has used the address again. Returns the addresses
+    /// whose device information changed.
     pub fn learn(&mut self, seen: &Sighting, now_s: u64) -> Vec<IpAddr> {
         // The clock of another node can be ahead.
         let seen_s = seen.seen_s.min(now_s);
@@ -98,7 +99,7 @@ impl DeviceTable {
         changed
     }
 
-    /// The address belongs to this device now.
+    /// Assigns the address to this device.
     fn join(&mut self, address: IpAddr, hardware: HardwareAddress) -> Vec<IpAddr> {
         let device = self.devices.entry(hardware).or_default();
         device.all.push(address);
@@ -117,7 +118,7 @@ impl DeviceTable {
         changed
     }
 
-    /// The address does not belong to this device any more.
+    /// Removes the address from this device.
     fn leave(&mut self, address: IpAddr, hardware: HardwareAddress) -> Vec<IpAddr> {
         let Some(device) = self.devices.get_mut(&hardware) else { return Vec::new() };
         device.all.retain(|other| *other != address);
@@ -130,7 +131,7 @@ impl DeviceTable {
         left
     }
 
-    /// A client has used this address. Returns the addresses about whose devices something has changed.
+    /// Records a use of this address. Returns the addresses whose device information changed.
     pub fn used(&mut self, address: IpAddr, now_s: u64) -> Vec<IpAddr> {
         let hardware = self.addresses.get(&address).and_then(|known| known.hardware);
         let device = hardware.and_then(|hardware| self.devices.get_mut(&hardware));
@@ -144,7 +145,7 @@ impl DeviceTable {
         })
     }
 
-    /// Whether the next use of this address has to be noted, because its device may have several at once.
+    /// Whether the next use of this address has to be recorded, because its device may have several at once.
     pub fn is_doubtful(&self, address: IpAddr) -> bool {
         let device = self.addresses.get(&address).and_then(|known| self.devices.get(&known.hardware?));
         device.is_some_and(|device| address.is_ipv4() && !device.is_shared && device.ipv4 != Some(address))
@@ -178,7 +179,7 @@ impl DeviceTable {
         self.addresses.get(&address)
     }
 
-    /// Forgets an address. Returns the addresses about whose devices something has changed.
+    /// Forgets an address. Returns the addresses whose device information changed.
     pub fn forget(&mut self, address: IpAddr) -> Vec<IpAddr> {
         let known = self.addresses.remove(&address).and_then(|known| known.hardware);
         let mut changed = known.map(|hardware| self.leave(address, hardware)).unwrap_or_default();
@@ -186,7 +187,7 @@ impl DeviceTable {
         changed
     }
 
-    /// Makes room for a new address, and for many after it.
+    /// Evicts a batch of addresses, to free space for many new ones.
     fn make_room(&mut self) {
         if self.addresses.len() < MAX_ADDRESSES {
             return;
@@ -202,7 +203,7 @@ impl DeviceTable {
     }
 }
 
-/// The name that a device has given to the network, as users can read it. It can be anything.
+/// Sanitises a device's announced host name for display. It can contain anything.
 fn shown_host(host: &str) -> String {
     let host = host.trim_end_matches('.').chars().take(MAX_HOST);
     host.map(|letter| if letter.is_ascii_alphanumeric() || "-_.".contains(letter) { letter } else { '?' }).collect()

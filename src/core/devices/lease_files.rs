@@ -1,6 +1,6 @@
 //! The lease files of common DHCP servers.
 
-/// Where the packages of dnsmasq, Kea, Pi-hole and OpenWrt have their leases.
+/// The default lease files of dnsmasq, Kea, Pi-hole and OpenWrt.
 pub const USUAL_LEASE_FILES: [&str; 6] = [
     "/var/lib/misc/dnsmasq.leases",
     "/var/lib/dnsmasq/dnsmasq.leases",

@@ -1,7 +1,7 @@
-//! The devices of clients: which addresses each has, from what nodes see of them.
+//! Client devices and their addresses, derived from the nodes' sightings.
 //!
-//! A device is told by its MAC address. Users can give it a name, and groups can have it, whatever its addresses are: see
-//! `cluster_state`. Here is only what changes by itself. It is in memory, and nodes tell each other what they see.
+//! A device is identified by its MAC address. Users can name it and add it to groups, regardless of its addresses: see
+//! `cluster_state`. This module holds only the observed state, which is in memory and exchanged between nodes.
 
 mod table;
 

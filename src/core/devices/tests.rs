@@ -118,7 +118,7 @@ fn the_names_of_devices_are_readable_and_the_table_has_a_limit() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
-    /// Whatever nodes tell in whatever order, each address has the device that was seen last, and the device has the address.
+    /// For any sightings in any order, each address has the device that was seen last, and the device has the address.
     #[test]
     fn addresses_and_devices_always_fit(events in prop::collection::vec((0_u8..12, 0_u8..4, 0_u64..50, any::<bool>()), 0..200)) {
         let mut table = DeviceTable::default();

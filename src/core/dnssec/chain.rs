@@ -1,4 +1,4 @@
-//! The chain of NSEC or NSEC3 records, with which a server proves that a zone has no other names.
+//! The NSEC or NSEC3 chain, for authenticated denial of existence.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -8,17 +8,17 @@ use data_encoding::BASE32HEX_NOPAD;
 
 use crate::zone::{MAX_NAME, Name, Rdata, RecordType, Rrset, RrsetBuf, Zone, nsec3_hash, type_bitmap, wire_name_len};
 
-/// How a zone proves that a name is missing.
+/// The method of authenticated denial of existence.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Denial {
-    /// With the names before and after it (RFC 4034 §4). So anybody can list all names.
+    /// NSEC (RFC 4034 §4), which allows zone enumeration.
     #[default]
     Nsec,
-    /// With hashes of these names (RFC 5155), without salt and further iterations (RFC 9276).
+    /// NSEC3 (RFC 5155), without salt or extra iterations (RFC 9276).
     Nsec3,
 }
 
-/// The parameters of the hashes: SHA-1, no flags, no iterations, no salt.
+/// The NSEC3 parameters: SHA-1, no flags, no iterations, no salt.
 const PARAMETERS: [u8; 5] = [1, 0, 0, 0, 0];
 /// The length of a hash.
 const HASH: usize = 20;
@@ -39,13 +39,13 @@ impl Denial {
         }
     }
 
-    /// The record at the apex that names the hashes, if there are some.
+    /// The NSEC3PARAM record at the apex, if the zone uses NSEC3.
     pub(super) fn parameters(self) -> Option<RrsetBuf> {
         let parameters = || RrsetBuf::new(RecordType::NSEC3PARAM, 0, [&Rdata::new(PARAMETERS)]);
         (self == Denial::Nsec3).then(parameters)
     }
 
-    /// Where the record of a name is. The name is in wire form and lower case.
+    /// The owner of a name's chain record. The name is in wire form and lower case.
     pub(super) fn place<'n>(self, origin: &Name, name: &'n [u8]) -> Cow<'n, [u8]> {
         match self {
             Denial::Nsec => Cow::Borrowed(name),
@@ -53,7 +53,7 @@ impl Denial {
         }
     }
 
-    /// The record of a name with these types. `next` is the place of the next record.
+    /// The record of a name with these types. `next` is the owner of the next record.
     pub(super) fn record(self, zone: &Zone, next: &[u8], types: &[RecordType]) -> RrsetBuf {
         let is_cut = types.contains(&RecordType::NS) && !types.contains(&RecordType::SOA);
         // Only the delegation itself is known here, not the addresses of its name servers.
@@ -70,7 +70,7 @@ impl Denial {
         RrsetBuf::new(self.rtype(), nsec_ttl(zone), [&Rdata::new(rdata)])
     }
 
-    /// The same record with another next place.
+    /// Copies a record with another next owner.
     pub(super) fn pointing_to(self, record: Rrset<'_>, next: &[u8]) -> Option<RrsetBuf> {
         let old = record.rdatas().next()?;
         let rdata = match self {
@@ -83,7 +83,7 @@ impl Denial {
         Some(RrsetBuf::new(self.rtype(), record.ttl, [&Rdata::new(rdata)]))
     }
 
-    /// The place of the next record after the one here.
+    /// The owner of the next record in the chain.
     pub(super) fn next(self, signed_zone: &Zone, place: &[u8]) -> Option<Vec<u8>> {
         let record = signed_zone.get(place)?.get(self.rtype())?.rdatas().next()?;
         Some(match self {
@@ -92,7 +92,7 @@ impl Denial {
         })
     }
 
-    /// The record at this place, or the last one before it.
+    /// The record at this owner, or the last one before it.
     pub(super) fn before(self, signed_zone: &Zone, place: &[u8]) -> Option<Name> {
         let found = match self {
             Denial::Nsec => signed_zone.nsec_at_or_before(place),
@@ -107,7 +107,7 @@ fn place_of_hash(origin: &Name, hash: &[u8]) -> Vec<u8> {
     [&[label.len() as u8], label.as_bytes(), origin.as_wire()].concat()
 }
 
-/// The hash that the first label of a place stands for.
+/// The hash that the first label of an owner encodes.
 fn hash_at(place: &[u8]) -> Vec<u8> {
     let label = place.get(1..1 + usize::from(place[0])).unwrap_or_default().to_ascii_uppercase();
     BASE32HEX_NOPAD.decode(&label).unwrap_or_default()

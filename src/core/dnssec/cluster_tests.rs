@@ -1,5 +1,5 @@
-//! Sixty days of a cluster that signs a zone: keys change, nodes are lost and cut off, and clocks are wrong. A validator whose
-//! caches have everything in any age accepts each answer of each node.
+//! Simulates sixty days of a cluster that signs a zone, with key rollovers, node failures, partitions and clock skew. A
+//! validator must accept every answer of every node, with cached data of any age.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -13,7 +13,7 @@ use super::*;
 use crate::zone::Name;
 
 const NODES: usize = 5;
-/// The longest that caches keep a DS record, and the records of the zone.
+/// The TTLs of a DS record, and of the zone's records.
 const DS_TTL: u32 = 86_400;
 const RECORD_TTL: u32 = 86_400;
 /// How long a secondary can have an old version, and a resolver between the nodes and the parent an old answer.
@@ -23,12 +23,12 @@ const START_S: u32 = 1_800_000_000;
 const STEP_S: u32 = 1800;
 const DAY_S: u32 = 86_400;
 const DAYS: u32 = 60;
-/// A clock that differs from most others by more than this makes no plans.
+/// A clock that differs from most others by more than this creates no plans.
 const CLOCK_DIFFERENCE_S: i64 = 600;
 /// The number of clusters in a normal test. `GRAPEVINE_SIM_SEEDS` sets another one.
 const SEEDS: u64 = 8;
 
-/// Something that caches may still have, with the moment when they got it last.
+/// Data that caches may still hold, with the time when they last fetched it.
 struct Cached<T> {
     seen: BTreeMap<T, u32>,
     ttl: u32,
@@ -48,12 +48,12 @@ type Tags = BTreeSet<u16>;
 struct SimNode {
     zone: SimZone,
     is_up: bool,
-    /// Nodes in the same part reach each other.
+    /// Nodes in the same partition reach each other.
     part: usize,
     clock_s: i64,
     /// The last change of the keys, and when the node saw it.
     seen: Option<(u32, Option<u32>)>,
-    /// What it knows about the parent, and when it saw the last change.
+    /// Its note on the parent, and when it saw the last change.
     note: Option<ParentNote>,
     noted: Option<(u32, Option<u32>)>,
     alone_since_s: Option<u32>,
@@ -97,7 +97,7 @@ struct World {
     nodes: Vec<SimNode>,
     now_s: u32,
     parent: Vec<Vec<u8>>,
-    /// What a resolver tells about the parent, and since when.
+    /// A resolver's cached DS records, and since when.
     upstream: (Vec<Vec<u8>>, u32),
     /// Whether the parent takes the DS records from the zone as soon as they change (RFC 8078).
     is_parent_quick: bool,
@@ -207,7 +207,7 @@ impl World {
         }
     }
 
-    /// Asks for the DS records, and notes them if they have changed.
+    /// Queries the DS records, and records them if they have changed.
     fn look_at_parent(&mut self, index: usize) -> Option<ParentRecords> {
         let (now_s, found) = (self.now_s, self.find_records()?);
         let has_right_clock = self.has_right_clock(index);
@@ -227,7 +227,7 @@ impl World {
         (note.ds == found.ds).then(|| note.records(found.is_direct, clock_s, seen_s))
     }
 
-    /// What each node does once a minute in a real cluster.
+    /// The maintenance that each node runs once a minute in a real cluster.
     fn look_after(&mut self, index: usize) {
         let (now_s, reached) = (self.now_s, self.reached(index));
         let plan = self.nodes[index].plan();
@@ -256,7 +256,7 @@ impl World {
         }
     }
 
-    /// A user ends the signing. The signatures leave now only if no cache can have a DS record.
+    /// A user unsigns the zone. The signatures are removed now only if no cache can have a DS record.
     fn end_signing(&mut self, index: usize, plan: &SigningPlan) {
         let parent = self.look_at_parent(index).filter(|parent| parent.is_direct);
         let is_safe = ParentRecords::departure(parent.as_ref()) == Departure::Safe;
@@ -266,7 +266,7 @@ impl World {
         self.put(index, plan.with_keys(keys, now_s));
     }
 
-    /// Users change keys, and do at the parent zone what a node tells them.
+    /// Users roll keys, and update the parent zone as a node advises.
     fn act(&mut self) {
         let live: Vec<usize> = (0..NODES).filter(|index| self.nodes[*index].is_up).collect();
         let Some(&index) = live.choose(&mut self.rng) else { return };
@@ -293,7 +293,7 @@ impl World {
         }
     }
 
-    /// Nodes come and go, the network breaks, and clocks jump.
+    /// Nodes come and go, the network partitions, and clocks jump.
     fn disturb(&mut self) {
         let index = self.rng.random_range(0..NODES);
         match self.rng.random_range(0..400) {

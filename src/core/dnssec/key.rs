@@ -1,4 +1,4 @@
-//! The keys of a zone, for the algorithms whose signatures are always the same for the same records.
+//! The keys of a zone, for the algorithms with deterministic signatures.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,7 +15,7 @@ use sha2::{Digest, Sha256};
 
 use crate::zone::Name;
 
-/// The flags of a key that the parent zone names, and of one that it does not name (RFC 4034 §2.1.1).
+/// The DNSKEY flags of a KSK and of a ZSK (RFC 4034 §2.1.1).
 const NAMED: u16 = 257;
 const UNNAMED: u16 = 256;
 /// The only protocol (RFC 4034 §2.1.2).
@@ -28,11 +28,11 @@ const SHORT_EXPONENT: usize = 255;
 /// An algorithm, with its number for DNSSEC.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Algorithm {
-    /// RSA with SHA-256 (RFC 5702). Only for keys that were made elsewhere.
+    /// RSA with SHA-256 (RFC 5702). Only for keys that were imported.
     Rsa = 8,
-    /// The same with SHA-512.
+    /// RSA with SHA-512.
     RsaSha512 = 10,
-    /// ECDSA with P-256 (RFC 6605), and with numbers that follow from the message (RFC 6979).
+    /// ECDSA with P-256 (RFC 6605), with deterministic nonces (RFC 6979).
     #[default]
     Ecdsa = 13,
     /// Ed25519 (RFC 8080).
@@ -82,7 +82,7 @@ impl FromStr for Algorithm {
 #[derive(Clone)]
 pub struct ZoneKey {
     secret: Secret,
-    /// The bytes that the secret was made of: a number, or for RSA a private key in DER (RFC 8017 appendix A.1.2).
+    /// The private key material: a scalar, or for RSA a private key in DER (RFC 8017 appendix A.1.2).
     bytes: Vec<u8>,
     algorithm: Algorithm,
     dnskey: Vec<u8>,
@@ -97,8 +97,8 @@ enum Secret {
 }
 
 impl ZoneKey {
-    /// The key with this secret, such as 32 random bytes. `None` if the algorithm has no such secret. The parent zone names
-    /// it, or another key of the zone.
+    /// The key with this secret, such as 32 random bytes. `None` if it is invalid for the algorithm. `is_named` selects
+    /// a KSK or CSK rather than a ZSK.
     pub fn new(algorithm: Algorithm, bytes: &[u8], is_named: bool) -> Option<ZoneKey> {
         let (secret, public) = match algorithm {
             Algorithm::Ecdsa => {
@@ -125,7 +125,7 @@ impl ZoneKey {
         Some(ZoneKey { secret, bytes: bytes.to_vec(), algorithm, dnskey, tag })
     }
 
-    /// Reads what [`ZoneKey::text`] wrote.
+    /// Parses what [`ZoneKey::text`] wrote.
     pub(super) fn parse(text: &str) -> Option<ZoneKey> {
         let mut parts = text.split(':');
         let (flags, algorithm, secret) = (parts.next()?, parts.next()?, parts.next()?);
@@ -139,7 +139,7 @@ impl ZoneKey {
         format!("{flags}:{}:{}", self.algorithm.number(), BASE64.encode(&self.bytes))
     }
 
-    /// Whether the parent zone can name it.
+    /// Whether it is a KSK or CSK, which a DS record can refer to.
     pub fn is_named(&self) -> bool {
         self.dnskey.starts_with(&NAMED.to_be_bytes())
     }
@@ -157,7 +157,7 @@ impl ZoneKey {
         }
     }
 
-    /// The data of its DNSKEY record.
+    /// Its DNSKEY rdata.
     pub fn dnskey(&self) -> &[u8] {
         &self.dnskey
     }
@@ -167,12 +167,12 @@ impl ZoneKey {
         self.tag
     }
 
-    /// The data of the DS record for the parent zone.
+    /// The DS rdata for the parent zone.
     pub fn ds(&self, origin: &Name) -> Vec<u8> {
         ds(origin, &self.dnskey)
     }
 
-    /// The signature of these bytes. The same bytes always have the same one.
+    /// Signs these bytes, deterministically.
     pub(super) fn sign(&self, bytes: &[u8]) -> Vec<u8> {
         match &self.secret {
             Secret::Ecdsa(secret) => {
@@ -192,7 +192,7 @@ impl ZoneKey {
     }
 }
 
-/// The data of the DS record for a key, of which this is the data of the DNSKEY record.
+/// The DS rdata for this DNSKEY rdata.
 pub(super) fn ds(origin: &Name, dnskey: &[u8]) -> Vec<u8> {
     let mut digest = Sha256::new();
     digest.update(origin.as_wire().to_ascii_lowercase());
@@ -220,14 +220,14 @@ impl PartialEq for ZoneKey {
 
 impl Eq for ZoneKey {}
 
-/// Without the secret.
+/// Omits the private key.
 impl fmt::Debug for ZoneKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "ZoneKey({})", self.tag)
     }
 }
 
-/// The key tag for the data of a DNSKEY record.
+/// The key tag of DNSKEY rdata.
 pub fn key_tag(dnskey: &[u8]) -> u16 {
     let sum: u32 =
         dnskey.chunks(2).map(|pair| u32::from(pair[0]) << 8 | pair.get(1).map_or(0, |low| u32::from(*low))).sum();

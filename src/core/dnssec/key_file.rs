@@ -15,8 +15,8 @@ const RSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1
 const RSA_FIELDS: [&str; 8] =
     ["Modulus", "PublicExponent", "PrivateExponent", "Prime1", "Prime2", "Exponent1", "Exponent2", "Coefficient"];
 
-/// Reads a private key as BIND, ldns and PowerDNS write it, or a PEM file of Knot or PowerDNS. Its public record can follow and
-/// says how the zone uses the key. Without that, the result has all that it can be, first the one that the parent zone can name.
+/// Reads a private key as BIND, ldns and PowerDNS write it, or a PEM file of Knot or PowerDNS. Its DNSKEY record may
+/// follow, and gives the key's role. Without it, the result lists every possible key, the KSK first.
 pub fn read_key(text: &str) -> Result<Vec<ZoneKey>, String> {
     let (algorithms, secret) = if text.contains("-----BEGIN") { from_pem(text)? } else { from_fields(text)? };
     let uses = algorithms.iter().flat_map(|algorithm| [(*algorithm, true), (*algorithm, false)]);
@@ -32,7 +32,7 @@ pub fn read_key(text: &str) -> Result<Vec<ZoneKey>, String> {
     Ok(keys)
 }
 
-/// The data of the DNSKEY record that follows a private key.
+/// The DNSKEY rdata that follows a private key.
 pub fn public_key(text: &str) -> Option<Vec<u8>> {
     let record = text.lines().map(|line| line.split(';').next().unwrap_or_default());
     let mut words = record.flat_map(str::split_ascii_whitespace).skip_while(|word| *word != "DNSKEY").skip(1);
@@ -81,7 +81,7 @@ fn from_pem(text: &str) -> Result<ReadSecret, String> {
     read().ok_or_else(|| format!("it is no private key for {}", usable()))
 }
 
-/// A secret number. Some programs leave out zeros at its front, and Knot adds one.
+/// A private scalar. Some programs omit its leading zeros, and Knot adds one.
 fn number(bytes: &[u8]) -> Option<Vec<u8>> {
     let number = &bytes[bytes.iter().take_while(|byte| **byte == 0).count()..];
     Some([&vec![0; 32_usize.checked_sub(number.len())?], number].concat())

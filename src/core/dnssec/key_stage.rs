@@ -1,22 +1,22 @@
-//! What the files of BIND say about the use of a key: it keeps those of keys that have left the zone.
+//! The state of a key according to BIND's files. BIND also keeps the files of keys that were removed from the zone.
 
 use std::fmt;
 use std::time::UNIX_EPOCH;
 
 use super::key_file::field;
 
-/// How far a key has come.
+/// The lifecycle stage of a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum KeyStage {
-    /// The zone gets it later.
+    /// It is not published yet.
     Coming,
-    /// The zone has it, so that caches know it before it signs.
+    /// It is pre-published, so that caches have it before it signs.
     Ahead,
-    /// It signs. So does a key whose file says nothing.
+    /// It signs. So does a key whose file has no timing data.
     Active,
-    /// It does not sign any more, and the zone has it for the signatures that caches still have.
+    /// It no longer signs, but stays published for cached signatures.
     Retired,
-    /// It has left the zone.
+    /// It was removed from the zone.
     Gone(LeavingReason),
 }
 
@@ -40,7 +40,7 @@ impl fmt::Display for LeavingReason {
 }
 
 impl KeyStage {
-    /// Reads the stage from a private key with the texts that BIND keeps beside it. `now_s` is in seconds since 1970.
+    /// Reads the stage from a private key with BIND's accompanying files. `now_s` is in seconds since 1970.
     pub fn of(text: &str, now_s: u32) -> KeyStage {
         // The day of an event that has happened, or `None` if it has not.
         let past = |name: &str| {
@@ -76,7 +76,7 @@ impl KeyStage {
     }
 }
 
-/// Whether the data of a DNSKEY record says that the key is revoked (RFC 5011 §3).
+/// Whether DNSKEY rdata has the REVOKE bit (RFC 5011 §3).
 pub fn is_revoked(dnskey: &[u8]) -> bool {
     dnskey.get(1).is_some_and(|flags| flags & 0x80 != 0)
 }

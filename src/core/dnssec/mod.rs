@@ -1,12 +1,12 @@
-//! Signs zones on every node alike. The signed zone is a function of the zone, the plan and the keys, so nodes never exchange
-//! signatures, and each makes them when they are needed.
+//! Deterministic DNSSEC signing. The signed zone is a function of the zone, the plan and the keys, so nodes never
+//! exchange signatures, and each generates them on demand.
 //!
 //! ```text
-//! plan ───── with which keys a zone is signed, and for how long; each version of the zone has its plan
-//! upkeep ─── the next plan, when it is time for it; rollover changes the keys, after what the parent zone says about them
-//! signed version ───── the zone with its chain of NSEC or NSEC3 records, and the records of the keys
-//! providers  keys of others that sign the same zone
-//! signer ─── RRSIG records that are always the same for the same records, remembered
+//! plan ───── the keys of a zone and the signature validity periods; each version of the zone has its plan
+//! upkeep ─── the next plan, when it is due; rollover changes the keys, according to the parent's DS records
+//! signed version ───── the zone with its NSEC or NSEC3 chain and its key records
+//! providers  the keys of other providers (multi-signer)
+//! signer ─── deterministic RRSIG records, cached
 //! ```
 
 mod chain;

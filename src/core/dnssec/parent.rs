@@ -1,7 +1,8 @@
-//! What the parent zone says about the keys of a zone, and how long caches can have what it said before.
+//! The DS records of a zone at its parent, and how long caches can hold the previous ones.
 //!
-//! Unsigned answers, and those of a new key alone, are safe only once no cache has a DS record that asks for another one. The
-//! cluster notes when each zone's DS records changed, so that every member waits for the same moment, also after a restart.
+//! Unsigned answers, and answers signed only by a new key, are safe only once no cache has a DS record for another key.
+//! The cluster records when each zone's DS records changed, so that all members wait until the same time, also after a
+//! restart.
 
 use std::fmt;
 use std::str::FromStr;
@@ -13,9 +14,9 @@ use super::parent_answer::ParentAnswer;
 use super::plan::{KeyUse, SigningPlan};
 use crate::zone::Name;
 
-/// For how long caches keep a DS record whose TTL is unknown. That of most parents is a day.
+/// The assumed TTL of a DS record whose TTL is unknown. Most parents use one day.
 pub(super) const UNKNOWN_TTL_S: u32 = 2 * 86_400;
-/// The word for a list without entries.
+/// The placeholder for an empty list.
 const NONE: &str = "-";
 
 /// The last known DS records of a zone: `ORIGIN SINCE SETTLED TTL DS UNSIGNED`.
@@ -23,21 +24,21 @@ const NONE: &str = "-";
 pub struct ParentNote {
     /// The zone.
     pub origin: Name,
-    /// The data of the records, sorted.
+    /// Their rdata, sorted.
     pub ds: Vec<Vec<u8>>,
-    /// Since when they are the same, in seconds since 1970.
+    /// When they last changed, in seconds since 1970.
     pub since_s: u32,
-    /// When no cache has earlier ones any more.
+    /// When earlier DS records have expired from all caches.
     pub settled_s: u32,
     /// The last TTL that was seen.
     pub ttl: Option<u32>,
-    /// Since when the zone has had no signatures here, in seconds since 1970.
+    /// Since when the zone has been unsigned here, in seconds since 1970.
     pub unsigned_s: Option<u32>,
 }
 
 impl ParentNote {
-    /// The next note, if there is something new. A validator that has used a DS record trusts the keys of the zone for their own
-    /// TTL, `key_ttl`, also after it has forgotten the record.
+    /// The next note, if there is something new. A validator that has used a DS record trusts the keys of the zone for
+    /// their own TTL, `key_ttl`, also after the DS record has expired.
     pub fn next(
         known: Option<&ParentNote>,
         origin: &Name,
@@ -59,7 +60,7 @@ impl ParentNote {
         Some(ParentNote { origin: origin.clone(), ds, since_s: now_s, settled_s, ttl, unsigned_s })
     }
 
-    /// One note from several. Members without contact can have noted a change each.
+    /// Merges several notes. Partitioned members can each have recorded a change.
     pub fn joined(notes: impl IntoIterator<Item = ParentNote>) -> Option<ParentNote> {
         notes.into_iter().reduce(|one, other| {
             let settled_s = one.settled_s.max(other.settled_s);
@@ -68,7 +69,8 @@ impl ParentNote {
         })
     }
 
-    /// The records now. `seen_s` is how long ago this node saw them change, if it did: then its clock cannot be wrong about that.
+    /// The current records. `seen_s` is how long ago this node saw them change, if it did: that duration is immune to
+    /// clock errors.
     pub fn records(&self, is_direct: bool, now_s: u32, seen_s: Option<u32>) -> ParentRecords {
         let forgotten_after_s = self.settled_s.saturating_sub(self.since_s);
         let settled_in_s = match seen_s {
@@ -111,31 +113,31 @@ impl FromStr for ParentNote {
 /// The DS records of a zone at its parent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ParentRecords {
-    /// Their data.
+    /// Their rdata.
     pub ds: Vec<Vec<u8>>,
-    /// In how many seconds no cache has earlier ones any more.
+    /// The seconds until earlier DS records have expired from all caches.
     pub settled_in_s: u32,
-    /// How many seconds after a change that will be so.
+    /// The seconds that this takes after a change.
     pub forgotten_after_s: u32,
-    /// Whether the parent's own servers told them, and no cache.
+    /// Whether they came from the parent's authoritative servers, not from a cache.
     pub is_direct: bool,
 }
 
-/// Whether a zone can be without signatures, so that no client takes its answers for forged ones.
+/// Whether a zone can become unsigned without validators treating its answers as bogus.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Departure {
     /// No cache has a DS record.
     Safe,
-    /// Caches can have one for so many seconds.
+    /// Caches can have one for this many seconds.
     Later(u32),
-    /// The parent zone has one. Caches can have it for so many seconds after it was removed.
+    /// The parent zone has one. Caches can have it for this many seconds after it was removed.
     Named(u32),
-    /// Nobody can tell.
+    /// The parent's DS records are unknown.
     Unknown,
 }
 
 impl ParentRecords {
-    /// Whether the parent names a key.
+    /// Whether the parent has a DS record for a key.
     pub fn names(&self, plan: &SigningPlan, key: &ZoneKey) -> bool {
         // The digest can be of another type than ours.
         let named = [&key.tag().to_be_bytes()[..], &[key.algorithm().number()]].concat();
@@ -143,12 +145,12 @@ impl ParentRecords {
         self.ds.iter().any(|ds| *ds == own || ds.starts_with(&named) && ds.get(3) != own.get(3))
     }
 
-    /// Whether the parent names a key for this use.
+    /// Whether the parent has a DS record for a key with this use.
     pub fn names_one(&self, plan: &SigningPlan, is_for: KeyUse) -> bool {
         plan.keys_for(is_for).any(|key| self.names(plan, key))
     }
 
-    /// Whether the signatures of the zone can leave.
+    /// Whether the zone's signatures can be removed.
     pub fn departure(parent: Option<&ParentRecords>) -> Departure {
         match parent {
             None => Departure::Unknown,

@@ -1,5 +1,5 @@
-//! When signatures are valid. The names of a zone are in parts that are renewed one after the other, a part a day, so neither
-//! the nodes nor the secondaries get everything at once.
+//! Signature validity periods. A zone's names are split into parts, and one part is re-signed each day, which spreads
+//! the load on nodes and secondaries.
 
 use std::fmt;
 use std::hash::Hasher;
@@ -12,12 +12,12 @@ use crate::zone::serial_gt;
 /// The number of parts.
 pub const PARTS: usize = 7;
 const DAY_S: u32 = 86_400;
-/// For how long signatures are valid. They are renewed after half of that, so a node without contact can go on for a week.
+/// The signature validity. Signatures are renewed after half of it, so a partitioned node can serve them for a week.
 const VALID_S: u32 = 14 * DAY_S;
-/// Signatures are valid from some time ago on. That is longer than the time between renewals, because clocks can be wrong.
+/// How far the inception is backdated. It exceeds the renewal interval, because clocks can be wrong.
 const EARLIER_S: u32 = 10 * DAY_S;
 
-/// When signatures begin and end to be valid, in seconds since 1970.
+/// The validity period of signatures, in seconds since 1970.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Period {
     /// The first second.
@@ -34,8 +34,8 @@ impl Period {
         std::array::from_fn(|part| Period { inception, expiration: now_s.wrapping_add(valid_s(part)) })
     }
 
-    /// The next period of the same names. It begins a week later than the last one at most, and never ends earlier. So a clock
-    /// that is wrong makes no signature that is not valid now.
+    /// The next period of the same names. It begins a week later than the last one at most, and never ends earlier. So
+    /// a wrong clock never produces a signature that is invalid now.
     pub(super) fn next(self, now_s: u32) -> Period {
         let earlier = |a, b| if serial_gt(a, b) { b } else { a };
         let (later, usual) = (self.inception.wrapping_add(VALID_S / 2), now_s.wrapping_sub(EARLIER_S));
@@ -46,7 +46,7 @@ impl Period {
         }
     }
 
-    /// When new signatures are made, in seconds since 1970.
+    /// When the signatures are renewed, in seconds since 1970.
     pub(super) fn renewal_s(&self) -> u32 {
         self.expiration.wrapping_sub(VALID_S / 2)
     }

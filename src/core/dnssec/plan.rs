@@ -12,36 +12,36 @@ use super::key::ZoneKey;
 use super::period::{PARTS, Period};
 use crate::zone::{Name, serial_gt};
 
-/// The most keys that left whose fingerprints a plan has.
+/// The maximum number of fingerprints of removed keys in a plan.
 const MAX_GONE: usize = 16;
-/// The word for a list without entries.
+/// The placeholder for an empty list.
 const NONE: &str = "-";
 
-/// What a key is for.
+/// The state of a key in a rollover.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum KeyUse {
-    /// It stays.
+    /// It is active and stays.
     Current,
-    /// Caches learn it before the parent zone names it.
+    /// It is pre-published, so that caches have it before the parent has its DS record.
     Next,
-    /// It leaves once no cache needs it any more.
+    /// It is removed once no cache needs it.
     Past,
 }
 
-/// The words for the uses of a key, in stored plans and reports.
+/// The names of the uses of a key, in stored plans and reports.
 const USES: [(&str, KeyUse); 3] = [("current", KeyUse::Current), ("next", KeyUse::Next), ("past", KeyUse::Past)];
 
 impl KeyUse {
-    /// Its word.
+    /// Its name.
     pub fn word(self) -> &'static str {
         USES.iter().find(|(_, of)| *of == self).map_or("", |(word, _)| word)
     }
 }
 
-/// A key of a zone, and what it is for.
+/// A key of a zone, and its use.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PlannedKey {
-    /// What it is for.
+    /// Its use.
     pub is_for: KeyUse,
     /// The key.
     pub key: ZoneKey,
@@ -57,21 +57,21 @@ pub struct SigningPlan {
     pub origin: Name,
     /// The first serial.
     pub from_serial: u32,
-    /// When the signatures of each part of the names are valid.
+    /// The signature validity period of each part of the names.
     pub periods: [Period; PARTS],
-    /// How missing names are proved.
+    /// The denial of existence.
     pub denial: Denial,
     /// When the keys last changed, in seconds since 1970.
     pub changed_s: u32,
-    /// Whether all members had them then. If not, the waiting times begin once all are there.
+    /// Whether all members had them then. If not, the waiting times begin once all are reachable.
     pub is_known: bool,
-    /// After how many days the zone gets a new key by itself.
+    /// The interval of automatic rollovers, in days.
     pub roll_days: Option<u16>,
     /// The keys. Without any, the zone is not signed.
     pub keys: Vec<PlannedKey>,
-    /// The fingerprints of keys that have left. A plan from the other side of a split does not bring them back.
+    /// The fingerprints of removed keys. A plan from the other side of a partition does not bring them back.
     pub gone: Vec<String>,
-    /// Whether members without contact made plans, and the keys of both are here.
+    /// Whether it merges the keys of plans that partitioned members created.
     pub is_joined: bool,
 }
 
@@ -93,7 +93,7 @@ impl SigningPlan {
         }
     }
 
-    /// The same with other keys. That makes all signatures new, also if they are valid as long as before.
+    /// This plan with other keys. All signatures are regenerated, even if their validity stays the same.
     pub fn with_keys(&self, keys: Vec<PlannedKey>, now_s: u32) -> SigningPlan {
         let left = self.keys.iter().filter(|old| keys.iter().all(|planned| planned.key != old.key));
         let mut gone: Vec<String> =
@@ -103,7 +103,7 @@ impl SigningPlan {
         SigningPlan { changed_s: now_s, is_known: false, keys, gone, is_joined: false, ..self.renewed(now_s) }
     }
 
-    /// The same with new signatures for the parts of the names whose turn it is.
+    /// This plan with new signatures for the parts that are due.
     pub fn renewed(&self, now_s: u32) -> SigningPlan {
         let periods = self.periods.map(|period| if period.is_due(now_s) { period.next(now_s) } else { period });
         SigningPlan { periods, ..self.clone() }
@@ -114,7 +114,7 @@ impl SigningPlan {
         *Sha256::digest(self.to_string()).first_chunk().expect("a digest is longer")
     }
 
-    /// The plan as a version of its zone has it. `sealed` is its sealed text.
+    /// The plan as stored in a version of its zone. `sealed` is its encrypted form.
     pub fn in_zone(&self, sealed: &str) -> Vec<u8> {
         [&self.id()[..], sealed.as_bytes()].concat()
     }
@@ -124,8 +124,8 @@ impl SigningPlan {
         SigningPlan::joined(plans.into_iter().filter(|plan| !serial_gt(plan.from_serial, serial)))
     }
 
-    /// One plan from several. A later one counts more than an earlier one. If members made plans without contact, the keys of
-    /// all of them stay.
+    /// Merges several plans. A later one supersedes an earlier one. If partitioned members created plans, the keys of
+    /// all are kept.
     pub fn joined<'p>(plans: impl IntoIterator<Item = &'p SigningPlan>) -> Option<SigningPlan> {
         let mut known: Vec<&SigningPlan> = plans.into_iter().collect();
         known.sort_by(|a, b| b.precedence(a));
@@ -140,7 +140,7 @@ impl SigningPlan {
         Some(plan)
     }
 
-    /// The order of plans: that of their serials. Two members can make one for the same serial.
+    /// Orders plans by serial. Two members can create one for the same serial.
     fn precedence(&self, other: &SigningPlan) -> std::cmp::Ordering {
         let by_serial =
             serial_gt(self.from_serial, other.from_serial).cmp(&serial_gt(other.from_serial, self.from_serial));
@@ -177,18 +177,18 @@ impl SigningPlan {
         self.has(KeyUse::Next) && !self.has(KeyUse::Current)
     }
 
-    /// The keys that the parent zone should name, and those that sign with them.
+    /// The keys that the parent should have DS records for, and those that sign with them.
     pub fn present_keys(&self) -> impl Iterator<Item = &ZoneKey> {
         self.keys_for(if self.is_first() { KeyUse::Next } else { KeyUse::Current })
     }
 
-    /// Whether the zone will not be signed any more.
+    /// Whether the zone is being unsigned.
     pub fn is_ending(&self) -> bool {
         !self.keys.is_empty() && self.keys.iter().all(|planned| planned.is_for == KeyUse::Past)
     }
 }
 
-/// Identifies a key by the data of its DNSKEY record. Key tags are not unique.
+/// Identifies a key by its DNSKEY rdata. Key tags are not unique.
 pub(super) fn fingerprint(dnskey: &[u8]) -> String {
     HEXLOWER.encode(&Sha256::digest(dnskey)[..8])
 }

@@ -1,13 +1,13 @@
-//! Another provider that signs the same zone, such as for a change of providers without a gap. Each serves the keys of both, so
-//! signatures of one are valid with the keys from the other (RFC 8901 §2.1.2, RFC 6781 §4.3.5.1). A user adds its DNSKEY
-//! records to the zone.
+//! Multi-signer DNSSEC, for example to change providers without a gap. Each provider serves the keys of both, so the
+//! signatures of one validate with the DNSKEY RRset of the other (RFC 8901 §2.1.2, RFC 6781 §4.3.5.1). A user adds the
+//! other provider's DNSKEY records to the zone.
 
 use super::key::ds;
 use super::key_stage::is_revoked;
 use super::plan::{PlannedKey, SigningPlan, fingerprint};
 use crate::zone::{Name, Rdata, RecordType, Zone};
 
-/// The flags of a key that signs a zone, and of one that the parent zone names (RFC 4034 §2.1.1).
+/// The Zone Key and SEP flags (RFC 4034 §2.1.1).
 const ZONE_KEY: u8 = 1;
 const NAMED: u8 = 1;
 
@@ -15,16 +15,16 @@ const NAMED: u8 = 1;
 #[derive(Clone, Copy)]
 pub(super) struct OwnKeys<'p> {
     pub(super) keys: &'p [PlannedKey],
-    /// The fingerprints of those that have left.
+    /// The fingerprints of removed keys.
     pub(super) gone: &'p [String],
 }
 
-/// The reason why a record that belongs to signing is not served although the zone has it.
+/// Why a DNSSEC record in the zone is not served.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Unserved {
-    /// The cluster makes such records itself.
+    /// The cluster generates such records itself.
     OwnWork,
-    /// The apex has signatures, too. So the record came with them from a former signing.
+    /// The apex has signatures, too. So the record is left over from earlier signing.
     Former,
     /// The cluster signs the zone with other algorithms than this one. Both providers need the same (RFC 8901 §4).
     OtherAlgorithm(u8),
@@ -32,7 +32,7 @@ pub enum Unserved {
     NoOtherKey,
 }
 
-/// What the apex gets beside the records of the cluster's own keys.
+/// The apex records besides the records of the cluster's own keys.
 #[derive(Default)]
 pub(super) struct OtherRecords {
     pub(super) dnskeys: Vec<Rdata>,
@@ -70,7 +70,7 @@ impl OtherRecords {
 }
 
 impl SigningPlan {
-    /// Why a record at the apex that belongs to signing is not served; `None` if it is, because it is another provider's.
+    /// Why a DNSSEC record at the apex is not served; `None` if it is, because it is another provider's.
     pub fn unserved(&self, zone: &Zone, owner: &Name, rtype: RecordType, rdata: &[u8]) -> Option<Unserved> {
         if owner != zone.origin() {
             return Some(Unserved::OwnWork);

@@ -1,44 +1,44 @@
-//! Changes the keys of a zone without a moment in which an answer is invalid. Caches have old and new answers, keys and DS
-//! records in any combination, so old and new keys sign side by side until no cache needs the old ones.
+//! Key rollover, during which every answer stays valid. Caches hold old and new answers, keys and DS records in any
+//! combination, so both keys sign until no cache needs the old one.
 //!
 //! ```text
 //! first ───▶ next ──no cache or secondary has unsigned answers──▶ current
-//! begin ───▶ next + current ──2 hours──▶ current + past ──the parent names only the new key, and caches know──▶ current
+//! begin ───▶ next + current ──2 hours──▶ current + past ──the parent and caches have only the new DS record──▶ current
 //! end ─────▶ past ──no cache has a DS record──▶ unsigned
 //! ```
 //!
-//! If the parent zone does not name the key, its part is missing. If the algorithm changes, the two hours are two days, because
-//! some clients want signatures of all algorithms that the parent names.
+//! If the parent zone has no DS record for the key, its step is skipped. In an algorithm rollover the two hours are two
+//! days, because some validators require signatures for every algorithm in the DS RRset.
 
 use super::key::{Algorithm, ZoneKey};
 use super::parent::{ParentRecords, UNKNOWN_TTL_S};
 use super::plan::{KeyUse, PlannedKey, SigningPlan};
 
-/// How long caches may keep the keys of a zone.
+/// The DNSKEY TTL.
 pub(super) const KEY_TTL: u32 = 3600;
 /// After this time, caches and secondaries have a new key.
 const KNOWN_AFTER_S: u32 = 2 * KEY_TTL;
 
-/// How long others can have earlier answers of a zone, in seconds.
+/// How long other servers can hold earlier answers of a zone, in seconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Memory {
     /// Caches, because of the longest TTL in the zone.
     pub caches_s: u32,
-    /// Secondaries that missed a notification.
+    /// Secondaries that missed a NOTIFY.
     pub secondaries_s: u32,
 }
 
-/// The next change of a zone's keys.
+/// The next step of a key rollover.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RolloverStep {
-    /// In how many seconds it is time for it.
+    /// The seconds until it is due.
     pub in_s: u32,
     /// The keys after it. `None` if the zone gets a new one.
     pub keys: Option<Vec<PlannedKey>>,
 }
 
-/// The keys that a zone with these keys needs for a change, each with its algorithm and whether the parent names it. A zone
-/// whose keys share the work gets one new key, or two if the algorithm changes.
+/// The new keys that a rollover needs, each with its algorithm and whether it is a KSK. A zone with a separate KSK and
+/// ZSK gets one new key, or two in an algorithm rollover.
 pub fn wanted_keys(plan: &SigningPlan, algorithm: Option<Algorithm>, is_named: bool) -> Vec<(Algorithm, bool)> {
     let present = plan.present_keys().map(ZoneKey::algorithm).next().unwrap_or_default();
     // New keys are not made for the algorithms that only others sign with.
@@ -53,7 +53,8 @@ pub fn wanted_keys(plan: &SigningPlan, algorithm: Option<Algorithm>, is_named: b
     }
 }
 
-/// The keys of a zone once it has new ones. If the parent was never offered the present ones, the new ones take their place.
+/// The keys at the start of a rollover. If the current keys were never offered to the parent, the new ones replace
+/// them.
 pub fn begin(plan: &SigningPlan, new: Vec<ZoneKey>) -> Vec<PlannedKey> {
     let is_replaced = |old: &ZoneKey| plan.is_first() && new.iter().any(|new| new.is_named() == old.is_named());
     let old = plan.keys.iter().map(|old| match is_replaced(&old.key) {
@@ -64,13 +65,12 @@ pub fn begin(plan: &SigningPlan, new: Vec<ZoneKey>) -> Vec<PlannedKey> {
     old.into_iter().chain(new.into_iter().map(|key| PlannedKey { is_for: KeyUse::Next, key })).collect()
 }
 
-/// The keys of a zone that will not be signed any more once its parent has forgotten it.
+/// The keys of a zone that becomes unsigned once the parent's DS records are gone.
 pub fn end(plan: &SigningPlan) -> Vec<PlannedKey> {
     plan.keys.iter().map(|planned| PlannedKey { is_for: KeyUse::Past, ..planned.clone() }).collect()
 }
 
-/// The next step, if it comes by itself. The present keys are `age_s` old. `parent` is what the parent zone has, if that is
-/// known.
+/// The next automatic step, if any. The current keys are `age_s` old. `parent` has the parent's DS records, if known.
 pub(super) fn next_step(
     plan: &SigningPlan,
     age_s: u32,
@@ -113,7 +113,7 @@ pub(super) fn next_step(
     if keys.len() < plan.keys.len() { step(parent.settled_in_s.max(forgotten_in_s), keys) } else { None }
 }
 
-/// The keys once the new ones have taken the place of the old ones.
+/// The keys once the new ones have replaced the old ones.
 fn with_next(plan: &SigningPlan) -> Vec<PlannedKey> {
     let is_replaced = |old: &ZoneKey| plan.keys_for(KeyUse::Next).any(|new| new.is_named() == old.is_named());
     let moved = |planned: &PlannedKey| {
@@ -127,7 +127,7 @@ fn with_next(plan: &SigningPlan) -> Vec<PlannedKey> {
     plan.keys.iter().map(moved).collect()
 }
 
-/// The keys without those that leave.
+/// The keys without the retired ones.
 pub fn finish(plan: &SigningPlan) -> Vec<PlannedKey> {
     plan.keys.iter().filter(|planned| planned.is_for != KeyUse::Past).cloned().collect()
 }

@@ -1,5 +1,5 @@
-//! The zone as it is signed: with its chain of NSEC or NSEC3 records, and the records of the keys at the apex. Signatures are
-//! not in it; see [`Zone::made_signatures`].
+//! The signed form of a zone: with its NSEC or NSEC3 chain, and the key records at the apex. It contains no signatures;
+//! see [`Zone::made_signatures`].
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::zone::{
     is_wire_occluded, moves_cut, wire_parent,
 };
 
-/// The records that ask a parent zone to remove all DS records (RFC 8078 §4).
+/// The CDS and CDNSKEY rdata that asks a parent zone to remove all DS records (RFC 8078 §4).
 const REMOVE_DS: [u8; 5] = [0, 0, 0, 0, 0];
 const REMOVE_KEY: [u8; 5] = [0, 0, 3, 0, 0];
 
@@ -128,7 +128,7 @@ fn set_name(signed_zone: &mut Zone, zone: &Zone, owner: &Name, entry: Option<Nam
     }
 }
 
-/// Gives a name with these types its record in the chain, or takes it away. Returns whether that was needed.
+/// Adds or removes the chain record of a name with these types. Returns whether that was needed.
 fn link(signed_zone: &mut Zone, zone: &Zone, name: &[u8], types: &[RecordType], denial: Denial) -> bool {
     let exists =
         !types.is_empty() || denial == Denial::Nsec3 && zone.get(name).is_some_and(|entry| entry.has_children());
@@ -184,7 +184,7 @@ fn own(entry: NameEntry<'_>) -> impl Iterator<Item = Rrset<'_>> {
     entry.rrsets().filter(|rrset| !rrset.rtype.belongs_to_signing())
 }
 
-/// The records at a name, with those of the keys at the apex, also of other providers.
+/// The records at a name, with the key records at the apex, also of other providers.
 pub(crate) fn content(zone: &Zone, entry: NameEntry<'_>, signer: &ZoneSigner) -> Vec<RrsetBuf> {
     let mut rrsets: Vec<RrsetBuf> = own(entry).map(owned).collect();
     if entry.owner() == zone.origin().as_wire() {

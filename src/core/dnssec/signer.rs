@@ -12,33 +12,33 @@ use super::signed_zone;
 use super::zone_signer::{SignatureTable, ZoneSigner};
 use crate::zone::{Name, Zone, ZoneSet};
 
-/// The signatures that are made without a pause. That takes some milliseconds.
+/// The number of signatures generated per batch. A batch takes a few milliseconds.
 const AT_ONCE: usize = 50;
 
-/// Knows the plans, and the newest signed version of each signed zone.
+/// Holds the plans, and the newest signed version of each signed zone.
 pub struct Signer {
     source: PlanSource,
     state: Mutex<DeskState>,
 }
 
-/// Opens a sealed text. `None` if this node has another key.
+/// Decrypts a string. `None` if this node has another key.
 pub type Unsealer = Box<dyn Fn(&str) -> Option<String> + Send + Sync>;
 
 /// How to read the plans that a version of a zone has.
 pub struct PlanSource {
     /// The plans, as [`SigningPlan::in_zone`] made them.
     pub in_zone: fn(&Zone) -> Vec<Vec<u8>>,
-    /// Opens a sealed text.
+    /// Decrypts a string.
     pub open: Unsealer,
 }
 
-/// This node cannot open the plan of a version.
+/// This node cannot decrypt the plan of a version.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClosedPlan;
 
 #[derive(Debug, Default)]
 struct DeskState {
-    /// The plans of all versions that are still of use, by their texts. It takes time to make a key of its text.
+    /// The plans of all versions that are still needed, by their text form. Parsing a key is slow.
     read: HashMap<String, Option<SigningPlan>>,
     plans: HashMap<Name, HashMap<PlanId, SigningPlan>>,
     /// How often the plans have changed.
@@ -57,10 +57,10 @@ struct SignedVersion {
     generation: u64,
 }
 
-/// A version for which the program fails to make a signed version, and the generation of the plans.
+/// A version that could not be signed, and the generation of the plans.
 type FailedVersion = (Arc<Zone>, u64);
 
-/// A zone whose signatures are made before somebody needs them.
+/// A zone whose signatures are generated ahead of demand.
 #[derive(Debug)]
 pub struct Preparation {
     signed_zone: Arc<Zone>,
@@ -83,12 +83,12 @@ impl Default for Signer {
 }
 
 impl Signer {
-    /// A desk without plans.
+    /// A signer without plans.
     pub fn new(source: PlanSource) -> Signer {
         Signer { source, state: Mutex::default() }
     }
 
-    /// Reads the texts of all plans. `None` for one that is damaged.
+    /// Parses all plans. `None` for one that is damaged.
     pub fn read(&self, texts: &[String]) -> Vec<Option<SigningPlan>> {
         let mut state = self.state();
         let known = std::mem::take(&mut state.read);
@@ -123,8 +123,8 @@ impl Signer {
         zones.get(origin).map_or(Ok(None), |zone| self.state().plan(zone, &self.source))
     }
 
-    /// The zones as they are served: those with a plan are replaced by their signed versions. If this node
-    /// cannot open a plan, it goes on with the version before.
+    /// The zones as they are served: those with a plan are replaced by their signed versions. If this node cannot
+    /// decrypt a plan, it keeps serving the previous version.
     pub fn signed_zones(&self, zones: &Arc<ZoneSet>) -> Arc<ZoneSet> {
         let mut state = self.state();
         let origins: HashSet<Name> = state.plans.keys().chain(state.signed_zones.keys()).cloned().collect();
@@ -153,7 +153,7 @@ impl Signer {
         served.map_or_else(|| Arc::clone(zones), Arc::new)
     }
 
-    /// The zones that are not served as they should be, because the program fails to sign their newest versions.
+    /// The zones whose newest versions could not be signed, and so are not served.
     pub fn failed(&self) -> Vec<Name> {
         self.state().failed.keys().cloned().collect()
     }
@@ -173,8 +173,8 @@ impl Signer {
         Some(Arc::clone(&version.plain))
     }
 
-    /// An earlier version as it was served, for a secondary that has it. `None` if it had no signatures and `served`, the
-    /// present version, has some, or the other way round, or if all have changed: the whole zone takes less work then.
+    /// An earlier version as it was served, for a secondary that has it. `None` if it had no signatures and `served`,
+    /// the current version, has some, or the other way round, or if all have changed: an AXFR is cheaper then.
     pub fn earlier(&self, served: &Zone, earlier: Zone) -> Option<Zone> {
         let state = self.state();
         let plan = state.plan_for_serial(&earlier);
@@ -206,7 +206,7 @@ impl Signer {
 }
 
 impl Preparation {
-    /// Makes the next signatures. Returns whether there are more to make.
+    /// Generates the next batch of signatures. Returns whether more remain.
     pub fn go_on(&mut self) -> bool {
         for block in self.signed_zone.blocks_of_part(self.done, self.parts) {
             let entry = block.entry();
@@ -236,7 +236,7 @@ impl DeskState {
         Ok(plan.filter(|plan| !plan.keys.is_empty()))
     }
 
-    /// The plan for a version that has none itself: an earlier one, or the first after the zone was made anew.
+    /// The plan for a version that has none itself: an earlier one, or the first after the zone was recreated.
     fn plan_for_serial(&self, zone: &Zone) -> Option<SigningPlan> {
         let plans = self.plans.get(zone.origin())?.values();
         SigningPlan::for_serial(plans, zone.soa().serial).filter(|plan| !plan.keys.is_empty())
@@ -277,7 +277,7 @@ impl DeskState {
     }
 }
 
-/// The signer for a version of a zone. `known` is the last version, whose signatures are still of use.
+/// The signer for a version of a zone. `known` is the last version, whose signatures can be reused.
 fn signer(zone: &Zone, plan: SigningPlan, known: Option<&SignedVersion>) -> Arc<ZoneSigner> {
     let known = known.map(|version| &version.signer);
     if let Some(known) = known.filter(|known| known.is_for(&plan)) {

@@ -1,4 +1,4 @@
-//! Decides what a member does for a signed zone: it renews signatures, and goes on with changes of keys. All members decide
+//! Decides the maintenance of a signed zone: signature renewal and the steps of key rollovers. All members decide
 //! alike, and one of them acts.
 
 use super::key::{Algorithm, ZoneKey};
@@ -6,31 +6,31 @@ use super::parent::ParentRecords;
 use super::plan::{KeyUse, PlannedKey, SigningPlan};
 use super::rollover::{self, Memory, RolloverStep, begin, wanted_keys};
 
-/// If signatures should have been renewed this long ago, every member does it. Twice does no harm.
+/// If signatures should have been renewed this long ago, every member does it. Renewing twice is harmless.
 const OVERDUE_S: i32 = 86_400;
-/// A clock can differ by so much from the one of the member that last changed the keys.
+/// The tolerated clock skew against the member that last changed the keys.
 const CLOCK_DIFFERENCE_S: i32 = 3600;
 const DAY_S: u32 = 86_400;
 
-/// What a member knows about a signed zone.
+/// A member's view of a signed zone.
 #[derive(Clone, Copy, Debug)]
 pub struct Situation<'s> {
     /// The time in seconds since 1970.
     pub now_s: u32,
-    /// How long ago the member saw the keys change, if it did. Then its clock cannot be wrong about that.
+    /// How long ago the member saw the keys change, if it did. That duration is immune to clock errors.
     pub seen_s: Option<u32>,
-    /// Whether this member is the one that looks after the zone.
+    /// Whether this member is responsible for the zone.
     pub is_responsible: bool,
-    /// Whether all members that belong to the cluster have the present keys.
+    /// Whether all members have the current keys.
     pub is_complete: bool,
-    /// What the parent zone has, if that is known.
+    /// The parent's DS records, if known.
     pub parent: Option<&'s ParentRecords>,
-    /// How long others can have earlier answers.
+    /// How long other servers can hold earlier answers.
     pub memory: Memory,
 }
 
-/// The next change of the keys by itself, once all members are there. `None` if there is none, or if a user has to do something
-/// first.
+/// The next automatic rollover step, once all members are reachable. `None` if there is none, or if a user has to do
+/// something first.
 pub fn next_step(plan: &SigningPlan, situation: &Situation<'_>) -> Option<RolloverStep> {
     let age_s = situation.seen_s.unwrap_or((situation.now_s.wrapping_sub(plan.changed_s) as i32).max(0) as u32);
     rollover::next_step(plan, age_s, situation.parent, situation.memory).or_else(|| {
@@ -39,7 +39,7 @@ pub fn next_step(plan: &SigningPlan, situation: &Situation<'_>) -> Option<Rollov
     })
 }
 
-/// The next plan, and why it is made. `None` if there is nothing to do now.
+/// The next plan, and the reason for it. `None` if there is nothing to do now.
 pub fn next_plan(
     plan: &SigningPlan,
     situation: &Situation<'_>,
@@ -76,7 +76,8 @@ pub fn next_plan(
     (late_s >= 0).then(|| (plan.renewed(now_s), "signatures are renewed"))
 }
 
-/// New keys for a zone. Their tags differ from those of its other keys, because some validators look at nothing else.
+/// New keys for a zone. Their tags differ from those of its other keys, because some validators match keys by tag
+/// alone.
 pub fn new_keys(
     known: &[PlannedKey],
     wanted: &[(Algorithm, bool)],

@@ -1,4 +1,4 @@
-//! Makes RRSIG records (RFC 4034 §3), and remembers them in a table of fixed size.
+//! Generates RRSIG records (RFC 4034 §3), and caches them in a table of fixed size.
 
 use std::hash::Hash;
 use std::sync::Arc;
@@ -14,15 +14,15 @@ use super::plan::{PlannedKey, SigningPlan};
 use super::providers::OwnKeys;
 use crate::zone::{Labels, Name, RecordType, Rrset, RrsetSigner, Signatures, WILDCARD, signed_bytes};
 
-/// The most signatures of a zone that are remembered. Each takes about 200 bytes.
+/// The maximum number of cached signatures per zone. Each takes about 200 bytes.
 const MAX_REMEMBERED: usize = 1 << 21;
-/// The number of places in a group. A signature can be in two groups.
+/// The number of slots per bucket. A signature can be in two buckets.
 const PLACES: usize = 4;
 
 /// The signatures of an RRset, by a hash of what they cover.
 type Remembered = (u128, Signatures);
 
-/// Signatures by what they cover. If all places of a new one are taken, it replaces another one.
+/// A cache of signatures by what they cover. If all slots for a new one are taken, it evicts another.
 pub(crate) struct SignatureTable(Vec<ArcSwapOption<Remembered>>);
 
 impl SignatureTable {
@@ -32,7 +32,7 @@ impl SignatureTable {
         SignatureTable((0..slots).map(|_| ArcSwapOption::empty()).collect())
     }
 
-    /// What is remembered under this hash, or what `make` returns.
+    /// The entry cached under this hash, or else the result of `make`.
     fn get(&self, hash: u128, make: impl FnOnce() -> Signatures) -> Signatures {
         let known = |place: &ArcSwapOption<Remembered>| {
             place.load().as_ref().filter(|known| known.0 == hash).map(|known| known.1.clone())
@@ -48,7 +48,7 @@ impl SignatureTable {
         })
     }
 
-    /// The number of signatures that there is room for.
+    /// The capacity, in signatures.
     pub(super) fn room(&self) -> usize {
         self.0.len()
     }
@@ -72,13 +72,13 @@ pub(crate) struct ZoneSigner {
     pub(super) keys: Vec<PlannedKey>,
     /// The hash of their public parts.
     keys_hash: u64,
-    /// The fingerprints of keys that have left.
+    /// The fingerprints of removed keys.
     gone: Vec<String>,
     pub(super) periods: [Period; PARTS],
     expiration_s: u32,
     pub(super) denial: Denial,
     pub(super) table: Arc<SignatureTable>,
-    /// Whether somebody makes the signatures before they are needed.
+    /// Whether the signatures are generated ahead of demand.
     pub(super) is_prepared: AtomicBool,
 }
 
@@ -102,13 +102,13 @@ impl ZoneSigner {
         self.keys == other.keys && self.gone == other.gone && self.denial == other.denial
     }
 
-    /// The keys of the cluster, as against those of other providers.
+    /// The keys of the cluster, as opposed to those of other providers.
     pub(super) fn own_keys(&self) -> OwnKeys<'_> {
         OwnKeys { keys: &self.keys, gone: &self.gone }
     }
 
-    /// The keys that sign records of this type. Those that the parent zone names sign only the keys if others of their
-    /// algorithm sign the rest.
+    /// The keys that sign records of this type. KSKs sign only the key records if ZSKs of their algorithm sign the
+    /// rest.
     pub(super) fn keys_for(&self, rtype: RecordType) -> impl Iterator<Item = &ZoneKey> {
         let is_about_keys = matches!(rtype, RecordType::DNSKEY | RecordType::CDNSKEY | RecordType::CDS);
         let has_help = |named: &ZoneKey| {
@@ -119,7 +119,7 @@ impl ZoneSigner {
         self.keys.iter().map(|planned| &planned.key).filter(signs)
     }
 
-    /// The data of an RRSIG record.
+    /// The rdata of an RRSIG record.
     fn signature(&self, key: &ZoneKey, owner: &[u8], rrset: Rrset<'_>) -> Vec<u8> {
         let Period { inception, expiration } = self.periods[part_of(owner)];
         // A wildcard does not count (RFC 4034 §3.1.3).

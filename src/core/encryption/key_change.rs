@@ -1,30 +1,30 @@
-//! A change of the cluster's keys that all members make together.
+//! A change of the cluster keys, coordinated across all members.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// One step of an exchange of the key. The members make it at about the same time.
+/// One step of a cluster key rotation. The members take it at about the same time.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct KeyChange {
-    /// The member that coordinates the exchange.
+    /// The member that coordinates the rotation.
     pub by: String,
     /// The new key.
     pub key: KeyText,
-    /// What to do with it.
+    /// The step.
     pub step: KeyStep,
 }
 
-/// What to do with a new key.
+/// The action for a new key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum KeyStep {
     /// Accept it beside the others.
     Accept,
-    /// Seal with it.
+    /// Encrypt with it.
     SealWith,
     /// Accept no other key any more.
     AcceptOnly,
-    /// Do not accept it any more, because a member could not take it.
+    /// Stop accepting it, because a member could not store it.
     Withdraw,
 }
 

@@ -1,4 +1,4 @@
-//! URLs of private lists in the policy zone: first as users may see them, and then whole, sealed with the cluster's key.
+//! URLs of private lists in the policy zone: the redacted URL, then the full one, encrypted with the cluster key.
 //!
 //! ```text
 //! paid.rpz-list TXT "https://ann:...@lists.example.net/ads.txt sealed:q83vEjRWeJA"
@@ -9,11 +9,11 @@ use super::secret_url::{HIDDEN, HIDDEN_IN_RECORDS, SEAL_MARK, is_sealed_url, wit
 use crate::blocking::is_list_record;
 use crate::zone::{Change, Rdata, Record, RecordKey, RecordType, Zone, rdata};
 
-/// Comes before the URL within the seal. Otherwise, whoever edits the policy zone could pass off a sealed TSIG key as a URL
-/// and have it sent somewhere.
+/// The prefix of the URL in the plaintext. Without it, an editor of the policy zone could pass off an encrypted TSIG
+/// key as a URL and have it sent somewhere.
 const PURPOSE: &str = "list ";
 
-/// Why the URL of a list cannot be opened, and what to do.
+/// Why the URL of a list cannot be decrypted, and the remedy.
 pub fn without_root(list: &str) -> String {
     format!(
         "its URL is sealed with a key that this cluster does not have: `grapevine blocklist add {list} URL` stores it again"
@@ -21,7 +21,7 @@ pub fn without_root(list: &str) -> String {
 }
 
 impl KeySealer {
-    /// The URL in a text of the policy zone. `None` if no root opens it.
+    /// The URL in a string of the policy zone. `None` if no root key decrypts it.
     pub fn open_url(&self, text: &str) -> Option<String> {
         match text.split_once(SEAL_MARK) {
             None => Some(text.to_owned()),
@@ -29,7 +29,7 @@ impl KeySealer {
         }
     }
 
-    /// The text for a URL with a secret. `None` if it has none.
+    /// The encrypted form of a URL with a secret. `None` if it has none.
     pub(crate) fn seal_url(&self, url: &str) -> Option<String> {
         let shown = without_secrets(url);
         let in_record = shown.replace(HIDDEN, HIDDEN_IN_RECORDS);
@@ -37,7 +37,8 @@ impl KeySealer {
         (shown != url && !is_sealed_url(url)).then(seal).flatten()
     }
 
-    /// The record of a private list with its URL sealed by the newest root. `None` if it is no such record, or is so already.
+    /// The record of a private list with its URL encrypted with the newest root key. `None` if it is another kind of
+    /// record, or already encrypted with it.
     pub fn sealed_list(&self, record: &RecordKey) -> Option<RecordKey> {
         if record.rtype != RecordType::TXT || !is_list_record(&record.owner) {
             return None;
@@ -47,8 +48,8 @@ impl KeySealer {
         Some(RecordKey { rdata: rdata::txt(&[sealed]), ..record.clone() })
     }
 
-    /// The changes that seal all URLs in the policy zone. Those that a former root has sealed are sealed again. With
-    /// `again_only`, the others stay as they are.
+    /// The changes that encrypt all URLs in the policy zone, and re-encrypt those under a former root key. With
+    /// `again_only`, plaintext URLs stay unchanged.
     pub fn seal_lists(&self, policy_zone: &Zone, again_only: bool) -> Vec<Change> {
         let mut changes = Vec::new();
         for node in policy_zone.iter() {

@@ -7,11 +7,11 @@ use chacha20poly1305::aead::Aead;
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce};
 use data_encoding::BASE64_NOPAD;
 
-/// The length of the nonce in front of a sealed key.
+/// The length of the nonce in front of a ciphertext.
 const NONCE: usize = 24;
 
-/// Seals keys for the catalog, which is on every disk and can be transferred. All nodes have the same roots, derived from
-/// the cluster's keys.
+/// Encrypts secrets for the catalog, which is on every disk and can be transferred. All nodes have the same root keys,
+/// derived from the cluster's keys.
 #[derive(Debug, Default)]
 pub struct KeySealer {
     roots: ArcSwap<Vec<[u8; 32]>>,
@@ -19,23 +19,23 @@ pub struct KeySealer {
 }
 
 impl KeySealer {
-    /// The first root seals, and all are accepted.
+    /// The first root key encrypts, and all decrypt.
     pub fn new(roots: Vec<[u8; 32]>) -> KeySealer {
         KeySealer { roots: ArcSwap::from_pointee(roots), generation: AtomicU64::new(0) }
     }
 
-    /// Uses other roots from now on.
+    /// Replaces the root keys.
     pub fn rotate(&self, roots: Vec<[u8; 32]>) {
         self.roots.store(roots.into());
         self.generation.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// How often the roots were replaced.
+    /// How often the root keys were replaced.
     pub fn generation(&self) -> u64 {
         self.generation.load(Ordering::Relaxed)
     }
 
-    /// Seals any secret text. The same text always has the same result.
+    /// Encrypts a secret string, deterministically.
     pub fn seal_text(&self, plain: &str) -> Option<String> {
         let roots = self.roots.load();
         let root = roots.first()?;
@@ -44,7 +44,7 @@ impl KeySealer {
         Some(BASE64_NOPAD.encode(&[&nonce[..], &sealed].concat()))
     }
 
-    /// The secret text that was sealed. `None` if no root opens it.
+    /// Decrypts a secret string. `None` if no root key decrypts it.
     pub fn open_text(&self, text: &str) -> Option<String> {
         let bytes = BASE64_NOPAD.decode(text.as_bytes()).ok()?;
         let (nonce, sealed) = bytes.split_first_chunk::<NONCE>()?;
@@ -53,7 +53,7 @@ impl KeySealer {
         String::from_utf8(plain).ok()
     }
 
-    /// A secret for this purpose, which all nodes have. `None` without a root.
+    /// Derives a secret for this purpose, the same on all nodes. `None` without a root key.
     pub fn secret_for(&self, purpose: &'static str) -> Option<[u8; 32]> {
         self.roots.load().first().map(|root| blake3::derive_key(purpose, root))
     }

@@ -1,31 +1,31 @@
-//! Passwords and tokens in URLs, which users must not find in logs, messages and tables.
+//! Redacts passwords and tokens in URLs, which must not appear in logs, messages and tables.
 
 use std::ops::Range;
 
-/// What stands for a secret.
+/// The placeholder for a secret.
 pub const HIDDEN: &str = "…";
-/// The same in records, whose texts have other letters than these as numbers.
+/// The placeholder in records, where non-ASCII characters would be escaped as numbers.
 pub(crate) const HIDDEN_IN_RECORDS: &str = "...";
 /// Words in the names of parameters that have a secret, in lower case and without punctuation.
 const SECRET_WORDS: [&str; 8] =
     ["token", "secret", "password", "passwd", "passphrase", "apikey", "signature", "credential"];
-/// The same for the ends of such names. Within other names they mean something else.
+/// The suffixes of such names. Elsewhere in a name they mean something else.
 const SECRET_ENDS: [&str; 10] = ["key", "auth", "authorization", "sig", "pass", "pwd", "pw", "session", "sid", "jwt"];
-/// Passwords that services use beside a token in place of the user's name.
+/// Dummy passwords that services use when the user name is a token.
 const NO_PASSWORDS: [&str; 2] = ["", "x-oauth-basic"];
-/// The least letters and digits of a random text, and how often one follows the other in it.
+/// The minimum length of a random string, and how often it must alternate between letters and digits.
 const RANDOM_LENGTH: usize = 16;
 const RANDOM_TURNS: usize = 4;
 
-/// Comes before a URL that only the nodes can read. No URL has a space.
+/// The prefix of an encrypted URL. No URL has a space.
 pub const SEAL_MARK: &str = " sealed:";
 
-/// Whether the text has a sealed URL.
+/// Whether the text has an encrypted URL.
 pub fn is_sealed_url(text: &str) -> bool {
     text.contains(SEAL_MARK)
 }
 
-/// A URL, sealed or not, as users may see it.
+/// A URL, encrypted or not, as users may see it.
 pub fn shown_url(text: &str) -> String {
     match text.split_once(SEAL_MARK) {
         None => without_secrets(text),
@@ -34,7 +34,7 @@ pub fn shown_url(text: &str) -> String {
 }
 
 /// The text with `…` for each password and each token in its URLs: before the host, in parameters, and, as far as they
-/// can be told from names, in paths.
+/// can be distinguished from names, in paths.
 pub fn without_secrets(text: &str) -> String {
     let mut shown = String::new();
     let mut from = 0;
@@ -49,7 +49,7 @@ pub fn without_secrets(text: &str) -> String {
     shown + &text[from..]
 }
 
-/// The places of all secrets, in order.
+/// The ranges of all secrets, in order.
 fn secrets(text: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     for (at, mark) in text.match_indices("://").filter(|(at, _)| !text[..*at].ends_with("file")) {
@@ -83,7 +83,7 @@ fn secrets(text: &str) -> Vec<Range<usize>> {
     found
 }
 
-/// The length of the part before the host, and the place of the secret in it.
+/// The length of the part before the host, and the range of the secret in it.
 fn userinfo(url: &str) -> Option<(usize, Range<usize>)> {
     let authority = url.split(['/', '?', '#']).next().unwrap_or_default();
     let is_port = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
@@ -114,8 +114,8 @@ fn in_short(name: &str) -> String {
     name.chars().filter(char::is_ascii_alphanumeric).collect::<String>().to_ascii_lowercase()
 }
 
-/// Whether a text is probably random: long, with letters and digits in turn. Hashes, UUIDs and tokens are. So is an escaped
-/// URL with a password.
+/// Whether a string is probably random: long, with alternating letters and digits. Hashes, UUIDs and tokens are. So is
+/// an escaped URL with a password.
 fn is_random(text: &str) -> bool {
     if text.contains("%40") && text.to_ascii_lowercase().contains("%3a%2f%2f") {
         return true;

@@ -1,4 +1,4 @@
-//! MAC addresses of devices (MAC addresses), as users and programs write them.
+//! MAC addresses and their text forms.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,13 +10,14 @@ use serde::{Deserialize, Serialize};
 pub struct HardwareAddress(pub [u8; 6]);
 
 impl HardwareAddress {
-    /// An address from bytes. Those that stand for no single device are none: zeros, and addresses of several devices.
+    /// An address from bytes. `None` for zeros and for multicast addresses, which identify no single device.
     pub fn of_device(bytes: &[u8]) -> Option<HardwareAddress> {
         let address: [u8; 6] = bytes.try_into().ok()?;
         (address != [0; 6] && address[0] & 1 == 0).then_some(HardwareAddress(address))
     }
 
-    /// Whether the device has made it up (IEEE 802c). Phones do so for each network, and some change it now and then.
+    /// Whether it is locally administered (IEEE 802c). Phones randomise it per network, and some change it
+    /// periodically.
     pub fn is_random(self) -> bool {
         self.0[0] & 2 != 0
     }
@@ -32,8 +33,8 @@ impl fmt::Display for HardwareAddress {
 impl FromStr for HardwareAddress {
     type Err = ();
 
-    /// Reads `00:00:5e:00:53:01`, the same with hyphens as Windows has it, without leading zeros as macOS has it, and
-    /// `0000.5e00.5301` as switches have it.
+    /// Parses `00:00:5e:00:53:01`, also with hyphens (Windows) or without leading zeros (macOS), and `0000.5e00.5301`
+    /// (switches).
     fn from_str(text: &str) -> Result<HardwareAddress, ()> {
         let (mark, digits) = if text.contains('.') {
             ('.', 4)

@@ -1,4 +1,4 @@
-//! IPv4 addresses within IPv6 addresses, for clients that have only IPv6 and reach the others through a translator (RFC 6052).
+//! NAT64: IPv4 addresses embedded in IPv6 addresses, for IPv6-only clients (RFC 6052).
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -6,19 +6,19 @@ use std::str::FromStr;
 
 use ipnet::Ipv6Net;
 
-/// The prefix for public addresses that needs no agreement (RFC 6052 §2.1).
+/// The well-known prefix (RFC 6052 §2.1).
 const WELL_KNOWN: Ipv6Addr = Ipv6Addr::new(0x64, 0xff9b, 0, 0, 0, 0, 0, 0);
 /// The lengths of prefixes (RFC 6052 §2.2).
 const LENGTHS: [u8; 6] = [32, 40, 48, 56, 64, 96];
 /// This byte is always zero (RFC 6052 §2.2).
 const RESERVED: usize = 8;
 
-/// The network of a translator from IPv6 to IPv4.
+/// A NAT64 prefix.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Nat64Prefix(Ipv6Net);
 
 impl Nat64Prefix {
-    /// The places of the four bytes of the IPv4 address.
+    /// The positions of the four bytes of the IPv4 address.
     fn places(self) -> [usize; 4] {
         let mut places = (usize::from(self.0.prefix_len()) / 8..16).filter(|place| *place != RESERVED);
         std::array::from_fn(|_| places.next().expect("there are four bytes behind the longest prefix"))

@@ -1,4 +1,4 @@
-//! Networks as users write them, and the zones with the names of their addresses.
+//! IP networks: their text form and their reverse zones.
 
 use std::net::IpAddr;
 
@@ -11,7 +11,7 @@ pub fn network(text: &str) -> Option<IpNet> {
     text.parse().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from))
 }
 
-/// The domains with the reverse names of a network. There are several if its prefix ends within a label.
+/// The reverse zones of a network. There are several if its prefix ends within a label.
 pub fn reverse_zones(network: IpNet) -> Vec<Name> {
     // The labels of reverse names: bytes (RFC 1035 §3.5) or half bytes (RFC 3596 §2.5), the last one first.
     let (labels, bits, suffix): (Vec<u8>, u8, _) = match network.trunc().addr() {

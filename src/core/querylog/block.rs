@@ -1,4 +1,4 @@
-//! The columns of a block, which are the same while it grows and afterwards.
+//! The columns of a block, which open and sealed blocks share.
 
 use std::borrow::Cow;
 
@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 use super::query::{AnswerSource, AskingClient};
 use crate::zone::RecordType;
 
-/// The most queries in a block. Two bytes have the number of a name, a client or a kind.
+/// The maximum number of rows per block. The index of a name, a client or a kind takes two bytes.
 pub(super) const MAX_ROWS: usize = 1 << 16;
 
-/// The type of a question with its answer.
+/// A query type with its outcome.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct AnswerKind {
     /// The type.
@@ -21,8 +21,7 @@ pub struct AnswerKind {
     pub source: AnswerSource,
 }
 
-/// The columns, one byte of each value in each, because the upper bytes of most values are equal and take no room when they are
-/// compressed.
+/// The columns, one byte of each value in each, because the upper bytes of most values are equal and compress well.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Column {
     /// The names one after another, in wire form and lower case.
@@ -35,15 +34,15 @@ pub enum Column {
     At2,
     /// Its fourth byte.
     At3,
-    /// The number of the name.
+    /// The index of the name.
     Name0,
     /// Its second byte.
     Name1,
-    /// The number of the client.
+    /// The index of the client.
     Client0,
     /// Its second byte.
     Client1,
-    /// The number of the kind of answer.
+    /// The index of the kind of answer.
     Kind0,
     /// Its second byte.
     Kind1,
@@ -75,7 +74,7 @@ impl Column {
     ];
 }
 
-/// The time and the number of the queries in a block.
+/// The time span and the number of the queries in a block.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct BlockSpan {
     /// The time of the first one, in milliseconds since 1970.
@@ -86,9 +85,9 @@ pub struct BlockSpan {
     pub rows: u32,
 }
 
-/// A block whose columns can be read. What cannot be read any more is `None`.
+/// A block whose columns can be read. Unreadable data is `None`.
 pub trait BlockContent {
-    /// Its time.
+    /// Its time span.
     fn span(&self) -> BlockSpan;
     /// One column.
     fn column(&self, column: Column) -> Option<Cow<'_, [u8]>>;

@@ -1,11 +1,11 @@
-//! How long answers took: four steps for each doubling, so that one byte has a duration and sums of them can be added.
+//! A latency histogram: four buckets per doubling, so that a duration fits in one byte and histograms can be added.
 
 use serde::{Deserialize, Serialize};
 
-/// The longest duration that is told apart, in microseconds: about 17 seconds.
+/// The longest duration that has its own bucket, in microseconds: about 17 seconds.
 const MAX_US: u64 = 1 << 24;
 
-/// The step of a duration in microseconds.
+/// The bucket of a duration in microseconds.
 pub(super) fn step_of(us: u64) -> u8 {
     let us = us.clamp(1, MAX_US);
     let doublings = us.ilog2();
@@ -13,7 +13,7 @@ pub(super) fn step_of(us: u64) -> u8 {
     (doublings * 4) as u8 + quarter as u8
 }
 
-/// The longest duration of a step, in microseconds. It is less than a quarter above the real one.
+/// The upper bound of a bucket, in microseconds. It is less than a quarter above the real one.
 pub fn shown_us(step: u8) -> u64 {
     let (doublings, quarter) = (u32::from(step / 4).min(MAX_US.ilog2()), u64::from(step % 4));
     ((5 + quarter) << doublings).div_ceil(4) - 1
@@ -43,7 +43,7 @@ impl DurationSketch {
         }
     }
 
-    /// The duration in microseconds within which this share of the answers came. `None` without any answer.
+    /// The latency quantile for this share of the answers, in microseconds. `None` if there are none.
     pub fn within(&self, share: f64) -> Option<u64> {
         let total: u64 = self.0.iter().map(|(_, count)| count).sum();
         let wanted = (total as f64 * share).ceil() as u64;

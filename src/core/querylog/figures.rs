@@ -1,4 +1,5 @@
-//! Statistics of queries: sums by minute, hour and day. Sums of several nodes are added, so many nodes answer as quickly as one.
+//! Query statistics: totals per minute, hour and day. The totals of nodes are added, so many nodes answer as quickly as
+//! one.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -17,23 +18,23 @@ use crate::zone::{Name, RecordType};
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 const DAY_MS: u64 = 24 * HOUR_MS;
-/// The lengths of sums, each with the time after which its sums are added to the next one.
+/// The interval lengths, each with the age at which its totals are rolled up into the next length.
 const LENGTHS: [(u64, u64); 3] = [(MINUTE_MS, 2 * HOUR_MS), (HOUR_MS, 2 * DAY_MS), (DAY_MS, 32 * DAY_MS)];
-/// The most upstreams in a sum. Users have a few.
+/// The maximum number of upstreams per interval. Users have a few.
 const MAX_UPSTREAMS: usize = 64;
 
-/// The queries of some time.
+/// The totals of one interval.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct FigureSum {
     /// The number of queries.
     pub queries: u64,
-    /// Those about blocked names.
+    /// The number of blocked queries.
     pub blocked: u64,
-    /// Those with an error, such as SERVFAIL. Missing names are none.
+    /// The number of errors, such as SERVFAIL. NXDOMAIN is not an error.
     pub errors: u64,
     /// How long the answers took.
     pub took: DurationSketch,
-    /// The types of the questions.
+    /// The query types.
     pub types: TopCounts<RecordType>,
     /// The names.
     pub names: TopCounts<Name>,
@@ -45,53 +46,53 @@ pub struct FigureSum {
     pub upstreams: BTreeMap<Arc<str>, UpstreamFigures>,
 }
 
-/// The questions to one upstream.
+/// The statistics of one upstream.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct UpstreamFigures {
-    /// The number of questions.
+    /// The number of queries.
     pub asked: u64,
-    /// Those without a usable answer.
+    /// The number of queries without a usable answer.
     pub failed: u64,
     /// How long the others took.
     pub took: DurationSketch,
 }
 
-/// The number of queries in a part of the time.
+/// The number of queries in one interval.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Traffic {
-    /// Where it begins, in milliseconds since 1970.
+    /// Its start, in milliseconds since 1970.
     pub from_ms: u64,
     /// The number of queries.
     pub queries: u64,
-    /// Those about blocked names.
+    /// The number of blocked queries.
     pub blocked: u64,
 }
 
-/// The statistics of one node for a time.
+/// The statistics of one node for a period.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct NodeFigures {
-    /// The sum.
+    /// The totals.
     pub sum: FigureSum,
-    /// The traffic in parts of the time.
+    /// The traffic per interval.
     pub traffic: Vec<Traffic>,
-    /// Which queries the node keeps.
+    /// The coverage of the node's query log.
     pub kept: KeptSpan,
 }
 
 impl NodeFigures {
-    /// The bytes for another member.
+    /// Encodes them for another member.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    /// Reads them.
+    /// Decodes them.
     pub fn decode(bytes: &[u8]) -> Result<NodeFigures, DecodeError> {
         codec::decode(bytes)
     }
 }
 
 impl FigureSum {
-    /// Adds the statistics of another time or node.
+    /// Adds the statistics of another period or node.
     pub fn merge(&mut self, other: &FigureSum) {
         self.queries += other.queries;
         self.blocked += other.blocked;
@@ -115,12 +116,12 @@ impl FigureSum {
         has_room.then(|| self.upstreams.entry(Arc::clone(address)).or_default())
     }
 
-    /// Leaves only numbers, without names and clients.
+    /// Drops the names and clients, and keeps only the counts.
     fn forget_details(&mut self) {
         (self.names, self.blocked_names, self.clients) = Default::default();
     }
 
-    /// Some rows of a block. `None` if it cannot be read.
+    /// The totals of some rows of a block. `None` if it cannot be read.
     fn of_rows(block: &impl BlockContent, rows: impl Iterator<Item = usize>) -> Option<FigureSum> {
         let (kinds, clients, names) = (block.kinds()?, block.clients()?, block.column(Column::Names)?);
         let name = Numbers::read(block, Column::Name0, Column::Name1)?;
@@ -187,7 +188,7 @@ impl Figures {
         self.add_rows(block, 0, rows, |_| true)
     }
 
-    /// Adds the queries of a block that a search is about.
+    /// Adds the queries of a block that match a search.
     pub fn add_found(&mut self, block: &impl BlockContent, search: &QuerySearch) -> Option<()> {
         let Some(selection) = Selection::of(block, search)? else { return Some(()) };
         // Minutes of a whole month would take long, and nobody looks at them.
@@ -216,7 +217,7 @@ impl Figures {
         Some(())
     }
 
-    /// Notes how an upstream has answered: after how many microseconds, or not at all.
+    /// Records an upstream's response time in microseconds, or its failure.
     pub fn add_upstream(&mut self, at_ms: u64, address: &Arc<str>, took_us: Option<u64>) {
         let Some(figures) = sum_of(&mut self.sums[0], at_ms / MINUTE_MS * MINUTE_MS).upstream(address) else { return };
         figures.asked += 1;
@@ -226,17 +227,17 @@ impl Figures {
         }
     }
 
-    /// Removes the sums that begin after this time. They were made with a wrong clock.
+    /// Removes the sums that begin after this time. They were recorded with a wrong clock.
     pub fn forget_after(&mut self, newest_ms: u64) {
         self.sums.iter_mut().for_each(|sums| sums.retain(|(from, _)| *from <= newest_ms));
     }
 
-    /// The clients in all sums, with repetitions.
+    /// The clients in all sums, with duplicates.
     pub fn clients(&self) -> impl Iterator<Item = &AskingClient> {
         self.sums.iter().flatten().flat_map(|(_, sum)| sum.clients.iter().map(|(client, _)| client))
     }
 
-    /// Adds old minutes to their hours, and old hours to their days. Names and clients are kept for `details_ms`.
+    /// Rolls up old minutes into hours, and old hours into days. Names and clients are kept for `details_ms`.
     pub fn tidy(&mut self, now_ms: u64, details_ms: u64) {
         for (index, (_, keep_ms)) in LENGTHS.into_iter().enumerate() {
             let next = LENGTHS.get(index + 1).map(|(length, _)| *length);
@@ -258,7 +259,8 @@ impl Figures {
         }
     }
 
-    /// The statistics of a time, and the traffic in its parts. Sums that are partly in it count wholly, so it can begin earlier than wanted.
+    /// The statistics of a period, and its traffic per interval. Intervals that overlap it count in full, so it can
+    /// begin earlier than requested.
     pub fn between(&self, from_ms: u64, until_ms: u64) -> (FigureSum, Vec<Traffic>) {
         let (mut total, mut traffic) = (FigureSum::default(), Vec::new());
         for (sums, (length, _)) in self.sums.iter().zip(LENGTHS).rev() {

@@ -1,12 +1,12 @@
-//! The queries that a node keeps, and statistics of them.
+//! A node's query log and its statistics.
 //!
 //! ```text
 //! answers ──► OpenBlock ──► sealed blocks, in memory or in files ──► search
-//!                 └──► Figures: sums by minute, hour and day, which nodes add to each other's
+//!                 └──► Figures: totals per minute, hour and day, merged across nodes
 //! ```
 //!
-//! A block has up to 65,536 queries in columns. Names, clients and kinds of answers stand in it once, and the columns have their
-//! numbers. So a search looks at the few names of a block before its many queries.
+//! A block holds up to 65,536 queries in columns. Names, clients and kinds of answers are dictionary-encoded, so a
+//! search checks a block's few names before its many rows.
 
 mod block;
 mod durations;

@@ -1,4 +1,4 @@
-//! The block that still grows.
+//! The block that queries are appended to.
 
 use std::borrow::Cow;
 use std::hash::BuildHasher;
@@ -10,12 +10,12 @@ use super::durations::step_of;
 use super::query::{AnswerSource, AskingClient};
 use crate::zone::RecordType;
 
-/// How long equal queries count for the same row, in milliseconds.
+/// How long equal queries are merged into one row, in milliseconds.
 const TOGETHER_MS: u64 = 1000;
-/// Threads report their answers one after another, so a query can come after newer ones. It then counts as new as these. Beyond
-/// this time the clock was set back, and another block begins.
+/// Threads report their answers one after another, so a query can arrive after newer ones. It then takes their
+/// timestamp. Beyond this time the clock was set back, and another block begins.
 const DISORDER_MS: u64 = 5000;
-/// The number of rows that are remembered, to find equal ones. A power of two.
+/// The number of recent rows that are indexed to find duplicates. A power of two.
 const REMEMBERED: usize = 1 << 12;
 
 /// A query with its answer.
@@ -37,7 +37,7 @@ pub struct NewQuery<'a> {
     pub took_us: u64,
 }
 
-/// A block that takes queries.
+/// A block that still accepts queries.
 #[derive(Debug, Default)]
 pub struct OpenBlock {
     span: BlockSpan,
@@ -52,12 +52,12 @@ pub struct OpenBlock {
     kind_numbers: HashMap<AnswerKind, u16>,
     /// The kind of the last answer. Most are of the same kind.
     last_kind: u16,
-    /// The last rows, by what they are about.
+    /// The recent rows, by their content.
     recent: Vec<u32>,
 }
 
 impl OpenBlock {
-    /// Adds a query. Returns false if the block takes no further ones.
+    /// Adds a query. Returns false if the block accepts no more.
     pub fn add(&mut self, query: &NewQuery<'_>) -> bool {
         let rows = self.span.rows as usize;
         if rows == 0 {
@@ -103,7 +103,7 @@ impl OpenBlock {
             && at_ms - self.span.first_ms < u64::from(u32::from_le_bytes(since)) + TOGETHER_MS
     }
 
-    /// Adds one to the count of a row, unless that is as high as it can be.
+    /// Increments the count of a row, unless it is at its maximum.
     fn count_once_more(&mut self, row: usize) -> bool {
         let [low, high] = [Column::Count0, Column::Count1].map(|column| column as usize);
         let count = u16::from_le_bytes([self.columns[low][row], self.columns[high][row]]);

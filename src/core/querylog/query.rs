@@ -1,4 +1,4 @@
-//! Queries of clients: how nodes keep them, and what they tell each other about them.
+//! Logged queries: their stored form, and the messages that nodes exchange about them.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -11,7 +11,7 @@ use crate::blocking::{POLICY_ZONE, group_of, list_of};
 use crate::net::HardwareAddress;
 use crate::zone::{Name, RecordType};
 
-/// The client of a query. What the setting `queries.addresses` leaves out is missing.
+/// The client of a query. The setting `queries.addresses` can omit parts of it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct AskingClient {
     /// Its address, or the first one of its network.
@@ -25,13 +25,13 @@ pub struct AskingClient {
 pub enum AnswerSource {
     /// The node: one of the cluster's zones, or a refusal.
     Own,
-    /// The common cache of the cluster.
+    /// The cluster's shared cache.
     Cache,
     /// This upstream resolver.
     Upstream(Arc<str>),
     /// This policy zone, which blocks the name.
     Blocked(Arc<str>),
-    /// Nowhere, for this reason.
+    /// There was no answer, for this reason.
     Nowhere(Arc<str>),
 }
 
@@ -52,7 +52,7 @@ impl fmt::Display for AnswerSource {
     }
 }
 
-/// One kept query, or several equal ones within a second.
+/// One logged query, or several equal ones within a second.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct KeptQuery {
     /// The time of the first one, in milliseconds since 1970, by the clock of the node.
@@ -69,30 +69,30 @@ pub struct KeptQuery {
     pub rcode: u8,
     /// Where the answer came from.
     pub source: AnswerSource,
-    /// How long the answer took, in microseconds. It is up to a fifth too long.
+    /// How long the answer took, in microseconds. It is rounded up by at most a fifth.
     pub took_us: u64,
 }
 
-/// Which answers are wanted.
+/// The filter on answers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum WantedAnswers {
     /// All.
     #[default]
     All,
-    /// Those about blocked names.
+    /// Blocked queries.
     Blocked,
-    /// Errors: SERVFAIL, REFUSED and the like, not missing names.
+    /// Errors: SERVFAIL, REFUSED and the like, not NXDOMAIN.
     Errors,
-    /// Those that took a tenth of a second or longer.
+    /// Answers that took 100 ms or longer.
     Slow,
 }
 
-/// The names that are searched.
+/// The filter on names.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum WantedNames {
     /// This one and all below it.
     Below(Name),
-    /// Those with this text in one of their labels. It is in lower case.
+    /// Names with this lower-case substring in one of their labels.
     With(Vec<u8>),
 }
 
@@ -105,13 +105,13 @@ pub struct QuerySearch {
     pub clients: Option<WantedClients>,
     /// The answers.
     pub answers: WantedAnswers,
-    /// Only those at this time or later, in milliseconds since 1970.
+    /// Only queries at this time or later, in milliseconds since 1970.
     pub from_ms: u64,
-    /// Only those before this time.
+    /// Only queries before this time.
     pub until_ms: u64,
-    /// The number of results. The newest ones count, and those of the same millisecond as the last one come too.
+    /// The maximum number of results, newest first. Queries in the same millisecond as the last one are included too.
     pub limit: u32,
-    /// Whether to leave out the last second, in which counts still grow.
+    /// Whether to omit the last second, in which counts still grow.
     pub is_settled: bool,
 }
 
@@ -122,7 +122,7 @@ impl QuerySearch {
     }
 }
 
-/// The clients that are searched.
+/// The filter on clients.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct WantedClients {
     /// Devices with these MAC addresses.
@@ -150,24 +150,25 @@ pub struct FoundQueries {
     pub queries: Vec<KeptQuery>,
     /// All queries before this time were searched, in milliseconds since 1970 by the node's clock.
     pub until_ms: u64,
-    /// The time for which the node has queries.
+    /// The coverage of the node's log.
     pub kept: KeptSpan,
 }
 
-/// Which queries a node keeps.
+/// The coverage of a node's query log.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct KeptSpan {
-    /// From this time on, the node has all queries except those in `gaps`. In milliseconds since 1970; `None` if it keeps none.
+    /// From this time on, the node has all queries except those in `gaps`. In milliseconds since 1970; `None` if it
+    /// logs none.
     pub since_ms: Option<u64>,
     /// The node's clock. Newer queries may follow at this time.
     pub now_ms: u64,
-    /// Why the disk takes no queries now, if it does not.
+    /// Why queries cannot be written to disk now, if so.
     pub problem: Option<String>,
     /// The queries that are missing.
     pub gaps: Vec<QueryGap>,
 }
 
-/// Queries that a node has not kept.
+/// Queries that a node has not logged.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct QueryGap {
     /// The time of the first one.
@@ -183,10 +184,10 @@ pub struct QueryGap {
 /// Why queries are missing.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum GapCause {
-    /// They came faster than the node could note them.
+    /// They arrived faster than the node could log them.
     TooFast,
-    /// The disk had no room, or another problem.
+    /// The disk was full, or had another error.
     Disk(String),
-    /// This client asked so much that nothing else would have found room.
+    /// This client sent so many queries that they would have displaced all others.
     Flood(AskingClient),
 }

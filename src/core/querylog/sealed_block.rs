@@ -1,4 +1,5 @@
-//! A full block as bytes: its head, then each part compressed by itself, so that a search reads only the parts that it needs.
+//! A full block, serialised: a header, then separately compressed parts, so that a search reads only the parts it
+//! needs.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -11,23 +12,23 @@ use super::query::AskingClient;
 use crate::codec::{self, DecodeError};
 use crate::zone::MAX_NAME;
 
-/// The version of this form. Blocks of another version are not read.
+/// The format version. Blocks of another version are not read.
 const VERSION: u8 = 1;
-/// The most bytes of a part before it was compressed.
+/// The maximum uncompressed size of a part.
 const MAX_PART: usize = MAX_ROWS * MAX_NAME;
 /// The parts after the columns: the clients and the kinds of answers.
 const CLIENTS: usize = Column::ALL.len();
 const KINDS: usize = CLIENTS + 1;
 /// A client that fills a block in less time floods the node.
 const FLOOD_MS: u64 = 60_000;
-/// The most bytes of a head.
+/// The maximum size of a header.
 pub const MAX_HEAD: usize = 256;
 
-/// The beginning of a sealed block.
+/// The header of a sealed block.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SealedHead {
     version: u8,
-    /// Its time.
+    /// Its time span.
     pub span: BlockSpan,
     /// The client that has filled it within a minute, if one has.
     pub flooded_by: Option<AskingClient>,
@@ -36,7 +37,7 @@ pub struct SealedHead {
 }
 
 impl SealedHead {
-    /// Reads the head from the first bytes of a block. Returns its length too.
+    /// Reads the header from the first bytes of a block. Returns its length too.
     pub fn read(bytes: &[u8]) -> Result<(SealedHead, usize), DecodeError> {
         let (head, length): (SealedHead, usize) = codec::decode_prefix(bytes)?;
         if head.version != VERSION || head.parts.len() != KINDS + 1 || head.span.rows as usize > MAX_ROWS {
@@ -45,7 +46,7 @@ impl SealedHead {
         Ok((head, length))
     }
 
-    /// The bytes after the head.
+    /// The number of bytes after the header.
     pub fn content_len(&self) -> u64 {
         self.parts.iter().map(|length| u64::from(*length)).sum()
     }
@@ -66,7 +67,8 @@ pub fn seal(block: &impl BlockContent) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// The client that has most of a full block, if that took less than a minute. The outer `None` is for blocks that cannot be read.
+/// The client that sent most of a full block, if it filled in less than a minute. The outer `None` is for blocks that
+/// cannot be read.
 fn flooding_client(block: &impl BlockContent) -> Option<Option<AskingClient>> {
     let BlockSpan { first_ms, last_ms, rows } = block.span();
     if (rows as usize) < MAX_ROWS || last_ms - first_ms > FLOOD_MS {
@@ -79,9 +81,9 @@ fn flooding_client(block: &impl BlockContent) -> Option<Option<AskingClient>> {
     Some(busiest.map(|busiest| clients[busiest]))
 }
 
-/// A sealed block with a way to its bytes after the head.
+/// A sealed block, with a reader for the bytes after its header.
 pub struct SealedBlock<'h, R> {
-    /// The head.
+    /// The header.
     pub head: &'h SealedHead,
     /// Reads a range of these bytes.
     pub read: R,

@@ -1,4 +1,5 @@
-//! Finds queries in a block. The names, clients and kinds of answers are compared once; the many rows only have their numbers.
+//! Finds queries in a block. The names, clients and kinds of answers are compared once; the many rows hold only their
+//! indexes.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -12,7 +13,7 @@ use crate::zone::{Name, wire_name_len};
 
 /// An answer that took this long is slow.
 const SLOW_US: u64 = 100_000;
-/// The response codes that are no errors: NOERROR and NXDOMAIN.
+/// The response codes that are not errors: NOERROR and NXDOMAIN.
 const NO_ERRORS: [u8; 2] = [0, 3];
 
 /// Whether an answer is an error.
@@ -20,7 +21,7 @@ pub(super) fn is_error(rcode: u8) -> bool {
     !NO_ERRORS.contains(&rcode)
 }
 
-/// Which of the names, clients or kinds of a block count, by their numbers.
+/// The names, clients or kinds of a block that match, by index.
 enum Among {
     All,
     These(Vec<bool>),
@@ -47,7 +48,7 @@ impl Among {
     }
 }
 
-/// The rows of a block that a search is about.
+/// The rows of a block that match a search.
 pub(super) struct Selection<'b> {
     rows: Range<usize>,
     of_names: Among,
@@ -57,12 +58,12 @@ pub(super) struct Selection<'b> {
     client: Numbers<'b>,
     kind: Numbers<'b>,
     took: Cow<'b, [u8]>,
-    /// The shortest time of a wanted answer.
+    /// The minimum latency of a matching answer.
     shortest: u8,
 }
 
 impl<'b> Selection<'b> {
-    /// `None` if the block cannot be read, and `Some(None)` if it has nothing that the search is about.
+    /// `None` if the block cannot be read, and `Some(None)` if nothing in it matches.
     pub(super) fn of(block: &'b impl BlockContent, search: &QuerySearch) -> Option<Option<Selection<'b>>> {
         let span = block.span();
         if span.rows == 0 || span.last_ms < search.from_ms || span.first_ms >= search.until_ms {
@@ -110,7 +111,7 @@ impl<'b> Selection<'b> {
     }
 }
 
-/// The newest queries in a block that a search is about, the newest first. `None` if the block cannot be read.
+/// The newest queries in a block that match a search, the newest first. `None` if the block cannot be read.
 pub fn search(block: &impl BlockContent, search: &QuerySearch) -> Option<Vec<KeptQuery>> {
     let Some(selection) = Selection::of(block, search)? else { return Some(Vec::new()) };
     let (at, mut rows) = (Times::read(block)?, Vec::new());

@@ -1,4 +1,4 @@
-//! Blocks and statistics against simple ones without columns, and the bytes that are stored and sent.
+//! Tests of blocks and statistics against a simple row-based model, and of the stored and transmitted bytes.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ fn client(last: u8, hardware: u8) -> AskingClient {
     AskingClient { address: Some([192, 0, 2, last].into()), hardware }
 }
 
-/// Queries as a house has them, with hostile names among them.
+/// Typical queries of a home network, with hostile names among them.
 fn queries(count: u64, seed: u64) -> Vec<KeptQuery> {
     let mut random = StdRng::seed_from_u64(seed);
     let names = [
@@ -77,7 +77,7 @@ fn add(block: &mut OpenBlock, query: &KeptQuery) -> bool {
     })
 }
 
-/// The bytes of a block with its head, read as a node reads them.
+/// The bytes of a block with its header, read as a node reads them.
 fn sealed(bytes: &[u8]) -> (SealedHead, Vec<u8>) {
     let (head, length) = SealedHead::read(bytes).expect("it is right");
     (head, bytes[length..].to_vec())
@@ -89,7 +89,7 @@ fn found_in(bytes: &[u8], wanted: &QuerySearch) -> Option<Vec<KeptQuery>> {
     search(&SealedBlock { head: &head, read }, wanted)
 }
 
-/// The same search without any cleverness. Equal queries within a second are one.
+/// A naive reference search. Equal queries within a second are merged.
 fn expected(all: &[KeptQuery], wanted: &QuerySearch) -> Vec<KeptQuery> {
     let mut rows: Vec<KeptQuery> = Vec::new();
     for query in all {

@@ -5,7 +5,7 @@ use std::hash::Hash;
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
-/// The most values that are kept. Users look at the first ten or twenty.
+/// The maximum number of values kept. Users look at the first ten or twenty.
 const KEPT: usize = 200;
 
 /// How often the most frequent values occur. After a merge with others, a value can have occurred more often than its count says, by at
@@ -52,7 +52,7 @@ impl<T: Clone + Eq + Hash + Ord> TopCounts<T> {
         self.missed += missed;
     }
 
-    /// The same with other values for them.
+    /// Maps the values, and keeps their counts.
     pub(super) fn map<U>(self, change: impl Fn(T) -> U) -> TopCounts<U> {
         TopCounts {
             counts: self.counts.into_iter().map(|(value, count)| (change(value), count)).collect(),

@@ -1,4 +1,4 @@
-//! What a member reports about itself for users.
+//! The health report of a member.
 
 use std::net::SocketAddr;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// A member's own report about its state.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct MemberHealth {
-    /// The version of its program.
+    /// Its software version.
     pub version: String,
     /// The start of its process, in milliseconds since 1970.
     pub started_ms: u64,
@@ -17,7 +17,7 @@ pub struct MemberHealth {
     pub dns: Vec<SocketAddr>,
     /// Problems that keep it from doing its work, each with the remedy.
     pub problems: Vec<String>,
-    /// Things that will become problems, such as a certificate that expires soon.
+    /// Warnings, such as about a certificate that expires soon.
     pub warnings: Vec<String>,
 }
 

@@ -14,7 +14,7 @@ use crate::working_copy::HeldFile;
 /// The site of all nodes without the setting `site`.
 pub const DEFAULT_SITE: &str = "default";
 
-/// The most bytes of a site, a release or a capability.
+/// The maximum length of a site, a release or a capability.
 const MAX_WORD: usize = 63;
 
 /// A node's report about itself. Later releases may append fields.
@@ -22,9 +22,9 @@ const MAX_WORD: usize = 63;
 pub struct NodeReport {
     /// Its site.
     pub site: String,
-    /// The version of its program.
+    /// Its software version.
     pub release: String,
-    /// The features of its program that not every release has.
+    /// Its capabilities that not every release has.
     pub capabilities: Vec<String>,
     /// The start of its process, in milliseconds since 1970.
     pub started_ms: u64,
@@ -57,7 +57,7 @@ pub struct NodeDetails {
     pub dns: Vec<SocketAddr>,
     /// Problems that keep it from doing its work, each with the remedy.
     pub problems: Vec<String>,
-    /// Things that will become problems.
+    /// Warnings about future problems.
     pub warnings: Vec<String>,
     /// Its held zone files.
     pub files: Vec<HeldFile>,
@@ -71,7 +71,7 @@ pub struct NodeDetails {
     pub service: ServiceReport,
     /// The machines outside the cluster that have one of its service addresses.
     pub other_machines: Vec<OtherMachine>,
-    /// Its sessions with routers.
+    /// Its BGP sessions.
     pub routers: Vec<RouterState>,
 }
 
@@ -103,14 +103,14 @@ impl NodeReport {
         self.capabilities.iter().any(|known| known == capability)
     }
 
-    /// Whether its words can be shown in tables and labels.
+    /// Whether its strings can be shown in tables and labels.
     pub fn is_valid(&self) -> bool {
         let is_word =
             |word: &String| (1..=MAX_WORD).contains(&word.len()) && word.bytes().all(|it| it.is_ascii_graphic());
         [&self.site, &self.release].into_iter().chain(&self.capabilities).all(is_word)
     }
 
-    /// Leaves out the details, or else an address. Returns whether there was any.
+    /// Drops the details, or else an address. Returns whether there was any.
     pub fn shorten(&mut self) -> bool {
         self.details.take().is_some()
             || [&mut self.announced, &mut self.held, &mut self.in_lan].into_iter().any(|list| list.pop().is_some())

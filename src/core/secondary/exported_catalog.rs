@@ -1,11 +1,11 @@
-//! The names in catalogs of the cluster's zones for other name servers (RFC 9432).
+//! The owner names in the catalog zones that the cluster generates (RFC 9432).
 
 use data_encoding::HEXLOWER;
 
 use crate::zone::Name;
 
-/// The owner of a zone's record in a catalog. It depends on the zone's name alone, so consumers keep the zone when it is
-/// signed anew. `None` if the catalog's name is too long.
+/// The owner of a zone's record in a catalog. It depends on the zone's name alone, so consumers keep the zone when it
+/// is re-signed. `None` if the catalog's name is too long.
 pub fn member_owner(catalog: &Name, zone: &Name) -> Option<Name> {
     let hash = blake3::hash(zone.as_wire());
     let label = HEXLOWER.encode(&hash.as_bytes()[..10]);

@@ -1,8 +1,8 @@
-//! The zones that catalogs of other name servers list (RFC 9432), and the catalog that each of them belongs to.
+//! The member zones of consumed catalog zones (RFC 9432), and the catalog that owns each.
 //!
-//! Several followed catalogs can list the same zone, for example while it moves from one to another. It belongs to the one
-//! that had it first, until that one names a successor (`coo`) or lists the zone no longer. So no catalog can take a zone
-//! from another, and no zone is deleted that a followed catalog lists.
+//! Several catalogs can list the same zone, for example while it moves from one to another. It belongs to the one that
+//! listed it first, until that one names a successor (`coo`) or drops the zone. So no catalog can take a zone from
+//! another, and no zone is deleted that a consumed catalog lists.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,7 @@ struct CatalogEntry {
     successor: Option<Name>,
 }
 
-/// The followed catalogs with their zones.
+/// The consumed catalogs with their member zones.
 #[derive(Clone, Debug)]
 struct FollowedCatalogs {
     catalogs: Vec<(MirroredZone, BTreeMap<Name, CatalogEntry>)>,
@@ -31,18 +31,18 @@ struct FollowedCatalogs {
     first: BTreeMap<Name, Name>,
 }
 
-/// What the new version of a followed catalog means for its zones.
+/// The effect of a consumed catalog's new version on its member zones.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct CatalogUpdate {
-    /// The zones that no followed catalog lists any more.
+    /// The zones that no consumed catalog lists any more.
     pub gone: BTreeSet<Name>,
-    /// The same for those that have never arrived. One may be on its way.
+    /// Unlisted zones that have never arrived. A transfer may be in progress.
     pub gone_before: BTreeSet<Name>,
-    /// The zones that wait for the followed catalog that may take them over, with that catalog.
+    /// The zones that wait for the consumed catalog that may take them over, with that catalog.
     pub awaited: Vec<(Name, Name)>,
-    /// The zones whose content begins anew, whatever its serial (RFC 9432 §5.6).
+    /// The zones whose content is reset, regardless of its serial (RFC 9432 §5.6).
     pub renewed: Vec<Name>,
-    /// The zones that belong to another followed catalog, as observations of [`Observation::Member`].
+    /// The zones that belong to another consumed catalog, as observations of [`Observation::Member`].
     pub taken: Vec<String>,
     /// Such observations that do not matter any more.
     pub outdated: Vec<String>,
@@ -84,7 +84,7 @@ impl FollowedCatalogs {
 }
 
 impl CatalogUpdate {
-    /// Compares a new version of a followed catalog with the published one.
+    /// Compares a new version of a consumed catalog with the published one.
     pub fn of(zones: &ClusterSnapshot, new: &Zone) -> CatalogUpdate {
         let (before, following) = (FollowedCatalogs::read(zones), following_zones(zones));
         let (mut after, listed, mut update) = (before.clone(), members(new), CatalogUpdate::default());
@@ -133,8 +133,8 @@ impl CatalogUpdate {
     }
 }
 
-/// The zones that follow a primary outside the cluster, and those in followed catalogs. A zone of this cluster does not
-/// follow a primary because a catalog lists its name.
+/// All secondary zones, including the members of consumed catalogs. A primary zone of this cluster does not become
+/// secondary because a catalog lists its name.
 pub fn all_mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
     let mut mirrors = mirrored_zones(zones);
     if mirrors.iter().all(|mirror| !mirror.is_catalog) {
@@ -156,13 +156,13 @@ fn mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
     zones.state().decisions().mirrors().cloned().collect()
 }
 
-/// The zones that were mirrored one by one. A catalog changes nothing about them.
+/// The secondary zones that were configured individually. Catalogs do not affect them.
 fn named_zones(mirrors: &[MirroredZone]) -> BTreeSet<Name> {
     mirrors.iter().map(|mirror| mirror.origin.clone()).collect()
 }
 
-/// The zones that came from a primary, and that nothing refreshes any more: they left their catalog, or that is no longer
-/// followed.
+/// The zones that came from a primary, and that nothing refreshes any more: they left their catalog, or it is no longer
+/// consumed.
 pub fn abandoned_zones(zones: &ClusterSnapshot) -> BTreeSet<Name> {
     let mut abandoned = following_zones(zones);
     if !abandoned.is_empty() {
@@ -172,7 +172,7 @@ pub fn abandoned_zones(zones: &ClusterSnapshot) -> BTreeSet<Name> {
     abandoned
 }
 
-/// The zones that a followed catalog lists and does not get, each with the catalog that had it first.
+/// The zones that a consumed catalog lists and does not own, each with the catalog that had it first.
 pub fn contested_zones(zones: &ClusterSnapshot) -> Vec<(Name, Name)> {
     let followed = FollowedCatalogs::read(zones);
     let is_kept = |(zone, first): &(&Name, &Name)| {
@@ -182,7 +182,7 @@ pub fn contested_zones(zones: &ClusterSnapshot) -> Vec<(Name, Name)> {
     followed.first.iter().filter(is_kept).map(|(zone, first)| (zone.clone(), first.clone())).collect()
 }
 
-/// The followed catalog that a zone belongs to.
+/// The consumed catalog that a zone belongs to.
 pub fn mirrored_catalog_of(zones: &ClusterSnapshot, origin: &Name) -> Option<Name> {
     FollowedCatalogs::read(zones).owner(origin).map(|(catalog, _)| catalog.origin.clone())
 }
@@ -215,7 +215,8 @@ fn members(catalog: &Zone) -> BTreeMap<Name, CatalogEntry> {
     found
 }
 
-/// Whether a catalog has the only version that is defined (RFC 9432 §4.2.1). The zones of another one must not be used.
+/// Whether a catalog has the only defined schema version (RFC 9432 §4.2.1). The zones of any other version must not be
+/// used.
 pub fn is_catalog(zone: &Zone) -> bool {
     let version = zone.origin().child(b"version").ok().and_then(|owner| {
         let texts = zone.get(owner.as_wire())?.get(RecordType::TXT)?;

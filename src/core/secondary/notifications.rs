@@ -1,11 +1,11 @@
 //! Decides which secondary is notified of a changed zone, when, and by which member (RFC 1996).
 //!
-//! A secondary may ask any node after a message, also one that does not have the change yet. So its serial is checked
+//! A secondary may query any node after a NOTIFY, also one that does not have the change yet. So its serial is checked
 //! later, and it is notified again if it is still behind.
 //!
 //! Every member has the same list of secondaries, and knows which of them it has to notify. If another member dies, the
-//! survivors take its secondaries over, with the changes of the last minutes. So a secondary may hear of a change twice,
-//! which costs it one query. This file uses no clocks and no sockets.
+//! survivors take its secondaries over, with the changes of the last minutes. So a secondary may be notified of a
+//! change twice, which costs it one query. This file uses no clocks and no sockets.
 
 use std::collections::{BTreeSet, HashMap};
 use std::net::SocketAddr;
@@ -14,23 +14,23 @@ use std::time::Duration;
 use crate::rendezvous::choose_member;
 use crate::zone::Name;
 
-/// The time between a change and its first message. By then, the other nodes usually have the change too.
+/// The time between a change and its first NOTIFY. By then, the other nodes usually have the change too.
 const SETTLE: Duration = Duration::from_millis(20);
-/// A secondary hears of a zone at most once in this time. Edits in between are told together.
+/// The minimum interval between NOTIFY messages per secondary and zone. Edits in between are coalesced.
 const COLLAPSE: Duration = Duration::from_secs(1);
-/// The pause before the first repetition. It doubles with each message.
+/// The pause before the first retry. It doubles with each message.
 const FIRST_RETRY: Duration = Duration::from_secs(1);
-/// The serial of a secondary that has answered is checked after this part of the pause.
+/// The serial of a secondary that has answered is checked after this fraction of the pause.
 const CHECK_PART: u32 = 4;
-/// The longest pause between repetitions.
+/// The maximum pause between retries.
 const MAX_RETRY: Duration = Duration::from_secs(60);
 /// How long after a change its secondaries are notified. After that, they find it when they refresh the zone.
 const GIVE_UP: Duration = Duration::from_secs(300);
 /// The time between two messages when there are many. Each can cause a transfer.
 const PACE: Duration = Duration::from_millis(5);
-/// The time for which messages may be sent ahead of this pace.
+/// The burst allowance: how far messages may run ahead of this pace.
 const BURST: Duration = Duration::from_millis(500);
-/// The most changes that are remembered. Secondaries find further ones when they refresh the zone.
+/// The maximum number of pending changes. Secondaries find further ones when they refresh the zone.
 const MAX_PENDING: usize = 100_000;
 
 /// A secondary and one of its zones.
@@ -59,9 +59,9 @@ struct PendingChange {
 pub struct DueNotifications {
     /// Secondaries to notify.
     pub notify: Vec<Recipient>,
-    /// Secondaries to ask for their serial.
+    /// Secondaries to query for their serial.
     pub check: Vec<Recipient>,
-    /// Secondaries that this node has notified again and again, and that do not have the change. It has stopped.
+    /// Secondaries that still lack the change after repeated notifications. This node has given up on them.
     pub given_up: Vec<Recipient>,
 }
 
@@ -92,7 +92,7 @@ impl Notifications {
         taken.into_iter().for_each(|recipient| self.plan(recipient, |change| change.due = now));
     }
 
-    /// Notes that a zone has changed. Returns `false` if there are too many changes.
+    /// Records that a zone has changed. Returns `false` if there are too many changes.
     pub fn note(&mut self, recipient: Recipient, now: Duration) -> bool {
         let first = now + SETTLE;
         let new = PendingChange { changed: now, due: first, sent: None, attempts: 0, is_answered: false };
@@ -111,7 +111,7 @@ impl Notifications {
         true
     }
 
-    /// Notes that a secondary has answered the notification that was sent at this time.
+    /// Records that a secondary has answered the NOTIFY that was sent at this time.
     pub fn note_answer(&mut self, recipient: Recipient, sent: Duration) {
         if self.is_newest(&recipient, sent) {
             self.plan(recipient, |change| {
@@ -120,7 +120,7 @@ impl Notifications {
         }
     }
 
-    /// Notes whether a secondary has the change, as it said when it was asked at this time.
+    /// Records whether a secondary has the change, according to the SOA query sent at this time.
     pub fn note_check(&mut self, recipient: Recipient, asked: Duration, is_current: bool) {
         if !self.is_newest(&recipient, asked) {
             return;

@@ -1,4 +1,4 @@
-//! The settings for secondaries, and which addresses are among them.
+//! The NOTIFY settings, and the addresses that count as secondaries.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use crate::zone::Name;
 
-/// The usual port.
+/// The default port.
 pub const DNS_PORT: u16 = 53;
 
 /// Which secondaries are notified when a zone changes.
@@ -72,7 +72,7 @@ impl fmt::Display for SecondaryAddress {
 pub struct SecondarySettings {
     /// Which secondaries are notified.
     pub notify: NotifyMode,
-    /// Those that are notified of every zone.
+    /// The secondaries that are notified of every zone.
     pub also_notify: Vec<SecondaryAddress>,
     /// The addresses on which this node answers. Secondaries accept messages only from their primaries, so it sends them
     /// from these.

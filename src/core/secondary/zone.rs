@@ -1,4 +1,4 @@
-//! Zones that follow a primary outside the cluster.
+//! Secondary zones, whose primary is outside the cluster.
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
@@ -11,16 +11,16 @@ use crate::zone::Name;
 /// The port of DNS.
 const PORT: u16 = 53;
 
-/// A zone and its primaries: `corp.example. 192.0.2.1:53,192.0.2.2:53 key=NAME catalog`.
+/// A secondary zone and its primaries: `corp.example. 192.0.2.1:53,192.0.2.2:53 key=NAME catalog`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct MirroredZone {
     /// The zone.
     pub origin: Name,
-    /// The primaries, in the order in which they are asked.
+    /// The primaries, in the order in which they are tried.
     pub primaries: Vec<SocketAddr>,
-    /// The name of the key for transfers.
+    /// The name of the TSIG key for transfers.
     pub key: Option<Name>,
-    /// Whether the zone is a catalog (RFC 9432), and the zones in it are mirrored too.
+    /// Whether the zone is a catalog (RFC 9432), whose member zones become secondary zones too.
     pub is_catalog: bool,
 }
 
@@ -57,14 +57,14 @@ impl fmt::Display for MirroredZone {
     }
 }
 
-/// The state of one such zone.
+/// The state of a secondary zone.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct MirrorState {
     /// The zone.
     pub origin: Name,
     /// The serial that is served. `None` before the first transfer.
     pub serial: Option<u32>,
-    /// Why the last look at the primaries failed.
+    /// Why the last refresh failed.
     pub problem: Option<String>,
 }
 

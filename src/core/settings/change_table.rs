@@ -9,7 +9,7 @@ use super::value::ClusterSetting;
 use crate::codec;
 use crate::tables::{Field, Kind, Role, longest_sorted};
 
-/// Of longer lists, a change stores only the difference.
+/// For longer lists, a change stores only the difference.
 const MAX_WHOLE: usize = 1 << 10;
 
 /// One change of a setting.
@@ -55,7 +55,7 @@ impl SettingChange {
         !self.removed.is_empty() || !self.added.is_empty()
     }
 
-    /// The same change as a difference, if its values are lists.
+    /// The change as a difference, if its values are lists.
     fn as_difference(&self) -> Option<SettingChange> {
         if self.is_difference() { Some(self.clone()) } else { SettingChange::difference(&self.change) }
     }
@@ -77,7 +77,7 @@ impl SettingChange {
         ClusterSetting { before: self.change.before.as_ref().map(|_| list(&reverted)), value, ..self.change.clone() }
     }
 
-    /// The value that undoes the change, given the present one. `None` if a later change stands in the way.
+    /// The value that undoes the change, given the current one. `None` if a later change conflicts.
     ///
     /// Later changes of other elements stay. But a change that set or unset a list replaced the nodes' own value, so it is undone
     /// only as a whole.
@@ -101,7 +101,7 @@ impl SettingChange {
         }
     }
 
-    /// The same change of an unset list, as if it had started from the list's default.
+    /// This change of an unset list, as if it had started from the list's default.
     pub fn starting_from(&self, default: String) -> Option<SettingChange> {
         let added = Vec::from_iter(self.as_difference()?.added.into_iter().map(|(_, element)| element));
         let change = ClusterSetting { before: Some(default), value: Some(list(&added)), ..self.change.clone() };
@@ -130,7 +130,7 @@ impl Kind for SettingChange {
         Field::list("added").with_sealed_urls(),
     ];
 
-    /// Keys are in the order of time.
+    /// Keys sort by time.
     fn key(&self) -> String {
         let ClusterSetting { changed_ms, node, key, value, before, who, .. } = self.change.without_secrets();
         let digest = blake3::hash(&codec::encode(&(value, before, who))).to_hex();

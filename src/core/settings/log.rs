@@ -1,4 +1,4 @@
-//! The settings that all nodes share: their values, their recent changes, and their conflicts.
+//! Cluster-wide settings: their values, their recent changes, and their conflicts.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -9,9 +9,9 @@ use super::table::{Setting, SettingHead, list};
 use super::value::ClusterSetting;
 use crate::tables::{Row, Tables};
 
-/// The most changes that are checked one by one if a merged list is invalid.
+/// The maximum number of changes that are checked one by one if a merged list is invalid.
 const MAX_SUSPECTS: usize = 32;
-/// The most bytes of values in a listing of the log. Each change of a list is shown with two whole lists.
+/// The maximum size of values in a listing of the log. Each change of a list is shown with two whole lists.
 const MAX_LISTED: usize = 16 << 20;
 
 /// The settings in one version of the tables.
@@ -50,8 +50,8 @@ impl<'t> SettingLog<'t> {
         self.keys().filter_map(|key| Some((key.to_owned(), self.value(key)?))).collect()
     }
 
-    /// The value that nodes use. Concurrent additions can exclude each other, such as two routes for one domain: then the
-    /// earlier ones are left out.
+    /// The value that nodes use. Concurrent additions can exclude each other, such as two routes for one domain: then
+    /// the earlier ones are dropped.
     pub fn usable_value(self, key: &str, is_valid: impl Fn(&str) -> bool) -> Option<String> {
         let (setting, merged) = (self.tables.get::<Setting>(key)?, self.value(key)?);
         if setting.overruled.is_empty() || setting.head.is_single() || is_valid(&merged) {

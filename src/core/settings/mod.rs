@@ -1,4 +1,4 @@
-//! The settings that all nodes share: their tables, values, recent changes and conflicts.
+//! Cluster-wide settings: their tables, values, recent changes and conflicts.
 //!
 //! The list of settings is in `src/config/settings.rs`.
 

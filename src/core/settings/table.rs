@@ -1,4 +1,4 @@
-//! The settings that all nodes share.
+//! The table of cluster-wide settings.
 
 use std::collections::BTreeSet;
 
@@ -42,7 +42,7 @@ impl SettingHead {
         self.value.as_deref() == Some(EMPTY_LIST)
     }
 
-    /// Whether it sets a value that is no list.
+    /// Whether it sets a value that is not a list.
     pub fn is_single(&self) -> bool {
         self.value.as_ref().is_some_and(|value| value != EMPTY_LIST)
     }
@@ -78,7 +78,7 @@ impl Kind for Setting {
     }
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
-        /// Of a longer list, the note has only the difference.
+        /// For a longer list, the note has only the difference.
         const MAX_SHOWN: usize = 4;
         let is_long = |setting: &&Setting| setting.head.is_list() && setting.elements.len() > MAX_SHOWN;
         if let Some((before, after)) = before.filter(is_long).zip(after.filter(is_long)) {

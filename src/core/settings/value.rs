@@ -9,17 +9,17 @@ use crate::encryption::without_secrets;
 pub struct ClusterSetting {
     /// Its key in the configuration file.
     pub key: String,
-    /// The value in TOML. `None` if the setting was taken away.
+    /// The value in TOML. `None` if the setting was unset.
     pub value: Option<String>,
     /// The value that it replaced.
     pub before: Option<String>,
-    /// When, in milliseconds since 1970. Of two changes, the later one counts.
+    /// When, in milliseconds since 1970. Of two changes, the later one wins.
     pub changed_ms: u64,
     /// The user or the token that made the change.
     pub who: String,
     /// The node where it was made.
     pub node: String,
-    /// Whether what others add and remove at the same time counts too. Changes by earlier releases replace the whole value.
+    /// Whether concurrent additions and removals are merged. Changes by earlier releases replace the whole value.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unites: bool,
 }
@@ -28,7 +28,7 @@ pub struct ClusterSetting {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ValueSource {
-    /// The program.
+    /// The built-in default.
     Default,
     /// The cluster.
     Cluster,
@@ -54,7 +54,7 @@ pub struct NodeSetting {
 /// A checked value for the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CheckedValue {
-    /// The value in its usual form in TOML.
+    /// The value in its canonical TOML form.
     pub value: String,
     /// The answers that clients no longer get after the change.
     pub losses: Vec<String>,

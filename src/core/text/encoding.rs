@@ -1,8 +1,8 @@
-//! Texts as users' programs save them, and files that are no texts.
+//! Decodes text files in common encodings, and detects binary files.
 
 use std::borrow::Cow;
 
-/// The order of the bytes of a text in UTF-16; `None` if it is another text.
+/// The byte order of UTF-16 text. `None` for other encodings.
 fn wide(text: &[u8]) -> Option<fn([u8; 2]) -> u16> {
     match *text {
         [0xff, 0xfe, ..] => Some(u16::from_le_bytes),
@@ -24,7 +24,7 @@ pub fn has_only_returns(text: &[u8]) -> bool {
     text.contains(&b'\r') && !text.contains(&b'\n')
 }
 
-/// The text in an encoding that ASCII is part of, usually UTF-8, and with lines. It may be cut off.
+/// Converts text to an ASCII-compatible encoding, usually UTF-8, with line feeds. It may be truncated.
 pub fn legible(text: &[u8]) -> Cow<'_, [u8]> {
     if let Some(read) = wide(text) {
         let units = text.chunks_exact(2).map(|pair| read([pair[0], pair[1]]));
@@ -38,12 +38,12 @@ pub fn legible(text: &[u8]) -> Cow<'_, [u8]> {
     Cow::Borrowed(text)
 }
 
-/// The text of a file in which only comments have letters outside ASCII, so that their encoding does not matter.
+/// The text of a file in which only comments have non-ASCII characters, so that their encoding does not matter.
 pub fn text_of(bytes: &[u8]) -> String {
     String::from_utf8_lossy(&legible(bytes)).trim_start_matches('\u{feff}').to_owned()
 }
 
-/// The beginnings of packed files, and what users call them.
+/// The magic numbers of compressed files and archives, with their names.
 const PACKED: [(&[u8], &str); 10] = [
     (b"\x1f\x8b", "gzip"),
     (b"\x1f\x9d", "compress"),
@@ -56,7 +56,7 @@ const PACKED: [(&[u8], &str); 10] = [
     (b"7z\xbc\xaf\x27\x1c", "7-Zip"),
     (b"Rar!\x1a\x07", "RAR"),
 ];
-/// The place of the word `ustar` in a tar archive.
+/// The offset of `ustar` in a tar archive.
 const TAR: usize = 257;
 
 /// The program that packed a file, if it is compressed or an archive.

@@ -1,4 +1,4 @@
-//! Names among what users paste where a name belongs: URLs, mail addresses, lines of hosts files, rules of ad blockers.
+//! Extracts domain names from pasted input: URLs, email addresses, hosts file lines and Adblock-style rules.
 
 use std::net::IpAddr;
 
@@ -25,7 +25,7 @@ pub fn expression_within(text: &str) -> Option<&str> {
     (is_expression && !is_rule).then_some(text)
 }
 
-/// The name that a user asks about.
+/// Parses the name that a user wants to look up.
 pub fn asked_name(text: &str) -> Result<Name, String> {
     let text = text.trim();
     if let Ok(address) = text.parse::<IpAddr>() {

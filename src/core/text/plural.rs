@@ -1,4 +1,4 @@
-//! Numbers of things in sentences.
+//! Counts with singular or plural nouns.
 
 /// A number with its noun.
 pub fn plural(count: usize, noun: &str) -> String {

@@ -1,11 +1,11 @@
-//! Commands that a user may copy from a message, with words that come from outside.
+//! Shell quoting for untrusted words in commands that a user may copy from a message.
 
-/// The words of a text, each quoted if a shell would read something else in it.
+/// The words of a string, each shell-quoted if needed.
 pub fn shell_words(text: &str) -> String {
     text.split(' ').map(shell_word).collect::<Vec<_>>().join(" ")
 }
 
-/// A text as one word, quoted if a shell would read something else in it.
+/// A string as one word, shell-quoted if needed.
 pub fn shell_word(text: &str) -> String {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "_-./:,=@%+…".contains(letter);
     if !text.is_empty() && text.chars().all(is_plain) {

@@ -1,4 +1,4 @@
-//! Lengths of time, for users.
+//! Formats durations for users.
 
 use std::time::Duration;
 

@@ -1,36 +1,36 @@
-//! How long somebody waits after wrong passwords, on all nodes together.
+//! Cluster-wide throttling after failed logins.
 //!
-//! One client is slowed down soon. Many clients that try one name are slowed down later and never for long, so that nobody can lock a
-//! person out.
+//! A single client is throttled early. Many clients that try one user name are throttled later and only briefly, so
+//! that nobody can lock a user out.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// The wrong passwords that cost a client nothing.
+/// The number of failed logins per client before throttling begins.
 const FREE_FOR_CLIENT: u32 = 4;
-/// The longest time that a client waits.
+/// The maximum delay for a client.
 const MAX_WAIT_OF_CLIENT: Duration = Duration::from_secs(300);
-/// The wrong passwords for a name, by whomever, that cost nothing.
+/// The number of failed logins per user name, from any client, before throttling begins.
 const FREE_FOR_NAME: u32 = 50;
-/// The time after each further one.
+/// The delay after each further failure.
 const WAIT_FOR_NAME: Duration = Duration::from_secs(10);
 
-/// The wrong passwords of some time.
+/// The recent failed logins.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct FailedLogins {
-    /// Those from this client, whatever the name.
+    /// The failures from this client, for any name.
     pub of_client: u32,
     /// The time since the last one of them, in milliseconds.
     pub client_ago_ms: u64,
-    /// Those for this name, from any client.
+    /// The failures for this name, from any client.
     pub for_name: u32,
     /// The time since the last one of them, in milliseconds.
     pub name_ago_ms: u64,
 }
 
 impl FailedLogins {
-    /// Those of two nodes.
+    /// Combines the counts of two nodes.
     pub fn and(self, other: FailedLogins) -> FailedLogins {
         let latest = |(a, a_ago): (u32, u64), (b, b_ago): (u32, u64)| match (a, b) {
             (0, _) => b_ago,

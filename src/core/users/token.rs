@@ -11,7 +11,7 @@ use crate::tables::{Field, Kind, Role};
 pub struct Token {
     /// Its name.
     pub name: String,
-    /// What it permits.
+    /// Its scope.
     #[serde(serialize_with = "write_scope", deserialize_with = "read_scope")]
     pub scope: TokenScope,
     /// See [`Token::hash_of`].

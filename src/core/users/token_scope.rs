@@ -1,4 +1,4 @@
-//! What a token permits: its scope, and the text of it.
+//! The scope of a token, and its text form.
 //!
 //! The text has no spaces, because a stored token is `NAME SCOPE HASH`. `,` and `:` separate its parts, so names have them
 //! escaped.
@@ -11,17 +11,17 @@ use serde::{Deserialize, Serialize};
 use crate::access::{NotCovered, RecordLimits, within};
 use crate::zone::{Change, Name, RecordType, Zone};
 
-/// What a client may do.
+/// The permissions of a client.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum TokenScope {
-    /// See everything but secrets.
+    /// Read everything except secrets.
     Read,
-    /// The same, and also the devices of clients and what they ask for.
+    /// As `Read`, plus client devices and the query log.
     Queries,
-    /// See what clients without a token may see, and change some records of zones that exist.
+    /// Read what anonymous clients may read, and change some records of existing zones.
     Records(RecordsScope),
-    /// See everything but secrets, and edit these zones, or all if there are none, and delete them.
+    /// Read everything except secrets, and edit and delete these zones, or all if none are listed.
     Edit(Vec<Name>),
     /// Everything.
     Admin,
@@ -44,7 +44,7 @@ impl TokenScope {
         TokenScope::Records(RecordsScope { zones: vec![zone.clone()], limits })
     }
 
-    /// What is wrong with the scope for a token of this name.
+    /// Why the scope is invalid for a token with this name.
     pub fn misfit(&self, token: &str) -> Option<String> {
         let TokenScope::Records(RecordsScope { zones, limits }) = self else { return None };
         let own: Option<Name> = token.parse().ok();
@@ -61,7 +61,7 @@ impl RecordsScope {
         RecordsScope { zones, limits: RecordLimits::of_token(None, None).expect("no words are wrong") }
     }
 
-    /// The zones. Without any, all are meant.
+    /// The zones. Empty means all.
     pub fn zones(&self) -> &[Name] {
         &self.zones
     }

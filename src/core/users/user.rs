@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::user_scope::UserScope;
 use crate::tables::{Field, Kind, Role};
 
-/// The most bytes of a name.
+/// The maximum length of a name, in bytes.
 const MAX_NAME: usize = 63;
 
 /// A user. After concurrent changes, the user has what all scopes permit, and all new passwords work.

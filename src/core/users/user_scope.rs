@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::token_scope::TokenScope;
 
-/// The word after a scope for the permission to see who asked what.
+/// The scope suffix that grants access to the query log.
 const QUERIES: &str = "+queries";
 
-/// What a user may do: a scope as for tokens, and perhaps seeing who asked what. Written `edit+queries`.
+/// A user's scope: a token scope, optionally with access to the query log. Written `edit+queries`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 #[schemars(with = "String")]
@@ -18,7 +18,7 @@ const QUERIES: &str = "+queries";
 pub struct UserScope {
     /// The scope.
     pub scope: TokenScope,
-    /// Whether the user sees who asked what, though the scope does not say so.
+    /// Whether the user may read the query log, regardless of the scope.
     pub sees_queries: bool,
 }
 

@@ -1,4 +1,4 @@
-//! The wrong passwords that a node has refused lately. Nodes ask each other for them before they check a password.
+//! A node's recent failed logins. Nodes request them from each other before they check a password.
 
 use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv6Addr};
@@ -8,7 +8,7 @@ use super::failed_logins::FailedLogins;
 
 /// How long an attempt counts.
 const MEMORY: Duration = Duration::from_secs(15 * 60);
-/// The most attempts that a node notes.
+/// The maximum number of attempts that a node records.
 const MAX_NOTED: usize = 10_000;
 /// The attempts that a node has refused.
 #[derive(Debug, Default)]
@@ -17,7 +17,7 @@ pub struct WrongPasswords {
 }
 
 impl WrongPasswords {
-    /// Notes an attempt.
+    /// Records an attempt.
     pub fn note(&mut self, now_ms: u64, client: IpAddr, name: &str) {
         if self.noted.len() >= MAX_NOTED {
             self.noted.pop_front();
@@ -25,7 +25,7 @@ impl WrongPasswords {
         self.noted.push_back((now_ms, network(client), name.to_lowercase()));
     }
 
-    /// Those that count for this client and this name.
+    /// The attempts that count for this client and this name.
     pub fn count(&mut self, now_ms: u64, client: IpAddr, name: &str) -> FailedLogins {
         let is_old = |(at_ms, ..): &(u64, IpAddr, String)| now_ms.saturating_sub(*at_ms) > MEMORY.as_millis() as u64;
         while self.noted.front().is_some_and(is_old) {

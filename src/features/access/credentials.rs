@@ -1,5 +1,5 @@
-//! Who made the tokens, keys and rules of the cluster, when they were last used, and who was refused. Each node knows its own
-//! clients, so all members are asked.
+//! The credential audit: the creator and last use of each token, key and rule, and refused clients. Each node knows
+//! only its own clients, so all members are queried.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -16,7 +16,7 @@ use crate::inquiry::{LastUses, ListRefusals, MemberRequest};
 use crate::tables::{Author, Kind, Row};
 use crate::users::Token;
 
-/// How much clocks of nodes may differ. An earlier use belongs to a former entry with the same name.
+/// The tolerated clock skew between nodes. An earlier use belongs to a former entry with the same name.
 const CLOCKS_DIFFER_MS: u64 = 60_000;
 
 /// The author of a token, a key or a rule.
@@ -24,7 +24,7 @@ const CLOCKS_DIFFER_MS: u64 = 60_000;
 pub struct MadeBy {
     /// The user or the token. Empty if the node did not know the user.
     pub who: String,
-    /// The node that took the request.
+    /// The node that received the request.
     pub node: String,
     /// When, in milliseconds since 1970.
     pub at_ms: u64,
@@ -35,7 +35,7 @@ pub struct MadeBy {
 pub struct LastUse {
     /// When, in milliseconds since 1970.
     pub at_ms: u64,
-    /// The address of the client. Of the other server if the node itself has signed a message with a key.
+    /// The client's address, or the remote server's if the node itself signed a message with the key.
     pub client: IpAddr,
     /// The node.
     pub node: String,
@@ -44,17 +44,17 @@ pub struct LastUse {
 /// A token, a key or a rule with its author and its last use.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct CredentialReport {
-    /// What it is.
+    /// The kind of credential.
     pub kind: CredentialKind,
     /// The name of the token or the key, or the text of the rule.
     pub name: String,
-    /// Who made it. Entries from releases that did not note that have no author.
+    /// Its creator. Absent for entries from releases that did not record it.
     pub made: Option<MadeBy>,
     /// The last use, if a member knows one.
     pub last_use: Option<LastUse>,
 }
 
-/// A member that did not say what was asked.
+/// A member that did not respond.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct SilentMember {
     /// Its name.
@@ -137,7 +137,7 @@ impl MadeBy {
 }
 
 impl KnownUses {
-    /// The last use of an entry since it was made.
+    /// The last use of an entry since it was created.
     pub(crate) fn last(&self, kind: CredentialKind, name: &str, made: Option<&MadeBy>) -> Option<LastUse> {
         let last = self.last.get(&Credential { kind, name: name.to_owned() })?;
         let is_of_former = made.is_some_and(|made| last.at_ms + CLOCKS_DIFFER_MS < made.at_ms);
@@ -151,7 +151,7 @@ impl KnownUses {
 }
 
 impl AccessFeature {
-    /// Asks all members when they last accepted each token, key and rule.
+    /// Queries all members for when they last accepted each token, key and rule.
     pub(crate) async fn credential_uses(&self) -> KnownUses {
         let (replies, silent) = self.ask_everybody(LastUses, self.audit.uses()).await;
         let mut last = BTreeMap::<Credential, LastUse>::new();
@@ -166,8 +166,7 @@ impl AccessFeature {
         KnownUses { last, silent }
     }
 
-    /// The answers of all members, this node included, and the members without an answer. Those that are down are among
-    /// them.
+    /// The responses of all members, this node included, and the members that are down or did not respond.
     async fn ask_everybody<Q: MemberRequest>(
         &self,
         request: Q,

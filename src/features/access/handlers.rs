@@ -1,4 +1,4 @@
-//! The TSIG keys of the cluster, and the rules about what clients may do.
+//! Handlers for TSIG keys and access rules.
 
 use axum::Json;
 use axum::body::Bytes;
@@ -33,7 +33,7 @@ pub struct SharedKey {
 pub struct AddKeys {
     /// Keys that exist elsewhere.
     pub keys: Vec<SharedKey>,
-    /// The name of a key to be made.
+    /// The name of a key to generate.
     pub new: Option<Name>,
     /// Its algorithm.
     pub algorithm: Option<String>,
@@ -42,7 +42,7 @@ pub struct AddKeys {
 /// A rule that was added.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct AddedRule {
-    /// The rule in its usual form.
+    /// The rule in its canonical form.
     pub rule: String,
     /// The key or the zone of the rule, if it does not exist yet. The rule has no effect without it.
     pub missing: Vec<String>,
@@ -131,7 +131,7 @@ pub(crate) async fn remove_rule(
     Ok((shared.revoke(RowChange::remove::<Rule>(&rule.to_string()).into(), &caller).await?, Json(rule.to_string())))
 }
 
-/// Reads the JSON in a request.
+/// Parses a JSON request body.
 pub(crate) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
     // An optional body may be left out. For a required one, the error below describes the empty body.
     if body.trim_ascii().is_empty()

@@ -1,7 +1,8 @@
-//! Revocations: they apply at once on every reachable member, and the answer names the members that did not confirm them.
+//! Revocations: they apply at once on every reachable member, and the response lists the members that did not confirm
+//! them.
 //!
-//! The edit of the catalog spreads like any other. But a member applies an edit only after it has stored it, so each is also
-//! told directly, and then refuses the credential from memory.
+//! The catalog edit replicates like any other. But a member applies an edit only after storing it, so each is also
+//! notified directly, and then refuses the credential from memory.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -31,21 +32,21 @@ use crate::zone::catalog_name;
 const DISK_TIME: Duration = Duration::from_secs(10);
 /// How long a member may take to confirm.
 const CONFIRM_TIME: Duration = Duration::from_secs(3);
-/// How long a member waits for the stored edit. A user with new rights then never lacks an entry on a healthy node.
+/// How long a member waits for the stored edit. A user with a new scope then never lacks an entry on a healthy node.
 const STORE_TIME: Duration = Duration::from_millis(500);
 /// The pause before a member, or this node's catalog, is checked again.
 const AGAIN: Duration = Duration::from_millis(20);
 /// The pause between two attempts to store logouts.
 const LOGOUT_PAUSE: Duration = Duration::from_secs(5);
 
-/// The headers of an answer with the names of members, separated by commas.
+/// The response headers with comma-separated member names.
 const CONFIRMED: HeaderName = HeaderName::from_static("x-grapevine-confirmed");
 const PENDING: HeaderName = HeaderName::from_static("x-grapevine-pending");
 const DOWN: HeaderName = HeaderName::from_static("x-grapevine-down");
 
 /// The members that have and have not confirmed a revocation. All lists are empty if nothing was revoked.
 ///
-/// It is sent in headers, because released clients expect the bodies of these answers to be `null` or a string.
+/// It is sent in headers, because released clients expect the bodies of these responses to be `null` or a string.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Confirmation {
     /// The number of members that refuse the credential, including this one.
@@ -57,7 +58,7 @@ pub struct Confirmation {
 }
 
 impl Confirmation {
-    /// Reads the headers of an answer. A node of an earlier release sends none.
+    /// Reads the headers of a response. A node of an earlier release sends none.
     pub(crate) fn read(headers: &HeaderMap) -> Confirmation {
         let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
         let names = |name| text(name).into_iter().flat_map(|names| names.split(", ")).map(str::to_owned).collect();
@@ -137,14 +138,14 @@ impl AccessFeature {
         )))
     }
 
-    /// Has another member make a change of an entry that this node lacks, for example because its disk is full. `None` if
-    /// no member did.
+    /// Delegates the change of an entry that this node lacks, for example because its disk is full, to another member.
+    /// `None` if no member made it.
     pub(crate) async fn revoke_elsewhere(&self, removal: Removal, caller: &Caller) -> Option<Confirmation> {
         let revocations = self.store_elsewhere(removal, caller).await?;
         Some(self.confirm(revocations).await)
     }
 
-    /// Applies revocations on this node, and tells all other members.
+    /// Applies revocations on this node, and notifies all other members.
     pub(crate) async fn confirm(&self, revocations: Revocations) -> Confirmation {
         if revocations.is_empty() {
             return Confirmation::default();
@@ -173,7 +174,7 @@ impl AccessFeature {
         confirmation
     }
 
-    /// The present status, or the last one if the node is in a long step.
+    /// The current status, or the last one if the node is in a long step.
     async fn quick_status(&self) -> Arc<NodeStatus> {
         timeout(STORE_TIME, self.cluster.status_handle.now())
             .await
@@ -216,7 +217,7 @@ impl AccessFeature {
         }
     }
 
-    /// Asks one member after another to store a revocation. Returns what it has revoked in that member's catalog.
+    /// Asks one member after another to store a revocation. Returns the resulting revocations in that member's catalog.
     async fn store_elsewhere(&self, removal: Removal, caller: &Caller) -> Option<Revocations> {
         /// Further members would take longer than a client waits.
         const MAX_TRIED: usize = 5;

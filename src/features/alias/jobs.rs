@@ -1,4 +1,5 @@
-//! The jobs that keep the addresses of ALIAS records. They write them into the zone, so secondaries without ALIAS support serve them too.
+//! The jobs that refresh the addresses of ALIAS records. They write them into the zone, so secondaries without ALIAS
+//! support serve them too.
 
 use std::collections::{BTreeSet, HashSet};
 use std::net::IpAddr;
@@ -22,18 +23,18 @@ use crate::replica::{
 use crate::resolver::ResolverSlot;
 use crate::zone::{Alias, Change, Name, Rdata, Record, RecordKey, RecordType, Zone, ZoneSet};
 
-/// The most targets that are looked up at once.
+/// The maximum number of concurrent target lookups.
 const MAX_LOOKS: usize = 64;
-/// The bounds of the time between two looks at a target, whatever its TTL.
+/// The bounds of the interval between lookups of a target, regardless of its TTL.
 const LEAST_PAUSE: Duration = Duration::from_secs(5);
 const MOST_PAUSE: Duration = Duration::from_secs(3600);
-/// How soon a target is looked up again if nobody can tell.
+/// The retry interval after an inconclusive lookup.
 const TRY_AGAIN: Duration = Duration::from_secs(10);
-/// The least time between two edits of one name.
+/// The minimum interval between two edits of one name.
 const EDIT_EVERY: Duration = Duration::from_secs(60);
 /// The TTL of the addresses in seconds, unless the alias has a lower one. So a change reaches clients soon.
 const TTL: u32 = 60;
-/// How many addresses the catalog remembers of one alias, former ones included.
+/// How many addresses the catalog records per alias, former ones included.
 const REMEMBERED: usize = 600;
 
 /// An alias with its zone.
@@ -46,7 +47,7 @@ pub(crate) struct AliasJob {
     pub(crate) began: Instant,
 }
 
-/// What the owner of an alias remembers.
+/// The state that an alias's owner keeps.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FollowedAlias {
     answered: AnsweredAddresses,
@@ -94,7 +95,7 @@ impl Job for AliasJob {
 }
 
 impl AliasJob {
-    /// Writes what follows from a look. Returns how long to wait if it is too early for that.
+    /// Writes the result of a lookup. Returns the time to wait if it is too early to edit.
     async fn apply(
         &self,
         origin: &Name,
@@ -202,7 +203,7 @@ async fn edit(cluster: &Cluster, zone: &Name, target: &Name, changes: Vec<Change
     cluster.execute(Command::Edit(edit)).await.map(drop)
 }
 
-/// All aliases in zones that the cluster edits. Zones from elsewhere stay as they are.
+/// All aliases in zones that the cluster edits. External zones are not modified.
 fn aliases_in(zones: &ZoneSet) -> HashSet<ZoneAlias> {
     let with: Vec<&Arc<Zone>> = zones.iter().filter(|zone| zone.has_aliases() && !zone.is_hidden()).collect();
     if with.is_empty() {
@@ -223,7 +224,7 @@ fn without_alias(zones: &ZoneSet) -> Vec<AliasNote> {
     notes.filter(|note| !has_alias(note)).collect()
 }
 
-/// The texts in the catalog about one alias.
+/// The catalog's strings for one alias.
 fn texts_about(zones: &ZoneSet, zone: &Name, owner: &Name) -> Vec<String> {
     let is_about = |text: &String| text.parse().is_ok_and(|note: AliasNote| note.owner == *owner);
     observations_of(zones, Observation::Alias, zone).into_iter().filter(is_about).collect()
@@ -241,7 +242,7 @@ fn key(owner: &Name, address: &IpAddr) -> RecordKey {
     RecordKey { owner: owner.clone(), rtype, rdata }
 }
 
-/// The changes after which a name has the wanted addresses instead of its own.
+/// The changes that replace a name's own addresses with the wanted ones.
 fn changes(zone: &Zone, alias: &Alias, own: &BTreeSet<IpAddr>, wanted: &BTreeSet<IpAddr>) -> Vec<Change> {
     let ttl = alias.ttl.min(TTL);
     let gone = own.difference(wanted).map(|address| Change::Remove(key(&alias.owner, address)));

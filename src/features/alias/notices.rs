@@ -1,4 +1,4 @@
-//! What users should know about names with ALIAS records.
+//! Notices about ALIAS records.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
@@ -10,13 +10,13 @@ use crate::replica::{AliasNote, AliasTarget, addresses_at, alias_notes, followin
 use crate::text::span;
 use crate::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet};
 
-/// The most names of one zone that are told.
+/// The maximum number of names reported per zone.
 const MAX_TOLD: usize = 20;
 /// How long a client waits for the addresses of a new alias.
 const LOOK_TIME: Duration = Duration::from_secs(4);
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
-/// The aliases without an address in a zone that is made elsewhere.
+/// The aliases without an address in a zone that is maintained externally.
 pub(crate) fn foreign_aliases(zone: &Zone) -> impl Iterator<Item = String> {
     zone.aliases_without_address().take(MAX_TOLD).map(|Alias { owner, target, .. }| {
         format!(
@@ -26,7 +26,7 @@ pub(crate) fn foreign_aliases(zone: &Zone) -> impl Iterator<Item = String> {
     })
 }
 
-/// The same for all such zones.
+/// The aliases without an address in all externally maintained zones.
 pub(crate) fn all_foreign_aliases(zones: &ZoneSet) -> Vec<String> {
     let with: Vec<_> = zones.iter().filter(|zone| zone.has_aliases() && !zone.is_hidden()).collect();
     let following = if with.is_empty() { BTreeSet::new() } else { following_zones(zones) };
@@ -94,7 +94,7 @@ impl AliasFeature {
         .collect()
     }
 
-    /// What is wrong with the target of an alias, and why no other server is asked about it, if none is.
+    /// The problem with an alias's target, and the reason if it is not resolved externally.
     fn alias_problem(&self, zones: &ZoneSet, zone: &Zone, alias: &Alias, note: &AliasNote) -> Option<String> {
         let problem = problem(zone, alias, note, UNIX_EPOCH.elapsed().unwrap_or_default())?;
         let resolver = self.resolver.get().filter(|_| zones.find(alias.target.as_wire()).is_none());
@@ -105,7 +105,7 @@ impl AliasFeature {
         })
     }
 
-    /// Waits until the aliases that an edit has added have their addresses. Returns what is wrong with the others.
+    /// Waits until the aliases that an edit has added have their addresses. Returns the problems of the others.
     pub(crate) async fn await_aliases(&self, origin: &Name, changes: &[Change]) -> Vec<String> {
         let owner = |change: &Change| match change {
             Change::Add(record) if record.rtype == RecordType::ALIAS => Some(record.owner.clone()),

@@ -1,4 +1,4 @@
-//! Looks up the addresses of an alias's target: in the cluster's own zones, or outside.
+//! Resolves an ALIAS target, in the cluster's own zones or externally.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -10,15 +10,15 @@ use crate::replica::addresses_at;
 use crate::resolver::{FoundAddresses, ResolverSlot, by_system, resolved};
 use crate::zone::{Alias, Name, NameEntry, RecordType, Zone, is_wire_occluded};
 
-/// How long an answer without a TTL of its own holds: from the own zones, or from the system's resolver.
+/// The TTL of answers that carry none: from local zones, or from the system resolver.
 const USUAL_TTL: Duration = Duration::from_secs(30);
 
-/// Where the way from an alias ends.
+/// The end of an alias chain.
 #[derive(PartialEq, Eq, Debug)]
 enum AliasEnd {
-    /// At a name in the own zones, with these addresses.
+    /// A name in the local zones, with these addresses.
     Own(BTreeSet<IpAddr>),
-    /// At a name that other servers answer about.
+    /// A name that other servers are authoritative for.
     Outside(Name),
     Missing,
     Circular,
@@ -57,7 +57,8 @@ fn addresses(found: BTreeSet<IpAddr>, ttl: Duration) -> TargetLook {
     TargetLook::Addresses([Some(v4), Some(v6)], ttl)
 }
 
-/// Follows an alias through the own zones. The addresses of further aliases on the way are only copies, so their targets count.
+/// Follows an alias through the local zones. The addresses of intermediate aliases are only copies, so their targets
+/// are used.
 fn end_of(zones: &ClusterSnapshot, alias: &Alias) -> AliasEnd {
     let (mut seen, mut name) = (BTreeSet::from([alias.owner.clone()]), alias.target.clone());
     while seen.insert(name.clone()) {
@@ -75,7 +76,7 @@ fn end_of(zones: &ClusterSnapshot, alias: &Alias) -> AliasEnd {
     AliasEnd::Circular
 }
 
-/// The records of a name, or of the wildcard that stands for it.
+/// The records of a name, or of the wildcard that matches it.
 fn entry<'z>(zone: &'z Zone, name: &Name) -> Option<NameEntry<'z>> {
     zone.get(name.as_wire()).or_else(|| {
         let mut above = name.parent()?;

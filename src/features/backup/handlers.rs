@@ -1,4 +1,4 @@
-//! Sends a backup while it is written.
+//! Streams a backup while it is written.
 
 use std::io;
 use std::pin::Pin;
@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use super::state::Ctx;
 use crate::admin::ApiError;
 
-/// The most pieces of a backup that wait for a slow reader.
+/// The maximum number of backup chunks buffered for a slow reader.
 const WAITING: usize = 4;
 /// How long a backup waits for a node that is starting.
 const START_TIME: Duration = Duration::from_secs(3);

@@ -1,7 +1,7 @@
-//! Changes of what is blocked for whom: names, lists, groups and pauses.
+//! Handlers that change blocking: names, lists, groups and pauses.
 //!
-//! The node checks each change when it makes the edit. Here the requests become typed changes, and the answers get what only this
-//! part of the node knows.
+//! The node validates each change when it makes the edit. This module converts requests to typed changes, and adds to
+//! the responses what only this layer knows.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
@@ -29,7 +29,7 @@ use crate::node::{Command, CommandError, Decide, Declare, Part, Together, Wait, 
 use crate::replica::{EditOrigin, EditSource};
 use crate::zone::Name;
 
-/// How a change is made.
+/// The options of a change.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ChangeOptions {
@@ -43,26 +43,27 @@ pub(crate) struct ChangeOptions {
     pub note: Option<String>,
 }
 
-/// Names to block, to allow, or to leave to the lists again.
+/// Names to block, allow or unblock.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NamesRequest {
-    /// Names, which stand for everything below them too. `ads-*.example.net` and `/EXPRESSION/` stand for all that match.
+    /// Names, including their subdomains. `ads-*.example.net` and `/EXPRESSION/` cover all matching names.
     pub names: Vec<String>,
-    /// When they are blocked or allowed, if not always.
+    /// The schedule during which they are blocked or allowed. Default: always.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hours: Option<HoursRequest>,
 }
 
-/// Hours of some days of the week, in the cluster's time zone.
+/// A weekly schedule, in the cluster's time zone.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HoursRequest {
-    /// Their beginning, such as `20:00`.
+    /// The start time, such as `20:00`.
     pub from: String,
-    /// Their end, such as `07:00`, which can be on the next day.
+    /// The end time, such as `07:00`, which can be on the next day.
     pub to: String,
-    /// The days on which they begin: `weekdays`, `weekends`, or days such as `mon,wed` and `sun-thu`. Without them, all.
+    /// The days on which it starts: `weekdays`, `weekends`, or days such as `mon,wed` and `sun-thu`. Default: every
+    /// day.
     #[serde(default)]
     pub days: Option<String>,
 }
@@ -81,13 +82,13 @@ pub struct ListRequest {
     pub name: String,
     /// Its URL, or `file://NODE/PATH` for a file on one node.
     pub source: String,
-    /// Whether its names are allowed, and not blocked.
+    /// Whether it is an allowlist.
     #[serde(default)]
     pub allow: bool,
-    /// The groups that it is for. Without any, it is for all clients.
+    /// The groups that it applies to. Empty means all clients.
     #[serde(default)]
     pub groups: Vec<String>,
-    /// When it counts, if not always.
+    /// The schedule during which it applies. Default: always.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hours: Option<HoursRequest>,
 }
@@ -98,26 +99,27 @@ pub struct ListRequest {
 pub struct ListGroupsRequest {
     /// The name of the list.
     pub name: String,
-    /// The groups that it is for. Without any, it is for all clients.
+    /// The groups that it applies to. Empty means all clients.
     pub groups: Vec<String>,
 }
 
-/// A group to make or to change.
+/// A group to create or change.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GroupRequest {
     /// Its short name.
     pub name: String,
-    /// All its clients: devices by their names, MAC addresses, addresses and networks. Without them, `add` and `remove` change the present ones.
+    /// All its clients: devices by their names, MAC addresses, addresses and networks. If absent, `add` and `remove`
+    /// change the current ones.
     #[serde(default)]
     pub clients: Option<Vec<String>>,
-    /// Clients that come to the group.
+    /// Clients to add.
     #[serde(default)]
     pub add: Vec<String>,
-    /// Clients that leave the group.
+    /// Clients to remove.
     #[serde(default)]
     pub remove: Vec<String>,
-    /// Whether what is blocked for all clients does not count for it. `null` leaves that as it is.
+    /// Whether the group is exempt from the rules for all clients. `null` leaves it unchanged.
     #[serde(default)]
     pub exempt: Option<bool>,
 }
@@ -126,7 +128,7 @@ pub struct GroupRequest {
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PauseRequest {
-    /// For how long, as `10m` or `2h`. To end a pause, leave it out.
+    /// The duration, as `10m` or `2h`. To end a pause, omit it.
     pub time: Option<String>,
     /// Only for the clients of this group.
     pub group: Option<String>,
@@ -324,7 +326,7 @@ fn bad(message: String) -> ApiError {
 }
 
 impl BlockingFeature {
-    /// Whom the names in a zone are blocked for.
+    /// The clients that a policy zone applies to.
     pub(super) fn place(&self, origin: Name) -> ForWhom {
         if origin.to_string() == POLICY_ZONE {
             return ForWhom::Everybody;
@@ -338,7 +340,7 @@ impl BlockingFeature {
         }
     }
 
-    /// The zone with the names. A group must exist.
+    /// The policy zone for these clients. A group must exist.
     pub(super) fn zone_at(&self, place: &ForWhom) -> Result<Name, ApiError> {
         let change = BlockingChange::Names { place: place.clone(), names: Vec::new(), action: None, hours: None };
         if let ForWhom::Group(group) = place
@@ -393,7 +395,7 @@ impl BlockingFeature {
         self.cluster.zones.load().state().client_of(group, |hardware| self.devices.known.addresses_of(hardware))
     }
 
-    /// What to do if a name is not there that a user wanted to remove: something else can block it.
+    /// Adds advice when a name to remove is not listed: another rule may block it.
     fn with_advice(&self, refused: ApiError, place: &ForWhom, names: &[Subject]) -> ApiError {
         let client = match place {
             ForWhom::Group(group) => self.client_of_group(group),
@@ -410,7 +412,7 @@ impl BlockingFeature {
         refused.and(&blocked_by.unwrap_or_else(|| "`grapevine block` lists all".to_owned()))
     }
 
-    /// Makes a change, and the policy zone if there is none yet.
+    /// Applies a change, and creates the policy zone if it is missing.
     pub(crate) async fn change_blocking(
         &self,
         change: BlockingChange,

@@ -14,7 +14,7 @@ use crate::inquiry::ListStates;
 use crate::node::NodeStatus;
 use crate::wall_clock::wall_ms;
 
-/// For so long a list may fail to be read without a word, in milliseconds.
+/// How long a list may fail to refresh before a notice appears, in milliseconds.
 const QUIET_MS: u64 = 3 * 86_400_000;
 
 pub(crate) const LIST_STATES: ApiRequest<(), Vec<ListState>> =
@@ -28,7 +28,7 @@ pub(crate) async fn lists(State(shared): Ctx, caller: Caller) -> Result<Json<Vec
 pub(crate) const LIST_URL: ApiRequest<(), String> =
     get("/v1/blocklists/{name}/url", "The whole URL of a blocklist, with its password");
 
-/// The whole URL of a list, which is sealed in the policy zone if it has a secret.
+/// The full URL of a list, which is encrypted in the policy zone if it has a secret.
 pub(crate) async fn url(State(shared): Ctx, Path(list): Path<String>) -> Result<Json<String>, ApiError> {
     let zones = shared.cluster.zones.load();
     let known = zones.state().blocking().list(&list);
@@ -38,7 +38,7 @@ pub(crate) async fn url(State(shared): Ctx, Path(list): Path<String>) -> Result<
 }
 
 impl BlockingFeature {
-    /// The state of each list. Only administrators get quotations: others could not fetch what the node has fetched.
+    /// The state of each list. Only administrators get excerpts: other users could not fetch what the node has fetched.
     pub(super) async fn list_states(&self, node_status: &NodeStatus, with_quotes: bool) -> Vec<ListState> {
         let own = self.lists.borrow().to_vec();
         let Answers { replies, .. } = self.cluster.members.ask_all(node_status, ListStates).await;
@@ -47,7 +47,7 @@ impl BlockingFeature {
         newest(states.map(|state| if with_quotes { state } else { state.without_quotes() }).collect())
     }
 
-    /// The lists that block nothing, or not what their publishers block today.
+    /// The lists that block nothing or are stale.
     pub(crate) fn failing_lists(&self, facts: &ClusterFacts) -> Vec<String> {
         let zones = self.cluster.zones.load();
         let is_there = |name: &str| list_origin(name).is_some_and(|origin| zones.get(&origin).is_some());
@@ -68,7 +68,7 @@ fn notice(state: &ListState, is_there: bool, now_ms: u64) -> Option<String> {
     (age_ms > QUIET_MS).then(|| format!("the blocklist {name} was not read for {days} days: {problem}"))
 }
 
-/// One state for each list. After the death of a node, another one refreshes its lists, and both may know them.
+/// One state for each list. After a node fails, another one refreshes its lists, and both may know them.
 fn newest(mut states: Vec<ListState>) -> Vec<ListState> {
     states.sort_by(|a, b| a.name.cmp(&b.name).then(b.read_ms.cmp(&a.read_ms)));
     states.dedup_by(|later, earlier| later.name == earlier.name);

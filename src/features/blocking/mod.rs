@@ -1,6 +1,6 @@
 //! Blocking: blocked and allowed names, blocklist subscriptions, client groups and pauses.
 //!
-//! `lists` downloads and converts blocklists. `sources` checks who may name a local file as a list.
+//! `lists` downloads and converts blocklists. `sources` checks who may use a local file as a list.
 
 pub(crate) mod change;
 pub(crate) mod commands;

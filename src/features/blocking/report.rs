@@ -1,4 +1,4 @@
-//! What is blocked for whom, as users and programs read it.
+//! Reports on the blocking configuration.
 
 use std::net::IpAddr;
 
@@ -16,10 +16,10 @@ use crate::tables::IgnoredRecord;
 use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
-/// What is blocked for whom, without the names.
+/// The blocking configuration, without the names.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct BlockingReport {
-    /// The pauses that last, a line each. Without any, the text says so.
+    /// The active pauses, one per line, or a sentence that there are none.
     pub pauses: String,
     /// The same pauses as data. Nodes of release 135870b omit it.
     #[serde(default)]
@@ -49,10 +49,10 @@ pub struct GroupReport {
     /// The networks of its clients.
     #[schemars(with = "Vec<String>")]
     pub clients: Vec<IpNet>,
-    /// Its devices: their names or MAC addresses, and `new` for those that nobody has named or put into a group.
+    /// Its devices: their names or MAC addresses, and `new` for those without a name or a group.
     #[serde(default)]
     pub devices: Vec<String>,
-    /// Whether what is blocked for all clients does not count for it.
+    /// Whether the group is exempt from the rules for all clients.
     pub exempt: bool,
     /// The lists for this group only.
     pub lists: Vec<String>,
@@ -67,18 +67,18 @@ pub struct GroupReport {
 pub struct ListReport {
     /// Its name.
     pub name: String,
-    /// Where it comes from, without a password or a token.
+    /// Its source, without a password or a token.
     pub source: String,
     /// The number of rules. `null` before the first download.
     pub rules: Option<usize>,
-    /// How the list was read, and what was left out.
+    /// The detected format, and a summary of skipped lines.
     pub read: Option<String>,
-    /// The groups that it is for. Without any, it is for all clients.
+    /// The groups that it applies to. Empty means all clients.
     pub groups: Vec<String>,
-    /// When it counts, such as `from 20:00 to 07:00 on weekdays`. `null` if always.
+    /// Its schedule, such as `from 20:00 to 07:00 on weekdays`. `null` if always.
     #[serde(default)]
     pub hours: Option<String>,
-    /// Whether its names are allowed, and not blocked.
+    /// Whether it is an allowlist.
     #[serde(default)]
     pub allow: bool,
     /// When its source was last read, in milliseconds since 1970.

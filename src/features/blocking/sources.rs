@@ -1,8 +1,8 @@
-//! Checks edits of the policy zone for what they reach outside it: local files as blocklists, and existing zones that would
+//! Checks edits of the policy zone for external effects: local files as blocklists, and existing zones that would
 //! become the zone of a group or a list.
 //!
-//! Only an administrator names a file. That is recorded in the catalog, and a node reads no file without the record. So the
-//! ways into the policy zone that do not pass here, such as zone files and dynamic updates, cannot name one either.
+//! Only an administrator may configure a file. The approval is recorded in the catalog, and a node reads no file
+//! without it. So edits that bypass this check, such as zone files and dynamic updates, cannot configure one either.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -34,7 +34,7 @@ impl Component for EditGuard {
 }
 
 impl EditGuard {
-    /// Gives the node a client's command that can change the policy zone. It may take `patience` longer than usual.
+    /// Submits a client's command that can change the policy zone. It may take `patience` longer than usual.
     pub(crate) async fn submit(
         &self,
         caller: &Caller,
@@ -74,8 +74,8 @@ impl EditGuard {
         Ok(result)
     }
 
-    /// The zone of a group or a list is hidden from clients, overwritten, and deleted with its owner. An ordinary zone can
-    /// have such a name too, and then that takes the permission to edit it.
+    /// The zone of a group or a list is hidden from clients, overwritten, and deleted with its owner. An ordinary zone
+    /// can have such a name too, and then this requires the permission to edit it.
     fn check_takeover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
         match zones.get(origin) {
@@ -86,7 +86,7 @@ impl EditGuard {
         }
     }
 
-    /// The zone of a removed group is deleted. If a user has written it, that takes the permission to delete it.
+    /// The zone of a removed group is deleted. If a user has written it, this requires the permission to delete it.
     pub(super) fn check_leftover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
         match self.cluster.zones.load().get(origin) {
             Some(zone) if group_of(origin).is_some() && !is_generated(zone) => {
@@ -96,7 +96,7 @@ impl EditGuard {
         }
     }
 
-    /// The sources that this client approves by naming them. Others than administrators may only keep the file of a list.
+    /// The sources that this client approves by naming them. Non-administrators may only keep the file of a list.
     async fn newly_approved(
         &self,
         caller: &Caller,

@@ -1,4 +1,4 @@
-//! Finds zones, names, nodes and devices by a part of their text, for users who do not know where to look.
+//! Global substring search over zones, names, nodes and devices.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -23,32 +23,32 @@ use crate::zone::{Name, RecordType, ZoneSet, catalog_name};
 /// The number of zones in a page.
 const USUAL_LIMIT: usize = 100;
 const MAX_LIMIT: usize = 1000;
-/// How many changes are read to find the zones that were changed last. The others follow by name.
+/// The number of changes read to find the most recently changed zones. The others follow by name.
 const CHANGES_READ: usize = 2000;
 /// The number of names, devices and nodes that a search finds.
 const FOUND: usize = 10;
 
-/// Which zones are wanted.
+/// The filter and order of a zone listing.
 #[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
 pub(crate) struct ZonesQuery {
     /// A part of the name.
     text: Option<String>,
-    /// `signed`, `mirrored`, `reverse`, or `attention` for those that need somebody.
+    /// `signed`, `mirrored`, `reverse`, or `attention` for zones that need an operator.
     kind: Option<String>,
     /// `changed` for the last changed first, `name`, or `size` for the largest first.
     order: Option<String>,
-    /// The number of zones to pass over.
+    /// The number of zones to skip.
     skip: Option<usize>,
     /// The number of zones, up to 1000.
     limit: Option<usize>,
 }
 
-/// Some zones.
+/// A page of zones.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ZonesPage {
     /// The zones.
     pub zones: Vec<ZoneRow>,
-    /// The number of those that are wanted.
+    /// The number of matching zones.
     pub found: usize,
     /// The number of all zones.
     pub total: usize,
@@ -60,7 +60,7 @@ pub struct ZoneRow {
     /// The zone.
     #[serde(flatten)]
     pub zone: ZoneStatus,
-    /// Whether clients get signatures, made here or elsewhere.
+    /// Whether the zone is signed, by this cluster or elsewhere.
     pub has_signatures: bool,
     /// The last change that this node has seen.
     pub last: Option<LastChange>,
@@ -71,11 +71,11 @@ pub struct ZoneRow {
 pub struct LastChange {
     /// When, in milliseconds since 1970.
     pub at_ms: u64,
-    /// Who made it. Empty for the nodes themselves.
+    /// The author. Empty for automatic changes.
     pub who: String,
-    /// What it was.
+    /// Its description.
     pub what: String,
-    /// The author's words about it.
+    /// The author's note.
     pub note: String,
 }
 
@@ -152,7 +152,7 @@ pub(crate) async fn zones(
 }
 
 impl ConsoleFeature {
-    /// The last change of the zones that were changed last.
+    /// The last change of each recently changed zone.
     async fn last_changes(&self) -> Result<HashMap<Name, LastChange>, ApiError> {
         let page = self.history.read_changes(None, None, CHANGES_READ).await?;
         let mut last = HashMap::new();
@@ -163,21 +163,21 @@ impl ConsoleFeature {
     }
 }
 
-/// What somebody looks for.
+/// A search query.
 #[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
 pub(crate) struct FindQuery {
     /// A part of a name, or an address.
     text: String,
 }
 
-/// What was found, the nearest first.
+/// The search results, best match first.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct FoundReport {
     /// Zones.
     pub zones: Vec<Name>,
     /// Names in zones.
     pub names: Vec<FoundName>,
-    /// Devices of clients, for whoever may see them.
+    /// Client devices, if the caller may see them.
     pub devices: Vec<FoundDevice>,
     /// Nodes.
     pub nodes: Vec<String>,
@@ -205,7 +205,7 @@ pub struct FoundDevice {
     pub addresses: Vec<IpAddr>,
 }
 
-/// The names that contain a text, or have an address.
+/// The names that contain a string, or have an address.
 fn names(zones: &ZoneSet, text: &TextSearch, may_read: impl Fn(&Name) -> bool) -> Vec<FoundName> {
     let address: Option<IpAddr> = text.text().parse().ok();
     let rdata = address.map(|address| match address {
@@ -237,7 +237,7 @@ fn names(zones: &ZoneSet, text: &TextSearch, may_read: impl Fn(&Name) -> bool) -
     found
 }
 
-/// Those that begin with the text come first, and short ones before long ones.
+/// Ranks prefix matches first, and short matches before long ones.
 fn nearest<T>(mut found: Vec<T>, text: &str, of: impl Fn(&T) -> String) -> Vec<T> {
     found.sort_by_cached_key(|it| {
         let name = of(it);

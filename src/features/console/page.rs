@@ -1,6 +1,6 @@
-//! The console for browsers: static files in the program. It gets everything from the API.
+//! The web console: static files embedded in the binary. It gets all data from the API.
 //!
-//! `index.html` comes with the first state of the cluster in it, so users see that before the page has asked for anything.
+//! `index.html` embeds the cluster's initial state, so the console renders before its first request.
 
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -9,11 +9,11 @@ use axum::response::{IntoResponse, Response};
 use super::state::Ctx;
 use crate::admin::{ApiError, Caller};
 
-/// Only the page's own scripts and styles are used, and it is shown in no frame.
+/// The Content Security Policy: only the console's own scripts and styles, and no framing.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; form-action 'none'; \
                       base-uri 'none'; frame-ancestors 'none'";
 
-/// The page, with the state that the client may see.
+/// Serves `index.html`, with the state that the client may see.
 pub(crate) async fn page(State(shared): Ctx, caller: Caller) -> Response {
     let state = if caller.reads() { shared.status.cached_status(&caller).await.to_string() } else { "null".to_owned() };
     let session = serde_json::to_string(&shared.users.session_of(&caller)).unwrap_or_default();
@@ -30,7 +30,7 @@ pub(crate) async fn page(State(shared): Ctx, caller: Caller) -> Response {
     (headers, page).into_response()
 }
 
-/// One of the other files. A browser asks whether it is still the same, because another node can have another release.
+/// Serves a static file. Browsers must revalidate it, because another node can run another release.
 pub(crate) async fn file(State(shared): Ctx, Path(name): Path<String>, headers: HeaderMap) -> Response {
     let Some(text) = shared.assets.text_of(&name) else {
         return ApiError::new(StatusCode::NOT_FOUND, format!("the console has no file {name:?}")).into_response();

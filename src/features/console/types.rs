@@ -1,4 +1,4 @@
-//! The types of the API for the type checker of the console's scripts, made from the OpenAPI document.
+//! Generates the API's TypeScript types from the OpenAPI document, to type-check the console's scripts.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::admin::document::document;
 use crate::features::routes;
 
-/// What the page gets as events, made of types in the document, and what elements are made of.
+/// The types of the console's events, built from the document's types, and of element children.
 const EVENTS: &str = "\
 export type PageState = {
   node: string, cluster: string, at_ms: number, overview: Overview, members: MemberView[], zones: ZoneView[], zone_count: number,
@@ -17,7 +17,7 @@ export type PageState = {
 export type Child = Node | string | number | null | undefined | false | readonly Child[];
 ";
 
-/// A schema as a type of TypeScript.
+/// Converts a schema to a TypeScript type.
 fn type_of(schema: &Value) -> String {
     let parts = |key: &str| schema[key].as_array().cloned();
     if let Some(name) = schema["$ref"].as_str() {

@@ -1,4 +1,4 @@
-//! The devices of clients, as all nodes together see them, and the names that users give them.
+//! Handlers that list client devices, merged from all nodes, and name them.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -28,31 +28,31 @@ use crate::ports::DeviceLookup;
 use crate::querylog::{AskingClient, WantedClients};
 use crate::zone::{Name, RecordType};
 
-/// The devices, and what keeps the nodes from seeing more.
+/// The devices, and the problems that limit their discovery.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct DevicesReport {
-    /// The devices: first those with names.
+    /// The devices, named ones first.
     pub devices: Vec<DeviceReport>,
-    /// Problems, each with the way out.
+    /// Problems, each with a remedy.
     pub notes: Vec<String>,
 }
 
 /// One device.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct DeviceReport {
-    /// Its name. `null` if nobody has given it one, and neither has it.
+    /// Its name. `null` if neither a user nor the device has set one.
     pub name: Option<String>,
     /// Whether a user has given it the name. Otherwise it comes from a DHCP server or a reverse zone.
     pub is_named: bool,
     /// Its MAC addresses.
     pub hardware: Vec<String>,
-    /// Whether it makes up its MAC address, and may come back with another one.
+    /// Whether its MAC address is randomised, and may therefore change.
     pub is_random: bool,
-    /// Its addresses, those in use last first.
+    /// Its addresses, most recently used first.
     pub addresses: Vec<IpAddr>,
     /// Its group, if it is in one.
     pub group: Option<String>,
-    /// When it was last seen, in milliseconds since 1970. `null` if no node remembers.
+    /// When it was last seen, in milliseconds since 1970. `null` if no node has a record.
     pub seen_ms: Option<u64>,
 }
 
@@ -137,8 +137,8 @@ impl DevicesFeature {
         Ok(BlockingChange::NameDevice { addresses: addresses.collect(), mark, name: name.clone() })
     }
 
-    /// What a device is known by, the best first: its MAC address if no other device has it, and its addresses. `text` is one
-    /// of them, or a name that it has. Empty if it is not known.
+    /// A device's identifiers, best first: its MAC address if unique, and its addresses. `text` is one of them, or its
+    /// name. Empty if the device is unknown.
     fn marks_of(&self, text: &str) -> Vec<GroupMember> {
         let (zones, devices) = (self.cluster.zones.load(), &self.known);
         let of_hardware = |hardware: HardwareAddress| {
@@ -170,15 +170,15 @@ impl DevicesFeature {
         }
     }
 
-    /// The addresses whose devices call themselves so.
+    /// The addresses of the devices that announce this host name.
     fn named_by_itself(&self, name: &str) -> Vec<Sighting> {
         let is_meant =
             |seen: &Sighting| seen.host.as_deref().is_some_and(|host| short(host).eq_ignore_ascii_case(name));
         self.known.all().into_iter().filter(is_meant).collect()
     }
 
-    /// The members of a group that users mean by these texts. A device that only calls itself so is meant by its MAC address,
-    /// so that no other one can take its place.
+    /// Resolves these strings to group members. A device that matches only by its announced name is added by MAC
+    /// address, so that no other device can impersonate it.
     pub(crate) fn members(
         &self,
         texts: &[String],
@@ -217,7 +217,7 @@ impl DevicesFeature {
         self.marks_of(text).iter().find_map(addresses)
     }
 
-    /// A note if the network's router asks for all devices behind it, so that they look like one.
+    /// A note if the network's router forwards the queries of all devices behind it, so that they look like one.
     async fn hiding_router(&self) -> Option<String> {
         let gateways = crate::cluster::blocking(gateways).await.ok()?.ok()?;
         let router = gateways.into_iter().find(|gateway| self.known.has_asked(*gateway))?;
@@ -229,7 +229,7 @@ impl DevicesFeature {
     }
 }
 
-/// The names of devices, for lists of what they do.
+/// The names of devices, for lists of their queries.
 pub(crate) struct DeviceNames(HashMap<GroupMember, String>);
 
 impl DeviceNames {
@@ -261,7 +261,7 @@ impl DevicesFeature {
         DeviceNames(names)
     }
 
-    /// The clients that a user means: a device with all its addresses, or a network.
+    /// Resolves a client filter: a device with all its addresses, or a network.
     pub(crate) fn wanted_clients(&self, text: &str) -> Result<WantedClients, ApiError> {
         let marks = match GroupMember::read(text) {
             Some(network @ GroupMember::Network(_)) if !network.is_single() => vec![network],
@@ -285,7 +285,7 @@ impl DevicesFeature {
     }
 }
 
-/// What all nodes have seen, each address once.
+/// The sightings of all nodes, one per address.
 struct KnownSightings(BTreeMap<IpAddr, Sighting>);
 
 impl KnownSightings {
@@ -341,7 +341,7 @@ impl KnownSightings {
     }
 }
 
-/// What one line of the list is about.
+/// The subject of one row of the list.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum RowKey {
     Named(String),
@@ -391,7 +391,7 @@ fn blocking_address(key: &RowKey, zones: &ClusterSnapshot) -> Option<IpAddr> {
     zones.state().blocking().device(name)?.addresses.first().copied()
 }
 
-/// The name that a device has given itself, or that a reverse zone has for one of its addresses.
+/// The name that a device announces, or that a reverse zone has for one of its addresses.
 fn own_name(seen: &[&Sighting], zones: &ClusterSnapshot) -> Option<String> {
     let host = seen.iter().find_map(|seen| seen.host.clone());
     host.or_else(|| seen.iter().find_map(|seen| reverse_name(seen.address, zones)))

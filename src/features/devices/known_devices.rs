@@ -1,4 +1,4 @@
-//! The devices that this node knows, for the threads that answer. They only read, unless an address is new.
+//! This node's device index, shared with the query threads. They only read it, unless an address is new.
 
 use std::hash::BuildHasher;
 use std::net::IpAddr;
@@ -18,26 +18,26 @@ use crate::net::HardwareAddress;
 use crate::netlink::ask_for;
 use crate::ports::DeviceLookup;
 
-/// The parts of the table for readers. Threads that write to one do not stop those that read others.
+/// The number of shards. A writer to one does not block readers of the others.
 const PARTS: usize = 64;
-/// The most news that wait for the other members. They get further ones when they ask.
+/// The maximum number of sightings queued for other members. They get the rest when they request it.
 const MAX_NEWS: usize = 4096;
 
 /// How long a query waits for the MAC address of its client. In a wireless network, a phone that sleeps takes a while.
 const NEIGHBOUR_TIME: Duration = Duration::from_millis(300);
 
-/// All devices, with the addresses that they have now.
+/// All devices, with their current addresses.
 #[derive(Debug)]
 pub struct KnownDevices {
     hasher: DefaultHashBuilder,
     parts: Vec<RwLock<HashMap<IpAddr, ReadyAddress>>>,
     table: Mutex<DeviceTable>,
     lookup: Mutex<NeighbourLookup>,
-    /// Wakes those who wait for an address.
+    /// Wakes the tasks that wait for an address.
     arrivals: Notify,
-    /// What other members should know.
+    /// Sightings for the other members.
     news: mpsc::Sender<Sighting>,
-    /// What keeps this node from seeing devices, each with the remedy.
+    /// The problems that limit device discovery, each with its remedy.
     problems: Mutex<HashMap<String, String>>,
 }
 
@@ -45,9 +45,9 @@ pub struct KnownDevices {
 #[derive(Debug)]
 struct ReadyAddress {
     device: Option<Arc<ClientDevice>>,
-    /// When a client last asked from there, in seconds since 1970. 0 if none has.
+    /// When a client last sent a query from it, in seconds since 1970. 0 if never.
     seen_s: AtomicU64,
-    /// Whether its next use is to be noted, see [`DeviceTable::is_doubtful`].
+    /// Whether its next use is to be recorded, see [`DeviceTable::is_doubtful`].
     is_doubtful: bool,
 }
 
@@ -76,7 +76,7 @@ impl FindsDevices for KnownDevices {
 }
 
 impl KnownDevices {
-    /// Without any device yet. The other end gets what other members should know.
+    /// Creates an empty index. The receiver gets the sightings for other members.
     pub fn new() -> (KnownDevices, mpsc::Receiver<Sighting>) {
         let (news, for_members) = mpsc::channel(MAX_NEWS);
         let known = KnownDevices {
@@ -99,13 +99,13 @@ impl KnownDevices {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether a client has asked from this address.
+    /// Whether a client has sent a query from this address.
     pub fn has_asked(&self, address: IpAddr) -> bool {
         let part = self.part(address).read().unwrap_or_else(PoisonError::into_inner);
         part.get(&address).is_some_and(|known| known.seen_s.load(Ordering::Relaxed) > 0)
     }
 
-    /// Finds out about a client whose address is new, or whose device may have several addresses at once.
+    /// Identifies a client whose address is new, or whose device may have several addresses at once.
     #[cold]
     fn identify(
         &self,
@@ -139,8 +139,8 @@ impl KnownDevices {
         Ok(device)
     }
 
-    /// Finds out the MAC address of a client in a local network. If the kernel does not know it yet, this waits a moment. Clients
-    /// without one are told by their addresses.
+    /// Looks up the MAC address of a client in a local network. If the kernel does not know it yet, this waits briefly.
+    /// Clients without one are identified by their addresses.
     async fn await_neighbour(&self, client: IpAddr) {
         if self.known(client).is_some() {
             return;
@@ -173,7 +173,7 @@ impl KnownDevices {
         self.refresh(&changed);
     }
 
-    /// Takes in what this node sees without a query.
+    /// Records a local sighting that did not come from a query.
     pub fn see(&self, seen: Sighting) {
         let now_s = now_s();
         let is_new = self.table().get(seen.address).is_none_or(|known| {
@@ -188,7 +188,7 @@ impl KnownDevices {
         }
     }
 
-    /// Takes in what another member has seen.
+    /// Records another member's sightings.
     pub fn learn(&self, all: &[Sighting]) {
         let now_s = now_s();
         for seen in all.iter().filter(|seen| !seen.address.is_loopback()) {
@@ -202,7 +202,7 @@ impl KnownDevices {
         let _ = self.news.try_send(seen);
     }
 
-    /// Makes what has changed ready for queries.
+    /// Publishes the changed addresses to the query threads.
     fn refresh(&self, changed: &[IpAddr]) {
         for &address in changed {
             let (device, is_doubtful, is_known) = {
@@ -219,7 +219,7 @@ impl KnownDevices {
         }
     }
 
-    /// Notes what keeps the node from seeing some devices, or that it does not any more.
+    /// Records or clears a problem that limits device discovery.
     pub fn note_problem(&self, place: &str, problem: Option<String>) {
         let mut problems = self.problems.lock().unwrap_or_else(PoisonError::into_inner);
         match problem {
@@ -228,7 +228,7 @@ impl KnownDevices {
         }
     }
 
-    /// What keeps the node from seeing some devices, each with the remedy.
+    /// The problems that limit device discovery, each with its remedy.
     pub fn problems(&self) -> Vec<String> {
         let problems = self.problems.lock().unwrap_or_else(PoisonError::into_inner);
         let mut problems: Vec<String> = problems.values().cloned().collect();

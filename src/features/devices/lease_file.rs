@@ -1,5 +1,5 @@
-//! The lease files of DHCP servers: who has which address. Those of dnsmasq have a lease on each line, and those of Kea are tables
-//! that grow: the last line about an address counts.
+//! Parses DHCP lease files. dnsmasq writes one lease per line. Kea appends to a table, where the last line for an
+//! address wins.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -7,9 +7,9 @@ use std::net::IpAddr;
 use crate::devices::Sighting;
 use crate::net::HardwareAddress;
 
-/// The first column in files of Kea.
+/// The first column in Kea's files.
 const KEA: &str = "address,";
-/// What dnsmasq writes for a device without a name.
+/// dnsmasq's placeholder for a device without a name.
 const NO_NAME: &str = "*";
 
 /// The leases in a file that are valid at this time. `written_s` is when the file was written.
@@ -66,7 +66,7 @@ fn leases_of_kea(text: &str, now_s: u64) -> Vec<Sighting> {
     leases.into_iter().map(|(_, lease)| lease).collect()
 }
 
-/// The MAC address in the id of a DHCPv6 client, if it was made from an Ethernet address (RFC 8415 §11.2, §11.4).
+/// The MAC address in a DHCPv6 client's DUID, if it was derived from an Ethernet address (RFC 8415 §11.2, §11.4).
 fn hardware_of_duid(duid: &str) -> Option<HardwareAddress> {
     let bytes: Option<Vec<u8>> = duid.split(':').map(|byte| u8::from_str_radix(byte, 16).ok()).collect();
     match &bytes?[..] {

@@ -1,4 +1,4 @@
-//! Follows the lease files of DHCP servers on this machine.
+//! Watches the lease files of local DHCP servers.
 
 use std::collections::{BTreeMap, HashSet};
 use std::io;
@@ -19,15 +19,15 @@ use crate::named_file::read_soon;
 use crate::net::HardwareAddress;
 use crate::text::{shell_word, text_of};
 
-/// How often the files are looked at.
+/// How often the files are polled.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// The longest file that is read. A million leases need less.
+/// The maximum file size. A million leases need less.
 const MAX_BYTES: u64 = 256 << 20;
 
 /// The state of a file when it was read.
 type FileState = (u64, i64, i64, u64);
 
-/// What was read from a file.
+/// The result of reading a file.
 #[derive(Default)]
 struct ReadFile {
     state: Option<FileState>,
@@ -100,7 +100,7 @@ fn look(path: &Path, before: ReadFile) -> (ReadFile, Vec<Sighting>, Option<io::E
     (ReadFile { state: Some(state), known }, news, None)
 }
 
-/// What keeps the node from reading a file, and the way out.
+/// Describes why a file cannot be read, with a remedy.
 fn describe(path: &Path, error: &io::Error) -> String {
     let shown = path.display();
     if error.kind() != io::ErrorKind::PermissionDenied {

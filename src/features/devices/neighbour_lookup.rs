@@ -1,5 +1,5 @@
-//! Looks for single addresses in the neighbour table. Most clients that have just asked are there, because they asked for the
-//! MAC address of this machine before.
+//! Looks up single addresses in the neighbour table. Most clients that have just sent a query are there, because they
+//! resolved this machine's MAC address first.
 
 use std::collections::HashSet;
 use std::net::IpAddr;
@@ -9,9 +9,10 @@ use crate::answer::NotYetKnown;
 use crate::net::HardwareAddress;
 use crate::netlink::{Link, Netlink, links, neighbour_at};
 
-/// How long the list of interfaces is used.
+/// How long the list of interfaces is cached.
 const LINKS_AGE: Duration = Duration::from_secs(10);
-/// The most lookups in a second. Somebody may be making up addresses, and then queries must not wait for the kernel.
+/// The maximum number of lookups per second. Source addresses may be spoofed, and then queries must not wait for the
+/// kernel.
 const MAX_LOOKUPS: u32 = 2000;
 
 /// The connection to the kernel, and the machine's interfaces.
@@ -22,7 +23,7 @@ pub(super) struct NeighbourLookup {
     read_at: Option<Instant>,
     second: Option<Instant>,
     lookups: u32,
-    /// The clients that were not there in this second.
+    /// The clients that were not found in this second.
     missing: HashSet<IpAddr>,
 }
 
@@ -33,7 +34,7 @@ impl std::fmt::Debug for NeighbourLookup {
 }
 
 impl NeighbourLookup {
-    /// The MAC address of a client. `None` if it is in no local network, or if there are too many questions.
+    /// The MAC address of a client. `None` if it is in no local network, or if the rate limit is reached.
     pub(super) fn hardware_of(&mut self, client: IpAddr) -> Result<Option<HardwareAddress>, NotYetKnown> {
         let now = Instant::now();
         if self.read_at.is_none_or(|read_at| now - read_at > LINKS_AGE) {
@@ -74,7 +75,7 @@ impl NeighbourLookup {
         Err(NotYetKnown)
     }
 
-    /// Whether the address is one of this machine.
+    /// Whether the address belongs to this machine.
     fn is_own(&self, client: IpAddr) -> bool {
         self.links.iter().flat_map(|link| &link.networks).any(|network| network.addr() == client)
     }

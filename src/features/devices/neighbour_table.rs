@@ -1,4 +1,4 @@
-//! Follows the neighbour table of the kernel.
+//! Watches the kernel's neighbour table.
 
 use std::io;
 use std::time::Duration;
@@ -15,7 +15,7 @@ const AGAIN: Duration = Duration::from_secs(1);
 /// The name of the problem if the table cannot be read.
 const PLACE: &str = "neighbours";
 
-/// Follows the table until `stop` is cancelled.
+/// Watches the table until `stop` is cancelled.
 pub(crate) async fn follow_neighbours(devices: &KnownDevices, stop: CancellationToken) {
     let follow = async {
         loop {

@@ -1,4 +1,4 @@
-//! Tells the other members which devices this node sees, and learns theirs. What one node has seen, all know.
+//! Exchanges device sightings with the other members, so that every node knows every device.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,16 +16,16 @@ use crate::inquiry::{ListDevices, ShareDevices};
 use crate::node::REQUEST_TIMEOUT;
 use crate::ports::RecentStatus;
 
-/// The most devices in one message.
+/// The maximum number of devices per message.
 const MAX_TOLD: usize = 1000;
-/// The most messages that members have not answered. Further news wait.
+/// The maximum number of unanswered messages. Further sightings wait.
 const MAX_WAITING: usize = 512;
-/// How often a node asks another one for everything, in case it has missed a message.
+/// How often a node requests all sightings from another, in case it has missed a message.
 const ASK_EVERY: Duration = Duration::from_secs(300);
 /// The pause before it looks for another member that answers.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
-/// Passes on what this node sees.
+/// Sends this node's sightings to the other members.
 pub(crate) struct DeviceSharing {
     pub(crate) cluster: Cluster,
     pub(crate) news: mpsc::Receiver<Sighting>,

@@ -1,4 +1,4 @@
-//! Makes a new plan for a zone, and lets all members change to it at the same serial.
+//! Creates a new signing plan for a zone, which all members adopt at the same serial.
 
 use std::time::Duration;
 
@@ -17,10 +17,10 @@ use crate::replica::{EditOrigin, EditSource, EditTerms, signing_plans};
 use crate::tables::{Kind, RowChange, Trouble};
 use crate::zone::{Change, Name, catalog_name, serial_gt, served_serial};
 
-/// How long live members may take to know a new plan before the zone changes.
+/// How long live members may take to receive a new plan before the zone changes.
 const SPREAD_TIME: Duration = Duration::from_secs(5);
 const LOOK_AGAIN: Duration = Duration::from_millis(20);
-/// The most plans of a zone that are kept, for secondaries that have older versions.
+/// The maximum number of plans kept per zone, for secondaries that have older versions.
 pub(super) const KEPT: usize = 10;
 
 impl DnssecFeature {
@@ -46,7 +46,7 @@ impl DnssecFeature {
             || self.sealed_plans().iter().any(is_rival)
     }
 
-    /// The signed zones whose keys this node cannot open, such as after a backup was restored into another cluster.
+    /// The signed zones whose keys this node cannot decrypt, such as after a backup was restored into another cluster.
     pub(super) fn closed_zones(&self) -> Vec<Name> {
         let zones = self.cluster.zones.load();
         let tables = zones.state().tables();
@@ -58,12 +58,12 @@ impl DnssecFeature {
         closed.cloned().collect()
     }
 
-    /// The plans for the present versions of all signed zones.
+    /// The plans for the current versions of all signed zones.
     pub(crate) fn present_plans(&self) -> Vec<SigningPlan> {
         self.signing.plans(&self.cluster.zones.load())
     }
 
-    /// The plan for the present version of a zone, if the cluster signs it.
+    /// The plan for the current version of a zone, if the cluster signs it.
     pub(crate) fn present_plan(&self, origin: &Name) -> Result<Option<SigningPlan>, ApiError> {
         self.signing.plan(&self.cluster.zones.load(), origin).map_err(|ClosedPlan| {
             refused(format!(
@@ -75,8 +75,8 @@ impl DnssecFeature {
 }
 
 impl DnssecFeature {
-    /// Signs a zone by this plan from now on. `step` describes the command for the history. With [`TAKEN_OVER`], a secondary zone or
-    /// one that is signed elsewhere is taken over in that moment.
+    /// Signs a zone with this plan from now on. `step` describes the command for the history. With [`TAKEN_OVER`], a
+    /// secondary zone or one that is signed elsewhere is taken over at the same time.
     pub(super) async fn put_plan(
         &self,
         plan: SigningPlan,

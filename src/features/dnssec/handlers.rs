@@ -19,7 +19,7 @@ use crate::inquiry::SIGNING;
 use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
-/// How to sign a zone.
+/// The options for signing a zone.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default)]
 pub struct SignZone {
@@ -29,33 +29,33 @@ pub struct SignZone {
     pub key_names: Vec<String>,
     /// The algorithm of a new key: `ecdsa` or `ed25519`.
     pub algorithm: Option<String>,
-    /// Whether the zone gets two new keys: one that the parent zone names, and one for its records.
+    /// Whether to generate a separate KSK and ZSK.
     pub zone_key: bool,
-    /// How missing names are proved: `nsec` or `nsec3`.
+    /// The denial of existence: `nsec` or `nsec3`.
     pub denial: Option<String>,
 }
 
-/// How to change a key of a zone.
+/// The options of a key rollover.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default)]
 pub struct RollKey {
-    /// Remove the old key now, whatever the parent zone has.
+    /// Remove the old key now, regardless of the parent's DS records.
     pub finish: bool,
     /// The algorithm of the new key: `ecdsa` or `ed25519`. Without it, the algorithm stays.
     pub algorithm: Option<String>,
-    /// Whether to change the key for the records, and not the one that the parent zone names.
+    /// Whether to roll the ZSK instead of the KSK.
     pub zone_key: bool,
-    /// After how many days the key changes by itself from now on. 0 ends that. With it, no key changes now.
+    /// The interval of automatic rollovers, in days. 0 disables them. If set, no rollover starts now.
     pub every_days: Option<u16>,
 }
 
-/// How to end the signing of a zone.
+/// The options for unsigning a zone.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default)]
 pub struct UnsignZone {
-    /// Remove the signatures now, whatever the parent zone has.
+    /// Remove the signatures now, regardless of the parent's DS records.
     pub now: bool,
-    /// Change nothing unless the signatures can leave now without harm.
+    /// Change nothing unless the signatures can be removed safely now.
     pub only_if_safe: bool,
 }
 
@@ -189,7 +189,7 @@ pub(crate) const UNSIGN: ApiRequest<Option<UnsignZone>, Option<SignedZone>> =
     post_body("/v1/zones/{origin}/unsign", "Unsign the zone, once its DS records are gone from the parent zone")
         .longer_by(15);
 
-/// Ends the signing now if the parent zone has no DS record, and otherwise later.
+/// Unsigns the zone now if the parent zone has no DS record, and otherwise later.
 pub(crate) async fn unsign(
     State(dnssec): State<Arc<DnssecFeature>>,
     caller: Caller,
@@ -238,13 +238,13 @@ fn parse_algorithm(text: Option<&str>) -> Result<Option<Algorithm>, ApiError> {
     text.map(|text| text.parse().map_err(unusable)).transpose()
 }
 
-/// The text as a sentence begins.
+/// Capitalises the first letter.
 fn capitalised(text: &str) -> String {
     let (first, rest) = text.split_at(text.chars().next().map_or(0, char::len_utf8));
     first.to_uppercase() + rest
 }
 
-/// The time in seconds since 1970, as signatures have it.
+/// The time in seconds since 1970, as in RRSIG records.
 pub(super) fn now_s() -> u32 {
     (wall_ms() / 1000) as u32
 }
@@ -256,7 +256,7 @@ impl DnssecFeature {
         plan.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("the cluster does not sign {origin}")))
     }
 
-    /// The plan that keeps the keys of one whose signing ends.
+    /// The plan that resumes signing with the keys of a plan that is ending.
     async fn continued(&self, ending: &SigningPlan) -> SigningPlan {
         let is_named =
             self.parent_records(&ending.origin).await.is_some_and(|parent| parent.names_one(ending, KeyUse::Past));
@@ -264,7 +264,7 @@ impl DnssecFeature {
         ending.with_keys(ending.keys.iter().map(|planned| PlannedKey { is_for, ..planned.clone() }).collect(), now_s())
     }
 
-    /// Signs the zone by this plan from now on, if all live members can do that.
+    /// Signs the zone with this plan from now on, if all live members support it.
     pub(super) async fn change(
         &self,
         plan: SigningPlan,

@@ -1,4 +1,4 @@
-//! Takes the keys of a zone that another server signs.
+//! Imports the keys of a zone that another server signs.
 
 use super::handlers::{SignZone, now_s, unusable};
 use super::state::DnssecFeature;
@@ -6,12 +6,12 @@ use crate::admin::ApiError;
 use crate::dnssec::{KeyStage, KeyUse, PlannedKey, ZoneKey, is_revoked, key_tag, public_key, read_key};
 use crate::zone::{Name, RecordType};
 
-/// The keys that a zone gets from files.
+/// The keys imported from files.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct GivenKeys {
-    /// Those that the zone has.
+    /// The keys that the zone uses.
     pub(super) keys: Vec<PlannedKey>,
-    /// The others, each with the reason.
+    /// The skipped keys, each with the reason.
     pub(super) left_out: Vec<String>,
 }
 
@@ -24,8 +24,8 @@ struct PublishedKeys<'z> {
 }
 
 impl DnssecFeature {
-    /// The keys in the files of a request. If the zone is signed, these must be all of its keys. If it has no DNSKEY records, the
-    /// files have to say what each key is for, unless there is only one.
+    /// The keys in the files of a request. If the zone is signed, these must be all of its keys. If it has no DNSKEY
+    /// records, the files have to state each key's role, unless there is only one.
     pub(super) fn given_keys(&self, origin: &Name, request: &SignZone) -> Result<GivenKeys, ApiError> {
         let zones = self.cluster.zones.load();
         let zone = zones.get(origin);
@@ -111,7 +111,7 @@ fn find_key(
     }
 }
 
-/// The use of a key here. The cluster goes on from the stage that the key had on its last server.
+/// The use of an imported key. The cluster continues from the stage that the key had on its last server.
 fn use_at(stage: &KeyStage) -> KeyUse {
     match stage {
         KeyStage::Coming | KeyStage::Ahead => KeyUse::Next,
@@ -120,7 +120,7 @@ fn use_at(stage: &KeyStage) -> KeyUse {
     }
 }
 
-/// Dates are wrong if no key is left for the same work.
+/// If the files' dates leave a role without a current key, they are wrong: all its keys become current.
 fn keep_one_current(keys: &mut [PlannedKey], is_named: bool) {
     let mut same: Vec<&mut PlannedKey> = keys.iter_mut().filter(|planned| planned.key.is_named() == is_named).collect();
     if same.iter().all(|planned| planned.is_for != KeyUse::Current) {
@@ -148,7 +148,7 @@ mod tests {
     /// 2026-12-21.
     const NOW_S: u32 = 1_797_811_200;
 
-    /// The file of a key as BIND writes it, with these further lines, and the data of its record.
+    /// A BIND key file, with these further lines, and its DNSKEY rdata.
     fn file(number: u8, is_named: bool, lines: &str) -> (String, Vec<u8>) {
         let key = ZoneKey::new(Algorithm::Ecdsa, &[number; 32], is_named).expect("a key");
         let (secret, public) = (BASE64.encode(&[number; 32]), BASE64.encode(&key.dnskey()[4..]));

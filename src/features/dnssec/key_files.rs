@@ -8,9 +8,9 @@ use crate::named_file;
 use crate::text::text_of;
 use crate::zone::Name;
 
-/// The files that BIND keeps beside a private key: the public record, and how far the key has come.
+/// The files that BIND keeps beside a private key: the public record, and the key state.
 const BESIDE: [&str; 2] = ["key", "state"];
-/// The longest key file. Those of RSA keys have some KiB.
+/// The maximum size of a key file. RSA keys take a few KiB.
 const MAX_KEY_FILE: u64 = 64 << 10;
 
 /// Keys with the names of their files.
@@ -56,7 +56,7 @@ impl KeyFiles {
     }
 }
 
-/// The private keys of a zone in a directory. The names of Knot's files do not say to which zone they belong.
+/// The private keys of a zone in a directory. Knot's file names do not contain the zone.
 fn in_directory(zone: &Name, directory: &Path) -> Result<Vec<PathBuf>, CommandFailure> {
     let unread = |error| usage(format!("{}: {error}", directory.display()));
     let entries = fs::read_dir(directory).map_err(unread)?;
@@ -75,7 +75,7 @@ fn in_directory(zone: &Name, directory: &Path) -> Result<Vec<PathBuf>, CommandFa
     Ok(found)
 }
 
-/// The private key that a file belongs to: a shell's `K*` also stands for the files beside it.
+/// The private key that a file belongs to: a shell's `K*` also matches the files beside it.
 fn private_of(path: &Path) -> Result<PathBuf, CommandFailure> {
     if !BESIDE.iter().any(|end| path.extension().is_some_and(|known| known == *end)) || zone_of_key(path).is_none() {
         return Ok(path.to_owned());

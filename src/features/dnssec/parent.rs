@@ -1,4 +1,4 @@
-//! Finds out what the parent zone says about the keys of a zone, and notes for all members when that changed.
+//! Queries the parent zone for a zone's DS records, and records for all members when they changed.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -25,25 +25,25 @@ impl DnssecFeature {
         notes
     }
 
-    /// Whether clients get signatures for a zone, made here or elsewhere.
+    /// Whether a zone is signed, by this cluster or elsewhere.
     pub(crate) fn has_signatures(&self, origin: &Name) -> bool {
         self.signing.signed(origin).is_some()
             || self.cluster.zones.load().get(origin).is_some_and(|zone| zone.is_signed())
     }
 
-    /// The TTL of a zone's keys, made here or elsewhere.
+    /// The DNSKEY TTL of a zone, signed by this cluster or elsewhere.
     fn key_ttl(&self, origin: &Name) -> u32 {
         let zone = self.signing.signed(origin).or_else(|| self.cluster.zones.load().get(origin).cloned());
         zone.and_then(|zone| Some(zone.apex().get(RecordType::DNSKEY)?.ttl)).unwrap_or_default()
     }
 
-    /// The zones whose signatures come from other programs.
+    /// The externally signed zones.
     pub(super) fn zones_signed_elsewhere(&self) -> Vec<Name> {
         let zones = self.cluster.zones.load();
         zones.iter().filter(|zone| zone.is_signed()).map(|zone| zone.origin().clone()).collect()
     }
 
-    /// The zones without signatures for which clients expect some.
+    /// The unsigned zones for which validators expect signatures.
     pub(super) fn zones_without_expected_signatures(&self) -> Vec<String> {
         let notes = self.parent_notes().into_values();
         let is_expected = |note: &ParentNote| !note.ds.is_empty() && !self.has_signatures(&note.origin);
@@ -53,7 +53,7 @@ impl DnssecFeature {
     }
 }
 
-/// What to do about a zone that lost its signatures too early.
+/// The advice for a zone that lost its signatures too early.
 pub(crate) fn missing_signatures(origin: &Name) -> String {
     format!(
         "the parent zone has a DS record for {origin}, which is not signed here any more: validating resolvers reject \
@@ -62,7 +62,7 @@ pub(crate) fn missing_signatures(origin: &Name) -> String {
 }
 
 impl DnssecFeature {
-    /// The DS records of a zone at its parent now. `None` if nobody can tell.
+    /// The DS records of a zone at its parent now. `None` if they cannot be determined.
     pub(super) async fn parent_records(&self, origin: &Name) -> Option<ParentRecords> {
         let known = self.parent_notes().remove(origin);
         let (note, records) = self.look_at_parent(origin, known.as_ref()).await?;
@@ -72,7 +72,7 @@ impl DnssecFeature {
         Some(records)
     }
 
-    /// Asks for the DS records of a zone. `known` is the last note about them. Returns the next one, too.
+    /// Queries the DS records of a zone. `known` is the last note about them. Returns the next one, too.
     pub(super) async fn look_at_parent(
         &self,
         origin: &Name,
@@ -87,7 +87,7 @@ impl DnssecFeature {
         Some((note, records))
     }
 
-    /// Replaces what is known about the parents of these zones, for all members.
+    /// Replaces the notes on the parents of these zones, for all members.
     pub(super) async fn replace_notes(&self, notes: Vec<(Name, Option<ParentNote>)>) {
         // The note of a node with a wrong clock would mislead others.
         if notes.is_empty() || self.check_clock(&*self.cluster.node_status().await).await.is_err() {
@@ -124,7 +124,7 @@ impl DnssecFeature {
         self.resolver.get()?.ds_records(origin).await
     }
 
-    /// Why a zone must keep its signatures for now. `None` if they can leave.
+    /// Why a zone must keep its signatures for now. `None` if they can be removed.
     pub(crate) async fn reason_to_stay_signed(&self, origin: &Name) -> Option<String> {
         let parent = self.parent_records(origin).await;
         let date = |in_s: u32| date(now_s().saturating_add(in_s));
@@ -148,7 +148,7 @@ impl DnssecFeature {
     }
 }
 
-/// A moment for users.
+/// Formats a time for users.
 pub(super) fn date(time_s: u32) -> String {
     let time = std::time::UNIX_EPOCH + Duration::from_secs(u64::from(time_s).next_multiple_of(60));
     humantime::format_rfc3339_seconds(time).to_string()

@@ -1,4 +1,4 @@
-//! Renews signatures before they expire, and goes on with changes of keys.
+//! Renews signatures before they expire, and advances key rollovers.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -18,29 +18,29 @@ use crate::node::NodeStatus;
 use crate::rendezvous::choose_member;
 use crate::zone::{Name, catalog_name};
 
-/// How often the plans are looked at. If one changes, or if it is time for a step, that is sooner.
+/// How often the plans are checked. A changed plan or a due step triggers an earlier check.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
-/// How often the parent of a zone is asked while nothing is about to change, and while something is.
+/// The intervals of DS queries to the parent: normally, and while a change is pending.
 const ASK_PARENT_EVERY: Duration = Duration::from_secs(600);
 const ASK_PARENT_SOON: Duration = Duration::from_secs(10);
-/// How many parents are asked at once.
+/// The number of parents queried concurrently.
 const PARENTS_AT_ONCE: usize = 16;
 /// Most caches keep no record for longer, in seconds.
 const MAX_TTL: u32 = 7 * 86_400;
-/// Secondaries that missed a notification look for themselves within this time.
+/// Secondaries that missed a NOTIFY refresh within this time.
 const MAX_REFRESH: u32 = 86_400;
 /// How long the parent of a deleted zone is watched, in seconds. After that, the zone has probably moved.
 const WATCHED_S: u32 = 7 * 86_400;
-/// If a clock differs from most others by more than this, its node makes no plans.
+/// If a clock differs from most others by more than this, its node creates no plans.
 const MAX_CLOCK_DIFFERENCE_MS: i64 = 600_000;
 
-/// What this node saw of a zone with signatures.
+/// This node's observations of a signed zone.
 #[derive(Clone, Default)]
 struct Observed {
-    /// The last change of the keys. The moment is missing if the change was before the node looked.
+    /// The last key change. The instant is missing if the change preceded this node's first check.
     keys: Option<(u32, Option<Instant>)>,
-    /// When the parent was asked last.
+    /// When the parent was last queried.
     asked: Option<Instant>,
     /// When the keys change next.
     step: Option<Instant>,
@@ -54,7 +54,7 @@ impl Observed {
         }
     }
 
-    /// Whether to ask the parent again.
+    /// Whether to query the parent again.
     fn is_due(&self, is_urgent: bool) -> bool {
         let pause = if is_urgent { ASK_PARENT_SOON } else { ASK_PARENT_EVERY };
         self.asked.is_none_or(|asked| asked.elapsed() >= pause) || self.step.is_some_and(|step| step <= Instant::now())
@@ -62,7 +62,7 @@ impl Observed {
 }
 
 impl DnssecFeature {
-    /// Looks after the zones that this node is responsible for. Returns when the next step of one is due.
+    /// Maintains the zones that this node is responsible for. Returns when the next step of one is due.
     async fn look_after_signed_zones(
         &self,
         observed: &mut HashMap<Name, Observed>,
@@ -112,7 +112,8 @@ impl DnssecFeature {
         steps.map(|step| step.saturating_duration_since(Instant::now())).min().unwrap_or(LOOK_EVERY).min(LOOK_EVERY)
     }
 
-    /// Asks the parents of this node's share of the zones that are or were signed, often while something is about to change.
+    /// Queries the parents of this node's share of the zones that are or were signed, more often while a change is
+    /// pending.
     async fn ask_parents(
         &self,
         plans: &[SigningPlan],
@@ -152,8 +153,8 @@ impl DnssecFeature {
         parents
     }
 
-    /// The note with the moment since when the zone has had no signatures. It leaves with the DS records of the parent, or with a
-    /// zone that was deleted long ago.
+    /// The note with the time since which the zone is unsigned. It is dropped when the parent's DS records are gone, or
+    /// the zone was deleted long ago.
     fn with_signatures(&self, note: ParentNote, parent: Option<&ParentRecords>) -> Option<ParentNote> {
         if self.has_signatures(&note.origin) {
             return Some(ParentNote { unsigned_s: None, ..note });
@@ -165,7 +166,7 @@ impl DnssecFeature {
         (!is_over).then_some(ParentNote { unsigned_s: Some(since_s), ..note })
     }
 
-    /// How long caches and secondaries can have earlier answers, if that decides when the keys change.
+    /// How long caches and secondaries can hold earlier answers, if that decides the rollover timing.
     pub(super) fn memory(&self, plan: &SigningPlan) -> Memory {
         if plan.keys.iter().all(|planned| planned.is_for == KeyUse::Current) {
             return Memory::default();
@@ -196,7 +197,7 @@ impl DnssecFeature {
 /// responsible member has missed.
 pub(crate) struct RenewalJob(pub(crate) Arc<DnssecFeature>);
 
-/// What the job remembers between its runs.
+/// The job's state between runs.
 #[derive(Clone, Default)]
 pub(crate) struct Renewal {
     observed: HashMap<Name, Observed>,

@@ -1,4 +1,4 @@
-//! Reports about signed zones: their keys, what happens next, and what a user has to do.
+//! Reports on signed zones: their keys, the next step, and any action that the operator must take.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::zone::Name;
 
 /// If signatures expire in less time than this, their renewal has failed for a day.
 const EARLY_S: u64 = 6 * 86_400;
-/// How many zones are looked at together. Each asks the servers of its parent.
+/// The number of zones reported concurrently. Each report queries the parent's servers.
 const REPORTS_AT_ONCE: usize = 32;
 
 /// A zone that the cluster signs.
@@ -26,21 +26,20 @@ pub struct SignedZone {
     pub zone: Name,
     /// The DS records that the parent zone should have: key tag, algorithm, digest type and digest.
     pub ds: Vec<String>,
-    /// Those that it has. Absent if the node cannot find them out.
+    /// The DS records that the parent has. Absent if the node cannot determine them.
     pub parent: Option<Vec<String>>,
     /// The keys that sign the zone.
     pub keys: Vec<ZoneKeyReport>,
-    /// How missing names are proved: `nsec` or `nsec3`.
+    /// The denial of existence: `nsec` or `nsec3`.
     pub denial: String,
-    /// After how many days the key changes by itself.
+    /// The interval of automatic rollovers, in days.
     pub roll_days: Option<u16>,
-    /// What happens next, and what a user has to do.
+    /// The next step, and any action that the operator must take.
     pub next: String,
-    /// When the keys change next by themselves, in seconds since 1970. Absent if they do not, or if something has to happen
-    /// before.
+    /// The next automatic rollover step, in seconds since 1970. Absent if there is none, or if it awaits another event.
     #[serde(default)]
     pub next_s: Option<u32>,
-    /// What else a user should know, such as keys that were left out.
+    /// Further notes, such as skipped keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
     /// When the first signatures expire, in seconds since 1970.
@@ -56,7 +55,7 @@ pub struct ZoneKeyReport {
     pub tag: u16,
     /// Its algorithm, such as ECDSAP256SHA256.
     pub algorithm: String,
-    /// Whether the parent zone can name it.
+    /// Whether it is a KSK or CSK, which a DS record can refer to.
     pub named: bool,
     /// `current`, `next` or `past`.
     pub state: String,
@@ -114,7 +113,7 @@ impl DnssecFeature {
         }
     }
 
-    /// Says which keys of other providers the zone has.
+    /// Describes the zone's keys of other providers.
     fn other_keys(&self, plan: &SigningPlan) -> Option<String> {
         let keys = plan.other_keys(self.cluster.zones.load().get(&plan.origin)?);
         let tags: Vec<String> = keys.iter().map(|dnskey| key_tag(dnskey.as_wire()).to_string()).collect();
@@ -129,7 +128,7 @@ impl DnssecFeature {
 }
 
 impl DnssecFeature {
-    /// The zones whose signatures are not renewed, or cannot be made.
+    /// The zones whose signatures are not renewed, or cannot be generated.
     pub(crate) fn late_renewals(&self) -> Vec<String> {
         let now_s = wall_ms() / 1000;
         let late = self.present_plans().into_iter().filter_map(|plan| {
@@ -157,7 +156,7 @@ impl DnssecFeature {
     }
 }
 
-/// The data of a DS record as registrars want it.
+/// The rdata of a DS record, in the format that registrars expect.
 pub(crate) fn ds_text(ds: &[u8]) -> String {
     let (head, digest) = ds.split_at(ds.len().min(4));
     let number = |place: usize| head.get(place).copied().unwrap_or_default();
@@ -165,8 +164,8 @@ pub(crate) fn ds_text(ds: &[u8]) -> String {
     format!("{tag} {} {} {}", number(2), number(3), HEXUPPER.encode(digest))
 }
 
-/// Says what happens next, and what a user has to do. The report lists the right DS records after this text. `next_s` is when
-/// the keys change by themselves.
+/// Describes the next step, and any action that the operator must take. The report lists the right DS records after
+/// this text. `next_s` is the next automatic rollover step.
 fn advice(plan: &SigningPlan, parent: Option<&ParentRecords>, next_s: Option<u32>) -> String {
     let has_named = |is_for| plan.keys_for(is_for).any(|key| key.is_named());
     let when = next_s.map_or("once all members are there".to_owned(), |next_s| format!("on {}", date(next_s)));

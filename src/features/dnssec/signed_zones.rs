@@ -1,4 +1,4 @@
-//! Connects the zones with their signed versions, which clients get.
+//! Maps zones to their signed versions, which are served to clients.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -11,7 +11,8 @@ use crate::encryption::KeySealer;
 use crate::ports::Published;
 use crate::replica::signing_plans;
 
-/// How soon to look for new signatures that can be made, and the pause after some of them. So this takes a quarter of a core.
+/// How often to check for signatures to generate, and the pause between batches, which limits this to a quarter of a
+/// core.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const PAUSE: u32 = 3;
 
@@ -21,7 +22,7 @@ pub(crate) fn source(sealer: &Arc<KeySealer>) -> PlanSource {
     PlanSource { in_zone: signing_plans, open: Box::new(move |sealed| sealer.open_text(sealed)) }
 }
 
-/// The zones as clients get them. They follow `zones` from now on.
+/// The zones as served to clients. They follow `zones` from now on.
 pub(crate) fn served(zones: &Published, signing: Arc<Signer>) -> Arc<Published> {
     let served = Arc::new(Published::default());
     let (signed_zones, known) = (Arc::clone(&served), Mutex::new(None));
@@ -42,7 +43,7 @@ pub(crate) fn served(zones: &Published, signing: Arc<Signer>) -> Arc<Published> 
     served
 }
 
-/// Makes signatures before somebody needs them, until `stop`.
+/// Generates signatures ahead of demand, until `stop`.
 pub(crate) async fn prepare(signing: Arc<Signer>, stop: CancellationToken) {
     while stop.run_until_cancelled(sleep(LOOK_EVERY)).await.is_some() {
         while let Some(mut preparation) = signing.preparation() {

@@ -7,10 +7,10 @@ use crate::ports::CredentialCheck;
 
 /// The cluster's keys on this node.
 pub trait ClusterKeys: std::fmt::Debug + Send + Sync {
-    /// Whether the cluster has a key. Without one, everybody could open what is sealed.
+    /// Whether the cluster has a key. Without one, anyone could decrypt the stored secrets.
     fn is_secret(&self) -> bool;
-    /// Makes an invitation that is valid for some time. New machines need other names than these, and the permission to hold
-    /// service addresses if there are any.
+    /// Creates a time-limited invitation. New machines need other names than these, and the permission to hold service
+    /// addresses if there are any.
     fn invite(
         &self,
         valid: Duration,
@@ -18,7 +18,7 @@ pub trait ClusterKeys: std::fmt::Debug + Send + Sync {
         service: &[String],
         inviter: CredentialCheck,
     ) -> Result<String, String>;
-    /// Makes a new key, which no member uses yet.
+    /// Generates a new key, which no member uses yet.
     fn generate(&self) -> Result<KeyText, String>;
     /// Changes this node's key file, and uses the result at once.
     fn change(&self, change: &KeyChange) -> Result<(), String>;

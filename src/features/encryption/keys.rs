@@ -1,4 +1,4 @@
-//! The cluster's keys on this node: read from their file, used, and exchanged together with the other members.
+//! The cluster keys on this node: loaded from their file, and rotated together with the other members.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -12,26 +12,26 @@ use crate::gossip::{ClusterKey, KeyError, Keyring, Secrets};
 use crate::ports::{CredentialCheck, Published};
 use crate::serve::CookieRoots;
 
-/// How long an exchange of the key may take for its next step. Until then no other exchange can begin: members that took
-/// part in different ones would end with different keys.
+/// How long a key rotation may take for its next step. Until then no other rotation can begin: members that took part
+/// in different ones would end with different keys.
 const EXCHANGE_TIME: Duration = Duration::from_secs(120);
 
 /// The keys, and everything that is derived from them.
 pub(crate) struct NodeKeys {
     secrets: Arc<Secrets>,
     sealer: Arc<KeySealer>,
-    /// Their decisions are sealed with the keys.
+    /// The zones, whose stored secrets are encrypted with the keys.
     zones: Arc<Published>,
     cookies: Arc<CookieRoots>,
     state: Mutex<KeyState>,
-    /// Whether browsers on other machines reach a page of this node.
+    /// Whether browsers on other machines reach this node's web console.
     has_page: bool,
 }
 
 struct KeyState {
     /// The key file. `None` if the cluster has no key.
     file: Option<PathBuf>,
-    /// The present exchange of the key, and when it made its last step.
+    /// The key rotation in progress, and the time of its last step.
     exchange: Option<(KeyChange, Instant)>,
 }
 
@@ -75,7 +75,7 @@ impl NodeKeys {
     }
 }
 
-/// Without the keys, so that they do not get into logs.
+/// Omits the keys, to keep them out of logs.
 impl fmt::Debug for NodeKeys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("NodeKeys").finish_non_exhaustive()

@@ -1,4 +1,4 @@
-//! The cluster's keys: invitations for new machines, and the exchange of the key on all members.
+//! Invitations for new nodes, and rotation of the cluster key on all members.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -23,16 +23,16 @@ use crate::features::settings::service_addresses_wanted;
 use crate::inquiry::ChangeClusterKey;
 use crate::tables::Trouble;
 
-/// The longest time for which an invitation is valid.
+/// The maximum lifetime of an invitation.
 const MAX_VALID: Duration = Duration::from_secs(24 * 3600);
 
 /// How long a member may take to write its key file.
 const WRITE_TIME: Duration = Duration::from_secs(10);
 
-/// How long the TSIG keys may take until they are sealed with the new key.
+/// How long re-encrypting the TSIG keys with the new key may take.
 const SEAL_TIME: Duration = Duration::from_secs(45);
 
-/// How often the TSIG keys are looked at in the meantime.
+/// How often the TSIG keys are checked in the meantime.
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 
 /// The result of a rotation.
@@ -44,7 +44,7 @@ pub struct KeyRotation {
 
 pub(crate) const INVITE: ApiRequest<u64, String> = post_body("/v1/invite", "Create an invitation for a new node");
 
-/// Makes an invitation. The body is the number of seconds for which it is valid.
+/// Creates an invitation. The body is the number of seconds for which it is valid.
 pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<String>, ApiError> {
     let valid = Duration::from_secs(read(&body)?).min(MAX_VALID);
     let node_status = shared.cluster.node_status().await;
@@ -62,8 +62,8 @@ pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> R
 pub(crate) const ROTATE_KEY: ApiRequest<(), KeyRotation> =
     post("/v1/keys/rotate", "Rotate the cluster key").longer_by(60);
 
-/// Gives all members a new key, and removes the old ones. First all accept the new key, then all seal with it, and then
-/// the old ones go: so the members understand each other at every moment.
+/// Rotates the cluster key on all members. First all accept the new key, then all encrypt with it, then all remove the
+/// old ones, so members can communicate throughout.
 pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<KeyRotation>, ApiError> {
     // Right after a restart, the node does not yet list the members that are down, and would lock them out.
     while shared.cluster.node_status().await.rejoining {
@@ -103,7 +103,7 @@ impl EncryptionFeature {
 }
 
 impl EncryptionFeature {
-    /// Carries out one step on all members, and returns their names. It fails if one of them is away or refuses.
+    /// Runs one step on all members, and returns their names. It fails if one of them is unreachable or refuses.
     async fn change_keys(&self, change: &KeyChange) -> Result<Vec<String>, String> {
         let node_status = self.cluster.node_status().await;
         if let Some(away) = node_status.missing().next() {
@@ -124,7 +124,7 @@ impl EncryptionFeature {
         results.into_iter().map(named).collect()
     }
 
-    /// Waits until no sealed key needs the cluster's old key any more.
+    /// Waits until no encrypted key needs the cluster's old key any more.
     async fn await_sealed(&self) -> Result<(), String> {
         let since = Instant::now();
         while self.cluster.decisions().tables().with_trouble(Trouble::OldKey).next().is_some()

@@ -25,18 +25,18 @@ impl Component for UrlSealer {
     }
 }
 
-/// The warning about URLs that are not sealed.
+/// The warning about URLs that are not encrypted.
 pub(super) fn readable(obstacle: &str) -> String {
     format!("a password or a token in the URL of a list is stored unencrypted: {obstacle}")
 }
 
-/// The same about a row of the tables.
+/// The warning about an unencrypted secret in a row of the tables.
 pub(super) fn readable_setting(obstacle: &str) -> String {
     format!("a password or a token in the cluster's configuration is stored unencrypted: {obstacle}")
 }
 
 impl UrlSealer {
-    /// Why URLs cannot be sealed now. A member that is down can be one of an earlier release.
+    /// Why URLs cannot be encrypted now. A member that is down may run an earlier release.
     pub(super) async fn obstacle_to_sealing(&self) -> Option<String> {
         if !self.keys.is_secret() {
             return Some(NO_KEY.to_owned());
@@ -44,7 +44,7 @@ impl UrlSealer {
         self.obstacle_to(SEALED_URLS).await
     }
 
-    /// Why the cluster cannot use something that earlier releases do not know.
+    /// Why the cluster cannot use a capability that earlier releases lack.
     async fn obstacle_to(&self, ability: &str) -> Option<String> {
         let node_status = self.cluster.node_status().await;
         if !node_status.initialised {
@@ -60,7 +60,7 @@ impl UrlSealer {
         Some(format!("it is encrypted once {old} runs this release and answers"))
     }
 
-    /// A warning if a change of the settings has a secret that cannot be sealed.
+    /// A warning if a change of the settings has a secret that cannot be encrypted.
     pub(crate) async fn readable_secret(&self, change: &ClusterSetting) -> Option<String> {
         if change.without_secrets() == *change {
             return None;
@@ -79,7 +79,7 @@ impl UrlSealer {
         zones.get(&zone).is_some_and(|policy| !self.sealer.seal_lists(policy, true).is_empty())
     }
 
-    /// Seals the URLs in an edit, so that they do not get into the history. Returns a warning if they stay readable.
+    /// Encrypts the URLs in an edit, to keep their secrets out of the history. Returns a warning if they stay readable.
     pub(crate) async fn seal_urls(&self, zone: &Name, changes: &mut [Change]) -> Option<String> {
         if zone.to_string() != POLICY_ZONE || changes.iter().all(|change| self.sealed(zone, change).is_none()) {
             return None;
@@ -95,7 +95,7 @@ impl UrlSealer {
         None
     }
 
-    /// The same for a whole zone that is deployed.
+    /// Encrypts the URLs in a whole zone that is deployed.
     pub(crate) async fn seal_zone(&self, content: &mut Zone) -> Option<String> {
         if content.origin().to_string() != POLICY_ZONE {
             return None;

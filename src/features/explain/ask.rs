@@ -1,4 +1,4 @@
-//! How a name is answered, by every member side by side.
+//! Compares the answers of all members to one query.
 
 use std::collections::BTreeSet;
 
@@ -19,10 +19,10 @@ use crate::resolver::{blocked_by, explained};
 use crate::update::read_record;
 use crate::zone::{Name, RecordType};
 
-/// How long a member may take. It may have to ask upstreams.
+/// How long a member may take. It may have to query upstreams.
 const ASK_TIME: std::time::Duration = std::time::Duration::from_secs(6);
 
-/// The answers of all live members to one question.
+/// The answers of all live members to one query.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct AskReport {
     /// The name.
@@ -33,7 +33,7 @@ pub struct AskReport {
     pub answers: Vec<MemberAnswer>,
     /// Whether all members gave the same answer.
     pub is_same: bool,
-    /// The members that are down. They were not asked.
+    /// The members that are down. They were not queried.
     #[serde(default)]
     pub down: Vec<String>,
 }
@@ -56,14 +56,14 @@ pub struct MemberAnswer {
     /// The policy zone or the blocklist that blocks the name.
     #[serde(default)]
     pub blocked_by: Option<String>,
-    /// Why there are no records, or old ones, such as signatures that have expired.
+    /// Why there are no records, or stale ones, such as expired signatures.
     #[serde(default)]
     pub reason: Option<String>,
 }
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct AskQuery {
-    /// The record type; A without it.
+    /// The record type. Default: A.
     #[serde(rename = "type")]
     rtype: Option<String>,
     /// The client that gets the answer: its address, or its name as a device or in the cluster's zones. Without it, the answer is for this
@@ -84,7 +84,7 @@ impl AskQuery {
 
 pub(crate) const ASK: ApiRequest<(), AskReport> = get("/v1/ask/{name}", "The answers of all members to one query");
 
-/// Asks every live member.
+/// Queries every live member.
 pub(crate) async fn ask(
     State(shared): Ctx,
     caller: Caller,
@@ -115,7 +115,7 @@ pub(crate) async fn ask(
 }
 
 impl MemberAnswer {
-    /// Whether a client could not tell the two answers apart. The TTLs of cached answers fall.
+    /// Whether a client could not tell the two answers apart. The TTLs of cached answers count down.
     fn is_like(&self, other: &MemberAnswer) -> bool {
         if self.authoritative && other.authoritative {
             return self.rcode == other.rcode && self.records == other.records;

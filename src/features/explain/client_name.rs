@@ -1,4 +1,4 @@
-//! The client that a question is about, by its address or its name.
+//! Identifies the client of a diagnostic query, by address or name.
 
 use std::net::IpAddr;
 
@@ -52,7 +52,7 @@ impl ExplainFeature {
         }
     }
 
-    /// The address of a name that is not in the zones. The names of clients are often those that a router gave them.
+    /// The address of a name that is not in the zones. The names of clients are often assigned by a router.
     async fn resolved(&self, name: &Name) -> Option<IpAddr> {
         for rtype in [RecordType::A, RecordType::AAAA] {
             let answer = self.ask_itself(name, rtype, None).await;

@@ -13,7 +13,7 @@ use crate::zone::{Name, RecordType};
 const ANSWER_TIME: Duration = Duration::from_secs(5);
 
 impl ExplainFeature {
-    /// The answer of the node's own DNS server to this client, or else to the user who asks.
+    /// The answer of the node's own DNS server to this client, or else to the caller.
     pub(crate) async fn ask_itself(&self, name: &Name, rtype: RecordType, client: Option<IpAddr>) -> OwnAnswer {
         let began = Instant::now();
         let answer = timeout(ANSWER_TIME, self.answers.answer(&query(name, rtype), client)).await;

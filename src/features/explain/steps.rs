@@ -1,4 +1,4 @@
-//! Why a client gets its answer from this node.
+//! Explains, step by step, this node's answer to a client.
 
 use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr};
@@ -20,7 +20,7 @@ use crate::replica::alias_notes;
 use crate::resolution::CachedAnswer;
 use crate::zone::{MAX_NAME, Name, RecordType};
 
-/// The most steps that are told.
+/// The maximum number of steps reported.
 const MAX_STEPS: usize = 16;
 /// The effect of a rule after which clients get the real answer.
 const ALLOWED: &str = "allowed";
@@ -28,7 +28,7 @@ const ALLOWED: &str = "allowed";
 const WITHHELD: &str =
     "no public zone of this cluster has it; a token with the scope `read` shows how it is resolved or blocked";
 
-/// Why a name has its answer.
+/// The explanation of an answer.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ExplainReport {
     /// The answer of this node.
@@ -52,7 +52,7 @@ pub struct ExplainStep {
     pub why: String,
     /// The records that were used, each with the edit that it comes from.
     pub records: Vec<BlamedRecord>,
-    /// The rule of a policy zone that decides about the name for this client.
+    /// The rule of a policy zone that applies to the name for this client.
     #[serde(default)]
     pub rule: Option<StepRule>,
 }
@@ -151,7 +151,7 @@ impl From<OutsideStep> for ExplainStep {
     }
 }
 
-/// The reason for a decision about a name, and the way out if it is blocked.
+/// The reason for a decision about a name, and the remedy if it is blocked.
 pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
     let PolicyRule { zone, rule, effect, hours } = rule;
     let shown = hours.map_or_else(|| rule.clone(), |hours| format!("{rule} {hours}"));
@@ -192,7 +192,7 @@ pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
 }
 
 impl ExplainFeature {
-    /// Why a client gets its answer about a name now, with the rule that decides if there is one.
+    /// Explains a client's current answer for a name, with the deciding rule if there is one.
     pub(crate) fn reason_now(
         &self,
         name: &Name,
@@ -254,7 +254,7 @@ impl ExplainFeature {
         Ok(ExplainStep { name: step.name, zone: step.zone, serial, why, records, rule: None })
     }
 
-    /// The target of an alias that a name has its addresses from.
+    /// The ALIAS target that a name's addresses come from.
     fn followed(&self, zone: &Name, owner: &Name) -> Option<Name> {
         let zones = self.cluster.zones.load();
         let note = alias_notes(&zones, zone).remove(owner)?;
@@ -262,7 +262,8 @@ impl ExplainFeature {
         (!note.addresses.is_empty()).then_some(alias.target)
     }
 
-    /// A step outside them. Upstreams gave all but the first one as aliases. `is_subject` says whether a policy can block it.
+    /// A step outside the cluster's zones. All but the first are CNAME targets from upstreams. `is_subject` says
+    /// whether a policy can block it.
     fn outside_step(
         &self,
         name: Name,
@@ -296,7 +297,7 @@ impl ExplainFeature {
         OutsideStep { name, why, rule }
     }
 
-    /// The names that the cached answer about a name leads to.
+    /// The CNAME targets in the cached answer for a name.
     fn aliases_of(&self, name: &Name, rtype: RecordType) -> Vec<Name> {
         let question = Deferred::local(name.as_wire(), rtype, MAX_NAME);
         let answer = self.resolver.get().and_then(|resolver| resolver.find_cached(&question));

@@ -1,4 +1,4 @@
-//! Several changes in one request, also of several zones: all of them are made, or none, and one request takes them back.
+//! Atomic change sets: several changes, across zones, that one request applies and one request undoes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,16 +28,16 @@ use crate::node::{Applied, Command, Declare, Part, Together, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms};
 use crate::zone::{Name, RecordType, catalog_name};
 
-/// The most changes at once.
+/// The maximum number of changes in a set.
 const MAX_CHANGES: usize = 10_000;
 
-/// Several changes that are made as one: all of them, or none. Other nodes get them zone by zone.
+/// An atomic set of changes. Other nodes get them zone by zone.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ChangeSet {
     /// The changes. Each zone can have one.
     pub changes: Vec<OneChange>,
-    /// An id chosen by the client. The changes are made once, however often they are sent with this id.
+    /// An idempotency key chosen by the client. The changes are applied once, however often they are sent with it.
     pub request: Option<String>,
     /// The members to wait for.
     pub wait: WaitFor,
@@ -51,7 +51,7 @@ pub struct ChangeSet {
     pub note: Option<String>,
 }
 
-/// One of several changes.
+/// One change of a set.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum OneChange {
@@ -63,19 +63,19 @@ pub enum OneChange {
     Delete(Name),
     /// Blocks names.
     Block(NamesFor),
-    /// Allows names, whatever the lists say.
+    /// Allows names, overriding the blocklists.
     Allow(NamesFor),
-    /// Lets the lists decide about names again.
+    /// Removes the rules for names, so that only the blocklists apply.
     Unblock(NamesFor),
     /// Subscribes to a blocklist, or changes it.
     List(ListRequest),
-    /// Makes a group of clients, or changes it.
+    /// Creates or changes a client group.
     Group(GroupRequest),
     /// Names a device.
     Device(NameDevice),
     /// Changes a setting on all nodes.
     Setting(ChangeSetting),
-    /// Adds a rule about what clients may do.
+    /// Adds an access rule.
     Rule(String),
 }
 
@@ -93,7 +93,7 @@ pub struct EditOne {
     /// The TTL in seconds for records without one.
     #[serde(default)]
     pub ttl: Option<u32>,
-    /// The serial that the client has seen. If another one is served, nothing is changed.
+    /// The expected serial. If another one is served, nothing is changed.
     #[serde(default)]
     pub expect: Option<u32>,
 }
@@ -115,7 +115,7 @@ pub struct DeclareOne {
     /// Whether to continue even if much of the zone would be removed.
     #[serde(default)]
     pub may_shrink: bool,
-    /// The serial that the client has seen. If another one is served, nothing is changed.
+    /// The expected serial. If another one is served, nothing is changed.
     #[serde(default)]
     pub expect: Option<u32>,
 }
@@ -127,27 +127,27 @@ pub struct NamesFor {
     /// The group.
     #[serde(default)]
     pub group: Option<String>,
-    /// Names, which stand for everything below them too. `ads-*.example.net` and `/EXPRESSION/` stand for all that match.
+    /// Names, including their subdomains. `ads-*.example.net` and `/EXPRESSION/` cover all matching names.
     pub names: Vec<String>,
-    /// When they are blocked or allowed, if not always.
+    /// The schedule during which they are blocked or allowed. Default: always.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hours: Option<HoursRequest>,
 }
 
-/// The result of several changes.
+/// The result of a change set.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ChangedSet {
     /// The id with which all of them can be undone. `null` if nothing has changed.
     pub set: Option<String>,
     /// Whether anything changed, or would in a dry run.
     pub changed: bool,
-    /// Whether the same request was carried out before, so that nothing was done now.
+    /// Whether the same request was applied before, so that nothing was done now.
     pub repeated: bool,
     /// Whether the request was a dry run.
     pub dry_run: bool,
     /// The zones with their changes. The cluster's catalog stands for settings and rules.
     pub zones: Vec<Edited>,
-    /// What the client should know besides.
+    /// Warnings for the client.
     pub warnings: Vec<String>,
 }
 
@@ -211,7 +211,7 @@ impl HistoryFeature {
         Ok(())
     }
 
-    /// One of the changes as the node makes it. A setting that has the value already needs none.
+    /// Converts one change to the node's form. A setting that already has the value needs none.
     async fn part(
         &self,
         change: OneChange,
@@ -292,7 +292,7 @@ impl HistoryFeature {
         Ok(Part::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with, expect, source }))
     }
 
-    /// Makes several changes as one, and waits for other members. It releases the lock of the settings before that.
+    /// Applies a change set atomically, releases the settings lock, and waits for other members.
     pub(super) async fn make_together(
         &self,
         caller: &Caller,
@@ -341,7 +341,7 @@ impl HistoryFeature {
         Edited { spread: self.zones.spread_of_zone(zone, source, wait).await, ..edited }
     }
 
-    /// The policy zones that changes of blocking need, and that nobody has made yet.
+    /// The policy zones that changes of blocking need, and that do not exist yet.
     fn missing_policies(&self, parts: &[Part]) -> BTreeSet<Name> {
         let policy = |part: &Part| match part {
             Part::Decide(ClusterChange::Blocking(change)) => Some(change.zone()),

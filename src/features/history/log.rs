@@ -1,4 +1,4 @@
-//! The requests about a zone's past: its log, older versions, rollback, and the edits that its records come from.
+//! Handlers for a zone's history: log, older versions, rollback and blame.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use super::state::{Ctx, HistoryFeature};
 use crate::admin::api_request::{ApiRequest, get, post};
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
 
-/// The most entries in one answer. A client continues from the number of the last one.
+/// The maximum number of entries per response. A client continues from the number of the last one.
 const MAX_LOG: usize = 1000;
 /// The number of entries in a log if the request does not state one.
 const DEFAULT_LOG: usize = 20;
@@ -33,7 +33,7 @@ pub(crate) struct LogQuery {
     limit: Option<usize>,
     /// Only changes with lower numbers.
     older_than: Option<u64>,
-    /// The most records for each change.
+    /// The maximum number of records per change.
     changes: Option<usize>,
 }
 
@@ -89,7 +89,7 @@ pub(crate) fn log_entry(number: u64, entry: &HistoryEntry, most: usize) -> LogEn
 pub(crate) struct DiffQuery {
     /// The serial of the first version.
     from: u32,
-    /// The serial of the second version; the present one without it.
+    /// The serial of the second version. Default: the current one.
     to: Option<u32>,
 }
 
@@ -112,7 +112,7 @@ pub(crate) async fn diff(
     .await
 }
 
-/// The records of a signed zone, a line each. Each signature has the TTL of what it covers.
+/// The records of a signed zone, one per line. Each signature has the TTL of the RRset it covers.
 fn signed_lines(signed: &Zone) -> Vec<String> {
     let line = |entry: NameEntry<'_>, rtype, ttl, rdata: &[u8]| {
         format!("{}\n", record_to_text(&Record { owner: entry.name(), rtype, ttl, rdata: Rdata::new(rdata) }))
@@ -132,11 +132,11 @@ fn signed_lines(signed: &Zone) -> Vec<String> {
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct ShowQuery {
-    /// Its serial; the present one without it.
+    /// Its serial. Default: the current one.
     at: Option<u32>,
     /// An incarnation that lost a conflict.
     incarnation: Option<String>,
-    /// Whether to show the served version as clients get it, with the signatures that the cluster makes.
+    /// Whether to show the served version as clients get it, with the signatures that the cluster generates.
     #[serde(default)]
     signed: bool,
 }
@@ -259,7 +259,7 @@ pub(crate) async fn blame(
 }
 
 impl HistoryFeature {
-    /// Reads the entries that users count as changes. New addresses of an alias are none.
+    /// Reads the entries that users count as changes. Address updates of an alias are skipped.
     pub(crate) async fn read_changes(
         &self,
         zone: Option<&Name>,

@@ -12,7 +12,7 @@ use crate::replica::HistoryEntry;
 use crate::tables::{Tables, is_policy_cell};
 use crate::zone::{Name, Record, ZoneDelta, catalog_name};
 
-/// How many entries and how many milliseconds can be between the two entries of one change.
+/// The maximum distance, in entries and in milliseconds, between the two entries of one change.
 const MAX_DISTANCE: u64 = 4096;
 const MAX_DELAY_MS: u64 = 60_000;
 
@@ -42,7 +42,8 @@ impl HistoryFeature {
         Ok(logged)
     }
 
-    /// The numbers of those entries that an entry of `rpz` stands for. It is missing if the zone has arrived in bulk, or is deleted.
+    /// The numbers of the entries that an entry of `rpz` stands for. It is missing if the zone has arrived in bulk, or
+    /// is deleted.
     pub(super) async fn listed_for_policy_zone(
         &self,
         entries: &[(u64, HistoryEntry)],

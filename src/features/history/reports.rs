@@ -1,4 +1,4 @@
-//! The JSON reports of the control interface about the history and the conflicts of a zone.
+//! The JSON reports of the API on the history and the conflicts of a zone.
 //!
 //! Scripts read them, so fields are only ever added. Records appear as lines of a master file.
 
@@ -50,9 +50,9 @@ pub struct LogEntry {
     pub changes: Vec<String>,
     /// The number of further records.
     pub more_changes: u64,
-    /// Whether all records are in the history. Of a very large change it only has the numbers.
+    /// Whether all records are in the history. For a very large change it has only the counts.
     pub kept: bool,
-    /// The id of several changes that were made as one, if it is one of them.
+    /// The id of its change set, if it belongs to one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set: Option<String>,
 }
@@ -163,11 +163,10 @@ pub struct ZoneConflictsReport {
     pub shadowed_count: usize,
     /// These records. If there are very many, only some of them.
     pub shadowed: Vec<ShadowedReport>,
-    /// The number of names and types that several clients stated differently at the same time, and about which nobody has
-    /// decided since.
+    /// The number of RRsets that several clients set to different values concurrently, and that are still unresolved.
     #[serde(default)]
     pub contested_count: usize,
-    /// These names and types. If there are very many, only some of them.
+    /// These RRsets. If there are very many, only some of them.
     #[serde(default)]
     pub contested: Vec<ContestedReport>,
     /// The incarnation that is served, if there are others.
@@ -192,20 +191,20 @@ pub struct ShadowedReport {
     pub restore: Vec<String>,
 }
 
-/// The records of one name and type that several clients stated differently at the same time.
+/// An RRset that several clients set to different values concurrently.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ContestedReport {
     /// The name and the type, such as `www.corp.example. A`.
     pub rrset: String,
     /// The records served now.
     pub served: Vec<String>,
-    /// What each client stated.
+    /// The value that each client set.
     pub values: Vec<StatedValue>,
-    /// The command that settles it in favour of the records served now.
+    /// The command that resolves it in favour of the records served now.
     pub keep: String,
 }
 
-/// What a client stated about all records of a name and type.
+/// The value that one client set for an RRset.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct StatedValue {
     /// The records. Without any, the client removed them all.
@@ -214,7 +213,7 @@ pub struct StatedValue {
     pub written_ms: u64,
     /// The edit, if it is known: a recent one, or one in the history.
     pub edit: Option<By>,
-    /// The command that settles it in favour of this client.
+    /// The command that resolves it in favour of this client.
     pub keep: String,
 }
 

@@ -78,7 +78,7 @@ impl TableConflicts {
         problems
     }
 
-    /// The members for which the cluster still writes its configuration in the forms of the last release.
+    /// The members for which the cluster still writes its configuration in the formats of the last release.
     pub(crate) fn upgrade_waits_for(&self, node_status: &NodeStatus) -> Vec<String> {
         let decisions = self.cluster.decisions();
         let tables = decisions.tables();
@@ -141,7 +141,7 @@ fn conflict_of(trouble: Trouble, id: &RowId, tables: &Tables) -> String {
     text.to_owned()
 }
 
-/// The numbers of keys with these troubles, by the noun of their table.
+/// The number of keys with these problems, by the noun of their table.
 fn counted(tables: &Tables, troubles: &[Trouble]) -> impl Iterator<Item = (&'static str, usize)> + use<> {
     let mut counts = BTreeMap::new();
     for id in troubles.iter().flat_map(|trouble| tables.with_trouble(*trouble)) {

@@ -1,4 +1,4 @@
-//! `grapevine zone import`: takes over the zones, keys and rights of a BIND server.
+//! `grapevine zone import`: imports the zones, keys and ACLs of a BIND server.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -39,7 +39,7 @@ pub(crate) struct ZoneImportArgs {
     control: ControlArgs,
 }
 
-/// What is done with a zone.
+/// The import action for a zone.
 enum ImportStep {
     Create(PathBuf),
     Mirror(MirrorRequest),
@@ -93,7 +93,7 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     Ok(exit)
 }
 
-/// Reports a refusal and goes on, because the other parts are independent. Other failures end the import.
+/// Reports a refusal and continues, because the other parts are independent. Other failures end the import.
 fn note_refusal<T>(
     result: Result<T, CommandFailure>,
     what: &str,
@@ -124,7 +124,7 @@ impl ZoneImportArgs {
         BindServer::read(&statements, self.view.as_deref()).map_err(|error| self.unusable(error))
     }
 
-    /// What a person has to do about a secondary zone although it is imported.
+    /// The manual steps that an imported secondary zone still needs.
     fn unfinished(&self, zone: &BindZone) -> Option<String> {
         let (origin, address) = (&zone.origin, self.from.as_ref()?);
         match &zone.source {
@@ -206,7 +206,7 @@ impl ImportStep {
         apply::text_of(file, origin).err().map(|why| format!("zone {origin}: {why}"))
     }
 
-    /// Carries it out. Returns whether the zone is taken over.
+    /// Runs the step. Returns whether the zone was imported.
     fn take(self, client: &ControlClient, origin: &Name, left_out: &mut Vec<String>) -> Result<bool, CommandFailure> {
         match self {
             ImportStep::Create(file) => {
@@ -244,7 +244,7 @@ impl ImportStep {
     }
 }
 
-/// The text of an unsigned zone without the notes of BIND about signing. `None` if it has none.
+/// The text of an unsigned zone without BIND's signing state records. `None` if it has none.
 fn without_signing_state(text: &str, origin: &Name) -> Option<String> {
     let mut include = |_: &str| Err(String::new());
     let file = ZoneFile::parse("zone", text.as_bytes(), origin, &mut include).ok()?;

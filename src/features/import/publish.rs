@@ -1,5 +1,5 @@
-//! `grapevine zone publish` and `zone follow`: another cluster answers for chosen zones, and has neither private keys nor the right
-//! to edit.
+//! `grapevine zone publish` and `zone follow`: another cluster serves selected zones, and has neither private keys nor
+//! write access.
 
 use std::net::SocketAddr;
 
@@ -56,7 +56,8 @@ pub(crate) struct ZoneFollowArgs {
     control: ControlArgs,
 }
 
-/// The address and the key with which the other cluster gets the zones: `edge.catalog.invalid:SECRET@192.0.2.1:53,192.0.2.2:53`.
+/// The address and the key with which the other cluster transfers the zones:
+/// `edge.catalog.invalid:SECRET@192.0.2.1:53,192.0.2.2:53`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Offer {
     /// The name of the catalog, and of the key for it.
@@ -128,7 +129,7 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-/// The rule that lets the key have a zone of this cluster.
+/// The access rule that lets the key transfer a zone of this cluster.
 fn rule(client: &ControlClient, key: &Name, zone: &str) -> Result<String, CommandFailure> {
     if zone != "all" {
         let origin: Name =
@@ -142,7 +143,7 @@ fn transfer(key: &Name, zone: &str) -> String {
     format!("{key} transfer {zone}")
 }
 
-/// Where the members answer DNS, as far as this one knows: at the port of this node.
+/// The members' DNS addresses, assuming that they use this node's port.
 fn own_addresses(client: &ControlClient) -> Result<Vec<SocketAddr>, CommandFailure> {
     let status = ask(client.send(STATUS))?;
     let port = status.process.dns.first().map_or(53, SocketAddr::port);

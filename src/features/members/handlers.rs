@@ -19,7 +19,7 @@ pub(crate) async fn members(State(shared): Ctx) -> Json<Vec<MemberStatus>> {
     Json(shared.cluster.node_status().await.members.clone())
 }
 
-/// The number of events in an answer, unless the request has a limit.
+/// The default number of events in a response.
 const EVENTS: usize = 100;
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]

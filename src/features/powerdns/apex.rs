@@ -1,7 +1,7 @@
 //! The NS records of a zone, which PowerDNS lets a client delete.
 //!
-//! Terraform creates a zone first and its name servers later, and replaces them by deleting them first. Meanwhile DNS serves an
-//! invented one, which this API does not show. A tool that found it would remove it, or even the zone.
+//! Terraform creates a zone first and its name servers later, and replaces them by deleting them first. Meanwhile DNS
+//! serves a placeholder, which this API does not show. A tool that found it would remove it, or even the zone.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use crate::replica::no_server;
 use crate::zone::rdata::canonical;
 use crate::zone::{Change, Record, RecordKey, RecordType, Zone};
 
-/// The TTL of the invented record.
+/// The TTL of the placeholder record.
 pub(super) const NO_SERVER_TTL: u32 = 3600;
 
 /// Whether clients of this API see a record.
@@ -17,7 +17,7 @@ pub(super) fn is_shown(zone: &Zone, owner: &[u8], rtype: RecordType, rdata: &[u8
     rtype != RecordType::NS || owner != zone.origin().as_wire() || rdata != no_server().as_wire()
 }
 
-/// Adds the invented name server to changes that remove the last one.
+/// Adds the placeholder name server to changes that remove the last one.
 pub(super) fn keep_server(zone: &Zone, changes: &mut Vec<Change>) {
     let apex = zone.origin();
     let present = zone.apex().get(RecordType::NS);

@@ -1,4 +1,4 @@
-//! Changes of RRsets, all or none.
+//! Atomic RRset changes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,7 +26,7 @@ pub(super) struct PowerChanges {
     rrsets: Vec<PowerRrset>,
 }
 
-/// What a request does to an RRset.
+/// The action of a request on an RRset.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum ChangeType {
     Delete,
@@ -58,7 +58,7 @@ pub(crate) async fn patch(
 }
 
 impl PowerDnsFeature {
-    /// Makes an edit, then changes the notes about the zone, and waits for the other members.
+    /// Makes an edit, then changes the zone notes, and waits for the other members.
     pub(super) async fn change_records(
         &self,
         edit: Edit,
@@ -104,7 +104,7 @@ impl PowerDnsFeature {
     }
 }
 
-/// The changes that a request asks for, and the comments after it.
+/// The changes in a request, and the comments after it.
 fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result<(EditLines, Comments), ApiError> {
     let (mut edit, mut comments) = (EditLines::default(), before.clone());
     let (mut seen, mut filled) = (BTreeSet::new(), BTreeSet::new());
@@ -150,7 +150,7 @@ impl ChangeType {
     }
 }
 
-/// The changes of records that one RRset of a request asks for.
+/// The record changes for one RRset of a request.
 fn changes_of(zone: &Name, owner: &Name, change: ChangeType, rrset: &PowerRrset) -> Result<EditLines, ApiError> {
     let (name, rtype) = (&rrset.name, &rrset.rtype);
     let (verb, lines) = match (change, &rrset.records) {
@@ -170,7 +170,7 @@ fn changes_of(zone: &Name, owner: &Name, change: ChangeType, rrset: &PowerRrset)
     })
 }
 
-/// A name that must be whole.
+/// Parses a name that must be fully qualified.
 pub(super) fn whole_name(text: &str) -> Option<Name> {
     text.parse().ok().filter(|_| text.ends_with('.'))
 }
@@ -185,7 +185,7 @@ pub(super) fn type_of(rrset: &PowerRrset) -> Result<RecordType, ApiError> {
     rtype.parse().map_err(|_| refusal(format!("RRset {name} IN {rtype}: unknown type given")))
 }
 
-/// The records of an RRset as lines of a zone file with whole names.
+/// The records of an RRset as lines of a zone file with fully qualified names.
 pub(super) fn lines_of(rrset: &PowerRrset) -> Result<String, ApiError> {
     let (owner, rtype) = (owner_of(rrset)?, type_of(rrset)?);
     let refuse = |why: &str| refusal(format!("RRset {owner} IN {rtype}: {why}"));

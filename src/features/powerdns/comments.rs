@@ -1,4 +1,4 @@
-//! Comments about RRsets. NetBox' plugin, for one, only manages records that carry its comment.
+//! RRset comments. NetBox's plugin, for example, only manages records that carry its comment.
 //!
 //! A comment stays when its RRset is edited by other means than this API. Once the RRset is gone, the comment is not shown,
 //! and is removed with the next change of comments in its zone.
@@ -11,14 +11,15 @@ use crate::admin::ApiError;
 use crate::replica::{ZoneNote, rrset_notes};
 use crate::zone::{Name, RecordType, ZoneSet};
 
-/// The most comments in a zone. All nodes have them in memory.
+/// The maximum number of comments per zone. All nodes have them in memory.
 const MAX_COMMENTS: usize = 10_000;
-/// The most bytes of a comment's text.
+/// The maximum size of a comment, in bytes.
 const MAX_CONTENT: usize = 1000;
-/// The most bytes of the name of an account.
+/// The maximum size of an account name, in bytes.
 pub(super) const MAX_ACCOUNT: usize = 255;
 
-/// The comments of a zone. Each is a text as it is stored, so that one with fields of a later release can be removed.
+/// The comments of a zone. Each is kept as its stored string, so that one with fields of a later release can be
+/// removed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Comments(BTreeMap<(Name, RecordType), BTreeSet<String>>);
 

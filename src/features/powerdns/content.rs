@@ -1,14 +1,14 @@
-//! The data of a record as PowerDNS reads and prints it. Terraform compares the texts.
+//! Rdata as PowerDNS parses and prints it. Terraform compares the strings.
 
 use crate::master::{parse_rdata, rdata_to_text};
 use crate::zone::rdata::Field;
 use crate::zone::rdata::shape;
 use crate::zone::{Name, Rdata, RecordType};
 
-/// The most bytes of one string in a record (RFC 1035 §3.3).
+/// The maximum length of a character-string (RFC 1035 §3.3).
 const MAX_STRING: usize = 255;
 
-/// The data as PowerDNS prints it. It differs from that in zone files only in spelling.
+/// The rdata as PowerDNS prints it. It differs from zone file syntax only in spelling.
 pub(super) fn content_text(rtype: RecordType, rdata: &[u8]) -> String {
     let text = rdata_to_text(rtype, rdata);
     if text.starts_with(r"\#") {
@@ -52,7 +52,7 @@ fn each_word(text: &str, change: impl Fn(usize, &str) -> String) -> String {
     text.split(' ').enumerate().map(|(index, word)| change(index, word)).collect::<Vec<_>>().join(" ")
 }
 
-/// Reads the data of a record, in which all names are whole.
+/// Parses rdata in which all names are fully qualified.
 pub(super) fn read_content(rtype: RecordType, content: &str) -> Result<Rdata, String> {
     let text = with_short_strings(rtype, content)?;
     let read = |origin: Name| parse_rdata(rtype, &text, &origin).map_err(|error| error.message);
@@ -64,7 +64,7 @@ pub(super) fn read_content(rtype: RecordType, content: &str) -> Result<Rdata, St
     }
 }
 
-/// Splits quoted strings that are too long for one, as PowerDNS does: keys for DKIM are sent whole. In a zone file, a
+/// Splits quoted strings that are too long for one, as PowerDNS does: DKIM keys are sent unsplit. In a zone file, a
 /// semicolon outside a string would begin a comment.
 fn with_short_strings(rtype: RecordType, content: &str) -> Result<String, String> {
     let (mut text, mut bytes, mut is_quoted) = (String::new(), 0, false);

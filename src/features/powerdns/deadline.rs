@@ -1,4 +1,4 @@
-//! The time limit of a request. octoDNS gives up after 5 s, and would not learn what is stored.
+//! The deadline of a request. octoDNS times out after 5 s, and would not learn what was stored.
 
 use std::time::Duration;
 
@@ -11,14 +11,14 @@ use crate::node::{Applied, Command, Detail, DirectEdit, Edit, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms};
 use crate::zone::Name;
 
-/// How long a request takes at most.
+/// The time limit of a request.
 const LIMIT: Duration = Duration::from_millis(4500);
-/// The part of it that is left for the answer when the wait for other members ends.
+/// The part of it that is reserved for the response after the wait for other members.
 const FOR_ANSWER: Duration = Duration::from_millis(500);
 /// The header with the members that have not stored an edit yet.
 const PENDING: &str = "x-grapevine-pending";
 
-/// The moment at which a request must be answered.
+/// The time by which a request must be answered.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Deadline(Instant);
 
@@ -27,7 +27,7 @@ impl Deadline {
         Deadline(Instant::now() + LIMIT)
     }
 
-    /// Carries out a step. `undone` says what is not stored if the deadline passes first.
+    /// Runs a step. `undone` describes what is not stored if the deadline passes first.
     pub(super) async fn meet<T>(
         self,
         undone: &str,
@@ -43,7 +43,7 @@ impl Deadline {
         })
     }
 
-    /// All members, as long as there is time. Tools look at any node next.
+    /// Waits for all members until the deadline, because tools may query any node next.
     pub(super) fn wait(self) -> Wait {
         let timeout = self.0.saturating_duration_since(Instant::now()).saturating_sub(FOR_ANSWER);
         Wait { level: WaitFor::All, timeout }
@@ -73,7 +73,7 @@ pub(super) fn pending(applied: &Applied) -> Vec<String> {
     applied.detail.as_deref().filter(is_incomplete).map(|detail| detail.lagging.clone()).unwrap_or_default()
 }
 
-/// The header that names members which have not stored an edit. Every member that runs receives it later.
+/// The header that lists the members that have not stored an edit. Every running member receives it later.
 pub(super) fn pending_header(zone: &Name, mut members: Vec<String>) -> HeaderMap {
     members.sort();
     members.dedup();

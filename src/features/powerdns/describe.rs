@@ -1,4 +1,4 @@
-//! Zones as PowerDNS describes them.
+//! Zones in PowerDNS's JSON format.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -73,7 +73,7 @@ pub(crate) async fn export(State(shared): Ctx, Path(id): Path<String>) -> Result
     Ok(text)
 }
 
-/// The zones that follow a primary.
+/// The secondary zones.
 pub(super) fn mirrors(zones: &ClusterSnapshot) -> BTreeMap<Name, MirroredZone> {
     all_mirrored_zones(zones).into_iter().map(|mirror| (mirror.origin.clone(), mirror)).collect()
 }
@@ -94,7 +94,7 @@ fn describe(zone: &Zone, zones: &ZoneSet, mirrors: &BTreeMap<Name, MirroredZone>
     })
 }
 
-/// The id of a zone: its name, with an equals sign and digits for special characters.
+/// The id of a zone: its name, with special characters escaped as `=` and digits.
 pub(super) fn id_of(name: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
     name.bytes()
@@ -163,7 +163,7 @@ fn name_of(id: &str) -> String {
     unescaped(&id.replace('=', "%")).unwrap_or_default()
 }
 
-/// Whether an id, with or without the final dot, is that of a zone.
+/// Whether an id, with or without the trailing dot, is that of a zone.
 pub(super) fn is_id_of(id: &str, origin: &Name) -> bool {
     name_of(id).parse::<Name>().is_ok_and(|name| name == *origin)
 }

@@ -46,7 +46,7 @@ pub(super) fn or_default<'de, D: Deserializer<'de>, T: Default + Deserialize<'de
     Option::deserialize(from).map(Option::unwrap_or_default)
 }
 
-/// Some tools send a number as text or with a fraction.
+/// Some tools send a number as a string or with a fraction.
 fn seconds<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u32>, D::Error> {
     let wrong = |value: &Value| D::Error::custom(format!("{value} is not a number of seconds"));
     match Value::deserialize(from)? {
@@ -60,7 +60,7 @@ fn seconds<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u32>, D::Error> 
     }
 }
 
-/// A refusal of what a request asks for, with the status of PowerDNS.
+/// An error for an invalid request, with PowerDNS's status.
 pub(super) fn refusal(message: String) -> ApiError {
     ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message)
 }

@@ -12,7 +12,7 @@ use crate::features::dnssec::ds_text;
 use crate::zone::{Name, RecordType};
 
 impl PowerDnsFeature {
-    /// Whether clients get signatures for the zone.
+    /// Whether the zone is served with signatures.
     pub(super) fn is_signed(&self, origin: &Name) -> bool {
         let is_signed_elsewhere = || self.cluster.zones.load().get(origin).is_some_and(|zone| zone.is_signed());
         self.dnssec.signing.signed(origin).is_some() || is_signed_elsewhere()

@@ -1,8 +1,8 @@
 //! The part of PowerDNS's HTTP API that tools use to manage zones: lego, octoDNS, external-dns, dnscontrol, Terraform and
 //! NetBox. Names, fields and errors are those of PowerDNS Authoritative Server 4.9.
 //!
-//! A request becomes the same edit as one of the command line, on any node. What PowerDNS keeps beside the records, such as
-//! comments, is in notes about the zone ([`crate::replica::ZoneNote`]).
+//! A request becomes the same edit as one of the command line, on any node. PowerDNS's data besides records, such as
+//! comments, is in zone notes ([`crate::replica::ZoneNote`]).
 
 mod apex;
 mod change;

@@ -12,7 +12,7 @@ use super::state::Ctx;
 use crate::admin::Caller;
 use crate::zone::RecordType;
 
-/// The most results of a search.
+/// The maximum number of search results.
 const MAX_FOUND: usize = 1000;
 
 #[derive(Debug, Deserialize)]
@@ -57,7 +57,7 @@ pub(crate) async fn search(State(shared): Ctx, caller: Caller, Query(query): Que
     Json(found)
 }
 
-/// Whether a text fits a pattern, in which `*` stands for any characters and `?` for one.
+/// Whether a string matches a pattern, in which `*` stands for any characters and `?` for one.
 fn matches(pattern: &str, text: &str) -> bool {
     let text = text.to_ascii_lowercase();
     let (pattern, text) = (pattern.as_bytes(), text.trim_end_matches('.').as_bytes());

@@ -1,4 +1,4 @@
-//! What tools ask about the server itself.
+//! The endpoints that describe the server itself.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::state::Ctx;
 
-/// The version whose API this is. Some tools choose their requests by it.
+/// The PowerDNS version that this API emulates. Some tools choose their requests by it.
 const VERSION: &str = "4.9.0";
 
 pub(crate) async fn versions() -> Json<Value> {
@@ -31,7 +31,7 @@ fn describe_server() -> Value {
     })
 }
 
-/// Settings of PowerDNS that tools look at. Grapevine has none of them.
+/// PowerDNS's configuration, which tools read. Grapevine has none of these settings.
 pub(crate) async fn config() -> Json<Value> {
     Json(json!([]))
 }

@@ -1,5 +1,5 @@
-//! The settings of a zone that PowerDNS has and that tools send. Most mean nothing here. They come back as they were set,
-//! because Terraform would set them again, or replace the zone.
+//! PowerDNS's zone settings. Most have no effect here. They are returned as they were set, because Terraform would
+//! otherwise set them again, or replace the zone.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,9 +10,9 @@ use crate::replica::{ZoneNote, zone_notes};
 use crate::secondary::MirroredZone;
 use crate::zone::{Name, ZoneSet};
 
-/// The most bytes of the other settings.
+/// The maximum size of the other settings, in bytes.
 const MAX_WORD: usize = 63;
-/// The refusal of a zone that would follow a primary.
+/// The error for a request that would create a secondary zone.
 const NO_MIRROR: &str = "a zone follows other servers after `grapevine zone mirror`, not with this request";
 
 /// The settings that are kept. They are stored in this form.
@@ -62,7 +62,7 @@ impl KeptSettings {
 }
 
 impl PowerSettings {
-    /// The settings to keep after this request. Refuses what this server does not do, so that nobody relies on it.
+    /// The settings to keep after this request. Refuses unsupported features, so that nobody relies on them.
     pub(super) fn applied_to(
         &self,
         old: KeptSettings,
@@ -98,7 +98,7 @@ impl PowerSettings {
     }
 }
 
-/// A kind in the usual spelling. Words that PowerDNS does not know mean `Native` there too.
+/// A zone kind in its canonical spelling. Unknown kinds mean `Native`, as in PowerDNS.
 fn kind_of(text: &str, is_mirrored: bool) -> Result<String, ApiError> {
     let kind = match text.to_ascii_lowercase().as_str() {
         "slave" | "secondary" if is_mirrored => return Ok("Slave".to_owned()),

@@ -91,7 +91,7 @@ fn parse(origin: &Name, text: &str) -> Result<Zone, ApiError> {
     Ok(file.zone().clone())
 }
 
-/// The text of a new zone. Without a SOA or name servers it gets usual ones.
+/// The text of a new zone. Without a SOA or name servers it gets defaults.
 fn text_of(origin: &Name, request: &NewPowerZone) -> Result<String, ApiError> {
     let mut servers = Vec::new();
     for server in &request.nameservers {
@@ -116,7 +116,7 @@ fn text_of(origin: &Name, request: &NewPowerZone) -> Result<String, ApiError> {
     Ok(text)
 }
 
-/// The records of all RRsets. A zone without name servers gets the invented one.
+/// The records of all RRsets. A zone without name servers gets the placeholder.
 fn records_text(origin: &Name, rrsets: &[PowerRrset], lacks_servers: bool) -> Result<String, ApiError> {
     let mut text = String::new();
     if lacks_servers && !has(origin, rrsets, RecordType::NS) {
@@ -138,7 +138,7 @@ fn has(origin: &Name, rrsets: &[PowerRrset], rtype: RecordType) -> bool {
     rrsets.iter().any(is_meant)
 }
 
-/// The comments of all RRsets of a zone. Those that stay keep their times.
+/// The comments of all RRsets of a zone. Unchanged ones keep their timestamps.
 fn comments_of(rrsets: &[PowerRrset], mut comments: Comments) -> Result<Comments, ApiError> {
     for rrset in rrsets {
         let has_records = rrset.records.as_ref().is_some_and(|records| !records.is_empty());
@@ -197,7 +197,7 @@ pub(crate) async fn delete(State(shared): Ctx, caller: Caller, Path(id): Path<St
     deadline.meet("the deletion is not stored", deletion).await.map(|_deleted| StatusCode::NO_CONTENT)
 }
 
-/// Only PowerDNS itself has something to rectify.
+/// Does nothing: only PowerDNS itself needs to rectify zones.
 pub(crate) async fn rectify(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     shared.power_zone(&id)?;
     Ok(Json(json!({ "result": "Rectified" })))

@@ -1,4 +1,4 @@
-//! Who asked what, and statistics of it: the queries that all nodes have kept, as one.
+//! Handlers for the query log and its statistics, merged from all nodes.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -27,33 +27,33 @@ use crate::zone::Name;
 
 /// How long a node may search. A large store on a slow disk takes a while.
 const SEARCH_TIME: Duration = Duration::from_secs(8);
-/// The number of queries in an answer.
+/// The default number of queries in a response.
 const USUAL_LIMIT: u32 = 100;
 const MAX_LIMIT: u32 = 1000;
 /// The number of names and clients in statistics.
 const TOP: usize = 20;
-/// A difference between clocks that users notice in a list.
+/// The clock skew that users notice in a list.
 const CLOCK_DIFFERENCE_MS: u64 = 2000;
 
-/// Which queries are meant.
+/// The filter for the statistics.
 #[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
 pub(crate) struct FiguresQuery {
-    /// A name with those below it, or a part of names without a dot.
+    /// A name and its subdomains, or, without a dot, a substring of names.
     name: Option<String>,
     /// A device, an address or a network.
     client: Option<String>,
     /// `blocked`, `errors` or `slow`.
     answers: Option<String>,
-    /// Only queries at this time or later, in milliseconds since 1970. Figures begin an hour ago by default.
+    /// Only queries at this time or later, in milliseconds since 1970. Default: one hour ago.
     from: Option<u64>,
     /// Only queries before this time.
     until: Option<u64>,
 }
 
-/// The queries that are wanted.
+/// The filter for the query log.
 #[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
 pub(crate) struct QueriesQuery {
-    /// A name with those below it, or a part of names without a dot.
+    /// A name and its subdomains, or, without a dot, a substring of names.
     name: Option<String>,
     /// A device, an address or a network.
     client: Option<String>,
@@ -65,11 +65,11 @@ pub(crate) struct QueriesQuery {
     until: Option<u64>,
     /// The number of queries, up to 1000.
     limit: Option<u32>,
-    /// `newest` of an earlier answer: only queries after it.
+    /// `newest` of an earlier response: only queries after it.
     after: Option<String>,
 }
 
-/// Queries of all nodes.
+/// The query log of all nodes.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct QueriesReport {
     /// The queries, the newest first.
@@ -78,22 +78,22 @@ pub struct QueriesReport {
     pub older: Option<u64>,
     /// `after` for the queries that come later.
     pub newest: String,
-    /// What each node keeps.
+    /// The log coverage of each node.
     pub nodes: Vec<KeptOnNode>,
 }
 
 /// One query, or several equal ones in a row.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct QueryLine {
-    /// The time, in milliseconds since 1970. Of several queries, that of the last one.
+    /// The time, in milliseconds since 1970. For several queries, that of the last one.
     pub at_ms: u64,
     /// The number of queries.
     pub count: u64,
-    /// The client's address. `null` if it is not kept.
+    /// The client's address. `null` if it is not logged.
     pub client: Option<IpAddr>,
     /// The name of its device, if it has one.
     pub device: Option<String>,
-    /// The name that it asked for.
+    /// The queried name.
     pub name: String,
     /// The type, such as A.
     pub rtype: String,
@@ -101,30 +101,30 @@ pub struct QueryLine {
     pub rcode: String,
     /// Where the answer came from: `own`, `cache`, `upstream`, `blocked`, or `none` if there was none.
     pub from: String,
-    /// The same in words: the upstream's address, the list that blocks the name, or what went wrong.
+    /// The source in detail: the upstream's address, the list that blocks the name, or the error.
     pub source: String,
     /// The reason for the answer, as `explain` gives it now.
     pub why: String,
     /// How long the answer took, in microseconds.
     pub took_us: u64,
-    /// The node that has answered.
+    /// The node that answered.
     pub node: String,
 }
 
-/// Which queries a node keeps.
+/// The coverage of a node's query log.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct KeptOnNode {
     /// The node.
     pub node: String,
-    /// Since when it has all queries, in milliseconds since 1970. `null` if it keeps none.
+    /// The time since which its log is complete, in milliseconds since 1970. `null` if it logs no queries.
     pub since_ms: Option<u64>,
-    /// Why its queries are not in the answer, or what is wrong with them.
+    /// Why its queries are not in the response, or what is wrong with them.
     pub problem: Option<String>,
-    /// What is missing since then.
+    /// The gaps since then.
     pub missing: Vec<MissingQueries>,
 }
 
-/// Queries that were not kept.
+/// Queries that were not logged.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct MissingQueries {
     /// The time of the first one, in milliseconds since 1970.
@@ -142,31 +142,31 @@ pub struct MissingQueries {
 pub struct FiguresReport {
     /// The number of queries.
     pub queries: u64,
-    /// Those about blocked names.
+    /// The number of blocked queries.
     pub blocked: u64,
-    /// Those with an error, such as SERVFAIL. Missing names are none.
+    /// The number of errors, such as SERVFAIL. NXDOMAIN is not an error.
     pub errors: u64,
-    /// Half of the answers took no longer, in microseconds.
+    /// The median latency, in microseconds.
     pub half_us: Option<u64>,
-    /// 99 % of the answers took no longer.
+    /// The 99th percentile of the latency.
     pub most_us: Option<u64>,
     /// The most frequent names.
     pub names: Vec<NameCount>,
-    /// The most frequent names among those that were blocked.
+    /// The most frequent blocked names.
     pub blocked_names: Vec<NameCount>,
-    /// The types of the questions.
+    /// The query types.
     pub types: Vec<NameCount>,
     /// The busiest clients.
     pub clients: Vec<ClientCount>,
     /// The upstreams.
     pub upstreams: Vec<UpstreamCount>,
-    /// The number of queries in parts of the time, the oldest first.
+    /// The number of queries per interval, oldest first.
     pub traffic: Vec<TrafficPart>,
-    /// What each node keeps.
+    /// The log coverage of each node.
     pub nodes: Vec<KeptOnNode>,
 }
 
-/// How often a name or a type was asked for.
+/// The query count of a name or a type.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct NameCount {
     /// The name or the type.
@@ -175,10 +175,10 @@ pub struct NameCount {
     pub queries: u64,
 }
 
-/// How much a client has asked.
+/// The query count of a client.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ClientCount {
-    /// Its address. `null` if it is not kept.
+    /// Its address. `null` if it is not logged.
     pub client: Option<IpAddr>,
     /// The name of its device, if it has one.
     pub device: Option<String>,
@@ -191,24 +191,24 @@ pub struct ClientCount {
 pub struct UpstreamCount {
     /// Its address.
     pub address: String,
-    /// The questions that it got.
+    /// The number of queries sent to it.
     pub asked: u64,
-    /// Those without a usable answer.
+    /// The number of queries without a usable answer.
     pub failed: u64,
-    /// Half of its answers took no longer, in microseconds.
+    /// Its median latency, in microseconds.
     pub half_us: Option<u64>,
-    /// 99 % of its answers took no longer.
+    /// The 99th percentile of its latency.
     pub most_us: Option<u64>,
 }
 
-/// The traffic in a part of the time.
+/// The traffic in one interval.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct TrafficPart {
-    /// Where it begins, in milliseconds since 1970. It lasts a minute, an hour or a day.
+    /// Its start, in milliseconds since 1970. It lasts a minute, an hour or a day.
     pub from_ms: u64,
     /// The number of queries.
     pub queries: u64,
-    /// Those about blocked names.
+    /// The number of blocked queries.
     pub blocked: u64,
 }
 
@@ -363,7 +363,7 @@ fn shares(took: &DurationSketch) -> (Option<u64>, Option<u64>) {
     (took.within(0.5), took.within(0.99))
 }
 
-/// The busiest clients. A device with several addresses is one.
+/// The busiest clients. A device with several addresses counts as one.
 fn together_by_device(all: impl Iterator<Item = ClientCount>) -> Vec<ClientCount> {
     let mut clients: Vec<ClientCount> = Vec::new();
     for client in all {
@@ -388,7 +388,7 @@ fn wanted_answers(text: Option<&str>) -> Result<WantedAnswers, String> {
     }
 }
 
-/// The names that a user means: a word is looked for in all names.
+/// Parses a name filter: a single word matches as a substring.
 fn wanted_names(text: &str) -> Result<WantedNames, String> {
     let text = text.trim();
     let is_word = !text.contains(['.', '/', ':', '\\']) && text.is_ascii();
@@ -398,7 +398,7 @@ fn wanted_names(text: &str) -> Result<WantedNames, String> {
     asked_name(text).map(WantedNames::Below)
 }
 
-/// The members whose queries cannot be asked for.
+/// The members whose query logs cannot be requested.
 fn absent(node_status: &NodeStatus) -> Vec<KeptOnNode> {
     let others = node_status.members.iter().filter(|member| !member.is_forgotten());
     let problem = |member: &MemberStatus| match member.state {
@@ -413,7 +413,7 @@ fn unheard(node: String, problem: String) -> KeptOnNode {
     KeptOnNode { node, problem: Some(problem), ..KeptOnNode::default() }
 }
 
-/// What a node keeps, in words. Its answer took some time, which is no difference between the clocks.
+/// Describes a node's log coverage. The time that its response took does not count as clock skew.
 fn kept_on(node: &str, kept: KeptSpan, took: Duration) -> KeptOnNode {
     let now_ms = wall_ms();
     let (before, after) = (now_ms.saturating_sub(took.as_millis() as u64), now_ms);
@@ -445,7 +445,8 @@ fn kept_on(node: &str, kept: KeptSpan, took: Duration) -> KeptOnNode {
     }
 }
 
-/// Equal queries in a row become one line. Clients ask for several types of a name at once, so a few others may stand between them.
+/// Collapses consecutive equal queries into one line. Clients query several types of a name at once, so a few others
+/// may lie between them.
 fn together(found: Vec<(KeptQuery, String)>) -> Vec<(KeptQuery, u64, String)> {
     const BETWEEN: usize = 4;
     let mut lines: Vec<(KeptQuery, u64, String)> = Vec::new();
@@ -467,14 +468,14 @@ fn together(found: Vec<(KeptQuery, String)>) -> Vec<(KeptQuery, u64, String)> {
     lines
 }
 
-/// A name without the dot at its end.
+/// A name without its trailing dot.
 fn shown(name: &Name) -> String {
     let text = name.to_string();
     if text == "." { text } else { text.trim_end_matches('.').to_owned() }
 }
 
 impl QueryLogFeature {
-    /// The search that a user means.
+    /// Converts a request's filter to a search.
     fn query_search(&self, query: &FiguresQuery) -> Result<QuerySearch, ApiError> {
         let wrong = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
         let name = query.name.as_deref().filter(|name| !name.trim().is_empty());

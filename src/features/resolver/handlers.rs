@@ -1,4 +1,4 @@
-//! The resolver for names outside the cluster's zones: its upstreams and its cache.
+//! Handlers for the recursive resolver's upstreams and cache.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ pub(crate) async fn cached(State(shared): Ctx, Path(name): Path<String>) -> Resu
 pub(crate) const FLUSH: ApiRequest<(), FlushReport> =
     post("/v1/resolver/cache/{name}/flush", "Flush a name and all names below it from the cache of every node");
 
-/// Removes the answers about a name and all names below it, on every member.
+/// Flushes the cached answers for a name and all names below it, on every member.
 pub(crate) async fn flush(State(shared): Ctx, Path(name): Path<String>) -> Result<Json<FlushReport>, ApiError> {
     let name = parse_origin(&name)?;
     let node_status = shared.cluster.node_status().await;
@@ -54,7 +54,7 @@ impl ResolverFeature {
 }
 
 impl ResolverFeature {
-    /// The domains of which no upstream resolver works.
+    /// The domains whose upstreams all fail.
     pub(super) fn failing_upstreams(&self) -> Vec<String> {
         let Some(resolver) = self.resolver.get() else { return Vec::new() };
         if resolver.settings().is_without_system {

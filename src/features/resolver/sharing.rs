@@ -1,4 +1,4 @@
-//! The shared cache: passes questions about other zones to the members that own them, among those with the same upstreams.
+//! The shared cache: forwards recursive queries to the members that own them, among those with the same upstreams.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -18,17 +18,17 @@ use crate::ports::{RecentStatus, StatusHandle};
 use crate::rendezvous::{choose_member, weight};
 use crate::resolver::{OwnerRequest, QuestionOwners, SharingMembers};
 
-/// The most questions that other members are asked at once. Further ones wait, and after a moment this node asks the
+/// The maximum number of concurrent queries to other members. Further ones wait briefly, then this node queries the
 /// upstreams itself.
 const MAX_ASKED: usize = 512;
-/// An answer that was cached for longer than this came from the owner's memory, so its latency is that of the network.
+/// An answer that was cached for longer than this came from the owner's cache, so its latency is that of the network.
 const CACHED_MS: u64 = 100;
-/// An owner that answers within this time is always asked, even if an upstream is on the same machine.
+/// An owner that answers within this time is always queried, even if an upstream is on the same machine.
 const NEAR_MS: u32 = 20;
-/// One in this many questions goes to a distant owner all the same, to notice when it has come closer.
+/// One in this many queries goes to a distant owner anyway, to detect a lower latency.
 const TRY_AGAIN: u32 = 64;
 
-/// Passes on the questions of this node's resolver.
+/// Forwards the queries of this node's resolver.
 pub(crate) struct CacheSharing {
     pub(crate) status_handle: StatusHandle,
     pub(crate) members: MemberClient,
@@ -40,13 +40,13 @@ pub(crate) struct CacheSharing {
 /// The distance of a member.
 #[derive(Clone, Copy, Default)]
 struct Distance {
-    /// The least latency of late. On a busy machine most answers take longer than the network does.
+    /// The lowest recent latency. On a busy machine most answers take longer than the network does.
     latency_ms: u32,
     skipped: u32,
 }
 
 impl Distance {
-    /// Considers another measurement. The distance falls at once and rises by steps.
+    /// Adds a measurement. The distance falls at once and rises gradually.
     fn note(&mut self, latency_ms: u32) {
         let next_step = self.latency_ms + self.latency_ms / 4 + 1;
         *self = Distance { latency_ms: latency_ms.min(next_step), skipped: 0 };
@@ -123,7 +123,7 @@ fn owner(node_status: &NodeStatus, sharers: &[MemberStatus], request: &OwnerRequ
     sharers.iter().find(|member| member.name == name && !member.this_node).map(|owner| owner.gossip)
 }
 
-/// Asks the owner, unless the resolver stops waiting. Returns the owner's distance if the answer was in its memory.
+/// Queries the owner, unless the resolver stops waiting. Returns the owner's distance if the answer was in its cache.
 async fn ask(members: MemberClient, owner: SocketAddr, request: OwnerRequest) -> Option<(SocketAddr, u32)> {
     let OwnerRequest { question, upstreams, relay_attempt, mut reply, .. } = request;
     let request = SharedResolution(question, upstreams, relay_attempt.is_some());

@@ -1,7 +1,7 @@
-//! Catalogs of the cluster's zones for other name servers (RFC 9432): a secondary that has the catalog adds and removes the
-//! zones in it by itself.
+//! Generates catalog zones (RFC 9432), from which external secondaries add and remove the cluster's zones
+//! automatically.
 //!
-//! A catalog is an ordinary zone, so it replicates and has a history. One node keeps its list of zones right. It leaves
+//! A catalog is an ordinary zone, so it replicates and has a history. One node maintains its member zones. It leaves
 //! other records alone, such as the properties `group` and `coo`, which users add.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +24,7 @@ use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone,
 /// The TTL of the records. Nobody resolves them.
 const TTL: u32 = 0;
 
-/// The least time between two comparisons of a catalog with the zones, and the most.
+/// The minimum and maximum interval between comparisons of a catalog with the zones.
 const LEAST_PAUSE: Duration = Duration::from_millis(900);
 const LONGEST_PAUSE: Duration = Duration::from_secs(3600);
 
@@ -68,7 +68,7 @@ impl Job for CatalogJob {
     }
 }
 
-/// The command that makes a catalog right. `None` if it is.
+/// The command that brings a catalog up to date. `None` if it already is.
 fn command_for(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZones) -> Option<Command> {
     let source = EditSource { who: "catalog".to_owned(), ..EditSource::new(EditOrigin::System) };
     let access = zones.state().decisions().access();

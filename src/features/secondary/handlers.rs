@@ -1,4 +1,4 @@
-//! Zones that follow a primary outside the cluster.
+//! Handlers for secondary zones, whose primary is outside the cluster.
 
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
@@ -35,7 +35,7 @@ pub struct MirrorRequest {
     pub primaries: Vec<String>,
     /// The name of the TSIG key for transfers.
     pub key: Option<Name>,
-    /// Whether the zone is a catalog (RFC 9432), and the zones in it are mirrored too.
+    /// Whether the zone is a catalog (RFC 9432), whose member zones become secondary zones too.
     pub catalog: bool,
 }
 
@@ -76,7 +76,7 @@ pub(crate) async fn mirror(
 pub(crate) const KEEP_CATALOG: ApiRequest<bool, ()> =
     post_body("/v1/zones/{origin}/catalog", "Start or stop generating a catalog zone");
 
-/// Keeps a catalog of the cluster's zones, or stops to.
+/// Starts or stops generating a catalog zone of the cluster's zones.
 pub(crate) async fn catalog(
     State(shared): Ctx,
     caller: Caller,
@@ -93,7 +93,7 @@ pub(crate) async fn catalog(
     shared.cluster.decide_for_all(change.into(), &caller).await.map(Json)
 }
 
-/// The command that makes a zone follow its primaries.
+/// The command that configures a secondary zone with its primaries.
 pub(crate) fn follow_command(mirror: &MirroredZone) -> String {
     let primaries: String = mirror.primaries.iter().map(|primary| format!(" {primary}")).collect();
     let key = mirror.key.as_ref().map(|key| format!(" --key {key}")).unwrap_or_default();
@@ -123,7 +123,7 @@ impl SecondaryFeature {
         self.mirrors.borrow().iter().filter(|state| state.problem.is_some()).take(MAX_FAILURES).cloned().collect()
     }
 
-    /// The secondary zones that were not refreshed, with the reasons. One node follows each of them.
+    /// The secondary zones that were not refreshed, with the reasons. One node refreshes each of them.
     pub(crate) async fn not_refreshed(&self, node_status: &NodeStatus) -> Vec<MirrorState> {
         if all_mirrored_zones(&self.cluster.zones.load()).is_empty() {
             return Vec::new();
@@ -143,7 +143,7 @@ impl SecondaryFeature {
     }
 }
 
-/// Removes the settings by which a zone follows its primary. Returns whether it followed one.
+/// Removes a zone's secondary configuration. Returns whether it had one.
 pub(crate) async fn stop_following(cluster: &Cluster, origin: &Name, caller: &Caller) -> Result<bool, ApiError> {
     let zones = Arc::clone(&cluster.zones.load());
     let known = zones.state().decisions();

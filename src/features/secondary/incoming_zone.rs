@@ -1,34 +1,33 @@
-//! Puts a zone together from the records of a transfer (RFC 5936, RFC 1995).
+//! Assembles a zone from the records of a transfer (RFC 5936, RFC 1995).
 //!
-//! As BIND, Knot and NSD do, it leaves out records that no zone can have, such as the address of a server with a name outside the
-//! zone, and takes the others.
+//! Like BIND, Knot and NSD, it skips records that no zone can hold, such as out-of-zone glue, and accepts the rest.
 
 use std::collections::btree_map::Entry;
 use std::fmt;
 
 use crate::zone::{Name, Record, RecordType, Soa, Zone, ZoneContent, serial_gt};
 
-/// The most records of a first transfer. A primary could send records for ever.
+/// The maximum number of records in a first transfer. A primary could send records for ever.
 const MAX_RECORDS: usize = 20_000_000;
 /// In one later transfer a zone may grow to ten times its size and by this many records.
 const MAX_GROWTH: usize = 1_000_000;
 
-/// The end of the message about a serial that went back.
+/// The remedy in the message about a serial that decreased.
 const WAY_OUT: &str = "raise it at the primary, or delete the zone here and mirror it again";
 
-/// Why a transfer gives no zone.
+/// Why a transfer yields no zone.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub(super) enum IncomingError {
     /// The first record is not the zone's SOA.
     #[error("the transfer does not begin with the SOA of the zone")]
     NoSoa,
-    /// The difference is not based on the version that is served here.
+    /// The IXFR is not based on the version that is served here.
     #[error("the difference does not fit the version that is served here")]
     Unfit,
-    /// The first record is of another zone.
+    /// The first record belongs to another zone.
     #[error("{0} is not in the zone")]
     Outside(Name),
-    /// The zone has no name server, so nobody could find it.
+    /// The zone has no NS record.
     #[error("the zone has no NS record")]
     NoServer,
     /// There are too many records.
@@ -53,9 +52,9 @@ enum Stage {
     Second,
     /// The records of the whole zone.
     Whole,
-    /// The records that a version lacks, which the one before it has.
+    /// The records that an IXFR step removes.
     Removed,
-    /// The records that the version with this serial has, which the one before it lacks.
+    /// The records that the IXFR step to this serial adds.
     Added(u32),
     End,
 }
@@ -68,12 +67,12 @@ pub(super) struct IncomingZone<'z> {
     stage: Stage,
     soa: Option<Soa>,
     content: Option<ZoneContent>,
-    /// How many more records there may be.
+    /// The number of further records that are accepted.
     left: usize,
     left_out: SkippedRecords,
 }
 
-/// The records of a transfer that no zone can have.
+/// The skipped records of a transfer, which no zone can hold.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct SkippedRecords {
     count: usize,
@@ -91,12 +90,12 @@ impl fmt::Display for SkippedRecords {
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Received {
     pub(super) zone: Zone,
-    /// The records that are not in it.
+    /// The skipped records.
     pub(super) left_out: Option<SkippedRecords>,
 }
 
 impl<'z> IncomingZone<'z> {
-    /// `served` is the version that is here already.
+    /// `served` is the version that this node already has.
     pub(super) fn new(origin: Name, served: Option<&'z Zone>) -> IncomingZone<'z> {
         let left = most_records(served);
         IncomingZone {
@@ -139,7 +138,7 @@ impl<'z> IncomingZone<'z> {
         Ok(Some(Received { zone, left_out: Some(self.left_out).filter(|left_out| left_out.count > 0) }))
     }
 
-    /// Leaves out a record that no zone can have.
+    /// Skips a record that no zone can hold.
     pub(super) fn leave_out(&mut self, owner: &Name, rtype: RecordType) -> Result<(), IncomingError> {
         self.count()?;
         if self.left_out.count == 0 {
@@ -154,7 +153,7 @@ impl<'z> IncomingZone<'z> {
         Ok(())
     }
 
-    /// Takes the next record.
+    /// Adds the next record.
     pub(super) fn take(&mut self, record: Record) -> Result<(), IncomingError> {
         let is_outside = !record.owner.is_at_or_below(&self.origin);
         if is_outside && matches!(self.stage, Stage::Begin) {

@@ -1,4 +1,4 @@
-//! The secondaries that a zone names itself: the addresses of its name servers (RFC 1996 §2).
+//! The default NOTIFY targets of a zone: the addresses of its name servers (RFC 1996 §2).
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
@@ -10,11 +10,11 @@ use tokio::time::Instant;
 use crate::resolver::{ResolverSlot, by_system, resolved};
 use crate::zone::{Name, NameEntry, RecordType, Rrset, Zone, ZoneSet};
 
-/// How long an address from outside the node's zones is used.
+/// How long an address from outside the node's zones is cached.
 const ADDRESS_AGE: Duration = Duration::from_secs(60);
-/// The most names whose addresses are kept.
+/// The maximum number of names whose addresses are cached.
 const MAX_KEPT: usize = 10_000;
-/// The most name servers of one zone that are notified.
+/// The maximum number of name servers notified per zone.
 const MAX_NAMES: usize = 32;
 
 /// The addresses of a name, and when they were resolved.
@@ -27,7 +27,7 @@ pub(super) struct NameServers {
     kept: Arc<Cache<Name, Resolved>>,
 }
 
-/// The names of a zone's name servers, except the one that the SOA calls the primary.
+/// The names of a zone's name servers, except the SOA's MNAME.
 pub(super) fn names(zone: &Zone) -> Vec<Name> {
     let primary = Name::from_wire(zone.soa().mname.as_wire()).ok();
     let servers = zone.apex().get(RecordType::NS).into_iter().flat_map(Rrset::rdatas);

@@ -1,4 +1,4 @@
-//! Notices about zones that do not keep up with their primary outside the cluster.
+//! Notices about secondary zones that lag behind their primary.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,9 +8,9 @@ use crate::secondary::{MirrorState, abandoned_zones, all_mirrored_zones, contest
 use crate::text::span;
 use crate::zone::{Name, Zone};
 
-/// The most reasons that have a notice of their own. If a primary is down, all its zones have the same reason.
+/// The maximum number of reasons with their own notice. If a primary is down, all its zones have the same reason.
 const MAX_REASONS: usize = 2;
-/// The most zones that one notice names.
+/// The maximum number of zones listed in one notice.
 const MAX_NAMED: usize = 20;
 
 /// A zone that was not refreshed.
@@ -72,7 +72,8 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
     notices
 }
 
-/// The secondary zones whose primaries have not answered for longer than two looks at them take, at a time since 1970.
+/// The secondary zones whose primaries have not answered for longer than two refresh attempts take, at a time since
+/// 1970.
 pub(crate) fn long_silent(zones: &ClusterSnapshot, now: Duration) -> Vec<MirrorState> {
     let silent = zones.state().decisions().silent();
     if silent.is_empty() {

@@ -23,13 +23,13 @@ use crate::resolver::ResolverSlot;
 use crate::secondary::{Notifications, NotifyMode, Recipient, SecondarySettings};
 use crate::zone::{Name, ZoneSet, serial_gt};
 
-/// The most zones whose name servers are looked up at once.
+/// The maximum number of zones whose name servers are looked up concurrently.
 const MAX_LOOKUPS: usize = 64;
-/// The most messages that wait for an answer. Further ones wait until a place is free.
+/// The maximum number of unanswered messages. Further ones wait for a free slot.
 const MAX_EXCHANGES: usize = 256;
-/// How long the list of members is used. A dead member's secondaries are taken over that much later.
+/// How long the list of members is cached. A dead member's secondaries are taken over that much later.
 const MEMBERS_AGE: Duration = Duration::from_secs(1);
-/// The most secondaries whose last problem is remembered, so that each is logged once.
+/// The maximum number of secondaries whose last problem is remembered, so that each is logged once.
 const MAX_TROUBLED: usize = 1000;
 
 /// The task that notifies secondaries.
@@ -43,11 +43,11 @@ pub struct Notifier {
     pub resolver: Arc<ResolverSlot>,
     /// The settings, which may change.
     pub settings: watch::Receiver<SecondarySettings>,
-    /// The keys for messages.
+    /// The TSIG keys for messages.
     pub decided: Arc<Published>,
     /// Counts messages.
     pub metrics: Arc<Metrics>,
-    /// Notes the use of keys.
+    /// Records the use of keys.
     pub audit: Arc<AuditJournal>,
 }
 
@@ -58,7 +58,7 @@ type FoundServers = (Name, Vec<IpAddr>);
 struct Exchanged {
     recipient: Recipient,
     sent: Duration,
-    /// Whether it was asked for its serial.
+    /// Whether the message was an SOA query.
     is_check: bool,
     answer: std::io::Result<Vec<u8>>,
 }
@@ -82,8 +82,8 @@ struct Work {
 }
 
 impl Notifier {
-    /// Runs until `stop`. All zones count as changed when the node has joined its cluster: if it was in charge of a secondary
-    /// before a short stop, nobody else has told that of the last changes.
+    /// Runs until `stop`. All zones count as changed when the node has joined its cluster: if it was responsible for a
+    /// secondary before a short stop, no other node has notified it of the last changes.
     pub async fn run(self, stop: CancellationToken) {
         if stop.run_until_cancelled(self.status_handle.wait_for(|node_status| node_status.initialised)).await.is_none()
         {
@@ -144,7 +144,7 @@ impl Work {
         self.began.elapsed()
     }
 
-    /// When to look at the members or the list of messages again.
+    /// When to check the members or the list of messages again.
     fn next_action(&self) -> Option<Instant> {
         let due = self.began + self.notifications.next_due()?;
         let due = if self.exchanges.len() < MAX_EXCHANGES { due } else { self.next_status };
@@ -214,7 +214,7 @@ impl Work {
         }
     }
 
-    /// Notes a change for the name servers of a zone that are no nodes of this cluster.
+    /// Records a change for the name servers of a zone that are not nodes of this cluster.
     fn note_servers(&mut self, zone: &Name, servers: &[IpAddr]) {
         let settings = self.notifier.settings.borrow().clone();
         let node_status = self.notifier.status_handle.last();
@@ -226,7 +226,7 @@ impl Work {
         }
     }
 
-    /// Reads the list of members while there are changes to tell.
+    /// Reads the list of members while there are changes to announce.
     async fn look_at_members(&mut self) {
         if self.notifications.is_idle() || Instant::now() < self.next_status {
             return;

@@ -15,10 +15,10 @@ use crate::zone::{Name, Zone};
 
 /// How long to wait for the answer. After that, the message is sent again.
 const ANSWER_TIME: Duration = Duration::from_secs(5);
-/// The longest answer. It repeats the question, perhaps with a signature.
+/// The maximum response size. A response repeats the question section, perhaps with a signature.
 const MAX_ANSWER: usize = 1232;
 
-/// The message that a zone has changed. It has the new SOA, so that a secondary that is up to date need not ask for it.
+/// A NOTIFY message. It includes the new SOA, so that an up-to-date secondary need not query for it.
 pub(super) fn notify_message(id: u16, zone: &Zone) -> Vec<u8> {
     let (soa, name) = (zone.soa(), |wire: &[u8]| hickory::Name::from_bytes(wire).expect("a name in wire form"));
     let [refresh, retry, expire] = [soa.refresh, soa.retry, soa.expire].map(u32::cast_signed);
@@ -31,7 +31,7 @@ pub(super) fn notify_message(id: u16, zone: &Zone) -> Vec<u8> {
     message.to_vec().expect("a message with one record")
 }
 
-/// The question for a zone's SOA.
+/// The query for a zone's SOA.
 pub(super) fn soa_query(id: u16, zone: &Name) -> Vec<u8> {
     let mut message = Message::new(id, MessageType::Query, OpCode::Query);
     let name = hickory::Name::from_bytes(zone.as_wire()).expect("a name in wire form");

@@ -1,7 +1,7 @@
-//! Transfers a zone from one of its primaries, in each way that the primary may know.
+//! Transfers a zone from one of its primaries, with fallbacks.
 //!
-//! That is the difference to the served version (IXFR), and then the whole zone (AXFR). If it gives neither, its serial over UDP
-//! shows whether the served version is the newest all the same.
+//! It tries IXFR from the served version, then AXFR. If both fail, an SOA query over UDP shows whether the served
+//! version is still current.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -22,12 +22,11 @@ use crate::access::TsigKey;
 use crate::update::read_record;
 use crate::zone::{Name, RecordType, Zone, serial_gt};
 
-/// How long the primary may take for a connection, and for each message.
+/// The timeout for connecting to the primary, and for each message.
 const STEP_TIME: Duration = Duration::from_secs(15);
-/// How long it may take after a newer SOA alone. PowerDNS sends the zone after it, other servers mean that they know no
-/// difference.
+/// The timeout after a lone newer SOA. PowerDNS sends the zone after it; other servers mean that they have no IXFR.
 const LONE_SOA_TIME: Duration = Duration::from_secs(3);
-/// How long a transfer may take in all.
+/// The time limit of a whole transfer.
 const TOTAL_TIME: Duration = Duration::from_secs(3600);
 
 /// A server that the zone is transferred from.
@@ -37,7 +36,7 @@ pub(super) struct Primary {
     pub(super) key: Option<TsigKey>,
 }
 
-/// Why there was no transfer.
+/// Why a transfer failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum TransferError {
     #[error("no connection over TCP: {0}")]
@@ -60,7 +59,7 @@ pub(super) enum TransferError {
     Zone(#[from] IncomingError),
 }
 
-/// What to do about a response code.
+/// The advice for a response code.
 fn hint(code: Rcode) -> &'static str {
     match code {
         Rcode::REFUSED => ": let this server transfer the zone to every node",
@@ -77,7 +76,7 @@ impl From<io::Error> for TransferError {
 }
 
 impl TransferError {
-    /// Whether the whole zone may come although the difference did not.
+    /// Whether AXFR may succeed although IXFR failed.
     fn allows_another_way(&self) -> bool {
         !matches!(
             self,
@@ -90,8 +89,8 @@ impl TransferError {
 }
 
 impl Primary {
-    /// Gets the present version of a zone, as a difference to the version that is served here if possible. `None` if there
-    /// is nothing newer.
+    /// Transfers the current version of a zone, by IXFR from the served version if possible. `None` if there is nothing
+    /// newer.
     pub(super) async fn transfer(
         &self,
         origin: &Name,
@@ -120,7 +119,7 @@ impl Primary {
         self.serial(origin).await.is_some_and(|serial| serial_gt(serial, known.soa().serial))
     }
 
-    /// The serial that the primary tells over UDP.
+    /// The primary's serial, from an SOA query over UDP.
     async fn serial(&self, origin: &Name) -> Option<u32> {
         let (query, signature) = self.query(origin, None, Rtype::SOA).ok()?;
         let any: IpAddr =
@@ -211,7 +210,7 @@ impl Primary {
     }
 }
 
-/// Takes the records of one message. Those that are of another class or do not fit their type are left out.
+/// Adds the records of one message. Records of another class or with malformed rdata are skipped.
 fn take_records(zone: &mut IncomingZone<'_>, message: &Message<[u8]>) -> Result<(), TransferError> {
     for record in message.answer().map_err(|_| TransferError::Malformed)? {
         let record: ParsedRecord<'_, [u8]> = record.map_err(|_| TransferError::Malformed)?;

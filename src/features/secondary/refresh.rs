@@ -1,4 +1,5 @@
-//! One look at the primaries of a secondary zone, and at what a new version of a followed catalog means for its zones.
+//! One refresh of a secondary zone from its primaries, and the effect of a new catalog zone version on its member
+//! zones.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation, WholeSource
 use crate::secondary::{CatalogUpdate, MirroredZone, is_catalog, lists};
 use crate::zone::{Name, Zone};
 
-/// The way to the primaries and to this node.
+/// Transfers zones from their primaries to this node.
 #[derive(Clone)]
 pub(super) struct Refresher {
     pub(super) cluster: Cluster,
@@ -34,19 +35,19 @@ pub(crate) enum RefreshError {
     NotStored(#[from] CommandFailed),
 }
 
-/// The result of a successful look.
+/// The result of a successful refresh.
 #[derive(Default)]
 pub(super) struct Refreshed {
-    /// The records that the new version has at the primary, and not here.
+    /// The records of the new version that were skipped.
     pub(super) left_out: Option<SkippedRecords>,
-    /// Zones to look at now, and whether their content begins anew.
+    /// Zones to refresh now, and whether their content is reset.
     pub(super) look_at: Vec<(Name, bool)>,
-    /// The zones that left the catalog and do not stay, each with what the history says about that.
+    /// The zones that left the catalog and will be deleted, each with its source for the history.
     pub(super) gone: Vec<(Name, EditSource)>,
 }
 
 impl Refresher {
-    /// Looks for a new version, and lets the node serve it. If its content begins anew, it may have any serial.
+    /// Checks for a new version, and serves it. If the content is reset, any serial is accepted.
     pub(super) async fn refresh(&self, mirror: &MirroredZone, begins_anew: bool) -> Result<Refreshed, RefreshError> {
         // Like BIND, the cluster takes any version of a zone that has expired.
         let is_expired = self.cluster.zones.load().state().decisions().expired().contains(&mirror.origin);
@@ -102,8 +103,8 @@ impl Refresher {
         key.map(Some).ok_or_else(|| RefreshError::UnknownKey(name.clone()))
     }
 
-    /// Deletes the zones that have left the followed catalogs (RFC 9432 §5.4). This comes before the new version of the catalog
-    /// is served: after a crash in between, the next attempt deletes the rest.
+    /// Deletes the zones that have left the consumed catalogs (RFC 9432 §5.4). This comes before the new version of the
+    /// catalog is served: after a crash in between, the next attempt deletes the rest.
     async fn update_members(&self, catalog: &Zone, from: SocketAddr) -> Refreshed {
         let mut update = CatalogUpdate::of(&self.cluster.zones.load(), catalog);
         let mut look_at: Vec<(Name, bool)> = update.renewed.drain(..).map(|zone| (zone, true)).collect();
@@ -139,7 +140,7 @@ impl Refresher {
         Refreshed { look_at, gone, left_out: None }
     }
 
-    /// Keeps the zones that another followed catalog lists by now. The order in which catalogs arrive does not matter.
+    /// Keeps the zones that another consumed catalog lists by now. The order in which catalogs arrive does not matter.
     async fn find_elsewhere(&self, update: &mut CatalogUpdate, left: &Name, look_at: &mut Vec<(Name, bool)>) {
         let decisions = Arc::clone(self.cluster.zones.load().state().decisions());
         for other in decisions.mirrors().filter(|other| other.is_catalog && other.origin != *left) {
@@ -166,7 +167,7 @@ impl Refresher {
         }
     }
 
-    /// Lets the cluster serve a new version.
+    /// Publishes a new version to the cluster.
     async fn replace(&self, zone: Zone, source: WholeSource, from: SocketAddr) -> Result<(), RefreshError> {
         let (origin, serial) = (zone.origin().clone(), zone.soa().serial);
         let command = Command::Replace {

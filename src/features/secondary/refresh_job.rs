@@ -1,13 +1,13 @@
-//! Secondary zones: zones that follow a primary outside the cluster.
+//! The refresh job for secondary zones, whose primary is outside the cluster.
 //!
-//! One node for each zone follows the timers of the SOA (RFC 1034 §4.3.5) and transfers new versions. All nodes serve
-//! them, like other whole zones. A node that receives a notification (RFC 1996) looks at the primary itself. Two nodes that
-//! transfer the same version do no harm.
+//! One node for each zone runs the SOA timers (RFC 1034 §4.3.5) and transfers new versions. All nodes serve them, like
+//! other whole zones. A node that receives a NOTIFY (RFC 1996) checks the primary itself. Two nodes that transfer the
+//! same version do no harm.
 //!
-//! If no primary answers for as long as the SOA says (EXPIRE), all nodes answer with an error. The node that follows the zone
-//! notes in the cluster's catalog since when no primary answers, so that the time goes on when another node follows the zone.
+//! If no primary answers within the SOA's EXPIRE time, all nodes answer with an error. The refreshing node records the
+//! start of the outage in the cluster's catalog, so that the timer continues when another node takes over.
 //!
-//! A zone that leaves the mirrored catalogs (RFC 9432) is deleted.
+//! A member zone that no consumed catalog zone (RFC 9432) lists any more is deleted.
 
 use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
@@ -30,14 +30,14 @@ use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation};
 use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones};
 use crate::zone::Name;
 
-/// The most transfers at once, and from one primary. Primaries allow few: BIND 10 to all secondaries together. One that does
-/// not answer leaves room for the zones of others.
+/// The maximum number of concurrent transfers, in total and per primary. Primaries allow few: BIND allows 10 for all
+/// secondaries. An unresponsive primary leaves slots for the zones of others.
 const MAX_TRANSFERS: usize = 16;
 const MAX_FROM_PRIMARY: usize = 4;
-/// The bounds of the time between two looks at a primary, whatever the SOA says.
+/// The bounds of the refresh interval, regardless of the SOA.
 const LEAST_REFRESH: Duration = Duration::from_secs(5);
 const MOST_REFRESH: Duration = Duration::from_secs(24 * 3600);
-/// How long to wait after a failure before there is a SOA. The pauses become longer: the primary may be starting.
+/// The first retry interval while there is no SOA. It grows with each failure: the primary may be starting.
 const FIRST_RETRY: Duration = Duration::from_secs(1);
 const LAST_RETRY: Duration = Duration::from_secs(30);
 
@@ -57,12 +57,12 @@ pub(crate) struct RefreshJob {
     states: watch::Sender<Arc<Vec<MirrorState>>>,
 }
 
-/// What the owner of a secondary zone remembers.
+/// The state that a secondary zone's owner keeps.
 #[derive(Clone, Default)]
 pub(crate) struct Followed {
     /// When a primary last answered or this node took the zone over, and how long no primary had answered before that.
     contact: Option<(Instant, Duration)>,
-    /// The records that were left out last.
+    /// The records that were last skipped.
     left_out: Option<SkippedRecords>,
     serial: Option<u32>,
     problem: Option<String>,
@@ -101,7 +101,7 @@ impl RefreshJob {
         (RefreshJob { cluster, refresher, requests, by_catalog, renewed, gone, states }, late)
     }
 
-    /// Passes on what a new version of a catalog zone means for other zones.
+    /// Applies a new version of a catalog zone to its member zones.
     fn note_members(&self, Refreshed { look_at, gone, .. }: Refreshed) {
         if !gone.is_empty() {
             let mut known = lock(&self.gone);
@@ -115,15 +115,15 @@ impl RefreshJob {
         }
     }
 
-    /// How long no primary of a zone has answered, according to the node that has followed it so far.
+    /// How long no primary of a zone has answered, according to the node that has refreshed it so far.
     fn silence(&self, zone: &Name) -> Duration {
         let since =
             self.cluster.zones.load().state().decisions().silent().get(zone).and_then(|since| since.first().copied());
         since.map_or(Duration::ZERO, |since| unix_time().saturating_sub(Duration::from_secs(since)))
     }
 
-    /// Notes for all nodes how long no primary of a zone has answered, and whether the zone has expired by that (RFC 1034
-    /// §4.3.5).
+    /// Records for all nodes how long no primary of a zone has answered, and whether the zone has expired as a result
+    /// (RFC 1034 §4.3.5).
     fn note_silence(&self, zone: &Name, silence: Option<Duration>, is_expired: bool) {
         let decisions = Arc::clone(self.cluster.zones.load().state().decisions());
         let noted = decisions.silent().get(zone).into_iter().flatten();

@@ -1,4 +1,4 @@
-//! Who holds the service addresses, and who would take them next.
+//! Handlers that report the holder and the successor of each service address.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -23,7 +23,7 @@ use crate::service_address::{
     ServiceReport, absences,
 };
 
-/// How long a member may take to check new addresses, and the most that it checks.
+/// How long a member may take to check new addresses, and the maximum number that it checks.
 const TRIAL_TIME: Duration = Duration::from_secs(3);
 const MAX_TRIED: usize = 32;
 
@@ -57,7 +57,7 @@ pub(crate) async fn drain_with(State(shared): Ctx, body: Bytes) -> Result<Json<(
 pub(crate) const DRAIN_MEMBER: ApiRequest<bool, ()> =
     post_body("/v1/members/{name}/drain", "Drain the service addresses from a member, or end its drain");
 
-/// The same for a member with this name.
+/// Drains the member with this name, or ends its drain.
 pub(crate) async fn drain_member(
     State(shared): Ctx,
     Path(name): Path<String>,
@@ -213,7 +213,7 @@ fn joined(
     found.into_values().collect()
 }
 
-/// What a user should do about the service addresses.
+/// Notices about the service addresses.
 pub(crate) fn notices(addresses: &[ServiceAddress]) -> Vec<String> {
     let mut notices = Vec::new();
     for address in addresses.iter().filter(|address| address.holders.is_empty()) {

@@ -1,4 +1,4 @@
-//! Finds the service addresses that a change of their site limits or covering prefixes takes from clients.
+//! Finds the service addresses that clients would lose through a change of site limits or covering prefixes.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -15,7 +15,7 @@ const SITES: &str = "dns.service-sites";
 const PREFIXES: &str = "bgp.prefixes";
 
 impl ServiceAddressFeature {
-    /// The losses by a new value of any setting.
+    /// The losses that a new value of any setting would cause.
     pub(crate) async fn service_losses(&self, key: &str, value: &str) -> Vec<String> {
         let old = self.service.plan.borrow().clone();
         let texts = strings(Some(value));

@@ -1,4 +1,4 @@
-//! Changes of the settings that all nodes share: each is checked here, stored, and watched until the nodes use it.
+//! Changes of cluster-wide settings: each is validated, stored, and tracked until the nodes apply it.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -20,15 +20,15 @@ use crate::features::access::read;
 use crate::settings::{ClusterSetting, RivalSettings, Setting, SettingChange, ValueSource, elements, list};
 use crate::wall_clock::wall_ms;
 
-/// The status of a refusal to make a change that takes something from clients, until the user has confirmed it.
+/// The status with which a change that takes something from clients is refused until the user confirms it.
 pub(crate) const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
-/// The setting whose new values are tried before they are stored.
+/// The setting whose new values are tested before they are stored.
 pub(crate) const SERVICE: &str = "dns.service";
-/// The most bytes of a value. Members send their values to each other in one message.
+/// The maximum size of a value. Members send their values to each other in one message.
 const MAX_VALUE: usize = 4 << 20;
 /// The settings whose elements give clients access.
 const ACCESS_LISTS: [&str; 2] = ["dns.allow-transfer", "resolver.allow"];
-/// How long to wait until all live nodes use a new value. New upstreams are tried for two seconds.
+/// How long to wait until all live nodes use a new value. New upstreams are tested for two seconds.
 const SPREAD_TIME: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
@@ -38,25 +38,25 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 pub struct ChangeSetting {
     /// Its key.
     pub key: String,
-    /// The new value: one for each element of a list, or a whole value in TOML. `null` takes the setting away, unless elements are
-    /// added or removed.
+    /// The new value: one for each element of a list, or a whole value in TOML. `null` unsets the setting, unless
+    /// elements are added or removed.
     pub value: Option<Vec<String>>,
-    /// Elements that a list gets. The others stay.
+    /// Elements to add to a list. The others stay.
     // Nodes of the last release refuse fields that they do not know.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub add: Vec<String>,
-    /// Elements that go from a list.
+    /// Elements to remove from a list.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remove: Vec<String>,
     /// Change it even if clients lose something.
     pub accept_loss: bool,
-    /// Only say what would change: `warnings` has what clients would lose.
+    /// Only report what would change: `warnings` has what clients would lose.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub dry_run: bool,
 }
 
 impl ChangeSetting {
-    /// A request to take this setting away. Further fields say what else to do with it.
+    /// A request to unset this setting. Setting further fields changes the action.
     pub fn of(key: &str) -> ChangeSetting {
         ChangeSetting { key: key.to_owned(), ..ChangeSetting::default() }
     }
@@ -66,9 +66,9 @@ impl ChangeSetting {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UndoSetting {
-    /// Of this setting; without it, of whichever was changed last.
+    /// The setting. Default: the one that was changed last.
     pub key: Option<String>,
-    /// Take it back even if clients lose something.
+    /// Undo it even if clients lose something.
     pub accept_loss: bool,
 }
 
@@ -81,28 +81,28 @@ pub struct ChangedSetting {
     pub used_by: Vec<String>,
     /// The nodes that use another one.
     pub others: Vec<SettingOnNode>,
-    /// The live members that have not said yet what they use.
+    /// The live members that have not reported their value yet.
     pub late: Vec<String>,
-    /// What the client should know besides.
+    /// Warnings for the client.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }
 
-/// A value that somebody wants a setting to have, with the values that it was made from. What others change in the meantime is
-/// then neither undone nor taken for a loss.
+/// A requested value of a setting, with the values that it is based on. Concurrent changes by others are then neither
+/// undone nor mistaken for a loss.
 pub(crate) struct WantedSetting {
     key: String,
-    /// `None` takes the setting away.
+    /// `None` unsets the setting.
     words: Option<Vec<String>>,
     /// The cluster's value.
     before: Option<String>,
-    /// The value that clients notice now.
+    /// The value in effect for clients now.
     used: Option<String>,
     /// The value that applies if the cluster has none.
     default: Option<String>,
 }
 
-/// A change that can be made.
+/// A validated change.
 pub(crate) struct CheckedSetting {
     /// The change. If nothing is new, the last one.
     pub(crate) change: ClusterSetting,
@@ -110,7 +110,7 @@ pub(crate) struct CheckedSetting {
     pub(crate) entry: Option<EntryChange>,
     /// Why a secret in it stays readable for others.
     pub(crate) warning: Option<String>,
-    /// What clients lose by it.
+    /// The losses that it causes for clients.
     pub(crate) losses: Vec<String>,
 }
 
@@ -161,7 +161,7 @@ pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Res
 }
 
 impl SettingsFeature {
-    /// The setting with the value that a request asks for.
+    /// The setting with the value in a request.
     pub(crate) fn wanted_setting(&self, request: &ChangeSetting) -> Result<WantedSetting, ApiError> {
         let ChangeSetting { key, value, add, remove, .. } = request;
         let wanted = self.setting_with(key, value.clone());
@@ -212,7 +212,7 @@ impl SettingsFeature {
         self.settings.check(key, None, None).ok().map(|checked| checked.value).filter(|value| !value.is_empty())
     }
 
-    /// The value that undoes a change, given the present one. `None` if another change stands in the way.
+    /// The value that undoes a change, given the current one. `None` if another change conflicts.
     pub(crate) fn undone(&self, entry: &SettingChange, present: Option<&String>) -> Option<Option<String>> {
         let ClusterSetting { key, changed_ms, node, .. } = &entry.change;
         // The value that this change has overtaken was not undone.
@@ -315,7 +315,7 @@ impl SettingsFeature {
         Ok(CheckedSetting { change, entry, warning, losses })
     }
 
-    /// Waits until all live nodes use a change, or say why not.
+    /// Waits until all live nodes use a change, or report why not.
     pub(crate) async fn spread_of(&self, change: ClusterSetting) -> ChangedSetting {
         let deadline = Instant::now() + SPREAD_TIME;
         loop {
@@ -354,7 +354,7 @@ impl SettingsFeature {
     }
 }
 
-/// The list of these elements without repetitions.
+/// The list of these elements without duplicates.
 fn distinct(mut elements: Vec<String>) -> String {
     let mut seen = HashSet::new();
     elements.retain(|element| seen.insert(element.clone()));

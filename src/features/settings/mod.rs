@@ -1,4 +1,4 @@
-//! The settings that all nodes share: validation, changes, and the nodes that use other values.
+//! Cluster-wide settings: validation, changes, and the nodes that use other values.
 //!
 //! To add a setting, list it in `src/config/settings.rs`, and add its field in `src/config/load.rs`.
 

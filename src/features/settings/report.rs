@@ -1,4 +1,4 @@
-//! The settings that all nodes share: what they are, and which nodes use other values.
+//! Reports the cluster-wide settings, and the nodes that use other values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -22,7 +22,7 @@ use crate::settings::{ClusterSetting, NodeSetting, ValueSource, strings};
 pub struct SettingsReport {
     /// Every setting that the cluster can have.
     pub settings: Vec<SettingReport>,
-    /// The members that did not say what they use.
+    /// The members that did not report their values.
     pub silent: Vec<String>,
 }
 
@@ -60,7 +60,7 @@ type ByNode = BTreeMap<String, Vec<NodeSetting>>;
 /// The answers of all live nodes.
 pub(super) struct SettingsOfNodes {
     pub(super) nodes: ByNode,
-    /// The members of an earlier release, which know no settings of the cluster.
+    /// The members of an earlier release, which do not support cluster-wide settings.
     pub(super) older: Vec<String>,
     /// The members that did not answer.
     pub(super) silent: Vec<String>,
@@ -113,7 +113,7 @@ fn shown_change(caller: &Caller, change: ClusterSetting) -> ClusterSetting {
 }
 
 impl SettingsFeature {
-    /// The settings that this node does not use with their default values.
+    /// The settings with non-default values on this node.
     pub(crate) fn chosen_settings(&self) -> Vec<NodeSetting> {
         let is_chosen = |setting: &&NodeSetting| setting.source != ValueSource::Default || setting.problem.is_some();
         self.settings.own().iter().filter(is_chosen).cloned().collect()
@@ -121,7 +121,7 @@ impl SettingsFeature {
 }
 
 impl SettingsFeature {
-    /// Asks all live nodes for their settings.
+    /// Queries all live nodes for their settings.
     pub(super) async fn settings_of_nodes(&self, node_status: &NodeStatus) -> SettingsOfNodes {
         let nodes = ByNode::from([(node_status.name.clone(), self.chosen_settings())]);
         let mut found = SettingsOfNodes { nodes, older: Vec::new(), silent: Vec::new() };
@@ -137,8 +137,8 @@ impl SettingsFeature {
         found
     }
 
-    /// The nodes that use other settings than the cluster, for users: first what somebody should look at, then what is
-    /// probably meant.
+    /// Describes the nodes whose settings differ from the cluster's: first the differences that need attention, then
+    /// those that are probably intended.
     pub(crate) fn other_settings(&self, node_status: &NodeStatus, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
         let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
         let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();
@@ -166,8 +166,8 @@ pub(super) fn on_node(node: &str, setting: &NodeSetting) -> SettingOnNode {
     SettingOnNode { node: node.to_owned(), value, place, problem }
 }
 
-/// The nodes that use another value than the cluster's. If the cluster has none, those that set a value of their own, unless
-/// all have the same.
+/// The nodes that use another value than the cluster's. If the cluster has none, the nodes that set a value of their
+/// own, unless all have the same.
 fn differing(nodes: &ByNode, key: &str, cluster: Option<&String>) -> Vec<SettingOnNode> {
     let here = |settings: &Vec<NodeSetting>| settings.iter().find(|setting| setting.key == key).cloned();
     let values: Vec<(&String, Option<NodeSetting>)> =
@@ -182,7 +182,7 @@ fn differing(nodes: &ByNode, key: &str, cluster: Option<&String>) -> Vec<Setting
     found.map(|(node, setting)| on_node(node, setting)).collect()
 }
 
-/// A difference in a sentence.
+/// Describes a difference in one sentence.
 fn describe(key: &str, cluster: Option<&String>, other: &SettingOnNode) -> String {
     let SettingOnNode { node, value, place, problem } = other;
     let value = without_secrets(value.as_deref().unwrap_or("no value"));
@@ -195,7 +195,7 @@ fn describe(key: &str, cluster: Option<&String>, other: &SettingOnNode) -> Strin
     }
 }
 
-/// The service addresses that the cluster wants, whether a node holds them yet or not.
+/// The service addresses that the cluster has configured, whether a node holds them yet or not.
 pub(crate) fn service_addresses_wanted(cluster: &Cluster) -> Vec<IpAddr> {
     let decisions = cluster.decisions();
     addresses(decisions.settings().value(SERVICE).as_deref())

@@ -1,4 +1,4 @@
-//! The state of the cluster for pages that stay open, as server-sent events. They share the snapshots.
+//! Streams the cluster's state to open web consoles as server-sent events. All streams share the snapshots.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -23,22 +23,22 @@ use crate::node::{MemberStatus, ZoneStatus};
 use crate::working_copy::HeldOn;
 use crate::zone::{Name, catalog_name};
 
-/// The least time between two snapshots.
+/// The minimum interval between two snapshots.
 const PERIOD: Duration = Duration::from_secs(1);
-/// A snapshot lists every member, so large clusters have fewer: after this time for each member.
+/// The interval per member. A snapshot lists every member, so large clusters get fewer.
 const PERIOD_PER_MEMBER: Duration = Duration::from_millis(20);
-/// After this time without news, a comment shows the client that the connection is alive.
+/// After this time without events, a comment shows the client that the connection is alive.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
-/// The most zones in a snapshot. Those that differ between nodes or have conflicts come first.
+/// The maximum number of zones in a snapshot. Zones that differ between nodes or have conflicts come first.
 const MAX_ZONES: usize = 200;
 /// The number of changes in a snapshot.
 const DEFAULT_CHANGES: usize = 30;
-/// The most changes in one answer.
+/// The maximum number of changes per response.
 const MAX_CHANGES: usize = 500;
-/// The most records that are listed for each change.
+/// The maximum number of records listed per change.
 const RECORDS: usize = 8;
 
-/// What an open page shows.
+/// The state that an open web console shows.
 #[derive(Serialize)]
 struct PageState<'s> {
     node: &'s str,
@@ -52,7 +52,7 @@ struct PageState<'s> {
     changes: &'s [ZoneChange],
 }
 
-/// One change in the history of any zone. The catalog stands for decisions about the whole cluster, and has no serials.
+/// One change in the history of any zone. The catalog stands for the cluster's configuration, and has no serials.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ZoneChange {
     /// The zone.
@@ -63,13 +63,13 @@ pub struct ZoneChange {
 }
 
 impl ZoneChange {
-    /// Whether it is a decision about the whole cluster, such as a setting.
+    /// Whether it is a change of the cluster's configuration, such as a setting.
     pub fn is_about_cluster(&self) -> bool {
         self.origin == catalog_name()
     }
 }
 
-/// The states as they come, until the client goes or the node stops.
+/// Streams the states until the client disconnects or the node stops.
 pub(crate) async fn events(State(shared): Ctx, caller: Caller) -> Response {
     let events = stream::unfold(None::<Arc<str>>, move |last| {
         let (shared, caller) = (Arc::clone(&shared), caller.clone());
@@ -108,9 +108,9 @@ pub(crate) struct ChangesQuery {
     limit: Option<usize>,
     /// Only changes before the one with this number.
     before: Option<u64>,
-    /// Only changes by this person, token or program.
+    /// Only changes by this user, token or program.
     who: Option<String>,
-    /// Only changes of zones with this text in their names, or with it in their notes or records.
+    /// Only changes with this string in their zone's name, their note or their records.
     text: Option<String>,
     /// Only changes before this time, in milliseconds since 1970.
     until: Option<u64>,

@@ -1,4 +1,4 @@
-//! The page for Prometheus: the counters, and gauges from the node's present status.
+//! The Prometheus exposition: counters, and gauges from the node's current status.
 
 use std::fmt::{Display, Write};
 
@@ -10,7 +10,7 @@ use crate::node::ZoneStatus;
 use crate::resolution::{ResolverReport, UpstreamReport};
 use crate::service_address::NodeSession;
 
-/// One number of each zone: name, help and value.
+/// A per-zone gauge: name, help and value.
 type ZoneGauge = (&'static str, &'static str, fn(&ZoneStatus) -> u64);
 
 const ZONE_GAUGES: &[ZoneGauge] = &[
@@ -28,7 +28,7 @@ const ZONE_GAUGES: &[ZoneGauge] = &[
     ("zone_stale", "1 if no member was reachable for longer than the SOA's EXPIRE.", |zone| zone.stale.into()),
 ];
 
-/// Renders the page in the text exposition format, version 0.0.4.
+/// Renders the metrics in the text exposition format, version 0.0.4.
 pub(crate) fn render(
     metrics: &Metrics,
     status: &Status,
@@ -122,7 +122,8 @@ pub(crate) fn render(
     page
 }
 
-/// Counters that had their plain names as metrics before those ended in `_total`. Queries and alerts may still use them.
+/// Counters that were exported under their plain names before the `_total` suffix. Queries and alerts may still use
+/// these names.
 const FORMER_NAMES: [&str; 26] = [
     "ambiguous_serials",
     "answers_panicked",
@@ -152,12 +153,12 @@ const FORMER_NAMES: [&str; 26] = [
     "transfers_refused",
 ];
 
-/// Counters that are one metric with a label: the beginning of their names, the metric, the label, and the help text.
+/// Counters that form one metric with a label: their name prefix, the metric, the label, and the help text.
 const GROUPS: [(&str, &str, &str, &str); 2] = [
     ("queries_", "queries_total", "transport", "DNS queries received, by transport."),
     ("resolved_", "resolved_total", "by", "Recursive queries, by how they were answered."),
 ];
-/// A counter that begins like those of a group and is not one of them.
+/// A counter that has a group's prefix but does not belong to it.
 const UNGROUPED: &str = "queries_dropped";
 
 fn counters(page: &mut String, metrics: &Metrics) {
@@ -210,7 +211,7 @@ fn answers(page: &mut String, counts: &AnswerCounts) {
     write(page, format_args!("grapevine_{name}_sum {}\ngrapevine_{name}_count {count}\n", times.sum));
 }
 
-/// How far each live member is behind in the zone where it lacks most.
+/// The lag of each live member, in the zone where it is furthest behind.
 fn lags(page: &mut String, status: &Status) {
     let overview = &status.overview;
     let most = |node: &String, value: fn(&LagReport) -> u64| {

@@ -17,7 +17,7 @@ use crate::working_copy::{HeldFile, HeldOn};
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct StatusQuery {
-    /// Ask up to 32 members now, also those that do not differ.
+    /// Query up to 32 members now, including those that do not differ.
     #[schemars(with = "Option<bool>")]
     live: Option<String>,
 }
@@ -48,12 +48,12 @@ pub(crate) async fn metrics(State(shared): Ctx) -> Response {
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], page).into_response()
 }
 
-/// Whether the process answers at all.
+/// The liveness probe: whether the process responds.
 pub(crate) async fn live() -> &'static str {
     "ok\n"
 }
 
-/// Whether the node should get queries.
+/// The readiness probe: whether the node should receive queries.
 pub(crate) async fn ready(State(shared): Ctx) -> (StatusCode, String) {
     let node_status = shared.cluster.node_status().await;
     match node_status.initialised {
@@ -63,7 +63,7 @@ pub(crate) async fn ready(State(shared): Ctx) -> (StatusCode, String) {
 }
 
 impl StatusFeature {
-    /// A held file as a client may see it. What is wrong with its lines can quote them.
+    /// A held file as a client may see it. Its diagnostics can quote its lines.
     pub(crate) fn shown_held(&self, caller: &Caller, mut held: HeldOn) -> HeldOn {
         if !caller.may_read(&self.cluster.zones.load(), &held.held.origin) {
             held.held.diagnostics.clear();

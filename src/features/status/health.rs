@@ -21,7 +21,7 @@ impl StatusFeature {
         Some(format!("the certificate {} {when}; the node reloads a new file automatically", path.display()))
     }
 
-    /// The addresses on which clients do not reach the node.
+    /// The addresses at which clients cannot reach the node.
     pub(super) fn missing_addresses(&self) -> Vec<String> {
         let own = self.process.dns.iter().chain(&self.process.service);
         let missing = own.filter(|address| !late_address::is_here(address.ip()));

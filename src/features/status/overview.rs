@@ -1,4 +1,4 @@
-//! The state of the whole cluster in one sentence, and what needs a user's attention.
+//! A one-sentence summary of the cluster's state, and the notices that need attention.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::text::{plural, span};
 use crate::wall_clock::wall_ms;
 
 impl StatusFeature {
-    /// The overview of a status that has everything else, and the same for callers without the scope `read`.
+    /// The overview of an otherwise complete status, and its variant for callers without the scope `read`.
     pub(crate) fn overview(&self, status: &Status, facts: ClusterFacts) -> (Overview, Overview) {
         let node_status = &status.node_status;
         let (unused, settings) = self.settings.other_settings(node_status, &facts);
@@ -93,7 +93,7 @@ impl StatusFeature {
     }
 }
 
-/// The sentence about the whole cluster.
+/// The one-sentence summary of the cluster.
 fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, lag: Option<&Lag>) -> String {
     if !node_status.initialised {
         return format!(
@@ -132,7 +132,7 @@ fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, la
     }
 }
 
-/// What to do about members that are down or were stopped.
+/// Notices about members that are down or were stopped.
 fn members_away(node_status: &NodeStatus) -> impl Iterator<Item = String> {
     node_status.missing().map(|member| {
         let (name, since) =
@@ -143,7 +143,7 @@ fn members_away(node_status: &NodeStatus) -> impl Iterator<Item = String> {
     })
 }
 
-/// What a user should do about a zone.
+/// The notices about a zone.
 fn of_zone(zone: &ZoneStatus) -> Vec<String> {
     let origin = &zone.origin;
     let mut notices = Vec::new();
@@ -179,7 +179,7 @@ fn of_zone(zone: &ZoneStatus) -> Vec<String> {
     notices
 }
 
-/// The members with another version of the program than most.
+/// The members whose version differs from the majority's.
 fn versions(health: &BTreeMap<String, HealthReport>) -> Option<String> {
     let mut by_version = BTreeMap::<&str, Vec<&str>>::new();
     for (node, report) in health {

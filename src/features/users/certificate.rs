@@ -16,7 +16,7 @@ use crate::netlink;
 pub(crate) const CERTIFICATE: ApiRequest<(), String> =
     get("/v1/certificate", "The CA that signs the certificates of nodes without their own, in PEM");
 
-/// The authority that signs the certificates of nodes without their own.
+/// The CA that signs the certificates of nodes without their own.
 pub(crate) async fn authority(State(shared): Ctx) -> Result<Json<String>, ApiError> {
     let node_status = shared.cluster.node_status().await;
     let (mut hosts, mut answered) = (shared.console_hosts(), Vec::new());

@@ -22,32 +22,32 @@ use crate::users::{User, UserScope};
 pub struct UserReport {
     /// The name.
     pub name: String,
-    /// What the user may do, such as `edit+queries`.
+    /// The user's scope, such as `edit+queries`.
     pub rights: UserScope,
-    /// Who set the password or the rights last.
+    /// The author of the last change of the password or the scope.
     pub made: Option<MadeBy>,
     /// The last time the user logged in.
     pub last_use: Option<LastUse>,
-    /// The members that did not say when the user last logged in.
+    /// The members that did not report when the user last logged in.
     pub unknown_on: Vec<SilentMember>,
-    /// Whether the scope or the password was set differently at the same time.
+    /// Whether the scope or the password was set to different values concurrently.
     #[serde(default)]
     pub has_conflict: bool,
 }
 
-/// A new person, or other rights or another password for one.
+/// A new user, or a new scope or password for an existing one.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[schemars(rename = "SetPerson")]
 pub struct SetUser {
     /// The name.
     pub name: String,
-    /// The password. A user who exists keeps the present one without it.
+    /// The password. If absent, an existing user keeps the current one.
     pub password: Option<String>,
-    /// The hash of the password (Argon2id, as a PHC string), in place of it.
+    /// The hash of the password (Argon2id, as a PHC string), instead of the password.
     pub hash: Option<String>,
-    /// What the user may do: a scope as for tokens, also with `+queries`. A new person may do everything without it, and one who exists
-    /// keeps the present rights.
+    /// The user's scope, as for tokens, optionally with `+queries`. If absent, a new user gets full access, and an
+    /// existing one keeps the current scope.
     pub rights: Option<String>,
 }
 

@@ -1,19 +1,20 @@
-//! Hashes of passwords: Argon2id (RFC 9106) with the library's parameters, 19 MiB and two passes, which OWASP recommends for servers.
+//! Password hashing: Argon2id (RFC 9106) with the library's parameters, 19 MiB and two passes, which OWASP recommends
+//! for servers.
 
 use argon2::password_hash::SaltString;
 use argon2::{Argon2, PasswordHash, PasswordHasher, PasswordVerifier};
 use rand::TryRng;
 use rand::rngs::SysRng;
 
-/// The shortest password, as NIST SP 800-63B recommends.
+/// The minimum password length, as NIST SP 800-63B recommends.
 const SHORTEST: usize = 8;
-/// The longest password in bytes. It takes a moment to read more, and nobody types as much.
+/// The maximum password length in bytes. Longer ones cost time, and nobody types them.
 const LONGEST: usize = 1024;
-/// The hash of no password. Checking it takes as long as any other, so nobody learns which names exist.
+/// A dummy hash. Checking it takes as long as any other, which prevents user enumeration.
 const OF_NOBODY: &str =
     "$argon2id$v=19$m=19456,t=2,p=1$Z3JhcGV2aW5lIG5vYm9keQ$Qm9ndXNCb2d1c0JvZ3VzQm9ndXNCb2d1c0JvZ3VzQm8";
 
-/// The hash of a new password, or what is wrong with it.
+/// Hashes a new password, or returns why it is rejected.
 pub fn hash_password(password: &str) -> Result<String, String> {
     if password.chars().count() < SHORTEST || password.len() > LONGEST {
         return Err(format!("a password needs at least {SHORTEST} characters, and at most {LONGEST} bytes"));
@@ -24,7 +25,7 @@ pub fn hash_password(password: &str) -> Result<String, String> {
     Ok(Argon2::default().hash_password(password.as_bytes(), &salt).map_err(|error| error.to_string())?.to_string())
 }
 
-/// A hash that somebody brings, if its check takes no more than that of our own.
+/// Accepts a supplied hash if verifying it costs no more than verifying our own.
 pub(crate) fn hash_within_limits(hash: &str) -> Option<String> {
     let parsed = PasswordHash::new(hash).ok()?;
     let cost = |name| parsed.params.get_decimal(name).unwrap_or(u32::MAX);
@@ -33,7 +34,7 @@ pub(crate) fn hash_within_limits(hash: &str) -> Option<String> {
     (is_bounded && parsed.hash.is_some() && !hash.contains(char::is_whitespace)).then(|| hash.to_owned())
 }
 
-/// Whether a password has this hash. Without one, the answer is no after the same time.
+/// Whether a password matches this hash. Without a hash, it returns `false` after the same time.
 pub(crate) fn is_right(password: &str, hash: Option<&str>) -> bool {
     if password.len() > LONGEST {
         return false;

@@ -1,4 +1,4 @@
-//! Logging in and out, and what the client of a request may do.
+//! Login, logout, and the permissions of the current client.
 
 use std::time::Duration;
 
@@ -21,10 +21,10 @@ use crate::inquiry::LoginFailures;
 use crate::users::{FailedLogins, User};
 use crate::wall_clock::wall_ms;
 
-/// How long other members may take to say how many wrong passwords they have seen. A member that is silent must not stop users.
+/// How long other members may take to report their failed logins. An unresponsive member must not block logins.
 const ASK_TIME: Duration = Duration::from_millis(500);
 
-/// A user who logs in.
+/// A login request.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct LogIn {
     /// The name.
@@ -33,38 +33,38 @@ pub struct LogIn {
     pub password: String,
 }
 
-/// Another password for the user who has logged in.
+/// A password change by the logged-in user.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct NewPassword {
-    /// The present password.
+    /// The current password.
     pub old: String,
-    /// The next one.
+    /// The new password.
     pub new: String,
 }
 
-/// What the client of this request may do.
+/// The permissions of the current client.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct SessionReport {
-    /// The name of the user, or `token NAME`. `null` if the client has not said who it is.
+    /// The name of the user, or `token NAME`. `null` if the client is anonymous.
     pub who: Option<String>,
     /// Whether it may read the state of the cluster.
     pub reads: bool,
-    /// Whether it may edit all zones, and what is blocked.
+    /// Whether it may edit all zones, and blocking.
     pub edits: bool,
-    /// Whether it may see devices, and who asked what.
+    /// Whether it may see devices and the query log.
     pub sees_queries: bool,
-    /// Whether it may do everything.
+    /// Whether it is an administrator.
     pub is_admin: bool,
-    /// Whether anybody has a password.
+    /// Whether any user exists.
     pub has_people: bool,
-    /// Whether passwords are accepted on this connection: they need TLS, or the machine itself.
+    /// Whether passwords are accepted on this connection: they need TLS, or a local connection.
     pub takes_passwords: bool,
-    /// Identifies the release of the page.
+    /// Identifies the release of the web console.
     pub page: String,
 }
 
 impl UsersFeature {
-    /// What a client may do.
+    /// The permissions of a client.
     pub(crate) fn session_of(&self, caller: &Caller) -> SessionReport {
         let may = |needs| caller.may(needs, None);
         SessionReport {
@@ -79,7 +79,7 @@ impl UsersFeature {
         }
     }
 
-    /// Wrong passwords on all nodes.
+    /// The failed logins on all nodes.
     async fn failed_logins(&self, caller: &Caller, name: &str) -> FailedLogins {
         let Some(client) = caller.address() else { return FailedLogins::default() };
         let own = self.logins.failed(wall_ms(), client, name);
@@ -128,7 +128,7 @@ impl UsersFeature {
         Err(ApiError::new(StatusCode::UNAUTHORIZED, message).into_response())
     }
 
-    /// Begins a session in the client's browser, or renews the one with this login time.
+    /// Starts a session in the client's browser, or renews the one with this login time.
     fn begin_session(&self, person: &User, caller: &Caller, login_ms: Option<u64>) -> Response {
         let now_ms = wall_ms();
         let login_ms = login_ms.unwrap_or_else(|| self.cluster.decisions().next_login_ms(&person.name, now_ms));
@@ -146,7 +146,7 @@ fn with_cookie(cookie: &str, answer: impl IntoResponse) -> Response {
 
 pub(crate) const SESSION: ApiRequest<(), SessionReport> = get("/v1/session", "The permissions of the current client");
 
-/// Says what the client may do. A session that is in use goes on.
+/// Reports the client's permissions, and renews a session that is in use.
 pub(crate) async fn session(State(shared): Ctx, caller: Caller) -> Response {
     match shared.cluster.decisions().user(caller.who()).filter(|_| caller.has_old_session()) {
         Some(person) => shared.begin_session(person, &caller, caller.login_ms()),
@@ -195,7 +195,7 @@ pub(crate) async fn log_out(State(shared): Ctx, caller: Caller) -> Response {
 pub(crate) const CHANGE_PASSWORD: ApiRequest<NewPassword, SessionReport> =
     post_body("/v1/session/password", "Change the password of the logged-in user");
 
-/// Changes the password of the user who has logged in. Its other sessions end.
+/// Changes the password of the logged-in user. Its other sessions end.
 pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Response, ApiError> {
     let NewPassword { old, new } = read(&body)?;
     let is_person = shared.cluster.decisions().user(caller.who()).is_some();

@@ -1,4 +1,4 @@
-//! The requests about tokens for the HTTP interface: random texts that stand for a name and a scope.
+//! Handlers for API tokens: random strings that stand for a name and a scope.
 
 use axum::Json;
 use axum::body::Bytes;
@@ -25,18 +25,18 @@ const PREFIX: &str = "grapevine_";
 pub struct TokenReport {
     /// Its name, which appears in the history of zones.
     pub name: String,
-    /// What it permits.
+    /// Its scope.
     pub scope: TokenScope,
-    /// The token itself, only in the answer to the request that made it.
+    /// The token itself, only in the response to the request that created it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
-    /// Who made it. Tokens from releases that did not note that have no author.
+    /// Its creator. Absent for tokens from releases that did not record it.
     #[serde(default)]
     pub made: Option<MadeBy>,
     /// When a node last accepted it.
     #[serde(default)]
     pub last_use: Option<LastUse>,
-    /// The members that did not say when they last accepted it.
+    /// The members that did not report when they last accepted it.
     #[serde(default)]
     pub unknown_on: Vec<SilentMember>,
 }
@@ -46,7 +46,7 @@ pub struct TokenReport {
 pub struct AddToken {
     /// Its name.
     pub name: String,
-    /// What it permits: `read`, `records:ZONE,ZONE:NAMES:TYPES`, `edit`, `edit:ZONE,ZONE` or `admin`.
+    /// Its scope: `read`, `records:ZONE,ZONE:NAMES:TYPES`, `edit`, `edit:ZONE,ZONE` or `admin`.
     pub scope: String,
 }
 

@@ -19,11 +19,11 @@ use crate::node::Command;
 use crate::replica::{EditOrigin, EditSource};
 use crate::zone::{Change, Name, served_serial};
 
-/// How to take over a zone.
+/// The options for adopting a zone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default)]
 pub struct AdoptZone {
-    /// Change nothing unless the signatures of the zone can leave now without harm.
+    /// Change nothing unless the zone's signatures can be removed safely now.
     pub only_if_safe: bool,
 }
 
@@ -34,11 +34,11 @@ pub struct Adopted {
     pub origin: Name,
     /// Its serial.
     pub serial: u32,
-    /// Whether the zone was signed before, or followed a primary.
+    /// Whether the zone was signed before, or was a secondary zone.
     pub changed: bool,
     /// The number of removed records of each type.
     pub removed: BTreeMap<String, usize>,
-    /// Why clients that validate can refuse its answers now.
+    /// Why validating resolvers may reject its answers now.
     #[serde(default)]
     pub warning: Option<String>,
 }
@@ -67,7 +67,7 @@ pub(crate) async fn adopt(
     Ok(Json(Adopted { warning, ..take_over(&shared.cluster, origin, &caller).await? }))
 }
 
-/// Ends the following of a primary, and removes all records of signing.
+/// Removes the secondary configuration and all DNSSEC records.
 pub(crate) async fn take_over(cluster: &Cluster, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
     let zones = cluster.zones.load();
     if zones.get(&origin).is_none() && zones.state().decisions().mirror(&origin).is_some() {

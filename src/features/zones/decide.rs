@@ -1,4 +1,4 @@
-//! Decisions about held files on any node of the cluster.
+//! Approves or rejects held zone files on any node.
 
 use axum::Json;
 use axum::extract::{Path, Query, State};

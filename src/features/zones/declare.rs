@@ -1,4 +1,4 @@
-//! Deploys a zone: reads the text of a zone file, carries out the declaration, and reports the changes.
+//! Deploys a zone: parses a zone file, applies the declaration, and reports the changes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use crate::node::{
 use crate::replica::{EditSource, EditTerms, WholeSource};
 use crate::zone::{Name, RecordType, Zone};
 
-/// The most bytes of a request: the text of a zone with some million records.
+/// The maximum size of a request: the text of a zone with a few million records.
 pub(crate) const MAX_BODY: usize = 256 << 20;
 
 /// The declaration of a zone, in the body of a request. Only the content is required.
@@ -44,7 +44,7 @@ pub struct DeclareRequest {
     pub may_shrink: bool,
     /// Whether to only report the changes.
     pub dry_run: bool,
-    /// The serial that the client has seen. If another one is served, nothing is changed.
+    /// The expected serial. If another one is served, nothing is changed.
     // Nodes of the last release refuse a field that they do not know.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expect: Option<u32>,
@@ -117,7 +117,7 @@ pub(crate) async fn declare(
 const TEXT_TIME: Duration = Duration::from_secs(1);
 
 impl ZonesFeature {
-    /// Passes on the text from which a zone is about to be made, or tells that it was not made.
+    /// Passes on the text from which a zone is about to be created, or reports that it was not created.
     async fn first_text(&self, origin: &Name, text: Option<Arc<[u8]>>) {
         let (done, is_kept) = oneshot::channel();
         let keep = async {
@@ -166,7 +166,7 @@ impl ZonesFeature {
     }
 }
 
-/// The request, the zone in it, and those of its records that do not fit its signatures.
+/// The request, the zone in it, and its records that do not match its signatures.
 fn read(origin: &Name, body: &[u8]) -> Result<(DeclareRequest, Zone, Vec<String>), ApiError> {
     let request: DeclareRequest = serde_json::from_slice(body)
         .map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, format!("malformed request: {error}")))?;
@@ -174,7 +174,7 @@ fn read(origin: &Name, body: &[u8]) -> Result<(DeclareRequest, Zone, Vec<String>
     Ok((request, content, unfit))
 }
 
-/// The zone in a text, and those of its records that do not fit its signatures.
+/// Parses a zone, and returns the records that do not match its signatures.
 pub(crate) fn parse_zone(origin: &Name, path: &str, text: &str) -> Result<(Zone, Vec<String>), ApiError> {
     let mut include = |_: &str| Err("files cannot be included here; send the whole zone as one text".to_owned());
     let file = ZoneFile::parse(path, text.as_bytes(), origin, &mut include).map_err(|found| {
@@ -198,7 +198,7 @@ pub(crate) fn refusal(error: CommandError) -> ApiError {
 }
 
 impl ZonesFeature {
-    /// Waits until enough members have the present version of a zone. For `rpz`, that includes the tables.
+    /// Waits until enough members have the current version of a zone. For `rpz`, that includes the tables.
     pub(crate) async fn spread_of_zone(&self, zone: Name, source: &EditSource, wait: Option<Wait>) -> Option<Spread> {
         let (timeout, source) = (wait?.timeout, EditSource { request: None, ..source.clone() });
         let spread = |waited: Result<Applied, ApiError>| waited.ok()?.detail.as_ref()?.spread;

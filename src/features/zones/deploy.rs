@@ -12,14 +12,14 @@ use crate::node::{Applied, Command, CommandError, Declare};
 use crate::replica::is_bound_to_declaration;
 use crate::zone::{RecordType, Zone, ZoneContent};
 
-/// How often a deployment is worked out anew because the zone has changed meanwhile, and the pause before that. A change is
-/// published a moment after the node has made it.
+/// How often a deployment is recomputed because the zone changed meanwhile, and the pause before each try. A change is
+/// published shortly after the node applies it.
 const MAX_TRIES: usize = 50;
 const PAUSE: Duration = Duration::from_millis(20);
 
 impl ZonesFeature {
-    /// Carries out the deployment of a zone. If the client may only change some records, the deployment is worked out first,
-    /// and must change no others.
+    /// Deploys a zone. If the client may only change some records, the deployment is computed first, and must change no
+    /// others.
     pub(crate) async fn deploy(
         &self,
         caller: &Caller,
@@ -74,9 +74,9 @@ impl ZonesFeature {
 }
 
 impl RecordRights {
-    /// The text of a deployment as far as it concerns this client. A deployment notes for each record that it was deployed,
-    /// so that a later one without it removes it. Records beyond the client's rights that were never deployed are left out,
-    /// and stay as they are.
+    /// The text of a deployment as far as it concerns this client. A deployment marks each record as deployed, so that
+    /// a later one without it removes it. Records outside the client's scope that were never deployed are omitted, and
+    /// stay as they are.
     fn own_part(self: Arc<RecordRights>, served: &Zone, text: &Zone) -> Zone {
         let (origin, mut soa) = (text.origin(), text.soa().clone());
         if !self.covers(origin, origin, RecordType::SOA) {

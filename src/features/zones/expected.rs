@@ -1,4 +1,4 @@
-//! Edits by clients that state which serial of the zone they have seen.
+//! Optimistic concurrency: edits that state the zone serial they expect.
 
 use axum::http::StatusCode;
 
@@ -31,7 +31,7 @@ impl ZonesFeature {
         Err(ApiError::new(StatusCode::CONFLICT, message))
     }
 
-    /// Refuses an edit of a client that has seen another serial than the one served.
+    /// Refuses an edit whose expected serial is not the served one.
     pub(super) fn check_serial(&self, zone: &Name, expect: Option<u32>) -> Result<(), CommandError> {
         let Some(expected) = expect else { return Ok(()) };
         match self.cluster.zones.load().get(zone).map(|zone| zone.soa().serial) {

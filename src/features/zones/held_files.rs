@@ -13,7 +13,7 @@ use crate::ports::Stopped;
 use crate::working_copy::HeldOn;
 use crate::zone::Name;
 
-/// How soon a member that did not answer is asked again.
+/// How soon a member that did not answer is queried again.
 const ASK_AGAIN: Duration = Duration::from_millis(200);
 
 impl ZonesFeature {

@@ -3,11 +3,11 @@
 use crate::ports::FilesHandle;
 use crate::working_copy::HeldFile;
 
-/// The most held files that are reported to another node. They are enough to show that something is wrong with a whole
-/// directory.
+/// The maximum number of held files reported to another node. They are enough to show that something is wrong with a
+/// whole directory.
 const MAX_FILES_TOLD: usize = 1000;
 
-/// The most findings that are reported for each of them.
+/// The maximum number of findings reported per file.
 const MAX_FINDINGS_TOLD: usize = 20;
 
 /// The file with a limited number of findings.

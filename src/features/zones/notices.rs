@@ -11,7 +11,7 @@ use crate::zone::RecordType;
 const SIGNATURE_TIME: Duration = Duration::from_secs(3 * 86_400);
 
 impl ZonesFeature {
-    /// Zones with the invented name server, which have lost their last one or never had one.
+    /// Zones with the placeholder name server, which have lost their last one or never had one.
     pub(super) fn without_servers(&self) -> Vec<String> {
         let (zones, invented) = (self.cluster.zones.load(), no_server());
         let is_invented = |zone: &crate::zone::Zone| {

@@ -1,4 +1,4 @@
-//! The records of a zone, a page at a time, each with its author.
+//! Lists the records of a zone with their authors, paginated.
 
 use std::cmp::Ordering;
 use std::collections::{BinaryHeap, HashMap, HashSet};
@@ -25,25 +25,25 @@ use crate::zone::{Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Zone, ca
 /// The number of records in a page.
 const USUAL_LIMIT: usize = 100;
 const MAX_LIMIT: usize = 1000;
-/// How long the authors may take. Those of old edits are far back in the history, and the records matter more.
+/// The time limit for looking up authors. Those of old edits are far back in the history, and the records matter more.
 const AUTHOR_TIME: Duration = Duration::from_millis(500);
 
-/// Which records are wanted.
+/// The filter of a record listing.
 #[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
 pub(crate) struct RecordsQuery {
-    /// A part of the name or of the data.
+    /// A substring of the name or the rdata.
     text: Option<String>,
     /// Only these types, such as `A,AAAA`.
     types: Option<String>,
-    /// Only records that this person or token has written.
+    /// Only records that this user or token has written.
     by: Option<String>,
-    /// `after` of the page before: only records of names after this one.
+    /// `after` of the previous page: only records of names after this one.
     after: Option<String>,
     /// The number of records, up to 1000. All records of a name are in one page.
     limit: Option<usize>,
 }
 
-/// Some records of a zone, in the order of their names.
+/// A page of a zone's records, in the order of their names.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct RecordsPage {
     /// The zone.
@@ -52,7 +52,7 @@ pub struct RecordsPage {
     pub serial: u32,
     /// The number of all its records.
     pub records: usize,
-    /// The number of those that are wanted.
+    /// The number of matching records.
     pub found: usize,
     /// The records of this page.
     pub rows: Vec<RecordRow>,
@@ -71,13 +71,13 @@ pub struct RecordRow {
     pub rtype: String,
     /// Its data, with absolute names.
     pub data: String,
-    /// Who wrote it, if this node finds out soon enough.
+    /// Its author, if this node finds it in time.
     pub by: Option<By>,
     /// When, in milliseconds since 1970. 0 for the first content of the zone.
     pub written_ms: u64,
 }
 
-/// The same, ready for comparisons.
+/// A parsed record filter.
 struct Wanted {
     text: TextSearch,
     types: Vec<RecordType>,
@@ -87,7 +87,7 @@ struct Wanted {
     limit: usize,
 }
 
-/// The records that were found, and how to go on.
+/// The matching records, and the cursor for the next page.
 struct Selected {
     found: usize,
     keys: Vec<(RecordKey, u32)>,
@@ -118,7 +118,7 @@ impl Ord for InOrder<'_> {
 }
 
 impl Wanted {
-    /// The wanted records of a name, the SOA first.
+    /// The matching records of a name, the SOA first.
     fn of<'z>(&self, entry: NameEntry<'z>) -> Vec<(Rrset<'z>, &'z [u8])> {
         let is_named = self.text.is_empty() || self.text.is_in_name(entry);
         let has_type = |rrset: &Rrset<'_>| self.types.is_empty() || self.types.contains(&rrset.rtype);
@@ -133,7 +133,7 @@ impl Wanted {
         records.filter(|(rrset, rdata)| has_text(rrset.rtype, rdata) && is_written(rrset.rtype, rdata)).collect()
     }
 
-    /// The first wanted records after the last page. A large zone is not sorted for that.
+    /// The first matching records after the last page. A large zone is not sorted for that.
     fn select(&self, zone: &Zone) -> Selected {
         let (mut found, mut is_more, mut next) = (0, false, BinaryHeap::new());
         for entry in zone.iter().filter(|entry| !zone.is_internal(entry.owner())) {
@@ -163,7 +163,7 @@ impl Wanted {
         Selected { found, keys, after: last.filter(|_| is_more) }
     }
 
-    /// Whether all records are wanted.
+    /// Whether the filter matches all records.
     fn is_any(&self) -> bool {
         self.text.is_empty() && self.types.is_empty() && self.written.is_none()
     }
@@ -241,7 +241,7 @@ impl ZonesFeature {
         self.authors_of(zone, &standings).await
     }
 
-    /// The records that somebody has written.
+    /// The records that an author has written.
     async fn records_written_by(&self, zone: &Name, who: &str) -> Result<HashSet<RecordKey>, ApiError> {
         let standings = self.standings(zone, None).await?;
         let authors = self.authors_of(zone, &standings).await?;

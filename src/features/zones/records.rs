@@ -1,4 +1,4 @@
-//! Edits records directly: takes lines, makes one atomic edit, and reports how far it has spread.
+//! Edits records directly: parses lines, makes one atomic edit, and reports how far it has replicated.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,10 +22,10 @@ use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms, MAX_SOURC
 use crate::working_copy::HeldOn;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone, catalog_name, served_serial};
 
-/// The most bytes of a request, enough for about 100,000 records. Whole zones are edited as files.
+/// The maximum size of a request, enough for about 100,000 records. Whole zones are edited as files.
 pub(crate) const MAX_BODY: usize = 8 << 20;
 
-/// How long a wait for other members lasts if the request states no time.
+/// The default timeout of a wait for other members.
 pub(crate) const DEFAULT_WAIT: Duration = Duration::from_secs(10);
 
 /// The action for the records in a request.
@@ -34,7 +34,7 @@ pub(crate) const DEFAULT_WAIT: Duration = Duration::from_secs(10);
 pub enum RecordVerb {
     /// Add them to the existing records.
     Add,
-    /// Replace all records with the same owners and types by them.
+    /// Replace all records with the same owners and types with them.
     Replace,
     /// Remove them, or whole RRsets or owners.
     Delete,
@@ -55,7 +55,7 @@ pub struct RecordsRequest {
     pub source: Option<String>,
     /// The TTL in seconds for records without one. The default is that of their RRset, or of the SOA record.
     pub ttl: Option<u32>,
-    /// An id chosen by the client. The edit is made once, however often it is sent with this id.
+    /// An idempotency key chosen by the client. The edit is applied once, however often it is sent with it.
     pub request: Option<String>,
     /// The members to wait for.
     pub wait: WaitFor,
@@ -63,11 +63,11 @@ pub struct RecordsRequest {
     pub timeout: Option<String>,
     /// Whether to only report the changes.
     pub dry_run: bool,
-    /// The serial that the client has seen. If another one is served, nothing is changed.
+    /// The expected serial. If another one is served, nothing is changed.
     // Nodes of the last release refuse a field that they do not know.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expect: Option<u32>,
-    /// Records that the client has seen, a line each. If one of them is not there any more, nothing is changed.
+    /// Prerequisite records, one per line. If one of them no longer exists, nothing is changed.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub seen: String,
     /// The author of the edit, for the zone's history.
@@ -88,7 +88,7 @@ pub struct Edited {
     /// Whether this node serves it. If the disk became full just then, it does not, though the edit is stored.
     #[serde(default = "yes")]
     pub served: bool,
-    /// Whether the same request was carried out before, so that nothing was done now.
+    /// Whether the same request was applied before, so that nothing was done now.
     pub repeated: bool,
     /// Whether a deployment created the zone. Then no records are listed.
     pub created: bool,
@@ -99,22 +99,20 @@ pub struct Edited {
     /// Records that an undo left as they are because later edits changed them, such as `www.corp.example. A`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stays: Vec<String>,
-    /// What is probably not meant in the added records, such as a target without its final dot. The edit is made all the
-    /// same.
+    /// Likely mistakes in the added records, such as a target without its trailing dot. The edit is applied anyway.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
-    /// What a change of what is blocked has done, in whole lines.
+    /// The description of a blocking change, in whole lines.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub message: String,
-    /// How far the edit has spread within the time limit, if the client waited for other members.
+    /// How far the edit has replicated within the time limit, if the client waited for other members.
     pub spread: Option<Spread>,
     /// A saved file of the zone that is held. Only checked if the client waited for all members.
     pub held: Option<HeldOn>,
-    /// What others stated differently about the same names and types at the same time. Only checked if the client waited
-    /// for members.
+    /// Concurrent edits that set the same RRsets to other values. Only checked if the client waited for members.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub contested: Vec<ContestedEdit>,
-    /// Whether another node stored the whole zone with other content at the same time: it created it too, or has another
+    /// Whether another node stored the whole zone with other content concurrently: it created it too, or has another
     /// signed version. Only checked if the client waited for members.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub overtaken: bool,
@@ -135,7 +133,7 @@ impl Edited {
         self.held.is_none() && self.spread.is_none_or(|spread| spread.reached)
     }
 
-    /// Whether somebody else stated something different at the same time.
+    /// Whether a concurrent edit set a different value.
     pub fn is_contested(&self) -> bool {
         self.overtaken || !self.contested.is_empty()
     }
@@ -202,7 +200,7 @@ fn no_zone(shared: &ZonesFeature, origin: &Name) -> Option<ApiError> {
 }
 
 impl ZonesFeature {
-    /// What is probably not meant in the records that an edit has added to the zone as it is served.
+    /// Likely mistakes in the records that an edit added to the served zone.
     pub(crate) fn doubts(&self, origin: &Name, applied: &Applied) -> Vec<String> {
         let zones = self.cluster.zones.load();
         let (Some(zone), Some(detail)) = (zones.get(origin), &applied.detail) else { return Vec::new() };
@@ -217,7 +215,7 @@ impl ZonesFeature {
     }
 }
 
-/// Says why nobody gets a record that belongs to signing, unless it is that of another provider.
+/// Explains why a DNSSEC record is not served, unless it is another provider's.
 fn unserved(plan: &SigningPlan, zone: &Zone, record: &Record) -> Option<String> {
     let (origin, rtype) = (zone.origin(), record.rtype);
     let why = match plan.unserved(zone, &record.owner, rtype, record.rdata.as_wire())? {
@@ -287,7 +285,7 @@ impl RecordsRequest {
         Ok(lines.changes.into_iter().filter_map(key).collect())
     }
 
-    /// The edit, and the RRsets that it states as a whole.
+    /// The edit, and the RRsets that it sets as a whole.
     pub(crate) fn edit(&self, zone: &Name, user: &str) -> Result<(Edit, BTreeSet<(Name, RecordType)>), ApiError> {
         let verb = match self.verb {
             RecordVerb::Add => Some(Verb::Add),

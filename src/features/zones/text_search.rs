@@ -1,9 +1,9 @@
-//! Looks for a part of a text in names and records, of which there can be millions.
+//! Substring search in names and records, of which there can be millions.
 
 use crate::master::rdata_to_text;
 use crate::zone::{NameEntry, RecordType};
 
-/// A part of a name or of a record's data, in lower case.
+/// A substring of a name or of rdata, in lower case.
 pub(crate) struct TextSearch {
     text: String,
     /// The longest label in it, which a name must have in its wire form. Empty if that could differ from the text.
@@ -11,7 +11,7 @@ pub(crate) struct TextSearch {
 }
 
 impl TextSearch {
-    /// Capital letters and a dot at the end do not matter.
+    /// Ignores case and a trailing dot.
     pub(crate) fn new(text: &str) -> TextSearch {
         let text = text.trim().trim_end_matches('.').to_lowercase();
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_*".contains(&byte);
@@ -28,14 +28,14 @@ impl TextSearch {
         self.text.is_empty()
     }
 
-    /// Whether a name has the text.
+    /// Whether a name contains the string.
     pub(crate) fn is_in_name(&self, entry: NameEntry<'_>) -> bool {
         let label = self.label.as_bytes();
         let may_have = label.is_empty() || entry.owner().windows(label.len()).any(|part| part == label);
         may_have && entry.name().to_string().contains(&self.text)
     }
 
-    /// Whether the data of a record has it.
+    /// Whether a record's rdata contains it.
     pub(super) fn is_in_data(&self, rtype: RecordType, rdata: &[u8]) -> bool {
         let letters: &[u8] = match rtype {
             RecordType::A => b"0123456789.",

@@ -1,8 +1,8 @@
-//! Waits until a zone fulfils a condition.
+//! Waits until a zone meets a condition.
 //!
 //! A wait covers every save that was complete when it began, on any live member. First each member applies the saved
-//! files in its zone directory, then the members are asked for the version that they serve. This node's own information
-//! about the others can be older than the save, so it only decides when to ask them.
+//! files in its zone directory, then the members are queried for the version that they serve. This node's own
+//! information about the others can be older than the save, so it only decides when to query them.
 
 use std::time::Duration;
 
@@ -21,17 +21,17 @@ use crate::ports::Stopped;
 use crate::working_copy::HeldOn;
 use crate::zone::{Name, serial_gt};
 
-/// The longest wait. A script without a timeout must not keep a connection for ever.
+/// The maximum timeout. A script without a timeout must not keep a connection for ever.
 pub(crate) const MAX_WAIT: Duration = Duration::from_secs(3600);
 
-/// How long a wait lasts if the request states no timeout.
+/// The default timeout of a wait.
 const DEFAULT_WAIT: Duration = Duration::from_secs(60);
 
-/// The pause before members are asked again after they served different versions. It doubles each time.
+/// The pause before members are queried again after they served different versions. It doubles each time.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 
-/// The condition of a wait. All parts that are set must be fulfilled at once.
+/// The condition of a wait. All parts that are set must hold at once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Condition {
     /// The zone is replicated and every live member serves the same version.
@@ -43,7 +43,7 @@ pub struct Condition {
 }
 
 impl Condition {
-    /// Whether the condition is fulfilled, as far as this node knows. A missing zone may still arrive.
+    /// Whether the condition holds, as far as this node knows. A missing zone may still arrive.
     pub(super) fn holds(self, node_status: &NodeStatus, origin: &Name) -> bool {
         node_status
             .zones
@@ -63,10 +63,10 @@ impl Condition {
 /// The query of a wait. A flag is set if it is present.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct WaitQuery {
-    /// Until all live members serve the same, recent saves included.
+    /// Until all live members serve the same version, recent saves included.
     #[schemars(with = "Option<bool>")]
     converged: Option<String>,
-    /// Until this many members serve the same.
+    /// Until this many members serve the same version.
     live: Option<usize>,
     /// Until this serial or a later one is served.
     serial: Option<u32>,
@@ -110,7 +110,7 @@ pub(crate) async fn wait(
     Ok(Json(WaitReport { reached, zone, held, silent: if reached { Vec::new() } else { silent } }))
 }
 
-/// Returns when the condition is fulfilled, or with the held file that prevents it.
+/// Returns when the condition holds, or with the held file that prevents it.
 async fn until(
     shared: &ZonesFeature,
     condition: Condition,

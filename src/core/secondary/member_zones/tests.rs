@@ -1,4 +1,4 @@
-//! Zones that appear in followed catalogs, move between them, and leave them.
+//! Tests of member zones that appear in catalog zones, move between them, and leave them.
 
 use std::sync::Arc;
 
@@ -36,8 +36,8 @@ fn catalog(origin: &str, zones: &[(&str, &str, Option<&str>)]) -> Zone {
     Zone::from_content(&content)
 }
 
-/// The published zones of a cluster that follows the catalogs `old.` and `new.`, and serves the zone as one that came from a
-/// primary. `taken` are the notes about zones in several catalogs.
+/// The published zones of a cluster that consumes the catalogs `old.` and `new.`, and serves the zone as one that came
+/// from a primary. `taken` are the notes about zones in several catalogs.
 fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
     let mut draft = TableDraft::new(Tables::default(), Author::default());
     for mirror in ["new. 192.0.2.2:53 catalog", "old. 192.0.2.1:53 catalog"] {
@@ -58,7 +58,7 @@ fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
     ZoneSet::new([Zone::from_content(&own), zone].map(Arc::new).into_iter().chain(catalogs)).into()
 }
 
-/// The primary that the zone follows.
+/// The zone's primary.
 fn followed(zones: &ClusterSnapshot) -> Option<String> {
     let mirror = all_mirrored_zones(zones).into_iter().find(|mirror| mirror.origin == name(ZONE))?;
     Some(mirror.primaries[0].ip().to_string())

@@ -1,5 +1,5 @@
-//! Rules of ad blockers, such as `||ads.example^$important`, as AdGuard's "DNS filtering syntax" defines them. Only those for
-//! whole names count: others hide parts of pages, have paths, or hold for some pages or requests only.
+//! Adblock-style rules, such as `||ads.example^$important`, as AdGuard's "DNS filtering syntax" defines them. Only
+//! rules for whole names apply: the others are cosmetic, have paths, or are limited to some pages or requests.
 
 use super::excluding::excluding;
 use super::omitted::LineResult;
@@ -7,19 +7,19 @@ use super::rules::{Covers, ListAction, NO_PATTERN, Rules};
 use super::usable_name::usable;
 use crate::blocking::expression_of;
 
-/// The parts of rules that hide elements of pages.
+/// The markers of element-hiding rules.
 const HIDING: [&str; 8] = ["##", "#@#", "#?#", "#@?#", "#$#", "#@$#", "#%#", "$$"];
-/// The most masks of a list that can begin within a label, as `ample.org|` does for example.org. Further ones stand for
-/// whole domains, because each expression takes time for every answer.
+/// The maximum number of masks per list that can match within a label, as `ample.org|` does for example.org. Further
+/// ones match whole domains, because each regular expression slows every query.
 const MAX_MASKS: usize = 100;
 
-/// Whether only lists for ad blockers have such lines.
+/// Whether the line occurs only in Adblock-style lists.
 pub(super) fn is_typical(line: &str) -> bool {
     let is_expression = || line.len() > 2 && line.starts_with('/') && split_modifiers(line).0.ends_with('/');
     line.starts_with("||") || line.starts_with("@@") || line.starts_with('!') || is_expression() || is_mask(line)
 }
 
-/// Whether the line is a name with an end or modifiers, such as `ads.example^` or `ads.example$important`.
+/// Whether the line is a name with an end anchor or modifiers, such as `ads.example^` or `ads.example$important`.
 fn is_mask(line: &str) -> bool {
     let (pattern, modifiers) = split_modifiers(line);
     let name = pattern.trim_end_matches(['^', '|']);
@@ -28,7 +28,7 @@ fn is_mask(line: &str) -> bool {
     is_marked && name.contains('.') && name.bytes().all(is_usual)
 }
 
-/// Whether the line hides elements of pages.
+/// Whether the line is an element-hiding rule.
 pub(super) fn is_hiding(line: &str) -> bool {
     HIDING.iter().any(|mark| line.contains(mark))
 }
@@ -86,8 +86,8 @@ pub(super) fn split_modifiers(line: &str) -> (&str, &str) {
     expression.rfind("/$").map_or((line, ""), |end| (&line[..=start + end], &line[start + end + 2..]))
 }
 
-/// The action of the modifier `dnsrewrite`: an address or another name, or a response code with one of them. A response code
-/// alone blocks the name, and counts more than other answers.
+/// The action of the modifier `dnsrewrite`: an address or another name, or a response code with one of them. A response
+/// code alone blocks the name, and overrides other rewrites.
 pub(super) fn rewritten(answer: &str, rules: &mut Rules) -> Result<ListAction, &'static str> {
     let of_address = |address: &str| {
         address.parse().map(|address| match ListAction::of_address(address) {
@@ -105,7 +105,7 @@ pub(super) fn rewritten(answer: &str, rules: &mut Rules) -> Result<ListAction, &
     }
 }
 
-/// Adds the names that a pattern stands for. A mask matches any part of a name, unless it says where the name begins or ends.
+/// Adds the names that a pattern matches. A mask matches any part of a name, unless it is anchored.
 fn add_pattern(pattern: &str, is_mask: bool, action: ListAction, rules: &mut Rules) -> LineResult {
     if let Some(expression) = pattern.strip_prefix('/').and_then(|rest| rest.strip_suffix('/')) {
         let is_for_names = !expression.contains(['/', ':']) || expression.contains("(?:");

@@ -1,7 +1,7 @@
-//! Turns the text of a blocklist into a policy zone.
+//! Converts a blocklist to a policy zone.
 //!
-//! It is a policy zone already (RPZ), or a list of [`Rules`]. Rules that count more than exceptions are repeated below
-//! `rpz-important`, so that they are known as such beside other lists.
+//! The input is a response policy zone (RPZ) or a list of [`Rules`]. Rules that override exceptions are repeated below
+//! `rpz-important`, so that they keep their precedence across lists.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -17,18 +17,18 @@ use crate::blocking::{ListPurpose, answers_owner, disabled_owner, expression_own
 use crate::text::text_of;
 use crate::zone::{Name, Rdata, RecordType, Soa, Zone, ZoneBuilder};
 
-/// A space that web pages have between words.
+/// The no-break space, common in web pages.
 const NO_BREAK_SPACE: char = '\u{a0}';
-/// How long clients remember that a name is blocked, in seconds.
+/// The TTL of blocked answers, in seconds.
 pub(super) const TTL: u32 = 300;
-/// The targets of aliases for names that do not exist, for those without data, and for the real answer.
+/// The CNAME targets for the RPZ actions NXDOMAIN, NODATA and PASSTHRU.
 const NO_NAME: &[u8] = b"\0";
 const NO_DATA: &[u8] = b"\x01*\0";
 pub(super) const PASS: &[u8] = b"\x0crpz-passthru\0";
-/// The name server of the zone, which nobody asks.
+/// The zone's name server, which is never queried.
 const LOCALHOST: &[u8] = b"\x09localhost\0";
 const NOBODY: &[u8] = b"\x06nobody\x07invalid\0";
-/// The label below which rules that count more than exceptions are repeated.
+/// The label below which rules that override exceptions are repeated.
 const IMPORTANT: &str = "rpz-important";
 
 /// A list as a policy zone.
@@ -37,12 +37,12 @@ pub(super) struct ConvertedList {
     pub(super) zone: Zone,
     /// The number of its rules.
     pub(super) rules: usize,
-    /// The form of the list, and what was left out, for users.
+    /// The list's format and a summary of skipped lines, for users.
     pub(super) read: String,
     pub(super) left_out: OmittedLines,
 }
 
-/// Makes the policy zone with the names of a list. `disabling` are lines of other lists that disable rules.
+/// Builds the policy zone of a list. `disabling` are lines of other lists that disable rules.
 pub(super) fn convert(
     origin: &Name,
     text: &[u8],
@@ -160,7 +160,7 @@ fn add_action(builder: &mut ZoneBuilder, owner: &[u8], action: ListAction, alias
     };
 }
 
-/// The SOA of a policy zone that is made here.
+/// The SOA of a generated policy zone.
 pub(super) fn soa() -> Soa {
     let (mname, rname) = (Rdata::new(LOCALHOST), Rdata::new(NOBODY));
     Soa { ttl: TTL, mname, rname, serial: 1, refresh: 3600, retry: 600, expire: 86400, minimum: TTL }
@@ -176,8 +176,8 @@ pub(super) fn txt(strings: &[&str]) -> Vec<u8> {
     rdata
 }
 
-/// Removes the rules for names below a domain whose own rule counts more, such as an exception. In a policy zone the longest
-/// name would win.
+/// Removes the rules for names below a domain whose own rule takes precedence, such as an exception. In a policy zone
+/// the longest name would win.
 fn drop_outranked(rules: &mut Vec<NameRule>) {
     let is_above = |rule: &&NameRule| rule.covers != Covers::Name && rule.action != ListAction::Block;
     let mut strong: HashMap<Box<str>, ListAction> = HashMap::new();

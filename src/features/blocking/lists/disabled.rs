@@ -1,7 +1,7 @@
-//! Lines with which ad blockers disable rules, also those of other lists: `||a.example^$badfilter` disables `||a.example^`,
-//! and `@@||b.example^$dnsrewrite` all other answers for a domain.
+//! Adblock-style lines that disable rules, also in other lists: `||a.example^$badfilter` disables `||a.example^`, and
+//! `@@||b.example^$dnsrewrite` all rewrites for a domain.
 //!
-//! The policy zone of a list keeps its lines as TXT records of `rpz-disabled`, for the lists that other nodes read.
+//! The policy zone of a list stores these lines as TXT records of `rpz-disabled`, for the lists that other nodes read.
 
 use std::collections::HashSet;
 
@@ -9,24 +9,24 @@ use super::browser_rule::{rewritten, split_modifiers};
 use super::omitted::LineResult;
 use super::rules::{Covers, ListAction, Rules};
 
-/// The most lines of a list that other lists get. Public lists have some dozen.
+/// The maximum number of a list's lines that are shared with other lists. Public lists have a few dozen.
 pub(super) const MAX_SHARED: usize = 1000;
 const BAD_FILTER: &str = "badfilter";
 const REWRITE: &str = "dnsrewrite";
 
-/// The rules that do not count.
+/// The disabled rules.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct DisabledRules {
     rules: HashSet<String>,
     answers: Vec<AnswerException>,
 }
 
-/// Takes back other answers for the names of a domain.
+/// Disables rewrites for the names of a domain.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct AnswerException {
     line: String,
     domain: String,
-    /// Without one, all answers.
+    /// `None` means all rewrites.
     answer: Option<ListAction>,
 }
 
@@ -37,7 +37,7 @@ pub(super) fn disables(line: &str) -> bool {
 }
 
 impl DisabledRules {
-    /// Takes back the rules that a line means. `rules` receives the name in it.
+    /// Disables the rules that a line refers to. `rules` receives the name in it.
     pub(super) fn add(&mut self, line: &str, rules: &mut Rules) -> LineResult {
         let (pattern, modifiers) = split_modifiers(line);
         let others: Vec<&str> = modifiers.split(',').filter(|modifier| *modifier != BAD_FILTER).collect();
@@ -63,14 +63,14 @@ impl DisabledRules {
         !self.rules.is_empty() && self.rules.contains(line)
     }
 
-    /// Whether this answer for the names of a pattern was disabled.
+    /// Whether this rewrite for the names of a pattern was disabled.
     pub(super) fn has_answer(&self, pattern: &str, action: ListAction) -> bool {
         let is_for =
             |exception: &AnswerException| exception.is_for(action) && is_within(&name_of(pattern), &exception.domain);
         self.answers.iter().any(is_for)
     }
 
-    /// The lines that disable an answer for a part of a domain only, which a policy zone cannot express.
+    /// The lines that disable a rewrite for a part of a domain only, which a policy zone cannot express.
     pub(super) fn partial<'t>(&'t self, rules: &'t Rules) -> impl Iterator<Item = &'t str> {
         let is_partial = |exception: &&AnswerException| {
             let mut wider = rules.names.iter().filter(|rule| rule.action.is_answer() && rule.covers != Covers::Name);

@@ -1,4 +1,4 @@
-//! Gets the text of a list over HTTP or HTTPS.
+//! Downloads a list over HTTP or HTTPS.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::encryption::without_secrets;
 
 /// How long a download may take.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// The longest list: some million names.
+/// The maximum size of a list: a few million names.
 pub(super) const MAX_BYTES: u64 = 256 << 20;
 
 /// A list that was downloaded.
@@ -25,7 +25,7 @@ pub(super) struct Downloaded {
     pub(super) tag: Option<HeaderValue>,
 }
 
-/// Gets a list, unless it is still the version with this tag. Blocks.
+/// Downloads a list, unless its ETag is still `tag`. Blocks.
 pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Downloaded>, String> {
     let authorities = rustls_native_certs::load_native_certs().certs;
     let authorities: Vec<_> =
@@ -48,7 +48,7 @@ pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Do
     Ok(Some(Downloaded { text, tag }))
 }
 
-/// Resolves the host of a URL and of each redirect, and refuses the addresses at which clouds give a machine its credentials.
+/// Resolves the host of a URL and of each redirect, and refuses cloud metadata addresses, which serve credentials.
 #[derive(Debug, Default)]
 struct NoMetadata(DefaultResolver);
 
@@ -77,7 +77,7 @@ fn is_metadata(address: IpAddr) -> bool {
     }
 }
 
-/// The reason for users.
+/// Describes the error for users.
 fn explain(error: &ureq::Error) -> String {
     match error {
         ureq::Error::StatusCode(404) => "the server has no such file (status 404)".to_owned(),

@@ -1,14 +1,14 @@
-//! Rules of ad blockers without the names that their modifier `denyallow` excludes, as regular expressions.
+//! Converts Adblock-style rules with the `denyallow` modifier to regular expressions that omit the excluded names.
 //!
-//! An exception would be wrong: it would also count for the rules of other lists.
+//! An exception would be wrong: it would also apply to the rules of other lists.
 
 use std::collections::BTreeMap;
 
 use super::usable_name::usable;
 use crate::blocking::{MAX_EXPRESSION, NamePattern};
 
-/// The expression for the names that match a pattern, without these domains. `domains` has a `|` between them. `None` if the
-/// pattern matches none of their names.
+/// The regular expression for the names that match a pattern, without these domains. `domains` is separated by `|`.
+/// `None` if the pattern matches none of their names.
 pub(super) fn excluding(pattern: &str, domains: &str) -> Result<Option<String>, &'static str> {
     let domains = domains.to_ascii_lowercase();
     if !domains.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.|".contains(&byte)) {
@@ -43,7 +43,7 @@ fn below<'n>(name: &'n str, domain: &str) -> Option<&'n str> {
     if above.is_empty() { Some(above) } else { above.strip_suffix('.') }
 }
 
-/// The expression for names whose first label matches, and that are not in these domains.
+/// The regular expression for names whose first label matches, and that are not in these domains.
 fn after_label(label: &str, domains: &[&str]) -> Result<String, &'static str> {
     let is_simple = label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_()[]{}|?*+,".contains(&byte));
     let start = format!(r"^(?:{label})\.");
@@ -56,7 +56,7 @@ fn after_label(label: &str, domains: &[&str]) -> Result<String, &'static str> {
     }
 }
 
-/// An expression for all names that are neither one of these domains nor below one.
+/// A regular expression for all names that are neither one of these domains nor below one.
 fn names_except(domains: &[&str]) -> String {
     let mut above: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for domain in domains {
@@ -71,7 +71,7 @@ fn names_except(domains: &[&str]) -> String {
     format!("(?:{})", choices.join("|"))
 }
 
-/// An expression for all texts without a dot that are not one of these.
+/// A regular expression for all strings without a dot that are not one of these.
 fn text_except(texts: &[&str]) -> String {
     let mut rests: BTreeMap<char, Vec<&str>> = BTreeMap::new();
     for text in texts {

@@ -1,8 +1,9 @@
 //! Local files that were blocklists before this node first ran a release that requires an administrator's approval.
 //!
-//! Earlier releases did not record who named a file. So that an upgrade does not stop these lists, the node notes them once,
-//! before it receives any edit. A new node notes none. The note is in a file, which outlasts a lost store, and in the store,
-//! whose backups carry it along. Once the node is in contact with its cluster, it also approves the files in the catalog.
+//! Earlier releases did not record who configured a file. So that an upgrade does not stop these lists, the node
+//! records them once, before it receives any edit. A new node records none. The record is in a file, which survives a
+//! lost store, and in the store, whose backups include it. Once the node is in contact with its cluster, it also
+//! approves the files in the catalog.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,4 +1,4 @@
-//! Public blocklists: downloads those that users subscribe to, and turns each into a policy zone of the cluster.
+//! Blocklist subscriptions: downloads each list and converts it to a policy zone of the cluster.
 //!
 //! The subscriptions are a part of the [cluster's state](crate::cluster_state), so every node knows them. One node refreshes the
 //! list for all.

@@ -1,15 +1,15 @@
-//! The lines or records of a list that are no rules for a name server, and why.
+//! The lines or records of a list that are skipped because they are not DNS rules, with the reasons.
 
-/// The most lines that are kept.
+/// The maximum number of lines kept.
 const MAX_KEPT: usize = 100_000;
-/// The most letters of a line that are kept, and those in a sentence.
+/// The maximum number of characters kept per line, and quoted in a message.
 const MAX_LETTERS: usize = 200;
 const SHOWN: usize = 60;
 
 /// Whether a line was added to the rules, or why it was not.
 pub(super) type LineResult = Result<(), &'static str>;
 
-/// A line or record that was left out.
+/// A skipped line or record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct OmittedLine {
     /// Its beginning. Control characters would reach users' terminals.
@@ -17,7 +17,7 @@ pub(super) struct OmittedLine {
     pub(super) reason: &'static str,
 }
 
-/// The lines or records that were left out.
+/// The skipped lines or records.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct OmittedLines {
     pub(super) count: usize,

@@ -1,4 +1,4 @@
-//! Takes over lists that are policy zones already (RPZ).
+//! Imports lists that are already response policy zones (RPZ).
 
 use std::borrow::Cow;
 use std::net::IpAddr;
@@ -9,10 +9,10 @@ use super::read::LOOKED_AT;
 use crate::master::{ZoneFile, soa_owner};
 use crate::zone::{Name, RecordType, Soa, WILDCARD, ZoneBuilder};
 
-/// Rules about addresses and name servers, which need more than the name that a client asks for.
+/// The RPZ triggers on addresses and name servers, which need more than the qname.
 const OTHER_TRIGGERS: [&[u8]; 4] = [b"rpz-ip", b"rpz-client-ip", b"rpz-nsdname", b"rpz-nsip"];
 
-/// How a text shows that it is a policy zone.
+/// How a text is recognised as a policy zone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum ZoneForm {
     /// It has an SOA record.
@@ -38,7 +38,7 @@ pub(super) fn form_of(text: &str) -> Option<ZoneForm> {
     }
 }
 
-/// The type in capital letters and the first word of the data, if the line can be a record.
+/// The type in upper case and the first word of the rdata, if the line can be a record.
 fn record_of(line: &str) -> Option<(String, &str)> {
     let line = line.split([';', '#']).next()?;
     let has_owner = !line.starts_with([' ', '\t']);
@@ -50,7 +50,7 @@ fn record_of(line: &str) -> Option<(String, &str)> {
     Some((words.next()?.to_ascii_uppercase(), words.next().unwrap_or_default()))
 }
 
-/// Adds what a zone needs to records that were saved without it.
+/// Completes bare records to a valid zone.
 fn completed(origin: &Name, records: &str) -> String {
     let records = records.lines().filter(|line| !line.starts_with(['#', '!']));
     let lines = records.flat_map(|line| [line, "\n"]);
@@ -106,7 +106,7 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
     Ok(ConvertedList { zone, rules, read: format!("a policy zone{told}"), left_out })
 }
 
-/// Why a name in wire form without the root is no rule for names. `None` if it is one.
+/// Why a name in wire form without the root is not a QNAME trigger. `None` if it is one.
 fn unsupported(relative: &[u8]) -> Option<&'static str> {
     let name = relative.strip_prefix(WILDCARD).unwrap_or(relative);
     let mut labels = Vec::new();

@@ -1,4 +1,4 @@
-//! Reads a blocklist line by line, after it has found out who the list is for: ad blockers, or name servers.
+//! Detects whether a blocklist is written for ad blockers or for name servers, then parses it line by line.
 
 use std::net::IpAddr;
 
@@ -8,13 +8,14 @@ use super::omitted::LineResult;
 use super::rules::Rules;
 use super::server_line::{self, ListServer};
 
-/// How many lines are looked at to find out the form of a list.
+/// The number of lines inspected to detect a list's format.
 pub(super) const LOOKED_AT: usize = 1000;
 
-/// Adds the rules of a line, if it has this form.
+/// Adds the rules of a line, if it has this format.
 type LineReader = fn(&str, &mut Rules) -> LineResult;
 
-/// Reads a list. `disabling` are lines of other lists that disable rules. An error says what it is instead.
+/// Reads a list. `disabling` are lines of other lists that disable rules. If the text is not a list, the error
+/// describes it.
 pub(super) fn read(text: &str, disabling: &[String]) -> Result<Rules, String> {
     if text.trim_start().starts_with('<') {
         return Err("it is a web page, not a list".to_owned());
@@ -63,7 +64,7 @@ pub(super) fn read(text: &str, disabling: &[String]) -> Result<Rules, String> {
     Ok(rules)
 }
 
-/// Reads which rules do not count, from the lines of a list and from those of others.
+/// Collects the disabled rules from a list's own lines and from those of other lists.
 fn read_disabled(text: &str, others: &[String], rules: &mut Rules) {
     let (mut disabled, is_for_browsers) = (DisabledRules::default(), rules.are_ranked);
     for line in text.lines().map(str::trim).filter(|line| is_for_browsers && disables(line)) {
@@ -84,7 +85,7 @@ fn is_header(line: &str) -> bool {
     line.starts_with('[') && line.ends_with(']') && line.to_ascii_lowercase().contains("block")
 }
 
-/// In rules of an ad blocker, `##` also begins a rule that hides parts of all pages.
+/// In Adblock-style lists, `##` also begins a generic element-hiding rule.
 fn is_comment(line: &str, is_for_browsers: bool) -> bool {
     line.is_empty()
         || line.starts_with(['!', ';'])
@@ -112,8 +113,8 @@ mod tests {
         rules.left_out.lines.iter().map(|line| &line.text[..]).collect()
     }
 
-    /// The rules of a list: `*.name` with all below, `name` alone, `+` before exceptions, `!` before rules that count more
-    /// than exceptions, `name=address`, and expressions between slashes.
+    /// The rules of a list: `*.name` with all below, `name` alone, `+` before exceptions, `!` before rules that
+    /// override exceptions, `name=address`, and expressions between slashes.
     fn told(text: &str) -> Vec<String> {
         let read = read(text).unwrap_or_else(|error| panic!("{text}: {error}"));
         let aliases = read.aliases.clone();

@@ -18,12 +18,12 @@ use crate::ports::CommandRequest;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::{SecretFiles, file_id};
 
-/// After a user wanted a list to be read, it may be much shorter than before for so long.
+/// How long after a manual refresh a list may be much shorter than before.
 const WANTED_FOR: Duration = Duration::from_secs(600);
-/// The most downloads at a time.
+/// The maximum number of concurrent downloads.
 const MAX_DOWNLOADS: usize = 16;
 
-/// Keeps the memory for long lists within bounds: one is converted at a time.
+/// Bounds the memory for long lists: one is converted at a time.
 #[derive(Clone)]
 pub(super) struct ReadingLimits {
     downloads: Arc<Semaphore>,
@@ -37,13 +37,13 @@ impl Default for ReadingLimits {
     }
 }
 
-/// What is needed to read a list.
+/// The inputs for reading a list.
 pub(super) struct ListReading {
     pub(super) list: Blocklist,
     /// Its file, if it is on this node.
     pub(super) file: Option<PathBuf>,
     pub(super) secrets: SecretFiles,
-    /// The version that is known.
+    /// The ETag of the known version.
     pub(super) tag: Option<HeaderValue>,
     /// The lines of all lists that disable rules.
     pub(super) disabling: Arc<[String]>,
@@ -60,7 +60,7 @@ pub(super) enum ReadList {
 }
 
 impl ListReading {
-    /// Reads the list. An error says why it stays as it is.
+    /// Reads the list. On an error it stays unchanged.
     pub(super) async fn run(self) -> Result<ReadList, String> {
         let ListReading { list, file, secrets, tag, disabling, commands, limits } = self;
         let stopping = "the node is stopping";
@@ -124,7 +124,7 @@ fn read_file(path: &Path, secrets: &SecretFiles) -> io::Result<Vec<u8>> {
     read_opened(&file, MAX_BYTES)
 }
 
-/// Whether a user wanted the list to be read a moment ago. The clocks of nodes can differ a little.
+/// Whether a user just requested a refresh. Tolerates some clock skew.
 fn was_just_wanted(wanted: &str) -> bool {
     let Ok(wanted) = humantime::parse_rfc3339(wanted) else { return false };
     let now = SystemTime::now();

@@ -29,7 +29,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(600);
 /// The time between attempts to approve inherited files.
 const APPROVE_EVERY: Duration = Duration::from_secs(60);
 
-/// The most lists that are in progress at once. [`ReadingLimits`] bounds their downloads and conversions.
+/// The maximum number of lists in progress at once. [`ReadingLimits`] bounds their downloads and conversions.
 const MAX_LISTS: usize = 1024;
 
 /// Downloads or reads the subscribed lists, and deploys their zones.
@@ -46,21 +46,21 @@ pub(crate) struct ListJob {
     states: watch::Sender<Vec<ListState>>,
 }
 
-/// What the owner of a list remembers.
+/// The state that a list's owner keeps.
 #[derive(Clone, Default)]
 pub(crate) struct RefreshState {
     input: ListInput,
     tag: Option<HeaderValue>,
     /// When the source was last read, in milliseconds since 1970.
     read_ms: Option<u64>,
-    /// The format of the list, and what was left out.
+    /// The list's format and a summary of skipped lines.
     read: Option<String>,
     rules: Option<usize>,
     /// Why the last attempt failed.
     problem: Option<String>,
 }
 
-/// What a list depends on, besides its source. It is read again when this changes.
+/// The inputs of a list besides its source. It is read again when they change.
 #[derive(Clone, Default, PartialEq)]
 struct ListInput {
     disabling: Arc<[String]>,

@@ -1,4 +1,4 @@
-//! The rules of a blocklist, in whatever form it was published.
+//! The rules of a blocklist, independent of its format.
 
 use std::net::IpAddr;
 
@@ -7,32 +7,32 @@ use super::omitted::{LineResult, OmittedLines};
 use super::usable_name::usable;
 use crate::blocking::{MAX_EXPRESSIONS, NamePattern, PatternAction, check_expression, expression_of};
 
-/// The answer for a name on a list. If rules for a name contradict each other, the first one in this order counts. Those
-/// before `Allow` also count more than exceptions in other lists.
+/// The action for a listed name. If rules for a name conflict, the first in this order wins. Those before `Allow` also
+/// override exceptions in other lists.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum ListAction {
-    /// The real answer, whatever other rules say.
+    /// The real answer, overriding all other rules.
     AllowAlways,
-    /// The name does not exist, whatever exceptions and other answers say.
+    /// NXDOMAIN, overriding exceptions and rewrites.
     Refuse,
-    /// The name exists without data, whatever exceptions and other answers say.
+    /// NODATA, overriding exceptions and rewrites.
     NoData,
-    /// The answer for another name, such as a search engine without adult pages: its place among the aliases of the list.
+    /// A rewrite to another name, such as for safe search: its index in the list's aliases.
     Alias(usize),
-    /// This address, whatever exceptions say.
+    /// This address, overriding exceptions.
     Rewrite(IpAddr),
-    /// The name does not exist, whatever exceptions say.
+    /// NXDOMAIN, overriding exceptions.
     BlockAlways,
     /// The real answer.
     Allow,
     /// This address.
     Answer(IpAddr),
-    /// The name does not exist.
+    /// NXDOMAIN.
     Block,
 }
 
 impl ListAction {
-    /// The same action as an important rule.
+    /// The `important` variant of this action.
     pub(super) fn important(self) -> ListAction {
         match self {
             ListAction::Allow => ListAction::AllowAlways,
@@ -41,13 +41,13 @@ impl ListAction {
         }
     }
 
-    /// The action for an address in a hosts file. An address that can be reached is the answer.
+    /// The action for an address in a hosts file. A reachable address is the answer.
     pub(super) fn of_address(address: IpAddr) -> ListAction {
         let is_blocked = address.is_unspecified() || address.is_loopback();
         if is_blocked { ListAction::Block } else { ListAction::Answer(address) }
     }
 
-    /// Whether clients get another answer than the real one or none.
+    /// Whether the action is a rewrite, as opposed to passing or blocking.
     pub(super) fn is_answer(self) -> bool {
         matches!(self, ListAction::Alias(_) | ListAction::Rewrite(_) | ListAction::Answer(_))
     }
@@ -56,7 +56,7 @@ impl ListAction {
         matches!(self, ListAction::Allow | ListAction::AllowAlways)
     }
 
-    /// The same action for names that match an expression, which cannot have records.
+    /// The equivalent action for regular expression rules, which cannot have records.
     fn for_pattern(self) -> Option<PatternAction> {
         Some(match self {
             ListAction::AllowAlways => PatternAction::AllowAlways,
@@ -69,7 +69,7 @@ impl ListAction {
     }
 }
 
-/// The names that a rule is for.
+/// The names that a rule covers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Covers {
     /// The name alone.
@@ -85,35 +85,35 @@ pub(super) enum Covers {
 /// A rule for a name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct NameRule {
-    /// In lower case and ASCII, without the last dot.
+    /// In lower case and ASCII, without the trailing dot.
     pub(super) name: Box<str>,
     pub(super) action: ListAction,
     pub(super) covers: Covers,
 }
 
-/// The rules of a list, and what was left out.
+/// The rules of a list, and its skipped lines.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Rules {
-    /// The form of the list, for users.
+    /// The format of the list, for users.
     pub(super) form: &'static str,
     pub(super) names: Vec<NameRule>,
     pub(super) patterns: Vec<NamePattern>,
     /// The targets of aliases.
     pub(super) aliases: Vec<Box<str>>,
-    /// Whether the strongest rule for a name or a domain above it counts, as for ad blockers. For name servers, the rule for
-    /// the longest name counts.
+    /// Whether the strongest rule for a name or a domain above it wins, as for ad blockers. For name servers, the rule
+    /// for the longest name wins.
     pub(super) are_ranked: bool,
-    /// The rules that do not count.
+    /// The disabled rules.
     pub(super) disabled: DisabledRules,
-    /// The lines of this list that disable rules. They also count for other lists.
+    /// The lines of this list that disable rules. They also apply to other lists.
     pub(super) disabling: Vec<String>,
     /// The number of lines that added nothing because they disable rules or are disabled.
     pub(super) void: usize,
-    /// The lines that are no rules for a name server.
+    /// The skipped lines, which are not DNS rules.
     pub(super) left_out: OmittedLines,
 }
 
-/// Why a pattern with wildcards is left out.
+/// Why a pattern with wildcards is skipped.
 pub(super) const NO_PATTERN: &str = "it is not a pattern for names, or covers a whole top-level domain";
 impl Rules {
     /// Adds all rules of a line, or none.
@@ -153,13 +153,13 @@ impl Rules {
         Ok(())
     }
 
-    /// Allows all names, whatever other lists say.
+    /// Allows all names, overriding other lists.
     pub(super) fn allow_all(&mut self) {
         self.names.iter_mut().for_each(|rule| rule.action = ListAction::AllowAlways);
         self.patterns.iter_mut().for_each(|rule| rule.action = PatternAction::AllowAlways);
     }
 
-    /// The action that gives clients the answer for another name.
+    /// The action that rewrites to another name.
     pub(super) fn alias(&mut self, target: &str) -> Result<ListAction, &'static str> {
         let target = usable(target)?;
         let known = self.aliases.iter().position(|known| **known == *target);

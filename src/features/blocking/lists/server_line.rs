@@ -1,4 +1,4 @@
-//! Lines of hosts files and lists of names, and lines for other resolvers.
+//! Parses lines of hosts files, domain lists and other resolvers' configurations.
 
 use std::borrow::Cow;
 use std::net::IpAddr;
@@ -7,13 +7,13 @@ use super::omitted::LineResult;
 use super::rules::{Covers, ListAction, Rules};
 use super::usable_name::is_own_name;
 
-/// Letters that only regular expressions have.
+/// Characters that occur only in regular expressions.
 const OF_EXPRESSIONS: [char; 6] = ['^', '(', '[', '\\', '$', '+'];
 
-/// The most lines of a statement of BIND.
+/// The maximum number of lines in a BIND statement.
 const MAX_STATEMENT: usize = 20;
 
-/// The types of zones of Unbound without answers, except for records of their own.
+/// Unbound's `local-zone` types that answer only from local data.
 const EMPTY_ZONES: [&str; 9] = [
     "always_deny",
     "always_nodata",
@@ -74,7 +74,7 @@ pub(super) fn add(line: &str, rules: &mut Rules) -> LineResult {
     Ok(())
 }
 
-/// Adds a regular expression that is alone on its line. Options behind a semicolon are not supported.
+/// Adds a regular expression that is alone on its line. Options after a semicolon are not supported.
 pub(super) fn add_expression(line: &str, rules: &mut Rules) -> LineResult {
     let is_expression = line.contains(OF_EXPRESSIONS) && !line.contains([' ', '\t', ';', '/']);
     if is_expression { rules.add_pattern(line, ListAction::Block) } else { Err("it is not a pattern for names") }
@@ -88,7 +88,7 @@ pub(super) enum ListServer {
     Bind,
 }
 
-/// The beginnings of lines that show which server a list is for.
+/// The line prefixes that identify the server a list is written for.
 const SERVERS: [(&str, ListServer); 7] = [
     ("local-zone:", ListServer::Unbound),
     ("local-data:", ListServer::Unbound),
@@ -105,7 +105,7 @@ pub(super) fn server_of(line: &str) -> Option<ListServer> {
 }
 
 impl ListServer {
-    /// The form of a list for this server, for users.
+    /// The format of a list for this server, for users.
     pub(super) fn form(self) -> &'static str {
         match self {
             ListServer::Unbound => "a configuration of Unbound",
@@ -115,7 +115,7 @@ impl ListServer {
     }
 }
 
-/// The text without the comments of BIND that can have several lines.
+/// Strips BIND's multi-line comments.
 pub(super) fn without_comments(text: &str) -> Cow<'_, str> {
     if !text.contains("/*") || !text.lines().any(|line| server_of(line) == Some(ListServer::Bind)) {
         return Cow::Borrowed(text);
@@ -133,7 +133,7 @@ pub(super) fn without_comments(text: &str) -> Cow<'_, str> {
     Cow::Owned(kept)
 }
 
-/// The statement that begins on a line. Those of BIND can have several lines, up to the brace that closes them.
+/// The statement that begins on a line. BIND statements can span lines, up to the closing brace.
 pub(super) fn statement<'l>(line: &'l str, rest: &mut (impl Iterator<Item = &'l str> + Clone)) -> Cow<'l, str> {
     if !line.starts_with("zone ") || line.contains('}') {
         return Cow::Borrowed(line);
@@ -152,7 +152,7 @@ fn words(line: &str) -> impl Iterator<Item = &str> {
     words.filter(|word| !word.is_empty())
 }
 
-/// Adds a zone or a record of Unbound.
+/// Adds an Unbound zone or record.
 fn add_of_unbound(line: &str, rules: &mut Rules) -> LineResult {
     let mut words = words(line);
     let (keyword, name) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
@@ -180,7 +180,7 @@ fn is(word: &str, keyword: &str) -> bool {
     word.eq_ignore_ascii_case(keyword)
 }
 
-/// Adds the domains or aliases of a line of dnsmasq.
+/// Adds the domains or aliases of a dnsmasq line.
 fn add_of_dnsmasq(line: &str, rules: &mut Rules) -> LineResult {
     let (key, value) = line.split_once('=').unwrap_or_default();
     if key == "cname" {
@@ -201,7 +201,7 @@ fn add_of_dnsmasq(line: &str, rules: &mut Rules) -> LineResult {
     names.split('/').try_for_each(|name| rules.add_domain(name, action))
 }
 
-/// Adds a zone of BIND, if it is an empty one of this server.
+/// Adds a BIND zone, if it is an empty local one.
 fn add_of_bind(line: &str, rules: &mut Rules) -> LineResult {
     let mut words = words(line).skip(1);
     let name = words.next().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Reads a list once, for users who want to know what becomes of it.
+//! A dry run: reads a list once and reports how it would be converted.
 
 use super::convert::{ConvertedList, convert};
 use super::download::{MAX_BYTES, download};
@@ -6,16 +6,16 @@ use crate::blocking::ListPurpose;
 use crate::named_file;
 use crate::zone::Name;
 
-/// How a list would be read.
+/// The result of a dry run of a list.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ListTrial {
     /// The number of its rules.
     pub(crate) rules: usize,
-    /// Its form, and what was left out.
+    /// Its format, and a summary of skipped lines.
     pub(crate) read: String,
-    /// The lines or records that were left out, each with the reason.
+    /// The skipped lines or records, each with the reason.
     pub(crate) left_out: Vec<String>,
-    /// The number of those for which there was no room.
+    /// The number of skipped lines beyond those listed.
     pub(crate) untold: usize,
 }
 

@@ -1,4 +1,4 @@
-//! Lists that are packed: with gzip, in a tar archive, or both.
+//! Unpacks lists in gzip, tar, or both.
 
 use std::borrow::Cow;
 use std::io::{self, Read};
@@ -9,10 +9,10 @@ use tar::Archive;
 use super::download::MAX_BYTES;
 use crate::text::packed_with;
 
-/// The name of the file with the names in the archives for SquidGuard, such as those of the University of Toulouse. Beside it
-/// are files with URLs and notes.
+/// The name of the domain file in SquidGuard archives, such as those of the University of Toulouse. The other files
+/// hold URLs and notes.
 const DOMAINS: &str = "domains";
-/// The most files of an archive that an error message names.
+/// The maximum number of archive files listed in an error message.
 const MAX_NAMED: usize = 3;
 
 /// The text of a list.

@@ -1,8 +1,8 @@
-//! Which names a list can decide about.
+//! The names that a list may block or allow.
 
 use std::net::IpAddr;
 
-/// The longest name that has room for the name of the list behind it.
+/// The maximum name length that leaves space for the list's name as a suffix.
 const MAX_NAME: usize = 170;
 /// The names of the machine itself and of its networks in hosts files.
 const OWN_NAMES: [&str; 12] = [
@@ -39,7 +39,7 @@ pub(super) fn usable(word: &str) -> Result<String, &'static str> {
     }
 }
 
-/// Whether this is a name of the machine itself. Such lines in hosts files are no rules, but nothing is wrong with them.
+/// Whether this is a name of the machine itself. Such lines in hosts files are neither rules nor errors.
 pub(super) fn is_own_name(word: &str) -> bool {
     OWN_NAMES.contains(&word) || word == "ip6-allhosts" || word.parse::<IpAddr>().is_ok()
 }

@@ -18,7 +18,7 @@ use crate::secondary::{CatalogZone, all_mirrored_zones};
 use crate::tables::is_policy_cell;
 use crate::zone::{Name, Record, catalog_name, served_serial};
 
-/// How long before its author's timestamp a change can appear in the history of a node, because clocks differ.
+/// How long before its author's timestamp a change can appear in the history of a node, because of clock skew.
 pub(super) const CLOCK_OFFSET_MS: u64 = 24 * 3600 * 1000;
 
 /// How a request names a change.
@@ -42,7 +42,7 @@ pub(super) struct RecordedChange {
     pub(super) id: String,
     /// The author of its newest entry.
     pub(super) made: Authorship,
-    /// The oldest first.
+    /// Its entries, oldest first.
     pub(super) entries: Vec<HistoryEntry>,
     /// Whether this node has received a zone in bulk since, which can hide more entries.
     pub(super) is_followed_by_gap: bool,
@@ -87,7 +87,7 @@ impl RecordedChange {
     }
 }
 
-/// Tells the changes of users from those that the nodes make themselves.
+/// Distinguishes the changes of users from automatic ones.
 struct UserChanges {
     zones: Arc<PublishedZones>,
     secondaries: HashSet<Name>,

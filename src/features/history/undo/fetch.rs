@@ -15,9 +15,9 @@ use crate::node::MemberStatus;
 use crate::replica::{Authorship, Cause, HistoryEntry};
 use crate::zone::{Name, Rdata, Record, RecordType, Zone, ZoneContent, catalog_name, served_serial};
 
-/// The most bytes of a change that is sent to a member. A larger one is undone on a node that has it.
+/// The maximum size in bytes of a change that is sent to a member. A larger one is undone on a node that has it.
 const MAX_BYTES: usize = 8 << 20;
-/// The most members that are asked.
+/// The maximum number of members queried.
 const MAX_ASKED: usize = 5;
 const FETCH_TIME: Duration = Duration::from_secs(3);
 
@@ -26,7 +26,7 @@ const FETCH_TIME: Duration = Duration::from_secs(3);
 struct SentChange {
     id: String,
     made: Authorship,
-    /// Each with the records that the names which it edits had afterwards.
+    /// Its entries, each with the records that the edited names had afterwards.
     entries: Vec<(HistoryEntry, Vec<Record>)>,
 }
 
@@ -94,7 +94,7 @@ impl HistoryFeature {
 }
 
 impl HistoryFeature {
-    /// The whole change from a member that serves the same zones as this node. `author` is asked first.
+    /// The whole change from a member that serves the same zones as this node. `author` is queried first.
     pub(super) async fn fetch_change(&self, name: ChangeName, author: Option<&str>) -> Option<RecordedChange> {
         // Right after another edit, the members are briefly behind.
         let (mut node_status, deadline) = (self.cluster.node_status().await, Instant::now() + FETCH_TIME);

@@ -45,7 +45,7 @@ pub(super) struct Planner<'a> {
     rows: &'a RowDelta,
     /// The groups that the undo removes.
     removed_groups: Vec<ClientGroup>,
-    /// If the present entry is from another node, its versions, unless that node's history lacks its records.
+    /// If the current entry is from another node, its versions, unless that node's history lacks its records.
     fetched: Option<Option<&'a FetchedVersions>>,
 }
 
@@ -292,7 +292,7 @@ impl Planner<'_> {
         }
     }
 
-    /// The zone before and after the present entry, which has these serials.
+    /// The zone before and after the current entry, which has these serials.
     async fn versions(&self, zone: &Name, serials: [u32; 2]) -> Result<[Zone; 2], ApiError> {
         match self.fetched {
             Some(Some(FetchedVersions { before, after })) => Ok([before.clone(), after.clone()]),

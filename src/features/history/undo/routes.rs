@@ -51,7 +51,7 @@ pub struct UndoRequest {
 pub struct UndoneChange {
     /// The id of the change that was undone.
     pub id: String,
-    /// That change in words.
+    /// A description of that change.
     pub description: String,
     /// The note that the undo has in the history.
     pub note: String,
@@ -72,7 +72,7 @@ pub struct UndoDecision {
     pub accept_loss: bool,
 }
 
-/// A zone that exists again.
+/// A restored zone.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct RestoredZone {
     /// The zone.
@@ -240,7 +240,7 @@ fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> R
     Ok(())
 }
 
-/// The question to ask before an undo that the user may not intend.
+/// The confirmation prompt before an undo that the user may not intend.
 ///
 /// The unedited zones of an atomic change, such as an import, are deleted without one, unless the change is an undo itself.
 fn question(plan: &Plan, change: &RecordedChange, selector: &Selector) -> Option<String> {

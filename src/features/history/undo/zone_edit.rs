@@ -22,7 +22,7 @@ use crate::zone::{Change, Name, TakenBack, Zone, served_serial};
 pub(crate) struct UndoQuery {
     /// The serial after that edit.
     serial: u32,
-    /// The node whose log has the serial. Only needed if nodes were separated and gave it to different edits.
+    /// The node whose log has the serial. Only needed if nodes were partitioned and assigned it to different edits.
     log_of: Option<String>,
     /// Only report the changes.
     #[schemars(with = "Option<bool>")]
@@ -32,7 +32,7 @@ pub(crate) struct UndoQuery {
 pub(crate) const UNDO: ApiRequest<(), Edited> =
     post("/v1/zones/{origin}/undo", "Revert one edit, and keep the later ones");
 
-/// Takes back one edit with a new one. Later edits stay.
+/// Reverts one edit with a new one. Later edits are kept.
 pub(crate) async fn undo(
     State(shared): Ctx,
     caller: Caller,
@@ -77,7 +77,7 @@ struct PastEdit {
 }
 
 impl HistoryFeature {
-    /// The newest entry of a zone's history that fulfils a condition.
+    /// The newest entry of a zone's history that meets a condition.
     async fn past_edit(
         &self,
         zone: &Name,

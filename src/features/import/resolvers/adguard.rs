@@ -1,5 +1,4 @@
-//! Reads the configuration of AdGuard Home, in the versions 1 to 34 of its format. Older ones have the same things at other
-//! places.
+//! Reads the configuration of AdGuard Home, schema versions 1 to 34. Older versions keep the same settings elsewhere.
 
 use std::net::IpAddr;
 
@@ -10,7 +9,7 @@ use crate::features::blocking::GroupRequest;
 use crate::net::{HardwareAddress, network};
 use crate::zone::Name;
 
-/// Names that AdGuard Home refuses from the start. Here, `dns.version` and `dns.nsid` say what they answer.
+/// Names that AdGuard Home refuses by default. Here, `dns.version` and `dns.nsid` control their answers.
 const OWN_HOSTS: [&str; 3] = ["version.bind", "id.server", "hostname.bind"];
 
 /// Reads the file. `look_up` finds the address of an upstream.
@@ -86,7 +85,7 @@ fn upstreams(dns: &Value, look_up: &dyn Fn(&str) -> Option<IpAddr>, imported: &m
     imported.add_to("resolver.routes", routes);
 }
 
-/// An upstream as it is written here, with its address.
+/// Converts an upstream to Grapevine's syntax, with its address.
 fn upstream(text: &str, look_up: &dyn Fn(&str) -> Option<IpAddr>) -> Result<String, &'static str> {
     const UNKNOWN: &str = "its address was not found; write it as tls://ADDRESS#NAME or https://ADDRESS/PATH#NAME";
     let (scheme, rest) = text.split_once("://").unwrap_or(("udp", text));
@@ -118,7 +117,7 @@ fn upstream(text: &str, look_up: &dyn Fn(&str) -> Option<IpAddr>) -> Result<Stri
     })
 }
 
-/// The settings that are on or off, or have few values.
+/// Imports the boolean and enumerated settings.
 fn switches<'v>(root: &'v Value, moved: &dyn Fn(&str) -> &'v Value, imported: &mut Imported) {
     let dns = &root["dns"];
     let (allowed, unusable): (Vec<&str>, Vec<&str>) =
@@ -198,7 +197,7 @@ fn lists(filters: &Value, allow: bool, imported: &mut Imported) {
     }
 }
 
-/// One of the user's own rules. A list of them would be read in the same way; here, each is a decision that users see.
+/// Imports a custom filtering rule. It is parsed like a line of a list, but becomes a rule that users can see.
 fn rule(line: &str, imported: &mut Imported) {
     if line.starts_with(['!', '#']) {
         return;
@@ -243,7 +242,7 @@ fn rewrite(entry: &Value, imported: &mut Imported) {
     }
 }
 
-/// A name with an answer of its own: an address, another name, or `A` and `AAAA` for the real addresses.
+/// Imports a DNS rewrite: an address, another name, or `A` and `AAAA` for the real addresses.
 fn answer(name: &str, to: &str, imported: &mut Imported) {
     match (to, to.parse::<IpAddr>(), to.parse::<Name>()) {
         ("A" | "AAAA", ..) => imported.answer(name, REAL_ANSWER),
@@ -253,7 +252,7 @@ fn answer(name: &str, to: &str, imported: &mut Imported) {
     }
 }
 
-/// A client is a group of its own if other rules count for it.
+/// A client with different rules becomes its own group.
 fn client(client: &Value, imported: &mut Imported) {
     let name = client["name"].as_str().unwrap_or("client");
     let is_member = |id: &&str| network(id).is_some() || id.parse::<HardwareAddress>().is_ok();

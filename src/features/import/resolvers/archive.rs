@@ -6,13 +6,13 @@ use std::io::{Cursor, Read};
 
 use flate2::read::GzDecoder;
 
-/// The most entries of an archive. A Pi-hole backup has a few dozen.
+/// The maximum number of entries in an archive. A Pi-hole backup has a few dozen.
 const MAX_ENTRIES: usize = 10_000;
-/// The most bytes of all text files together: tables with some 300,000 rules.
+/// The maximum total size of the text files: tables with some 300,000 rules.
 const MAX_TEXTS: u64 = 64 << 20;
-/// The most bytes of all databases together. Teleporter leaves out the downloaded lists, so its database has a few MiB.
+/// The maximum total size of the databases. Teleporter omits the downloaded lists, so its database has a few MiB.
 const MAX_DATABASES: u64 = 256 << 20;
-/// The most bytes of a tar archive after decompression. It has no index, so skipped files are decompressed too.
+/// The maximum size of a tar archive after decompression. It has no index, so skipped files are decompressed too.
 const MAX_TAR: u64 = 256 << 20;
 /// The longest path in a tar archive: `PATH_MAX` of Linux.
 const MAX_PATH: u64 = 4096;

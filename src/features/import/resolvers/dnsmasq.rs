@@ -1,4 +1,4 @@
-//! Reads the configuration of dnsmasq. Pi-hole has the same lines.
+//! Reads the configuration of dnsmasq. Pi-hole uses the same syntax.
 
 use std::net::IpAddr;
 
@@ -7,10 +7,10 @@ use crate::net::{HardwareAddress, network};
 use crate::text::plural;
 use crate::zone::Name;
 
-/// Files within files, at most.
+/// The maximum include depth.
 const MAX_DEPTH: usize = 8;
 
-/// Options about the machine and the process of dnsmasq, and those that nodes decide by themselves.
+/// Options about the machine and the process of dnsmasq, and those that nodes set automatically.
 const OF_MACHINE: &str = "port user group interface except-interface listen-address bind-interfaces bind-dynamic pid-file \
     keep-in-foreground no-daemon log-queries log-facility log-debug log-async log-dhcp quiet-dhcp quiet-dhcp6 quiet-ra quiet-tftp \
     cache-size local-ttl neg-ttl max-ttl max-cache-ttl min-cache-ttl auth-ttl dns-forward-max edns-packet-max min-port max-port \
@@ -20,10 +20,10 @@ const OF_MACHINE: &str = "port user group interface except-interface listen-addr
     dhcp-leasefile dhcp-script script-on-renewal expand-hosts no-hosts domain strip-mac strip-subnet no-0x20-encode \
     port-limit max-tcp-connections";
 
-/// The options that change how other lines are read, and what is counted on the way.
+/// The options that change how other lines are read, and the counts so far.
 #[derive(Default)]
 struct Reader {
-    /// The domain of names without a dot.
+    /// The domain of single-label names.
     domain: Option<String>,
     expands_hosts: bool,
     has_general: bool,
@@ -61,7 +61,7 @@ pub(super) fn read(text: &str, include: Include<'_>) -> Result<Imported, String>
     Ok(imported)
 }
 
-/// Adds some lines to what is imported already.
+/// Adds lines to an import in progress.
 pub(super) fn add(text: &str, domain: Option<&str>, imported: &mut Imported) {
     let mut include = |file: &str| Err(format!("the backup does not have {file}"));
     let mut reader = Reader { domain: domain.map(str::to_owned), ..Reader::default() };
@@ -185,7 +185,7 @@ impl Reader {
         }
     }
 
-    /// `ADDRESS#PORT`, `/DOMAIN/DOMAIN/ADDRESS`, or `/DOMAIN/` for names that only this server knows.
+    /// `ADDRESS#PORT`, `/DOMAIN/DOMAIN/ADDRESS`, or `/DOMAIN/` for local-only names.
     fn server(&mut self, line: &str, value: &str, imported: &mut Imported) {
         let Some(rest) = value.strip_prefix('/') else {
             match upstream(value) {
@@ -229,7 +229,7 @@ impl Reader {
         addresses.into_iter().for_each(|address| imported.machine(address, &names));
     }
 
-    /// A device with a fixed address or name. dnsmasq also answers about its name.
+    /// A device with a fixed address or name. dnsmasq also resolves its name.
     fn dhcp_host(&mut self, line: &str, parts: &[&str], imported: &mut Imported) {
         let hardware: Vec<String> =
             parts.iter().filter_map(|part| part.parse::<HardwareAddress>().ok()).map(|it| it.to_string()).collect();
@@ -254,7 +254,7 @@ impl Reader {
     }
 }
 
-/// `/DOMAIN/DOMAIN/ADDRESS`; without an address, the names do not exist, and `#` stands for 0.0.0.0.
+/// `/DOMAIN/DOMAIN/ADDRESS`; without an address, the names do not exist, and `#` means 0.0.0.0.
 fn address(line: &str, value: &str, imported: &mut Imported) {
     let (domains, to) = value.strip_prefix('/').and_then(|rest| rest.rsplit_once('/')).unwrap_or_default();
     if domains.is_empty() || domains == "#" {
@@ -286,7 +286,7 @@ fn record<'p>(key: &str, parts: &[&'p str]) -> Option<(&'p str, String)> {
     (!rest.is_empty()).then_some((name, data))
 }
 
-/// A text as in a zone file.
+/// Quotes a string for a zone file.
 fn quoted(text: &str) -> String {
     format!("\"{}\"", text.trim_matches('"').replace('\\', "\\\\").replace('"', "\\\""))
 }

@@ -17,25 +17,25 @@ use crate::zone::Name;
 
 /// The policy zone for single names.
 const ZONE: &str = "imported.";
-/// The answer for a name that is blocked alone, without those below it.
+/// The action for an exact-match block, without subdomains.
 pub(super) const BLOCKED: &str = "CNAME .";
-/// The real answer, whatever other policies say.
+/// The PASSTHRU action, which overrides other policies.
 pub(super) const REAL_ANSWER: &str = "CNAME rpz-passthru.";
-/// The longest name of a list, a group or a device.
+/// The maximum name length of a list, a group or a device.
 const MAX_NAME: usize = 40;
-/// The most aliases behind each other that are followed.
+/// The maximum length of a CNAME chain that is followed.
 const MAX_ALIASES: usize = 16;
-/// The networks of homes and offices.
+/// The private address ranges.
 pub(super) const PRIVATE_NETWORKS: [&str; 7] =
     ["127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7", "fe80::/10"];
 
-/// Finds the address of an upstream that is named.
+/// Resolves an upstream's host name.
 pub(super) type LookUp<'l> = &'l dyn Fn(&str) -> Option<IpAddr>;
 
-/// Reads a file that another one names. The error says why it cannot be read.
+/// Reads a file that another one includes. The error says why it cannot be read.
 pub(super) type Include<'i> = &'i mut dyn FnMut(&str) -> Result<Vec<String>, String>;
 
-/// The settings and rules for the cluster, and the parts that it cannot take over.
+/// The settings and rules for the cluster, and the parts that cannot be imported.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(super) struct Imported {
     pub(super) settings: Vec<ChangeSetting>,
@@ -54,7 +54,7 @@ pub(super) struct Imported {
     /// Domains of which only the names above exist.
     pub(super) closed: BTreeSet<String>,
     pub(super) zones: Vec<DeclareOne>,
-    /// Each part of the configuration without a counterpart here, and what to do instead.
+    /// Each part of the configuration without an equivalent, and what to do instead.
     pub(super) left_out: Vec<(String, String)>,
 }
 
@@ -63,7 +63,7 @@ impl Imported {
         self.left_out.push((what.into(), why.into()));
     }
 
-    /// Leaves out options that nodes do not need, or have in their own configuration.
+    /// Skips options that nodes do not need, or have in their own configuration.
     pub(super) fn leave_to_nodes(&mut self, mut options: Vec<&str>) {
         options.sort_unstable();
         options.dedup();
@@ -121,7 +121,7 @@ impl Imported {
         self.answer(&format!("*.{domain}"), data);
     }
 
-    /// A machine: its names have its address, and its address has the first one.
+    /// Adds a host: address records for its names, and a PTR record to the first name.
     pub(super) fn machine(&mut self, address: IpAddr, names: &[&str]) {
         names.iter().for_each(|name| self.address(name, address));
         if let Some(first) = names.first().and_then(|name| name.parse::<Name>().ok())
@@ -132,7 +132,7 @@ impl Imported {
         }
     }
 
-    /// A file such as `/etc/hosts`. Names without a dot are also in `domain`, if there is one.
+    /// Imports a hosts file. Single-label names are also in `domain`, if there is one.
     pub(super) fn hosts(&mut self, text: &str, domain: Option<&str>) {
         for line in text.lines() {
             let mut words = line.split('#').next().unwrap_or_default().split_whitespace();
@@ -185,7 +185,7 @@ impl Imported {
         }
     }
 
-    /// Policies do not apply again to the target of an alias that a policy has. If the target is among the names, they get its
+    /// Policies do not apply again to the target of a policy's CNAME. If the target is among the names, they get its
     /// answer.
     fn follow_aliases(&mut self) {
         let target = |data: &[String]| -> Option<Name> {
@@ -205,13 +205,13 @@ impl Imported {
         }
     }
 
-    /// Makes the answers what they were for clients.
+    /// Adjusts the rules so that clients get the same answers as before.
     pub(super) fn settle(&mut self) {
         self.close_domains();
         self.follow_aliases();
     }
 
-    /// All of it as changes. What others need comes first.
+    /// Converts the import to changes, dependencies first.
     pub(super) fn changes(mut self) -> Vec<OneChange> {
         self.settle();
         let mut changes: Vec<OneChange> = self.zones.drain(..).map(OneChange::Declare).collect();
@@ -245,7 +245,7 @@ impl Imported {
     }
 }
 
-/// A name of letters, digits and hyphens that is not known yet. `usual` is for a title without any.
+/// A name of letters, digits and hyphens that is still unused. `usual` is the fallback for a title without any.
 pub(super) fn short_name(title: &str, usual: &str, known: &BTreeSet<String>) -> String {
     // Letters with accents stay, without the accents.
     let title = DecomposingNormalizerBorrowed::new_nfd().normalize(title);
@@ -260,7 +260,8 @@ pub(super) fn short_name(title: &str, usual: &str, known: &BTreeSet<String>) -> 
     std::iter::once(name.clone()).chain(numbered).find(|name| !known.contains(name)).expect("there are many numbers")
 }
 
-/// An address with or without a port, as upstreams are written here. dnsmasq and Pi-hole have `#` before the port, and Unbound `@`.
+/// Converts an address with an optional port to Grapevine's upstream syntax. dnsmasq and Pi-hole have `#` before the
+/// port, and Unbound `@`.
 pub(super) fn server(text: &str, mark: char) -> Option<String> {
     let (address, port) = text.split_once(mark).map_or((text, None), |(address, port)| (address, Some(port)));
     let address: IpAddr = address.parse().ok()?;

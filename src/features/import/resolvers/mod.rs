@@ -1,4 +1,4 @@
-//! `grapevine import`: takes over what users have set in another product, as one change.
+//! `grapevine import`: imports the configuration of another product, as one change.
 
 use std::net::{IpAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
@@ -72,7 +72,7 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     Ok(exit)
 }
 
-/// Finds out which product a file is from, and reads it.
+/// Detects which product a file is from, and reads it.
 fn imported(path: &Path, bytes: &[u8]) -> Result<Imported, String> {
     let mut more = |line: &str| other_files(path, line);
     match bytes {
@@ -125,8 +125,8 @@ fn exported_zone(path: &Path, bytes: &[u8]) -> Option<Imported> {
     Some(Imported { zones: vec![declare], ..Imported::default() })
 }
 
-/// The texts of the files that a line in the configuration of dnsmasq or Unbound names. Their places are those of the machine that
-/// they were written for, or beside the file.
+/// Reads the files that a line of a dnsmasq or Unbound configuration includes. They are searched at their original
+/// paths, or beside the file.
 fn other_files(from: &Path, line: &str) -> Result<Vec<String>, String> {
     let named =
         line.split_once('=').map_or(line, |(_, named)| named).split(',').next().unwrap_or_default().trim_matches('"');
@@ -151,7 +151,7 @@ fn other_files(from: &Path, line: &str) -> Result<Vec<String>, String> {
     paths.iter().map(text).collect()
 }
 
-/// The address of an upstream that is named, as this machine knows it.
+/// Resolves an upstream's host name on this machine.
 fn look_up(name: &str) -> Option<IpAddr> {
     (name, 0).to_socket_addrs().ok()?.next().map(|address| address.ip())
 }

@@ -1,7 +1,7 @@
 //! Reads a backup of Pi-hole: an archive with tables in JSON (version 5), or with databases and `pihole.toml` (version 6).
 //!
-//! There, a client can be in several groups, and gets what each of them has. Here it is in one. So all clients with the same groups
-//! become a group of their own.
+//! In Pi-hole a client can be in several groups, and gets the rules of each. In Grapevine it is in one. So each
+//! combination of groups becomes a group.
 
 mod rows;
 
@@ -18,7 +18,7 @@ use crate::net::{HardwareAddress, network};
 use crate::text::text_of;
 use crate::zone::Name;
 
-/// The database of version 6. The other one, `pihole-FTL.db`, has the history of clients and is not needed.
+/// The database of version 6. The other one, `pihole-FTL.db`, has the query log and is not needed.
 const DATABASE: &str = "gravity.db";
 /// Files by which a backup of Technitium is recognised.
 const OF_TECHNITIUM: [&str; 3] = ["dns.config", "auth.config", "webservice.config"];
@@ -33,15 +33,15 @@ const NAMES: [(&str, i64); 4] = [
 ];
 /// The group of all clients that are in no other one.
 const DEFAULT_GROUP: i64 = 0;
-/// The most bytes of `pihole.toml`, which has some 60 KiB. Parsed, it takes up to a hundred times its size.
+/// The maximum size of `pihole.toml`, which has some 60 KiB. Parsed, it takes up to a hundred times its size.
 const MAX_SETTINGS: usize = 2 << 20;
-/// The most words of all hosts files and dnsmasq files. Each can become a record or a rule.
+/// The maximum number of words in all hosts files and dnsmasq files. Each can become a record or a rule.
 const MAX_WORDS: usize = 1_000_000;
 
 /// The files and tables of a backup.
 #[derive(Default)]
 pub(super) struct Backup {
-    /// The texts by their names without directories.
+    /// The text files by base name.
     files: Files,
     tables: BTreeMap<String, Vec<Row>>,
 }
@@ -79,7 +79,7 @@ impl Backup {
         backup.checked()
     }
 
-    /// Refuses what is no backup of Pi-hole.
+    /// Rejects an archive that is not a Pi-hole backup.
     fn checked(self) -> Result<Backup, String> {
         let has = |name: &str| self.files.contains_key(name);
         if OF_TECHNITIUM.into_iter().any(has) {
@@ -107,7 +107,7 @@ impl Backup {
         self.files.get(file).map(|bytes| text_of(bytes))
     }
 
-    /// Everything that has a counterpart.
+    /// Imports everything that has an equivalent.
     pub(super) fn imported(&self) -> Result<Imported, String> {
         let mut imported = Imported::default();
         let domain = match self.text("pihole.toml") {
@@ -330,7 +330,7 @@ impl Backup {
     }
 }
 
-/// A name or an expression. Names stand for themselves there, and not for those below.
+/// Imports a name or a regular expression. In Pi-hole, names do not include subdomains.
 fn rule(domain: &str, kind: i64, is_common: bool, groups: &[String], imported: &mut Imported) {
     let is_allowed = kind % 2 == 0;
     let expression =
@@ -356,7 +356,7 @@ fn rule(domain: &str, kind: i64, is_common: bool, groups: &[String], imported: &
     }
 }
 
-/// A name for a list: the user's remark, or the part of its address that says most.
+/// A name for a list: the user's comment, or the most distinctive part of its URL.
 fn title_of(comment: &str, address: &str) -> String {
     // Pi-hole writes this itself.
     if !comment.is_empty() && !comment.starts_with("Migrated from") {
@@ -384,7 +384,7 @@ fn upstreams_of(upstreams: &[&str], imported: &mut Imported) {
     }
 }
 
-/// Names and reverse names of the network that the router knows.
+/// Imports conditional forwarding of the local domain and its reverse zones to the router.
 fn reverse_server(of: &str, target: &str, domain: &str, imported: &mut Imported) {
     let Some(server) = server(target, '#') else {
         return imported.leave_out("conditional forwarding", "its server has no address");

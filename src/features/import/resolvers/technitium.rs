@@ -1,4 +1,4 @@
-//! Reads the settings of Technitium DNS Server, as its API gives them, and the lists of names that its pages export.
+//! Reads the settings of Technitium DNS Server, as its API returns them, and the domain lists that its console exports.
 
 use std::net::IpAddr;
 
@@ -11,7 +11,7 @@ use crate::net::network;
 const PROTOCOLS: [(&str, &str); 5] =
     [("Udp", ""), ("Tcp", ""), ("Tls", "tls://"), ("Https", "https://"), ("HttpsJson", "https://")];
 
-/// Reads the answer of `/api/settings/get`.
+/// Reads the response of `/api/settings/get`.
 pub(super) fn read(text: &str, look_up: LookUp<'_>) -> Result<Imported, String> {
     let root: Value = serde_json::from_str(text).map_err(|error| format!("it is not JSON: {error}"))?;
     if root["status"] == "error" || root["status"] == "invalid-token" {
@@ -145,7 +145,7 @@ fn blocking(settings: &Value, imported: &mut Imported) {
     }
 }
 
-/// Reads an exported list of names, each on a line.
+/// Reads an exported list of names, one per line.
 pub(super) fn names(text: &str, is_allowed: bool) -> Imported {
     let mut imported = Imported::default();
     for line in text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {

@@ -9,7 +9,8 @@ use crate::zone::Name;
 /// The parts of a configuration.
 const CLAUSES: &str = "server forward-zone stub-zone auth-zone view rpz remote-control python dynlib dnscrypt cachedb redis ipset \
     dnstap";
-/// Options about the machine and the process, and those that nodes decide by themselves. A prefix stands for all with it.
+/// Options about the machine and the process, and those that nodes set automatically. A prefix matches all options that
+/// begin with it.
 const OF_MACHINE: &str = "verbosity interface port num-threads outgoing- incoming- ip- so- msg- rrset- edns-buffer-size \
     edns-tcp-keepalive max- stream-wait-size jostle-timeout delay-close udp- tcp- unknown-server-time-limit cache- infra- \
     do-ip4 do-ip6 do-udp do-tcp do-daemonize do-not-query- use- username directory chroot logfile log- pidfile statistics- \
@@ -32,7 +33,7 @@ impl Clause {
         self.lines.iter().filter(move |(known, _)| known == key).map(|(_, value)| &value[..])
     }
 
-    /// The last line counts.
+    /// The last line wins.
     fn one(&self, key: &str) -> Option<&str> {
         self.lines.iter().rfind(|(known, _)| known == key).map(|(_, value)| &value[..])
     }
@@ -99,7 +100,7 @@ fn collect(text: &str, include: Include<'_>, depth: usize, clauses: &mut Vec<Cla
     }
 }
 
-/// `KEY: VALUE`, where the value can be in quotation marks and have a remark behind it.
+/// `KEY: VALUE`, where the value can be quoted and followed by a comment.
 fn option(line: &str) -> Option<(String, String)> {
     let (key, rest) =
         line.trim().split_once(':').filter(|(key, _)| !key.starts_with('#') && !key.contains(char::is_whitespace))?;
@@ -166,7 +167,7 @@ fn server_clause(clause: &Clause, imported: &mut Imported) {
     imported.leave_to_nodes(of_machine);
 }
 
-/// The records of names, as in a zone file.
+/// Imports the `local-data` records.
 fn local_data(clause: &Clause, types: &BTreeMap<String, String>, imported: &mut Imported) {
     for record in clause.all("local-data") {
         let mut words = record.split_whitespace().peekable();
@@ -198,7 +199,7 @@ fn local_data(clause: &Clause, types: &BTreeMap<String, String>, imported: &mut 
     }
 }
 
-/// The answers about names of a domain that have no records.
+/// Imports the `local-zone` types, which decide the answer for names without records.
 fn local_zones(types: &BTreeMap<String, String>, imported: &mut Imported) {
     for (domain, kind) in types {
         match &kind[..] {
@@ -220,7 +221,7 @@ fn local_zones(types: &BTreeMap<String, String>, imported: &mut Imported) {
     }
 }
 
-/// The servers for a domain. Returns whether they are those for all names.
+/// Imports the forwarders of a domain. Returns whether they are the default ones.
 fn forward(clause: &Clause, look_up: LookUp<'_>, imported: &mut Imported) -> bool {
     let is_encrypted = clause.is_on("forward-tls-upstream")
         || clause.is_on("forward-ssl-upstream")

@@ -1,4 +1,4 @@
-//! Carries out the decisions about anycast routes: it asks members for promises, sends probes, and feeds the sessions.
+//! Executes the anycast routing decisions: requests promises from members, sends probes, and drives the BGP sessions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -26,7 +26,7 @@ use crate::wall_clock::wall_ms;
 const AFTERGLOW: Duration = Duration::from_millis(300);
 /// How long a node that stops waits for another one's promise, after its own promises have ended.
 const STOPPING_TIME: Duration = Duration::from_secs(3);
-/// The most open requests for a promise: four members for each service address.
+/// The maximum number of open requests for a promise: four members for each service address.
 const MAX_ASKED: usize = 128;
 
 /// A request for a promise: the member, and the addresses.
@@ -76,7 +76,7 @@ impl Anycast {
         })
     }
 
-    /// Makes the decisions, and carries them out. The virtual IPs `on_trial` are put on the loopback interface too.
+    /// Makes the decisions, and executes them. The virtual IPs `on_trial` are put on the loopback interface too.
     pub(super) fn update(&mut self, roles: &BTreeMap<IpAddr, Role>, members: &Members, on_trial: &[IpAddr]) {
         while let Some(reply) = self.replies.try_join_next() {
             if let Ok(request) = reply {
@@ -160,7 +160,7 @@ impl Anycast {
         });
     }
 
-    /// A missing answer proves something only on a path that is known to work: that of gossip.
+    /// A missing answer proves something only on a path that is known to work: the gossip path.
     fn probe(&self, address: IpAddr, members: &Members, links: &RouterLinks) {
         let Some(source) = members.own_address.filter(|own| own.is_ipv4() == address.is_ipv4()) else { return };
         let announces = |it: &&Candidate| it.offers.as_ref().is_none_or(|offers| offers.contains(&address));

@@ -1,4 +1,4 @@
-//! Gathers what the decisions about service addresses need to know about the other members.
+//! Gathers the state of the other members for decisions about service addresses.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -21,16 +21,17 @@ use crate::ports::{RecentStatus, StatusHandle, publish};
 use crate::service_address::{Freshness, MemberLans, ServiceReport, ServiceState, SyncFacts};
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// For this long after the first address, members are asked at every look. Nodes that begin together spread the addresses.
+/// For this long after the first address, members are queried on every check. Nodes that start together spread the
+/// addresses.
 const FIRST_TIME: Duration = Duration::from_secs(2);
-/// How often a member without details in its report is asked: while its last reply is incomplete, and otherwise.
+/// How often a member without details in its report is queried: while its last reply is incomplete, and otherwise.
 const ASK_SOON: Duration = Duration::from_secs(1);
 const ASK_AGAIN: Duration = Duration::from_secs(30);
 
 /// The heartbeat addresses of each member.
 type Peers = BTreeMap<String, Vec<SocketAddr>>;
 
-/// The facts about the other members.
+/// The state of the other members.
 #[derive(Debug, Default)]
 pub(super) struct Members {
     /// The address at which they reach this node.
@@ -40,7 +41,7 @@ pub(super) struct Members {
     pub(super) lans: Vec<MemberLans>,
     /// The live ones whose upstreams are not known to fail, each with whether it has those of this node.
     pub(super) resolvers: Vec<(SocketAddr, bool)>,
-    /// Whether a member may resolve that cannot be asked: it is down, or of protocol 5.
+    /// Whether a member that cannot be queried may be able to resolve: it is down, or uses protocol 5.
     pub(super) has_untested_resolver: bool,
     /// Whether the heartbeat addresses of all live ones are known.
     pub(super) has_all_peers: bool,
@@ -53,7 +54,7 @@ pub(super) struct MemberWatch {
     freshness: Freshness,
     started: Instant,
     peers: watch::Sender<Arc<Peers>>,
-    /// The members that were asked, with the time and their last reply.
+    /// The members that were queried, with the time and their last reply.
     replies: BTreeMap<String, (Instant, ServiceReport)>,
 }
 
@@ -69,7 +70,7 @@ impl MemberWatch {
         MemberWatch { status_handle, inquiries, handle, freshness, started, peers, replies: BTreeMap::new() }
     }
 
-    /// Gives the node some seconds to catch up with the cluster. Then follows the members in the background.
+    /// Gives the node some seconds to catch up with the cluster. Then watches the members in the background.
     pub(super) async fn start(mut self, tasks: &mut JoinSet<()>) -> watch::Receiver<Arc<Members>> {
         let status_handle = self.status_handle.clone();
         let _ = timeout(CATCH_UP_TIME, status_handle.wait_for(|node_status| !self.is_outdated(node_status))).await;
@@ -107,7 +108,7 @@ impl MemberWatch {
         is_outdated
     }
 
-    /// Asks the members whose reports lack their state. Returns whether any was asked.
+    /// Queries the members whose reports lack their state. Returns whether any was queried.
     async fn ask(&mut self, node_status: &NodeStatus, soon: Duration) -> bool {
         self.replies.retain(|name, _| node_status.members.iter().any(|it| it.name == *name && !it.is_forgotten()));
         let addresses = self.handle.plan.borrow().addresses.clone();

@@ -1,4 +1,4 @@
-//! The service addresses on this node. The core decides; this module gathers its inputs and carries out the result.
+//! The service addresses on this node. The core decides; this module gathers its inputs and applies the result.
 //!
 //! ```text
 //! members, self_check, upstreams, drain_file ── the node's condition ── roles ─┬─ virtual IPs: the holder's thread
@@ -48,7 +48,7 @@ pub(crate) async fn leave(handle: HolderState) {
 }
 
 impl ServicePart {
-    /// Serves the addresses from the moment when there is one and the node has its zones.
+    /// Serves the addresses as soon as there is one and the node has its zones.
     pub(crate) async fn run(self, permission: AddressPermission, stop: CancellationToken) {
         let started = Instant::now();
         // A node that learns of its first address from the cluster is catching up at that moment.

@@ -1,4 +1,4 @@
-//! The connections between the tasks for service addresses and the rest of the node.
+//! The channels between the tasks for service addresses and the rest of the node.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::resolver::ResolverSlot;
 use crate::route_announcer::RouteState;
 use crate::serve::LaterListeners;
 
-/// The connections to the rest of the node.
+/// The channels to the rest of the node.
 pub(crate) struct ServicePart {
     pub(crate) name: String,
     pub(crate) site: String,

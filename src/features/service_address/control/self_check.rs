@@ -1,6 +1,7 @@
 //! Queries the node's own DNS server at the virtual IPs that it holds, and at all its anycast addresses.
 //!
-//! A virtual IP that has failed is tried on the loopback interface, where it gets no queries of other machines, until it passes.
+//! A virtual IP that has failed is tested on the loopback interface, where it gets no queries from other machines,
+//! until it passes.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -18,7 +19,8 @@ use crate::service_address::ServiceState;
 use crate::zone::{Name, Zone};
 
 const ASK_EVERY: Duration = Duration::from_millis(500);
-/// How often a failed virtual IP is tried, and for how long. Programs on this machine reach only this node there meanwhile.
+/// How often a failed virtual IP is tested, and for how long. Programs on this machine reach only this node there
+/// meanwhile.
 const TRIAL_EVERY_MS: u128 = 10_000;
 const TRIAL_MS: u128 = 1500;
 

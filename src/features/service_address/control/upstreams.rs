@@ -19,7 +19,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 const TEST_EVERY: Duration = Duration::from_secs(1);
 /// How long a member may take. It waits three seconds for its upstreams.
 const TEST_TIME: Duration = Duration::from_secs(4);
-/// The members that are asked in a round: this many with the same upstreams, and as many with others.
+/// The members tested per round: this many with the same upstreams, and as many with others.
 const TESTED: usize = 2;
 
 pub(super) async fn watch(

@@ -12,9 +12,10 @@ use serde_json::Value;
 
 use super::TABLES;
 
-/// The most rows of all tables together. A rule and its group are two rows.
+/// The maximum total number of rows. A rule and its group are two rows.
 const MAX_ROWS: usize = 600_000;
-/// The most bytes of all texts in a database's rows. A generated column can make them larger than the database.
+/// The maximum total size of the strings in a database's rows. A generated column can make them larger than the
+/// database.
 const MAX_TEXTS: usize = 64 << 20;
 const COLUMNS: [&str; 12] = [
     "id",

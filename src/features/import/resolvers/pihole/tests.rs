@@ -1,4 +1,4 @@
-//! Backups of both kinds, made by the same means as Pi-hole's: archives, JSON, and SQLite.
+//! Tests with backups of both versions, built as Pi-hole builds them: archives, JSON and SQLite.
 
 use std::io::{Cursor, Write};
 
@@ -70,7 +70,7 @@ fn archive_of_6() -> Vec<u8> {
     archive.finish().expect("an archive").into_inner()
 }
 
-/// The same in version 5, which writes some numbers as texts.
+/// The same backup in version 5, which writes some numbers as strings.
 fn archive_of_5() -> Vec<u8> {
     let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
     let mut add = |name: &str, content: &[u8]| {
