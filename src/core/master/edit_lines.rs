@@ -251,7 +251,7 @@ fn verb_of(token: &Token<'_>) -> Result<Verb, TextError> {
         b"add" => Ok(Verb::Add),
         b"set" | b"replace" => Ok(Verb::Replace),
         b"remove" | b"delete" | b"del" => Ok(Verb::Delete),
-        _ => Err(TextError::new("a line of a batch begins with add, replace or delete").or_at(token.at)),
+        _ => Err(TextError::new("a line of a batch begins with add, set or remove").or_at(token.at)),
     }
 }
 

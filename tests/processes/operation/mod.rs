@@ -5,6 +5,7 @@ pub(crate) mod glance;
 pub(crate) mod http;
 pub(crate) mod installing;
 pub(crate) mod interface;
+pub(crate) mod jobs;
 pub(crate) mod json_output;
 pub(crate) mod members;
 pub(crate) mod monitoring;

@@ -114,7 +114,7 @@ fn list(args: &UserListArgs) -> Result<(), CommandFailure> {
         return print_json(&people);
     }
     if people.is_empty() {
-        return print("nobody can log in yet; `grapevine user add NAME` changes that\n");
+        return print("no users yet; `grapevine user add NAME` creates one\n");
     }
     print(&render(people))
 }
@@ -138,7 +138,7 @@ fn where_to(control: &ControlArgs) -> Result<String, CommandFailure> {
     Ok(match pages.first() {
         Some(page) if page.ip().is_loopback() => format!("at {}", page_url(*page)),
         Some(page) => format!(
-            "at {}\nBrowsers warn about a certificate that the cluster has made itself; `grapevine ca show` prints what ends that",
+            "at {}\nBrowsers warn about certificates from the cluster's own CA; `grapevine ca show` prints the CA certificate to trust",
             page_url(*page)
         ),
         None => "as soon as a node has a console: set http.listen in its configuration, such as [\"127.0.0.1:8053\"]"

@@ -37,7 +37,7 @@ pub(crate) enum RecordCommand {
     Set(RecordArgs),
     /// Removes a record, an RRset, or all records of a name
     Remove(RecordArgs),
-    /// Applies lines that begin with add, replace or delete as one atomic edit
+    /// Applies lines that begin with add, set or remove as one atomic edit
     Batch(RecordArgs),
 }
 
