@@ -5,8 +5,9 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde::{Deserialize, Serialize};
 
+use super::remedy::Remedy;
 use crate::node::CommandError;
-use crate::tables::ChangeRefused;
+use crate::tables::{ChangeRefused, TableError};
 
 /// The body of every error response.
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -56,7 +57,7 @@ impl ApiError {
 
 impl From<CommandError> for ApiError {
     fn from(error: CommandError) -> ApiError {
-        ApiError::new(status_of(&error), error.to_string())
+        ApiError::new(status_of(&error), error.with_remedy())
     }
 }
 
@@ -71,17 +72,29 @@ fn status_of(error: &CommandError) -> StatusCode {
         | CommandError::Outdated { .. }
         | CommandError::Changed { .. }
         | CommandError::Whole(_)
+        | CommandError::Twice(_)
         | CommandError::Unmet(_)
         | CommandError::OldSerial { .. } => StatusCode::CONFLICT,
-        CommandError::Decision(ChangeRefused::Wrong(_)) => StatusCode::BAD_REQUEST,
-        CommandError::Decision(ChangeRefused::Unfitting(_)) | CommandError::Twice(_) => StatusCode::CONFLICT,
-        CommandError::Decision(ChangeRefused::Unknown(_)) => StatusCode::NOT_FOUND,
+        CommandError::Decision(refused) => status_of_change(refused),
         CommandError::Part { reason, .. } => status_of(reason),
         CommandError::NotInitialised | CommandError::Busy | CommandError::HasChanged(_) | CommandError::Disowned => {
             StatusCode::SERVICE_UNAVAILABLE
         }
         CommandError::NotStored(_) => StatusCode::INSUFFICIENT_STORAGE,
-        CommandError::Invalid(_) | CommandError::SerialJump { .. } => StatusCode::UNPROCESSABLE_ENTITY,
+        CommandError::Invalid(_)
+        | CommandError::NoSuchIncarnation { .. }
+        | CommandError::NotDropped(_)
+        | CommandError::SerialJump { .. } => StatusCode::UNPROCESSABLE_ENTITY,
+    }
+}
+
+/// A change that can never be made is a bad request. One that does not fit the present configuration is a conflict.
+fn status_of_change(refused: &ChangeRefused) -> StatusCode {
+    match refused {
+        ChangeRefused::Table(TableError::Missing(_)) => StatusCode::NOT_FOUND,
+        ChangeRefused::Table(TableError::Invalid(_) | TableError::TooLong(_)) => StatusCode::BAD_REQUEST,
+        ChangeRefused::Blocking(reason) if !reason.is_conflict() => StatusCode::BAD_REQUEST,
+        _ => StatusCode::CONFLICT,
     }
 }
 

@@ -19,5 +19,5 @@ pub(crate) fn parse_question(text: &str) -> Result<Name, ApiError> {
     if text == "@" {
         return Ok(Name::root());
     }
-    asked_name(text).map_err(|problem| ApiError::new(StatusCode::BAD_REQUEST, problem))
+    asked_name(text).map_err(|problem| ApiError::new(StatusCode::BAD_REQUEST, problem.to_string()))
 }

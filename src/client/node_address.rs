@@ -45,11 +45,10 @@ impl RemoteServer {
 }
 
 impl FromStr for RemoteServer {
-    type Err = String;
+    type Err = InvalidServer;
 
-    fn from_str(text: &str) -> Result<RemoteServer, String> {
-        let wrong =
-            || format!("{text:?} is not a server; write it as http://192.0.2.1:{PORT} or https://ns1.example.net");
+    fn from_str(text: &str) -> Result<RemoteServer, InvalidServer> {
+        let wrong = || InvalidServer(text.to_owned());
         let url = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
         let uri: Uri = url.parse().map_err(|_| wrong())?;
         let has_tls = match uri.scheme_str() {
@@ -111,6 +110,11 @@ impl NodeAddress {
         }
     }
 }
+
+/// A text that is not the URL of a node.
+#[derive(PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0:?} is not a server; write it as http://192.0.2.1:{PORT} or https://ns1.example.net")]
+pub struct InvalidServer(String);
 
 #[cfg(test)]
 mod tests {

@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::authorship::source_of;
 use super::members::{ANSWER_TIME, MemberClient, others};
 use super::served::served;
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, Remedy};
 use crate::cluster_state::{Decisions, EntryChange};
 use crate::inquiry::{Capabilities, SIGNING, ServedZone, ServiceStates};
 use crate::membership::MemberState;
@@ -42,7 +42,7 @@ pub struct Cluster {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CommandFailed {
     /// The node refused it, and nothing has changed.
-    #[error(transparent)]
+    #[error("{}", .0.with_remedy())]
     Refused(#[from] CommandError),
     /// The node is shutting down. It may have stored the change.
     #[error("the node is stopping")]

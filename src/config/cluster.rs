@@ -15,6 +15,31 @@ pub type ClusterValues = BTreeMap<String, String>;
 /// The settings whose values a node cannot use, with the reasons.
 pub type RefusedValues = BTreeMap<String, String>;
 
+/// Why a value cannot be used for the whole cluster.
+#[derive(Debug, thiserror::Error)]
+pub enum SettingError {
+    /// No setting has this key.
+    #[error("{}", unknown(.0))]
+    Unknown(String),
+    /// The cluster has a setting that this release lacks.
+    #[error("this version of Grapevine does not know it")]
+    OfLaterRelease,
+    /// Each node has its own value.
+    #[error("{key} belongs to each node, because {why}: set it in the node's configuration file")]
+    PerNode {
+        /// The key of the setting.
+        key: String,
+        /// The reason.
+        why: &'static str,
+    },
+    /// This value is not TOML.
+    #[error("{0} is no value in TOML")]
+    NotToml(String),
+    /// The configuration would be invalid with it.
+    #[error("{}", messages(.0))]
+    Invalid(ConfigErrors),
+}
+
 impl Config {
     /// The configuration with these values of the cluster. Those that this node cannot use are left out, and returned
     /// with the reasons. The configuration file is not read again, because a person may be editing it.
@@ -25,12 +50,11 @@ impl Config {
     ) -> Result<(Config, RefusedValues), ConfigErrors> {
         let (mut values, mut refused) = (values.clone(), RefusedValues::new());
         values.retain(|key, value| {
-            let is_value = || value.parse::<toml::Value>().map_err(|_| format!("{value} is no value in TOML"));
+            let is_value = || value.parse::<toml::Value>().map_err(|_| SettingError::NotToml(value.clone()));
             let is_known = SETTINGS.iter().any(|setting| setting.key == *key);
-            let known =
-                if is_known { shared(key) } else { Err("this version of Grapevine does not know it".to_owned()) };
+            let known = if is_known { shared(key) } else { Err(SettingError::OfLaterRelease) };
             let checked = known.and_then(|_| is_value());
-            checked.map_err(|reason| refused.insert(key.clone(), reason)).is_ok()
+            checked.map_err(|reason| refused.insert(key.clone(), reason.to_string())).is_ok()
         });
         loop {
             let errors = match Config::read(overrides, self.text.clone(), Some(&text_of(&values)), None) {
@@ -81,7 +105,7 @@ impl Config {
         key: &str,
         words: Option<&[String]>,
         before: Option<&str>,
-    ) -> Result<CheckedValue, String> {
+    ) -> Result<CheckedValue, SettingError> {
         let setting = shared(key)?;
         let mut values: ClusterValues = self
             .effective
@@ -97,10 +121,7 @@ impl Config {
             Config::read(&flags, self.text.clone(), Some(&text_of(&values)), without)
         };
         let old = with(before.map(str::to_owned));
-        let new = with(words.map(toml_of)).map_err(|errors| {
-            let messages: Vec<String> = errors.0.iter().map(|error| error.message.clone()).collect();
-            messages.join("; ")
-        })?;
+        let new = with(words.map(toml_of)).map_err(SettingError::Invalid)?;
         let found = new.effective.iter().find(|entry| entry.setting == setting);
         let value = found.and_then(|entry| entry.value.clone()).unwrap_or_default();
         // A value that this node cannot use has given nothing to clients.
@@ -135,11 +156,12 @@ impl Config {
 }
 
 /// The setting with this key, if the cluster can have a value for it.
-fn shared(key: &str) -> Result<Setting, String> {
-    let setting = SETTINGS.iter().find(|setting| setting.key == key).ok_or_else(|| unknown(key))?;
+fn shared(key: &str) -> Result<Setting, SettingError> {
+    let setting =
+        SETTINGS.iter().find(|setting| setting.key == key).ok_or_else(|| SettingError::Unknown(key.to_owned()))?;
     match setting.per_node {
         None => Ok(*setting),
-        Some(why) => Err(format!("{key} belongs to each node, because {why}: set it in the node's configuration file")),
+        Some(why) => Err(SettingError::PerNode { key: key.to_owned(), why }),
     }
 }
 
@@ -168,6 +190,11 @@ fn toml_of(words: &[String]) -> String {
         [only] => one(only),
         several => format!("[{}]", several.iter().map(one).collect::<Vec<_>>().join(", ")),
     }
+}
+
+/// The messages of errors, without their positions.
+fn messages(errors: &ConfigErrors) -> String {
+    Vec::from_iter(errors.0.iter().map(|error| error.message.as_str())).join("; ")
 }
 
 #[cfg(test)]
@@ -267,7 +294,7 @@ mod tests {
         };
         let check = |key: &str, given: Option<&[&str]>| {
             let checked = config.check_value(&flags, key, given.map(words).as_deref(), before(key));
-            checked.map(|checked| (checked.value, checked.losses.join("; ")))
+            checked.map(|checked| (checked.value, checked.losses.join("; "))).map_err(|error| error.to_string())
         };
         let good = |value: &str, losses: &str| Ok((value.to_owned(), losses.to_owned()));
         assert_eq!(check("dns.rotate", Some(&["true"])), good("true", ""));

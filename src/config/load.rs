@@ -1,5 +1,6 @@
 //! The configuration of the daemon, read from all sources.
 
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -139,6 +140,22 @@ pub struct DnsConfig {
     pub tls: Option<EncryptedConfig>,
 }
 
+/// Why the file of the trust anchor cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum TrustAnchorError {
+    /// It cannot be read.
+    #[error("{} cannot be read: {error}", .path.display())]
+    Unreadable {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        error: io::Error,
+    },
+    /// This file has no valid DS or DNSKEY record.
+    #[error("{} has no valid DS or DNSKEY record", .0.display())]
+    NoAnchor(PathBuf),
+}
+
 impl DnsConfig {
     /// The addresses where this node answers, also those that it shares.
     pub fn addresses(&self) -> Vec<SocketAddr> {
@@ -230,7 +247,7 @@ impl Config {
     }
 
     /// Reads the trust anchor's file again. After an error, the keys stay.
-    pub fn read_trust_anchor(&mut self) -> Result<(), String> {
+    pub fn read_trust_anchor(&mut self) -> Result<(), TrustAnchorError> {
         if let (Some(resolver), Some(file)) = (&mut self.resolver, &self.trust_anchor) {
             resolver.anchors = read_anchors(Some(file))?;
         }
@@ -398,7 +415,7 @@ fn read_resolver(
     let trust_anchor: Option<PathBuf> = layers.maybe(RESOLVER_TRUST_ANCHOR);
     let anchors = if validate { read_anchors(trust_anchor.as_deref()) } else { Ok(None) };
     let anchors = anchors.unwrap_or_else(|problem| {
-        layers.blame(RESOLVER_TRUST_ANCHOR, problem);
+        layers.blame(RESOLVER_TRUST_ANCHOR, problem.to_string());
         None
     });
     let upstreams = resolvers(named, &own);
@@ -456,11 +473,12 @@ fn root_servers(text: &str) -> Vec<IpAddr> {
 }
 
 /// The keys to validate with: those in a file, or else the public ones.
-fn read_anchors(file: Option<&Path>) -> Result<Option<Anchors>, String> {
+fn read_anchors(file: Option<&Path>) -> Result<Option<Anchors>, TrustAnchorError> {
     let Some(file) = file else { return Ok(Some(Anchors::root())) };
-    let bytes = read_soon(file, MAX_BYTES).map_err(|error| format!("{} cannot be read: {error}", file.display()))?;
+    let bytes =
+        read_soon(file, MAX_BYTES).map_err(|error| TrustAnchorError::Unreadable { path: file.to_owned(), error })?;
     let anchors = Anchors::parse(&text_of(&bytes));
-    anchors.map(Some).ok_or_else(|| format!("{} has no valid DS or DNSKEY record", file.display()))
+    anchors.map(Some).ok_or_else(|| TrustAnchorError::NoAnchor(file.to_owned()))
 }
 
 /// The addresses of clients on this machine. A client that asks one of the machine's own addresses has that address too.

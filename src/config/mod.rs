@@ -21,11 +21,14 @@ mod value;
 #[cfg(test)]
 mod tests;
 
-pub use cluster::{ClusterValues, RefusedValues};
+pub use cluster::{ClusterValues, RefusedValues, SettingError};
 pub use effective::SettingChange;
 pub use error::{ConfigError, ConfigErrors, SettingPlace};
 pub use layers::Overrides;
-pub use load::{Config, DnsConfig, FIRST_PERSON, FIRST_SETTINGS, GossipConfig, HistoryConfig, HttpConfig, LogConfig};
+pub use load::{
+    Config, DnsConfig, FIRST_PERSON, FIRST_SETTINGS, GossipConfig, HistoryConfig, HttpConfig, LogConfig,
+    TrustAnchorError,
+};
 pub use seed::{GOSSIP_PORT, Seed};
 pub use settings::{Flag, SETTINGS, Setting};
 pub use value::{LogFormat, query_age};

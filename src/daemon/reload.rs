@@ -134,7 +134,9 @@ impl Reload {
     /// A new password file that cannot be read would end a working BGP session.
     fn unreadable_password(&self, config: &Config) -> Option<String> {
         let changed = config.bgp.neighbours.iter().filter(|neighbour| !self.last.bgp.neighbours.contains(neighbour));
-        changed.filter_map(|neighbour| neighbour.password.as_deref()).find_map(|file| read_password(file).err())
+        changed
+            .filter_map(|neighbour| neighbour.password.as_deref())
+            .find_map(|file| Some(read_password(file).err()?.to_string()))
     }
 
     /// Uses these settings of the cluster.

@@ -102,7 +102,7 @@ impl SharedSettings for SettingsInUse {
 
     fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, String> {
         let config = self.config().clone();
-        config.check_value(&self.overrides, key, words, before)
+        config.check_value(&self.overrides, key, words, before).map_err(|error| error.to_string())
     }
 }
 

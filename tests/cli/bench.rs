@@ -12,7 +12,7 @@ use grapevine::dnssec::Signer;
 use grapevine::encryption::{KeyChange, KeySealer, KeyText};
 use grapevine::features::Features;
 use grapevine::features::devices::KnownDevices;
-use grapevine::features::encryption::ClusterKeys;
+use grapevine::features::encryption::{ClusterKeys, ClusterKeysError};
 use grapevine::features::settings::SharedSettings;
 use grapevine::inquiry::{DecisionOutcome, Inquiry, Reply, ServedVersion};
 use grapevine::membership::MemberState;
@@ -246,16 +246,16 @@ impl ClusterKeys for WithoutKeys {
         false
     }
 
-    fn invite(&self, _: Duration, _: &[String], _: &[String], _: CredentialCheck) -> Result<String, String> {
-        Err("this cluster has no key".to_owned())
+    fn invite(&self, _: Duration, _: &[String], _: &[String], _: CredentialCheck) -> Result<String, ClusterKeysError> {
+        Err(ClusterKeysError::NoKey)
     }
 
-    fn generate(&self) -> Result<KeyText, String> {
-        Err("this cluster has no key".to_owned())
+    fn generate(&self) -> Result<KeyText, ClusterKeysError> {
+        Err(ClusterKeysError::NoKey)
     }
 
-    fn change(&self, _: &KeyChange) -> Result<(), String> {
-        Err("this cluster has no key".to_owned())
+    fn change(&self, _: &KeyChange) -> Result<(), ClusterKeysError> {
+        Err(ClusterKeysError::NoKey)
     }
 }
 
@@ -371,6 +371,7 @@ pub(crate) fn node_status(zones: Vec<ZoneStatus>) -> Arc<NodeStatus> {
         rejoining: false,
         problems: Vec::new(),
         warnings: Vec::new(),
+        disk_fault: None,
         health_score: 0,
         at_ms: 1_000,
         members: vec![member(1), member(2)],

@@ -12,6 +12,7 @@ use rand::rngs::StdRng;
 use super::kept::Kept;
 use super::room;
 use grapevine::replica::{Batch, HistoryPage, HistoryQuery, Replica, StoredState, Summary, Write};
+use grapevine::report::{DiskFault, WriteFailure};
 use grapevine::zone::catalog_name;
 
 /// The fault of a disk.
@@ -51,10 +52,10 @@ impl Disk {
 
     /// Completes the oldest group, successfully or not, depending on the fault. Returns the group if it is reported as
     /// stored.
-    pub(crate) fn sync(&mut self, fault: Fault, rng: &mut StdRng) -> (PersistId, Result<Vec<Write>, String>) {
+    pub(crate) fn sync(&mut self, fault: Fault, rng: &mut StdRng) -> (PersistId, Result<Vec<Write>, WriteFailure>) {
         let (id, writes) = self.unsynced.pop_front().expect("a group was begun for each sync");
         let result = match fault {
-            Fault::None if !self.has_room_for(&writes) => Err(FULL.to_owned()),
+            Fault::None if !self.has_room_for(&writes) => Err(WriteFailure::disk_full(FULL)),
             Fault::None => {
                 self.commit(writes.clone());
                 Ok(writes)
@@ -64,9 +65,11 @@ impl Disk {
                     self.commit(writes);
                     self.keeps_more = true;
                 }
-                Err(FULL.to_owned())
+                Err(WriteFailure::disk_full(FULL))
             }
-            Fault::ReadOnly => Err("read-only file system".to_owned()),
+            Fault::ReadOnly => {
+                Err(WriteFailure { fault: Some(DiskFault::ReadOnly), reason: "read-only file system".to_owned() })
+            }
         };
         (id, result)
     }

@@ -22,6 +22,7 @@ use crate::report::Report;
 use crate::transport::{Packet, Traffic};
 use crate::verdicts::Verdicts;
 use grapevine::replica::{IncarnationId, VersionHash};
+use grapevine::report::WriteFailure;
 
 /// The most events of one kind on a machine with a few zones in one second. More happen only if messages multiply.
 const STORM: u64 = 8000;
@@ -39,7 +40,7 @@ pub(crate) enum Happening {
     /// The disk has completed the oldest group.
     Synced,
     /// The store's answer.
-    Kept(PersistId, Result<(), String>),
+    Kept(PersistId, Result<(), WriteFailure>),
     /// An action for a zone file.
     Chore(Name, Chore),
 }

@@ -20,6 +20,7 @@ use super::kept::Kept;
 use grapevine::clock::Now;
 use grapevine::membership::MemberState;
 use grapevine::replica::ZoneState;
+use grapevine::report::WriteFailure;
 
 const CLUSTER: &str = "fuzzed";
 /// The node and its peer.
@@ -263,7 +264,7 @@ impl Bench {
                     }
                     Effect::Respond { payload, .. } => assert!(payload.len() <= codec::MAX_DECODED),
                     Effect::Persist { id, .. } if self.refuse_writes => {
-                        events.push(Event::Persisted { id, result: Err("the disk is full".to_owned()) });
+                        events.push(Event::Persisted { id, result: Err(WriteFailure::disk_full("the disk is full")) });
                     }
                     Effect::Persist { id, writes, .. } => {
                         self.store.keep(writes);

@@ -8,11 +8,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Semaphore;
 
 use crate::encryption::KeySealer;
-use crate::users::{FailedLogins, User, WrongPasswords};
+use crate::users::{FailedLogins, InvalidUserName, User, WrongPasswords};
 pub(super) use sessions::Sessions;
 
 /// The reason why a user name is invalid, if it is.
-pub fn misnamed(name: &str) -> Option<String> {
+pub fn misnamed(name: &str) -> Option<InvalidUserName> {
     User::misnamed(name)
 }
 

@@ -1,11 +1,13 @@
 //! A member that is behind, and its description.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use crate::cluster::status::{HealthReport, LagReport};
+use crate::report::{DiskFault, NodeReport};
 use crate::text::span;
 use crate::zone::Name;
 
@@ -27,10 +29,9 @@ pub(crate) struct Lag {
 
 impl Lag {
     /// The lags with their causes and current ages, the longest first. Edits in flight do not count.
-    pub(super) fn worth_reporting(mut lags: Vec<Lag>, health: &BTreeMap<String, HealthReport>) -> Vec<Lag> {
+    pub(super) fn worth_reporting(mut lags: Vec<Lag>, reports: &BTreeMap<String, Arc<NodeReport>>) -> Vec<Lag> {
         lags.retain_mut(|lag| {
-            let problem = health.get(&lag.node).and_then(|report| report.health.problems.first());
-            lag.cause = problem.map(|problem| cause(problem));
+            lag.cause = reports.get(&lag.node).and_then(|report| cause(report));
             let is_behind = lag.cause.is_some() || lag.age.is_none_or(|age| age >= ON_ITS_WAY);
             lag.age = lag.age.map(|age| age + lag.measured.elapsed());
             is_behind
@@ -59,12 +60,10 @@ impl Lag {
 }
 
 /// A problem of a member in a few words.
-fn cause(problem: &str) -> &'static str {
-    if problem.contains("No space left") {
-        "its disk is full"
-    } else if problem.contains("Read-only") {
-        "its disk is read-only"
-    } else {
-        "it reports a problem"
+fn cause(report: &NodeReport) -> Option<&'static str> {
+    match report.disk_fault {
+        Some(DiskFault::Full) => Some("its disk is full"),
+        Some(DiskFault::ReadOnly) => Some("its disk is read-only"),
+        None => report.details.as_ref()?.problems.first().map(|_| "it reports a problem"),
     }
 }

@@ -61,14 +61,13 @@ impl RecordLimits {
 
     /// Reads the same words for a token. Without types, the records that configure the whole zone are not covered.
     /// `all` stands for every type.
-    pub fn of_token(names: Option<&str>, types: Option<&str>) -> Result<RecordLimits, String> {
+    pub fn of_token(names: Option<&str>, types: Option<&str>) -> Result<RecordLimits, RuleError> {
         let types = match types {
             None => Ok(TypeLimit::Ordinary),
             Some("all") => Ok(TypeLimit::All),
             Some(types) => read_types(types),
         };
-        let read = read_names(names).and_then(|names| Ok(RecordLimits { names, types: types? }));
-        read.map_err(|RuleError(reason)| reason)
+        Ok(RecordLimits { names: read_names(names)?, types: types? })
     }
 
     /// Whether only the client's own name is covered.

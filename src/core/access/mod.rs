@@ -20,5 +20,5 @@ pub(crate) use pending_revocations::bounded;
 pub use revocation::{CredentialId, EndedSessions, Removal, Revocations};
 pub use rule::{AccessRule, ClientAction, Requester, RuleError};
 pub use rule_table::Rule;
-pub use rules::{Access, PermittedUpdate};
+pub use rules::{Access, MissingRule, PermittedUpdate};
 pub use tsig_key::TsigKey;

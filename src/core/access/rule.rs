@@ -57,12 +57,19 @@ enum RuleClient {
 }
 
 /// Why a rule cannot be parsed.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 #[error(
     "{0}; a rule is CLIENT ACTION ZONE [NAMES [TYPES]], such as `acme update corp.example _acme-challenge.* TXT` or \
      `192.0.2.0/24 transfer all`"
 )]
 pub struct RuleError(pub(super) String);
+
+impl RuleError {
+    /// The reason, without the syntax of rules.
+    pub(crate) fn reason(&self) -> &str {
+        &self.0
+    }
+}
 
 impl FromStr for AccessRule {
     type Err = RuleError;

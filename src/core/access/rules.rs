@@ -87,11 +87,11 @@ impl Access {
         requester: &Requester,
         served: &Zone,
         changes: Vec<Change>,
-    ) -> Result<PermittedUpdate, String> {
+    ) -> Result<PermittedUpdate, MissingRule> {
         let (zone, own) = (served.origin(), requester.key.as_ref());
         let rules: Vec<&AccessRule> =
             self.candidates(requester).filter(|rule| rule.covers(requester, ClientAction::Update, zone)).collect();
-        let missing = |detail: String| format!("{requester} update {zone}{detail}");
+        let missing = |detail: String| MissingRule(format!("{requester} update {zone}{detail}"));
         if rules.is_empty() {
             return Err(missing(String::new()));
         }
@@ -112,6 +112,11 @@ pub struct PermittedUpdate {
     /// The rules that allow them.
     pub rules: Vec<String>,
 }
+
+/// An update that no rule allows. It has the text of the rule that would.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("no rule allows this update")]
+pub struct MissingRule(pub String);
 
 #[cfg(test)]
 mod tests {
@@ -135,9 +140,11 @@ mod tests {
             let mut access = Access::default();
             access.set_rule(rule, true);
             let requester = Requester { key: key.map(name), address: [192, 0, 2, 7].into() };
-            access.check_update(&requester, &zone, vec![remove(owner, rtype)]).map(|permitted| {
-                assert_eq!(permitted.rules, [rule.parse::<AccessRule>().expect("a rule").to_string()]);
-            })
+            access.check_update(&requester, &zone, vec![remove(owner, rtype)]).map_err(|missing| missing.0).map(
+                |permitted| {
+                    assert_eq!(permitted.rules, [rule.parse::<AccessRule>().expect("a rule").to_string()]);
+                },
+            )
         };
         let (txt, a) = (RecordType::TXT, RecordType::A);
         let acme = "acme update corp.example _acme-challenge.* TXT";

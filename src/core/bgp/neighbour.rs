@@ -75,10 +75,52 @@ pub enum RouterAddress {
     Interface(String),
 }
 
-/// The text is no neighbour.
+/// Why a text is not a BGP neighbour.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct NeighbourError(String);
+pub enum NeighbourError {
+    /// The interface name is invalid.
+    #[error("{0:?} is not the name of an interface")]
+    Interface(String),
+    /// The first word is neither an address nor `interface`.
+    #[error("it begins with the router's address or `interface NAME`, not \"{0}\"")]
+    NoRouter(String),
+    /// The address is unspecified or multicast.
+    #[error("{0} is the address of no router")]
+    NotUnicast(IpAddr),
+    /// An address that is not link-local has an interface.
+    #[error("{0} is not link-local; write it without an interface")]
+    NotLinkLocal(IpAddr),
+    /// The AS number of this router is missing or invalid.
+    #[error("write \"{0} as NUMBER\", with the router's AS number")]
+    NoAsNumber(RouterAddress),
+    /// The value of this option is not a unicast address.
+    #[error("{0} takes an address of this machine")]
+    LocalAddress(String),
+    /// The hold time is out of range.
+    #[error("hold-time takes 3 to 65535 seconds, such as 30s")]
+    HoldTime,
+    /// The BFD interval is out of range.
+    #[error("bfd-interval takes 50ms to 60s")]
+    BfdInterval,
+    /// The BFD multiplier is out of range.
+    #[error("bfd-multiplier takes 2 to 255")]
+    BfdMultiplier,
+    /// The password is not given as a file.
+    #[error("write the password into a file, and `password @FILE`")]
+    InlinePassword,
+    /// There are too many communities.
+    #[error("there are more than {MAX_COMMUNITIES} communities")]
+    TooManyCommunities,
+    /// A community is malformed.
+    #[error("a community is such as 65000:1, 65000:1:2 or no-export")]
+    Community,
+    /// The option is unknown.
+    #[error("there is no \"{0}\"; the options are {OPTIONS}")]
+    UnknownOption(String),
+    /// Two options exclude each other.
+    #[error("{0}")]
+    Contradiction(&'static str),
+}
 
 impl RouterAddress {
     /// The interface, if the address names one.
@@ -98,10 +140,10 @@ impl RouterAddress {
         }
     }
 
-    fn parse<'t>(words: &mut impl Iterator<Item = &'t str>) -> Result<RouterAddress, String> {
+    fn parse<'t>(words: &mut impl Iterator<Item = &'t str>) -> Result<RouterAddress, NeighbourError> {
         let interface = |name: &str| {
             let is_valid = (1..=MAX_INTERFACE).contains(&name.len()) && name.bytes().all(|it| it.is_ascii_graphic());
-            is_valid.then(|| name.to_owned()).ok_or_else(|| format!("{name:?} is not the name of an interface"))
+            is_valid.then(|| name.to_owned()).ok_or_else(|| NeighbourError::Interface(name.to_owned()))
         };
         let first = words.next().unwrap_or_default();
         if first == "interface" {
@@ -109,13 +151,13 @@ impl RouterAddress {
         }
         let (address, zone) = first.split_once('%').map_or((first, None), |(address, zone)| (address, Some(zone)));
         match (address.parse::<IpAddr>(), zone) {
-            (Err(_), _) => Err(format!("it begins with the router's address or `interface NAME`, not \"{first}\"")),
-            (Ok(ip), _) if ip.is_unspecified() || ip.is_multicast() => Err(format!("{ip} is the address of no router")),
+            (Err(_), _) => Err(NeighbourError::NoRouter(first.to_owned())),
+            (Ok(ip), _) if ip.is_unspecified() || ip.is_multicast() => Err(NeighbourError::NotUnicast(ip)),
             (Ok(ip), None) => Ok(RouterAddress::Plain(ip)),
             (Ok(IpAddr::V6(ip)), Some(zone)) if ip.is_unicast_link_local() => {
                 Ok(RouterAddress::LinkLocal(ip, interface(zone)?))
             }
-            (Ok(ip), Some(_)) => Err(format!("{ip} is not link-local; write it without an interface")),
+            (Ok(ip), Some(_)) => Err(NeighbourError::NotLinkLocal(ip)),
         }
     }
 }
@@ -127,12 +169,12 @@ impl Neighbour {
             == (other.asn, &other.password, other.is_distant, other.is_direct_only, other.source, other.hold_s)
     }
 
-    fn parse(text: &str) -> Result<Neighbour, String> {
+    fn parse(text: &str) -> Result<Neighbour, NeighbourError> {
         let mut words = text.split_whitespace();
         let router = RouterAddress::parse(&mut words)?;
         let asn = match (words.next(), words.next().map(str::parse::<u32>)) {
             (Some("as"), Some(Ok(asn))) if !matches!(asn, 0 | u32::MAX) => asn,
-            _ => return Err(format!("write \"{router} as NUMBER\", with the router's AS number")),
+            _ => return Err(NeighbourError::NoAsNumber(router)),
         };
         let mut neighbour = Neighbour {
             router,
@@ -151,13 +193,13 @@ impl Neighbour {
         while let Some(word) = words.next() {
             neighbour.set(word, || words.next().unwrap_or_default())?;
         }
-        neighbour.contradiction().map_or(Ok(neighbour), |reason| Err(reason.to_owned()))
+        neighbour.contradiction().map_or(Ok(neighbour), |reason| Err(NeighbourError::Contradiction(reason)))
     }
 
-    fn set<'t>(&mut self, option: &str, value: impl FnOnce() -> &'t str) -> Result<(), String> {
+    fn set<'t>(&mut self, option: &str, value: impl FnOnce() -> &'t str) -> Result<(), NeighbourError> {
         let address = |text: &str| {
             let address = text.parse::<IpAddr>().ok().filter(|ip| !ip.is_unspecified() && !ip.is_multicast());
-            address.ok_or_else(|| format!("{option} takes an address of this machine"))
+            address.ok_or_else(|| NeighbourError::LocalAddress(option.to_owned()))
         };
         match option {
             "multihop" => self.is_distant = true,
@@ -168,29 +210,29 @@ impl Neighbour {
             "next-hop" => self.next_hops.push(address(value())?),
             "hold-time" => {
                 let seconds = time_in(value(), Duration::from_secs(1)).filter(|it| HOLD_TIMES.contains(it));
-                self.hold_s = Some(seconds.ok_or("hold-time takes 3 to 65535 seconds, such as 30s")?);
+                self.hold_s = Some(seconds.ok_or(NeighbourError::HoldTime)?);
             }
             "bfd" => self.bfd = Some(self.bfd.unwrap_or_default()),
             "bfd-interval" => {
                 let millis = time_in(value(), Duration::from_millis(1)).filter(|it| BFD_INTERVALS.contains(it));
-                self.bfd.get_or_insert_default().interval_ms = millis.ok_or("bfd-interval takes 50ms to 60s")?;
+                self.bfd.get_or_insert_default().interval_ms = millis.ok_or(NeighbourError::BfdInterval)?;
             }
             "bfd-multiplier" => {
                 let count = value().parse().ok().filter(|it| BFD_MULTIPLIERS.contains(it));
-                self.bfd.get_or_insert_default().multiplier = count.ok_or("bfd-multiplier takes 2 to 255")?;
+                self.bfd.get_or_insert_default().multiplier = count.ok_or(NeighbourError::BfdMultiplier)?;
             }
             "password" => {
                 let file = value().strip_prefix('@').filter(|file| !file.is_empty());
-                self.password = Some(file.ok_or("write the password into a file, and `password @FILE`")?.into());
+                self.password = Some(file.ok_or(NeighbourError::InlinePassword)?.into());
             }
             "community" if self.communities.len() == MAX_COMMUNITIES => {
-                return Err(format!("there are more than {MAX_COMMUNITIES} communities"));
+                return Err(NeighbourError::TooManyCommunities);
             }
             "community" => {
                 let community = Community::parse(value());
-                self.communities.push(community.ok_or("a community is such as 65000:1, 65000:1:2 or no-export")?);
+                self.communities.push(community.ok_or(NeighbourError::Community)?);
             }
-            _ => return Err(format!("there is no \"{option}\"; the options are {OPTIONS}")),
+            _ => return Err(NeighbourError::UnknownOption(option.to_owned())),
         }
         Ok(())
     }
@@ -223,7 +265,7 @@ impl FromStr for Neighbour {
     type Err = NeighbourError;
 
     fn from_str(text: &str) -> Result<Neighbour, NeighbourError> {
-        Neighbour::parse(text).map_err(NeighbourError)
+        Neighbour::parse(text)
     }
 }
 

@@ -10,6 +10,7 @@ use super::config::ListPurpose;
 use super::group_member::{GroupMember, check_short_name};
 use super::hours::Hours;
 use super::policy_zones::{group_origin, policy_zone};
+use super::refusal::BlockingRefusal;
 use super::subject::Subject;
 use crate::tables::ChangeRefused;
 use crate::zone::{Change, Name};
@@ -147,15 +148,10 @@ impl BlockingChange {
 
 /// The name of a group or a device in lower case.
 pub(super) fn short_name(name: &str) -> Result<String, ChangeRefused> {
-    check_short_name(name).map(|()| name.to_ascii_lowercase()).or_else(wrong)
+    check_short_name(name).map(|()| name.to_ascii_lowercase()).or_else(|error| refuse(error.into()))
 }
 
-/// Refuses a change that is always invalid.
-pub(super) fn wrong<T>(why: impl Into<String>) -> Result<T, ChangeRefused> {
-    Err(ChangeRefused::Wrong(why.into()))
-}
-
-/// Refuses a change that conflicts with the current configuration.
-pub(crate) fn unfitting<T>(why: impl Into<String>) -> Result<T, ChangeRefused> {
-    Err(ChangeRefused::Unfitting(why.into()))
+/// Refuses a change.
+pub(super) fn refuse<T>(reason: BlockingRefusal) -> Result<T, ChangeRefused> {
+    Err(reason.into())
 }

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use super::change::{short_name, unfitting, wrong};
+use super::change::{refuse, short_name};
 use super::client_index::ClientIndex;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::group_member::{EXEMPT, GroupMember};
+use super::refusal::BlockingRefusal;
 
 /// The maximum number of MAC addresses per device. Some phones generate a new one each day.
 const MAX_MARKS: usize = 64;
@@ -15,10 +16,10 @@ impl BlockingDraft {
     pub(super) fn name_device(&mut self, mark: &GroupMember, addresses: &[IpAddr], name: &str) -> DraftResult {
         let name = &short_name(name)?[..];
         if !mark.is_single() {
-            return wrong(format!("{mark} is no single device"));
+            return refuse(BlockingRefusal::NotOneDevice(mark.clone()));
         }
         if !matches!(GroupMember::read(name), Some(GroupMember::Device(_))) || name == EXEMPT {
-            return wrong(format!("a device cannot have the name {name}, which means something else in a group"));
+            return refuse(BlockingRefusal::ReservedDeviceName(name.to_owned()));
         }
         let index = self.clients();
         let (before, shown) = (index.device_name(mark).cloned(), index.shown(mark));
@@ -27,9 +28,11 @@ impl BlockingDraft {
                 return Ok(ChangeTexts { said: format!("{name} has that name already\n"), ..ChangeTexts::default() });
             }
             (Some(before), Some(_)) => {
-                return unfitting(format!(
-                    "{mark} is the device {before}, and {name} is another one; first run `grapevine device forget {before}`"
-                ));
+                return refuse(BlockingRefusal::OtherDevice {
+                    mark: mark.clone(),
+                    before: before.clone(),
+                    name: name.to_owned(),
+                });
             }
             (Some(before), None) => {
                 (index.device(before).unwrap_or_default().to_vec(), format!("{before} is {name} now on all nodes\n"))
@@ -60,7 +63,7 @@ impl BlockingDraft {
         let name = &short_name(name)?[..];
         let index = self.clients();
         let Some(marks) = index.device(name).map(<[GroupMember]>::to_vec) else {
-            return unfitting(format!("no device has the name {name}; `grapevine device` lists all"));
+            return refuse(BlockingRefusal::NoDeviceToForget(name.to_owned()));
         };
         let groups = index.replace_members(&[GroupMember::Device(name.to_owned())], &marks);
         index.remove_device(name);

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::change::{GroupClients, short_name, unfitting, wrong};
+use super::change::{GroupClients, refuse, short_name};
 use super::client_index::ClientIndex;
 use super::config::time_text;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::group_member::GroupMember;
 use super::listed_names::listed_names;
 use super::policy_zones::group_origin;
+use super::refusal::{BlockingRefusal, whom};
 use super::tables::pause::Pause;
 use crate::tables::ChangeRefused;
 use crate::text::plural;
@@ -43,14 +44,12 @@ impl BlockingDraft {
         gone.retain(|client| !index.has_client(name, client));
         let count = index.client_count(name);
         if count == 0 {
-            return wrong(format!("a group has a client at least; `grapevine group remove {name}` removes it"));
+            return refuse(BlockingRefusal::EmptyGroup(name.to_owned()));
         }
         let mut kept = added.iter().filter(|client| index.has_client(name, client));
         if let Some((other, client)) = kept.find_map(|client| index.other_group(name, client)) {
             let client = index.shown(&client);
-            return unfitting(format!(
-                "the group {other} has {client} already; first run `grapevine group remove {other} {client}`"
-            ));
+            return refuse(BlockingRefusal::InOtherGroup { group: other.to_string(), client });
         }
         let is_exempt = exempt.unwrap_or(was_exempt);
         index.set_exempt(name, is_exempt);
@@ -75,15 +74,13 @@ impl BlockingDraft {
     pub(super) fn remove_group(&mut self, name: &str) -> DraftResult {
         let name = &short_name(name)?[..];
         if !self.has_group(name) {
-            return unfitting(format!("there is no group {name}; `grapevine group list` shows all"));
+            return refuse(BlockingRefusal::NoGroupToRemove(name.to_owned()));
         }
         let lists: Vec<_> =
             self.all_lists().filter(|list| list.groups.iter().any(|group| group == name)).cloned().collect();
         for mut list in lists {
             if let ([_], list) = (&list.groups[..], &list.name) {
-                return unfitting(format!(
-                    "the list {list} is only for the group {name}; first run `grapevine blocklist remove {list}`"
-                ));
+                return refuse(BlockingRefusal::GroupInUse { list: list.clone(), group: name.to_owned() });
             }
             list.groups.retain(|group| group != name);
             self.update_list(list)?;
@@ -96,8 +93,8 @@ impl BlockingDraft {
     pub(super) fn pause(&mut self, group: Option<&str>, seconds: u64) -> DraftResult {
         let group = group.map(|group| self.known_group(group)).transpose()?;
         match seconds {
-            0 => return wrong("a pause lasts a second or longer; `grapevine pause --end` ends one"),
-            MAX_PAUSE_S.. => return wrong("a pause lasts a year at most"),
+            0 => return refuse(BlockingRefusal::PauseTooShort),
+            MAX_PAUSE_S.. => return refuse(BlockingRefusal::PauseTooLong),
             _ => {}
         }
         let until_s = self.now_ms / 1000 + seconds;
@@ -131,9 +128,7 @@ impl BlockingDraft {
     pub(super) fn known_group(&self, name: &str) -> Result<String, ChangeRefused> {
         let name = short_name(name)?;
         if !self.has_group(&name) {
-            return unfitting(format!(
-                "there is no group {name}; make it with `grapevine group set {name} ADDRESS...`"
-            ));
+            return refuse(BlockingRefusal::NoGroup(name));
         }
         Ok(name)
     }
@@ -143,9 +138,7 @@ impl ClientIndex {
     /// The clients as groups list them: an address of a named device stands for that device.
     fn resolve(&self, clients: &[GroupMember]) -> Result<Vec<GroupMember>, ChangeRefused> {
         let resolve = |client: &GroupMember| match client {
-            GroupMember::Device(name) if self.device(name).is_none() => {
-                unfitting(format!("there is no device {name}; `grapevine device` lists all"))
-            }
+            GroupMember::Device(name) if self.device(name).is_none() => refuse(BlockingRefusal::NoDevice(name.clone())),
             _ => Ok(self.as_device(client).unwrap_or_else(|| client.clone())),
         };
         clients.iter().map(resolve).collect()
@@ -162,15 +155,13 @@ impl ClientIndex {
             _ => false,
         });
         let client = self.shown(client);
-        unfitting(match around {
-            Some(network) => format!("{client} is in the group {group} only as a part of {network}"),
-            None => format!("{client} is not in the group {group}"),
+        refuse(match around {
+            Some(network) => {
+                BlockingRefusal::OnlyInNetwork { client, group: group.to_owned(), network: network.clone() }
+            }
+            None => BlockingRefusal::NotInGroup { client, group: group.to_owned() },
         })
     }
-}
-
-fn whom(group: Option<&str>) -> String {
-    group.map_or(String::new(), |group| format!(" for the group {group}"))
 }
 
 /// Reports the clients and the exemption that a group has lost, which the user may not have intended.

@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::change::{unfitting, wrong};
+use super::change::refuse;
 use super::config::ListPurpose;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::group_member::is_short_name;
 use super::hours::Hours;
 use super::policy_zones::{group_origin, list_origin};
+use super::refusal::{BlockingRefusal, SourceError};
 use super::tables::list_refresh::ListRefresh;
 use super::tables::subscription::Subscription;
-use crate::encryption::{HIDDEN, shown_url, without_root, without_secrets};
+use crate::encryption::{HIDDEN, LockedUrl, shown_url, without_secrets};
 use crate::tables::{ChangeRefused, RowId, Trouble};
 use crate::zone::Name;
 
@@ -28,7 +29,7 @@ impl BlockingDraft {
         hours: Option<Hours>,
     ) -> DraftResult {
         let name = list_name(name)?;
-        let source = self.tables.open_url(&checked_source(source).or_else(wrong)?);
+        let source = self.tables.open_url(&checked_source(source).map_err(BlockingRefusal::Source)?);
         let groups = self.known_groups(groups)?;
         let (is_allowlist, is_for_all) = (purpose == ListPurpose::Allow, groups.is_empty());
         let list = Subscription { name: name.clone(), source, is_allowlist, is_for_all, groups, hours };
@@ -48,7 +49,7 @@ impl BlockingDraft {
 
     pub(super) fn set_list_groups(&mut self, name: &str, groups: &[String]) -> DraftResult {
         let (name, groups) = (list_name(name)?, self.known_groups(groups)?);
-        let Some(known) = self.list(&name) else { return unfitting(no_list(&name)) };
+        let Some(known) = self.list(&name) else { return refuse(BlockingRefusal::NoList(name)) };
         let said = format!("list {name} is for {}\n", whom(&groups));
         self.update_list(Subscription { is_for_all: groups.is_empty(), groups, ..known.clone() })?;
         Ok(ChangeTexts { note: format!("blocklist {name}"), said })
@@ -64,7 +65,7 @@ impl BlockingDraft {
         }
         for name in &names {
             if self.list(name).is_none() {
-                return unfitting(no_list(name));
+                return refuse(BlockingRefusal::NoList(name.clone()));
             }
             self.request_refresh(name);
         }
@@ -80,7 +81,7 @@ impl BlockingDraft {
         // Its zone can be left if a node stopped between the two edits.
         let has_zone = list_origin(name).is_some_and(|zone| self.zones.get(&zone).is_some());
         if !exists && !has_zone {
-            return unfitting(no_list(name));
+            return refuse(BlockingRefusal::NoList(name.to_owned()));
         }
         self.lists.insert(name.to_owned(), None);
         self.refreshes.insert(name.to_owned(), None);
@@ -99,7 +100,7 @@ impl BlockingDraft {
     /// Changes a list, but not its source. That would overwrite a URL that cannot be decrypted.
     pub(super) fn update_list(&mut self, list: Subscription) -> Result<(), ChangeRefused> {
         if list.source == Subscription::LOCKED_SOURCE {
-            return unfitting(format!("the list {} cannot be changed: {}", list.name, without_root(&list.name)));
+            return refuse(BlockingRefusal::LockedList(LockedUrl { list: list.name }));
         }
         self.lists.insert(list.name.clone(), Some(list));
         Ok(())
@@ -121,15 +122,11 @@ impl BlockingDraft {
 
 fn list_name(name: &str) -> Result<String, ChangeRefused> {
     let name = name.to_ascii_lowercase();
-    if is_short_name(&name) { Ok(name) } else { wrong(format!("{name:?}: use letters, digits and hyphens only")) }
+    if is_short_name(&name) { Ok(name) } else { refuse(BlockingRefusal::ListName(name)) }
 }
 
 fn whom(groups: &[String]) -> String {
     if groups.is_empty() { "all clients".to_owned() } else { groups.join(", ") }
-}
-
-fn no_list(name: &str) -> String {
-    format!("there is no list {name}; `grapevine blocklist list` shows all")
 }
 
 /// The node and the absolute path in a source of the form `file://NODE/PATH`.
@@ -139,35 +136,30 @@ pub fn file_of(source: &str) -> Option<(&str, &str)> {
 }
 
 /// The URL of a list, or the location of its file on a node. An error explains why it is invalid.
-pub fn checked_source(text: &str) -> Result<String, String> {
+pub fn checked_source(text: &str) -> Result<String, SourceError> {
     if text.starts_with("file://") {
         let is_whole = file_of(text).is_some_and(|(node, path)| !node.is_empty() && path != "/");
-        return is_whole.then(|| text.to_owned()).ok_or_else(|| format!("{text}: write file://NODE/PATH"));
+        return is_whole.then(|| text.to_owned()).ok_or_else(|| SourceError::File(text.to_owned()));
     }
     if !text.starts_with("http://") && !text.starts_with("https://") {
         let shown = without_secrets(text);
         return Err(match text.split_once("://") {
-            Some((scheme, _)) => {
-                format!("{shown}: lists come over http or https, or from a file, and not over {scheme}")
-            }
-            None => format!("{shown:?} is no URL of a list, such as https://lists.example.net/ads.txt"),
+            Some((scheme, _)) => SourceError::Scheme { url: shown, scheme: scheme.to_owned() },
+            None => SourceError::NoUrl(shown),
         });
     }
     if text.contains(HIDDEN) {
-        return Err(format!("{text}: {HIDDEN} stands for a secret that is not shown; give the whole URL"));
+        return Err(SourceError::HiddenSecret(text.to_owned()));
     }
     let (url, sealed) = text.split_once(crate::encryption::SEAL_MARK).unwrap_or((text, ""));
     if url.split([',', ' ']).filter(|part| part.contains("://")).count() > 1 {
-        return Err("these are several URLs: add each of them as a list with a name of its own".to_owned());
+        return Err(SourceError::SeveralUrls);
     }
     let (_, rest) = url.split_once("://").unwrap_or_default();
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
     let host = authority.rsplit('@').next().unwrap_or_default();
     if host.is_empty() || host.starts_with(':') || url.contains(|c: char| c.is_control()) {
-        return Err(format!(
-            "{:?} is no URL of a list, such as https://lists.example.net/ads.txt",
-            without_secrets(text)
-        ));
+        return Err(SourceError::NoUrl(without_secrets(text)));
     }
     // Browsers show the spaces of some URLs.
     Ok(if sealed.is_empty() { url.trim().replace(' ', "%20") } else { text.to_owned() })

@@ -1,12 +1,13 @@
 //! Blocks and allows names.
 
-use super::change::{ForWhom, unfitting, wrong};
+use super::change::{ForWhom, refuse};
 use super::config::ListPurpose;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::expressions::{expression_owner, expression_strings, rules_for};
 use super::hours::Hours;
 use super::name_pattern::{NamePattern, PatternAction};
 use super::policy_zones::{group_origin, policy_zone};
+use super::refusal::BlockingRefusal;
 use super::subject::Subject;
 use super::zone_rules::hours_owner;
 use crate::tables::ChangeRefused;
@@ -37,22 +38,20 @@ impl BlockingDraft {
             }
         };
         if names.is_empty() {
-            return wrong("no name is given");
+            return refuse(BlockingRefusal::NoNames);
         }
         if let Some(known) = names.iter().find(|name| matches!(name, Subject::Matching(_)))
             && !self.is_managed(&origin)
         {
-            return wrong(format!("{known}: only names can be blocked in {origin}, and no expressions"));
+            return refuse(BlockingRefusal::UnmanagedExpression { expression: known.clone(), zone: origin.clone() });
         }
         let has_domain = names.iter().any(|name| matches!(name, Subject::Domain(_)));
         match hours {
             Some(_) if let Some(known) = names.iter().find(|name| matches!(name, Subject::Matching(_))) => {
-                return wrong(format!("{known} counts always; only names and lists can have hours"));
+                return refuse(BlockingRefusal::ExpressionWithHours(known.clone()));
             }
             Some(_) if !self.is_managed(&origin) => {
-                return wrong(format!(
-                    "rules in {origin} count always; only those for all clients or for a group can have hours"
-                ));
+                return refuse(BlockingRefusal::UnmanagedHours(origin.clone()));
             }
             Some(hours) => self.note_hours(&origin, hours)?,
             None => {}
@@ -63,7 +62,8 @@ impl BlockingDraft {
             }
             let had_rule = self.rule(&origin, name, action, hours)?;
             if action.is_none() && !had_rule {
-                return unfitting(format!("{name} is not among the names that you blocked or allowed{whom}"));
+                let group = if let ForWhom::Group(group) = place { Some(group.to_ascii_lowercase()) } else { None };
+                return refuse(BlockingRefusal::NoRule { name: name.clone(), group });
             }
         }
         let below = if has_domain { ", and everything below" } else { "" };
@@ -80,14 +80,11 @@ impl BlockingDraft {
     /// Registers a schedule in a policy zone, so that nodes look up its names.
     fn note_hours(&mut self, origin: &Name, hours: Hours) -> Result<(), ChangeRefused> {
         let Some(owner) = hours_owner(origin) else {
-            return wrong(format!("the name {origin} is too long for a policy zone with hours"));
+            return refuse(BlockingRefusal::ZoneTooLongForHours(origin.clone()));
         };
         let schedules = self.records_of(origin).texts(&owner);
         if schedules.insert(txt(&[hours.to_label()])) && schedules.len() > MAX_SCHEDULES {
-            return unfitting(format!(
-                "{origin} has {MAX_SCHEDULES} different schedules already; use one of them, or delete unused ones from the TXT \
-                 records of {owner}"
-            ));
+            return refuse(BlockingRefusal::TooManySchedules { zone: origin.clone(), limit: MAX_SCHEDULES, owner });
         }
         Ok(())
     }
@@ -98,10 +95,7 @@ impl BlockingDraft {
         // A copy of the root zone has only delegations.
         match self.zones.find(name.as_wire()).filter(|zone| zone.origin().label_count() > 0) {
             None => Ok(()),
-            Some(zone) => wrong(format!(
-                "{name} is in your own zone {}, where nothing is blocked; delete its records instead",
-                zone.origin()
-            )),
+            Some(zone) => refuse(BlockingRefusal::Authoritative { name: name.clone(), zone: zone.origin().clone() }),
         }
     }
 
@@ -119,13 +113,13 @@ impl BlockingDraft {
             Subject::Matching(expression) => return self.expression(origin, expression, action),
         };
         let (records, timed) = (self.records_of(origin), hours_owner(origin));
-        let Some(timed) = timed else { return wrong(format!("the name {origin} is too long for a policy zone")) };
+        let Some(timed) = timed else { return refuse(BlockingRefusal::ZoneTooLong(origin.clone())) };
         let part = hours.map_or_else(|| origin.to_string(), |hours| format!("{}.{timed}", hours.to_label()));
         // A removal without hours applies to all hours.
         let mut had_rule = hours.is_none() && action.is_none() && records.clear_timed(name, &timed);
         for owner in [format!("{name}{part}"), format!("*.{name}{part}")] {
             let Ok(owner) = owner.parse::<Name>() else {
-                return wrong(format!("{subject} is too long for a policy zone"));
+                return refuse(BlockingRefusal::NameTooLong(subject.clone()));
             };
             if hours.is_some() {
                 records.note_timed(&owner, &timed);
@@ -146,7 +140,7 @@ impl BlockingDraft {
         action: Option<ListPurpose>,
     ) -> Result<bool, ChangeRefused> {
         let Some(owner) = expression_owner(expression, origin) else {
-            return wrong(format!("the name {origin} is too long for a policy zone with expressions"));
+            return refuse(BlockingRefusal::ZoneTooLongForExpressions(origin.clone()));
         };
         let action = action.map(|action| match action {
             ListPurpose::Block => PatternAction::Block,

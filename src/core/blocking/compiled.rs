@@ -63,7 +63,7 @@ impl CompiledRules {
         for rule in new {
             match NamePattern::compile([&rule.expression[..]]) {
                 Ok(_) => drop(proven.insert(rule)),
-                Err(problem) => drop(wrong.insert(rule, problem)),
+                Err(problem) => drop(wrong.insert(rule, problem.to_string())),
             }
         }
         if !proven.is_empty() {

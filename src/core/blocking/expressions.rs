@@ -32,14 +32,28 @@ const UNLIKELY: [&str; 8] = [
     "qzxjvk7w3",
 ];
 
+/// Why a regular expression cannot be a rule.
+#[derive(Clone, PartialEq, Debug, thiserror::Error)]
+pub enum ExpressionError {
+    /// It exceeds the length limit.
+    #[error("it has more than {MAX_EXPRESSION} letters")]
+    TooLong,
+    /// It does not compile.
+    #[error(transparent)]
+    Invalid(#[from] regex::Error),
+    /// It matches this name, which no rule is meant for.
+    #[error("it matches nearly all names, such as {0}")]
+    TooBroad(&'static str),
+}
+
 /// Checks that a regular expression is valid, and does not match nearly all names.
-pub fn check_expression(expression: &str) -> Result<(), String> {
+pub fn check_expression(expression: &str) -> Result<(), ExpressionError> {
     if expression.len() > MAX_EXPRESSION {
-        return Err(format!("it has more than {MAX_EXPRESSION} letters"));
+        return Err(ExpressionError::TooLong);
     }
     let set = NamePattern::compile([expression])?;
     match UNLIKELY.iter().find(|name| set.is_match(name.as_bytes())) {
-        Some(name) => Err(format!("it matches nearly all names, such as {name}")),
+        Some(name) => Err(ExpressionError::TooBroad(name)),
         None => Ok(()),
     }
 }

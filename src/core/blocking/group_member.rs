@@ -91,15 +91,19 @@ impl<'de> Deserialize<'de> for GroupMember {
 }
 
 /// Checks the name of a device, a list or a group.
-pub fn check_short_name(name: &str) -> Result<(), String> {
-    const RULE: &str = "use up to 63 letters, digits and hyphens for the names of groups, lists and devices";
-    if is_short_name(name) { Ok(()) } else { Err(RULE.to_owned()) }
+pub fn check_short_name(name: &str) -> Result<(), InvalidShortName> {
+    if is_short_name(name) { Ok(()) } else { Err(InvalidShortName) }
 }
 
 /// Whether a device, a list or a group can have this name: letters, digits and hyphens.
 pub fn is_short_name(name: &str) -> bool {
     (1..=MAX_NAME).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
 }
+
+/// The name of a group, a list or a device is invalid.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("use up to 63 letters, digits and hyphens for the names of groups, lists and devices")]
+pub struct InvalidShortName;
 
 #[cfg(test)]
 mod tests {

@@ -29,12 +29,34 @@ pub struct LocalMinute {
     pub minute: u16,
 }
 
+/// Why a schedule is invalid.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum HoursError {
+    /// Its start or its end is missing.
+    #[error("a schedule needs a start and an end, such as from 20:00 to 07:00")]
+    Incomplete,
+    /// It covers the whole week.
+    #[error("from {from} to {to} is always; leave the times out")]
+    Always {
+        /// Its start.
+        from: String,
+        /// Its end.
+        to: String,
+    },
+    /// This is not a time of day.
+    #[error("{0:?} is no time of the day such as 20:00")]
+    Time(String),
+    /// These are not days of the week.
+    #[error("{0:?}: write weekdays, weekends, or days such as mon,wed or sun-thu")]
+    Days(String),
+}
+
 impl Hours {
     /// Parses a schedule: `20:00`, `7:00`, and `weekdays`, `weekends`, `mon,wed` or `sun-thu`. Without days, all are
     /// meant. An error explains the syntax.
-    pub fn read(from: &str, to: &str, days: Option<&str>) -> Result<Hours, String> {
+    pub fn read(from: &str, to: &str, days: Option<&str>) -> Result<Hours, HoursError> {
         if from.is_empty() || to.is_empty() {
-            return Err("a schedule needs a start and an end, such as from 20:00 to 07:00".to_owned());
+            return Err(HoursError::Incomplete);
         }
         let hours = Hours {
             from: read_time(from)? % DAY,
@@ -42,7 +64,7 @@ impl Hours {
             days: days.map_or(Ok(ALL_DAYS), read_days)?,
         };
         match hours.from == hours.to && hours.days == ALL_DAYS {
-            true => Err(format!("from {from} to {to} is always; leave the times out")),
+            true => Err(HoursError::Always { from: from.to_owned(), to: to.to_owned() }),
             false => Ok(hours),
         }
     }
@@ -119,18 +141,18 @@ impl fmt::Display for Hours {
     }
 }
 
-fn read_time(text: &str) -> Result<u16, String> {
+fn read_time(text: &str) -> Result<u16, HoursError> {
     let (hour, minute) = text.split_once(':').unwrap_or((text, "00"));
     let number = |text: &str, digits: std::ops::RangeInclusive<usize>| -> Option<u16> {
         (digits.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())).then(|| text.parse().ok())?
     };
     let time = number(hour, 1..=2).zip(number(minute, 2..=2)).filter(|(_, minute)| *minute < 60);
     let minutes = time.map(|(hour, minute)| hour * 60 + minute).filter(|minutes| *minutes <= DAY);
-    minutes.ok_or_else(|| format!("{text:?} is no time of the day such as 20:00"))
+    minutes.ok_or_else(|| HoursError::Time(text.to_owned()))
 }
 
-fn read_days(text: &str) -> Result<u8, String> {
-    let problem = || format!("{text:?}: write weekdays, weekends, or days such as mon,wed or sun-thu");
+fn read_days(text: &str) -> Result<u8, HoursError> {
+    let problem = || HoursError::Days(text.to_owned());
     let mut days = 0;
     for part in text.to_ascii_lowercase().split(',').map(str::trim) {
         days |= match part {

@@ -35,6 +35,7 @@ mod merge_tests;
 mod name_pattern;
 mod policy_zones;
 mod record_draft;
+mod refusal;
 mod subject;
 mod tables;
 #[cfg(test)]
@@ -44,25 +45,26 @@ mod timed_rules;
 mod undo;
 mod zone_rules;
 
-pub(crate) use change::unfitting;
 pub use change::{BlockingChange, CheckedChange, ForWhom, GroupClients};
 pub use change_lists::{checked_source, file_of, zone_of_removed};
 pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
 pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, NamedDevice};
 pub use draft::BlockingDraft;
 pub use expressions::{
-    MAX_EXPRESSION, MAX_EXPRESSIONS, check_expression, expression_of, expression_owner, expression_strings,
+    ExpressionError, MAX_EXPRESSION, MAX_EXPRESSIONS, check_expression, expression_of, expression_owner,
+    expression_strings,
 };
 pub use generated_zone::{is_generated, new_policy_zone};
-pub use group_member::{EXEMPT, GroupMember, check_short_name, is_short_name};
-pub use hours::{Hours, LocalMinute};
+pub use group_member::{EXEMPT, GroupMember, InvalidShortName, check_short_name, is_short_name};
+pub use hours::{Hours, HoursError, LocalMinute};
 pub use list_state::{ListState, without_quote};
 pub use listed_names::ListedName;
 pub use name_pattern::{NamePattern, PatternAction};
 pub use policy_zones::{
     POLICY_ZONE, group_of, group_origin, is_list_record, list_of, list_origin, policy_zone, special_label,
 };
-pub use subject::Subject;
+pub use refusal::{BlockingRefusal, SourceError};
+pub use subject::{Subject, SubjectError};
 pub use tables::group::Group;
 pub use tables::list_file::ListFile;
 pub use tables::list_refresh::ListRefresh;

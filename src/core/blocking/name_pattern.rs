@@ -53,11 +53,10 @@ impl NamePattern {
     }
 
     /// Compiles regular expressions. An error identifies the invalid one, or reports that they are too large together.
-    pub fn compile<'p>(expressions: impl IntoIterator<Item = &'p str>) -> Result<RegexSet, String> {
+    pub fn compile<'p>(expressions: impl IntoIterator<Item = &'p str>) -> Result<RegexSet, regex::Error> {
         let expressions: Vec<&str> = expressions.into_iter().collect();
         let limit = COMPILED_SET.min(COMPILED * expressions.len().max(1));
         let mut set = RegexSetBuilder::new(expressions);
-        let set = set.unicode(false).case_insensitive(true).size_limit(limit).build();
-        set.map_err(|error| error.to_string())
+        set.unicode(false).case_insensitive(true).size_limit(limit).build()
     }
 }

@@ -5,9 +5,9 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::expressions::{check_expression, expression_of};
+use super::expressions::{ExpressionError, check_expression, expression_of};
 use crate::text::{expression_within, name_within};
-use crate::zone::Name;
+use crate::zone::{Name, NameError};
 
 /// A set of names.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -16,6 +16,46 @@ pub enum Subject {
     Domain(Name),
     /// All names that match a regular expression.
     Matching(String),
+}
+
+/// Why a text is neither a name nor a regular expression that can be blocked.
+#[derive(Clone, PartialEq, Debug, thiserror::Error)]
+pub enum SubjectError {
+    /// It has Pi-hole's options.
+    #[error("an expression has no options such as ;{options}; write {rule}")]
+    Options {
+        /// The expression without them.
+        rule: String,
+        /// The options.
+        options: String,
+    },
+    /// It is a wildcard below this name.
+    #[error("write {0}; everything below it is included")]
+    Wildcard(String),
+    /// Its wildcards are misplaced, or cover a top-level domain.
+    #[error("a name with wildcards is like ads-*.example.net, and no whole top-level domain")]
+    Pattern,
+    /// It is an IP address or a network.
+    #[error("names are blocked, and not addresses")]
+    Address,
+    /// It has characters that host names do not have.
+    #[error("a name has letters, digits, hyphens and dots, such as ads.example.net")]
+    Characters,
+    /// It contains no name.
+    #[error("a name is like ads.example.net")]
+    Empty,
+    /// It contains this name, for example in a URL.
+    #[error("write {0}")]
+    NotBare(String),
+    /// It is this single label.
+    #[error("a name has a dot, such as {0}.com; write {0}. for the whole top-level domain")]
+    SingleLabel(String),
+    /// It is not a domain name.
+    #[error(transparent)]
+    Name(#[from] NameError),
+    /// The regular expression is refused.
+    #[error(transparent)]
+    Expression(#[from] ExpressionError),
 }
 
 impl fmt::Display for Subject {
@@ -38,21 +78,20 @@ impl Subject {
     }
 
     /// Parses a name, a wildcard pattern, or a regular expression. An error explains the syntax.
-    pub fn read(text: &str) -> Result<Subject, String> {
+    pub fn read(text: &str) -> Result<Subject, SubjectError> {
         // Only an expression has a backslash before its dots.
         let expression = expression_within(text).or_else(|| text.contains('\\').then_some(text));
         let expression = match (expression, text.strip_prefix("*.")) {
             (Some(expression), _) => match expression.split_once(';') {
                 Some((rule, options)) => {
-                    return Err(format!("an expression has no options such as ;{options}; write {rule}"));
+                    return Err(SubjectError::Options { rule: rule.to_owned(), options: options.to_owned() });
                 }
                 None => expression.to_owned(),
             },
             (None, Some(name)) if !name.contains('*') && name.contains('.') => {
-                return Err(format!("write {name}; everything below it is included"));
+                return Err(SubjectError::Wildcard(name.to_owned()));
             }
-            _ if text.contains('*') => expression_of(&format!("||{text}^"))
-                .ok_or("a name with wildcards is like ads-*.example.net, and no whole top-level domain")?,
+            _ if text.contains('*') => expression_of(&format!("||{text}^")).ok_or(SubjectError::Pattern)?,
             _ => return read_name(text).map(Subject::Domain),
         };
         check_expression(&expression)?;
@@ -61,25 +100,23 @@ impl Subject {
 }
 
 /// Parses a name, or extracts it from pasted input.
-fn read_name(text: &str) -> Result<Name, String> {
+fn read_name(text: &str) -> Result<Name, SubjectError> {
     if text.parse::<IpAddr>().is_ok() || text.parse::<IpNet>().is_ok() {
-        return Err("names are blocked, and not addresses".to_owned());
+        return Err(SubjectError::Address);
     }
     let name = name_within(text);
     let name = if name.is_ascii() { name.to_owned() } else { idna::domain_to_ascii(name).unwrap_or_default() };
     let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
     if !name.bytes().all(is_usual) || name == "." {
-        return Err("a name has letters, digits, hyphens and dots, such as ads.example.net".to_owned());
+        return Err(SubjectError::Characters);
     }
     if name.is_empty() || text.is_ascii() && name != text {
-        let advice =
-            if name.is_empty() { "a name is like ads.example.net".to_owned() } else { format!("write {name}") };
-        return Err(advice);
+        return Err(if name.is_empty() { SubjectError::Empty } else { SubjectError::NotBare(name) });
     }
     if !name.contains('.') {
-        return Err(format!("a name has a dot, such as {name}.com; write {name}. for the whole top-level domain"));
+        return Err(SubjectError::SingleLabel(name.to_owned()));
     }
-    name.parse().map_err(|error| format!("{error}"))
+    Ok(name.parse()?)
 }
 
 #[cfg(test)]
@@ -104,12 +141,12 @@ mod tests {
             "user@a.example",
             "a.example b.example",
         ] {
-            assert_eq!(read(text), Err("write a.example".to_owned()), "{text}");
+            assert_eq!(read(text), Err(SubjectError::NotBare("a.example".to_owned())), "{text}");
         }
         for text in ["", "/", "a..b", ".", "192.0.2.1", "192.0.2.0/24", "2001:db8::1", "a\\b.example"] {
-            assert!(read(text).is_err_and(|advice| !advice.starts_with("write")), "{text}");
+            assert!(read(text).is_err_and(|advice| !advice.to_string().starts_with("write")), "{text}");
         }
-        assert!(read("facebook").is_err_and(|advice| advice.contains("facebook.com")));
+        assert!(read("facebook").is_err_and(|advice| advice.to_string().contains("facebook.com")));
     }
 
     #[test]
@@ -118,10 +155,12 @@ mod tests {
         assert_eq!(Subject::read("ads-*.example.net"), matching(r"(^|\.)ads-.*\.example\.net$"));
         assert_eq!(Subject::read("/^ads[0-9]+/"), matching("^ads[0-9]+"));
         let advice = "write example.net; everything below it is included".to_owned();
-        assert_eq!(Subject::read("*.example.net"), Err(advice));
+        assert_eq!(Subject::read("*.example.net").map_err(|error| error.to_string()), Err(advice));
         assert_eq!(Subject::read(r"(\.|^)ads\.example$"), matching(r"(\.|^)ads\.example$"));
         assert_eq!(Subject::read(r"ads\.example"), matching(r"ads\.example"));
-        assert!(Subject::read(r"^ads\.;querytype=A").is_err_and(|advice| advice.ends_with(r"write ^ads\.")));
+        assert!(
+            Subject::read(r"^ads\.;querytype=A").is_err_and(|advice| advice.to_string().ends_with(r"write ^ads\."))
+        );
         for text in ["zip.", "ads.example.net", "ads-*.example.net", "/^ads[0-9]+/"] {
             let subject = Subject::read(text).expect("it is right");
             assert_eq!(Subject::read(&subject.to_text()), Ok(subject), "{text}");

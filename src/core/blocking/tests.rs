@@ -290,7 +290,7 @@ fn groups_have_one_name_in_any_letters() {
     decided.make(more(&["2001:db8::1", "192.0.2.17"], &[]));
     let kids = decided.snapshot().state().blocking().group("kids").cloned().expect("the group");
     assert_eq!((kids.clients.len(), kids.is_exempt), (2, true));
-    assert!(decided.refusal(more(&[], &["2001:db8::1", "192.0.2.17"])).contains("`grapevine group remove kids`"));
+    assert!(decided.refusal(more(&[], &["2001:db8::1", "192.0.2.17"])).contains("a group has a client at least"));
     assert_eq!(decided.refusal(more(&[], &["192.0.2.9"])), "192.0.2.9 is not in the group kids");
     decided.make(more(&["198.51.100.0/24"], &[]));
     let part = decided.refusal(more(&[], &["198.51.100.7"]));
@@ -306,7 +306,7 @@ fn groups_have_one_name_in_any_letters() {
 
     decided.make(list("adult", &["KIDS"]));
     let only = decided.refusal(BlockingChange::RemoveGroup("kids".to_owned()));
-    assert!(only.contains("`grapevine blocklist remove adult`"), "{only}");
+    assert!(only.contains("the list adult is only for the group"), "{only}");
     decided.make(group("guests", &["198.51.100.0/24"]));
     decided.make(list("adult", &["guests", "kids"]));
     decided.make(BlockingChange::Pause { group: Some("kids".to_owned()), seconds: 60 });
@@ -314,7 +314,7 @@ fn groups_have_one_name_in_any_letters() {
     let zones = decided.snapshot();
     assert_eq!(zones.state().blocking().lists[0].groups, ["guests"]);
     assert!(zones.state().blocking().group("kids").is_none() && decided.ignored().is_empty());
-    assert!(decided.refusal(names(of_group, &["a.example"], None)).starts_with("there is no group kids; make it"));
+    assert!(decided.refusal(names(of_group, &["a.example"], None)).starts_with("there is no group kids"));
 }
 
 #[test]
@@ -358,7 +358,7 @@ fn the_source_of_a_list_is_a_url_or_a_file() {
         ("file://ns1", "file://NODE/PATH"),
         ("", "is no URL"),
     ] {
-        assert!(checked_source(wrong).is_err_and(|why| why.contains(part)), "{wrong}");
+        assert!(checked_source(wrong).is_err_and(|why| why.to_string().contains(part)), "{wrong}");
     }
 }
 
@@ -451,7 +451,9 @@ fn a_device_stays_in_its_groups_whatever_it_is_called() {
     assert!(decided.refusal(other).contains("the group kids has tablet already"));
     decided.make(device("192.0.2.99", "printer", &[]));
     assert!(
-        decided.refusal(device("192.0.2.99", "tablet", &[])).contains("first run `grapevine device forget printer`")
+        decided
+            .refusal(device("192.0.2.99", "tablet", &[]))
+            .contains("is the device printer, and tablet is another one")
     );
     for (mark, name) in
         [("192.0.2.0/24", "x"), ("192.0.2.1", "new"), ("192.0.2.1", "exempt"), ("192.0.2.1", "a b"), ("192.0.2.1", "")]

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
-use crate::blocking::unfitting;
 use crate::replica::{EntryEdit, Observation, observations_of};
 use crate::secondary::MirroredZone;
 use crate::settings::ClusterSetting;
@@ -87,16 +86,6 @@ pub enum EntryChange {
 impl From<RowChange> for EntryChange {
     fn from(change: RowChange) -> EntryChange {
         EntryChange::Rows(vec![change])
-    }
-}
-
-impl From<TableError> for ChangeRefused {
-    fn from(error: TableError) -> ChangeRefused {
-        match error {
-            TableError::Missing(_) => ChangeRefused::Unknown(error.to_string()),
-            TableError::Invalid(_) | TableError::TooLong(_) => ChangeRefused::Wrong(error.to_string()),
-            _ => ChangeRefused::Unfitting(error.to_string()),
-        }
     }
 }
 
@@ -198,7 +187,7 @@ impl EntryDraft<'_> {
                     && !self.rows.tables().has_trouble::<MirroredZone>(&zone.key(), Trouble::Invalid)
                     && self.zones.get(origin).is_some()
                 {
-                    return unfitting(format!("zone {origin} exists already; delete it first, or choose another"));
+                    return Err(ChangeRefused::ZoneExists(origin.clone()));
                 }
                 self.change(&RowChange::put(zone))?;
             }
@@ -264,7 +253,7 @@ impl EntryDraft<'_> {
     fn add_keys(&mut self, keys: &[TsigKey]) -> Result<(), ChangeRefused> {
         for key in keys {
             if self.rows.tables().get::<TsigKey>(&key.key()).is_some_and(|old| old.value != key) {
-                return unfitting(format!("key {} exists with another secret; remove it first", key.name));
+                return Err(ChangeRefused::KeyExists(key.name.clone()));
             }
             self.rows.change(&RowChange::put(key))?;
         }

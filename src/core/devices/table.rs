@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::blocking::{GroupMember, check_short_name};
-use crate::tables::{Field, Kind, Permission, Role};
+use crate::tables::{Field, InvalidRow, Kind, Permission, Role};
 
 /// A named device.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -26,10 +26,10 @@ impl Kind for Device {
         self.name.clone()
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), InvalidRow> {
         match self.addresses.iter().find(|address| !address.is_single()) {
-            Some(address) => Err(format!("{address} is not the address of a single device")),
-            None => check_short_name(&self.name),
+            Some(address) => Err(InvalidRow::NotOneDevice(address.clone())),
+            None => Ok(check_short_name(&self.name)?),
         }
     }
 }

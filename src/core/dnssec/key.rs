@@ -67,13 +67,13 @@ impl fmt::Display for Algorithm {
 
 /// An algorithm for new keys.
 impl FromStr for Algorithm {
-    type Err = String;
+    type Err = UnknownAlgorithm;
 
-    fn from_str(text: &str) -> Result<Algorithm, String> {
+    fn from_str(text: &str) -> Result<Algorithm, UnknownAlgorithm> {
         match &text.to_ascii_lowercase()[..] {
             "ecdsa" | "ecdsap256sha256" | "13" => Ok(Algorithm::Ecdsa),
             "ed25519" | "15" => Ok(Algorithm::Ed25519),
-            _ => Err("new keys are for ecdsa or ed25519".to_owned()),
+            _ => Err(UnknownAlgorithm),
         }
     }
 }
@@ -233,3 +233,8 @@ pub fn key_tag(dnskey: &[u8]) -> u16 {
         dnskey.chunks(2).map(|pair| u32::from(pair[0]) << 8 | pair.get(1).map_or(0, |low| u32::from(*low))).sum();
     (sum + (sum >> 16)) as u16
 }
+
+/// An algorithm for which no keys are generated.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("new keys are for ecdsa or ed25519")]
+pub struct UnknownAlgorithm;

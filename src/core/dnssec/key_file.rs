@@ -15,9 +15,47 @@ const RSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1
 const RSA_FIELDS: [&str; 8] =
     ["Modulus", "PublicExponent", "PrivateExponent", "Prime1", "Prime2", "Exponent1", "Exponent2", "Coefficient"];
 
+/// Why a file has no private key that can sign.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum KeyFileError {
+    /// It is neither PEM nor in BIND's format.
+    #[error("it is no private key")]
+    NoPrivateKey,
+    /// It has a DNSKEY record instead.
+    #[error("it is no private key: it is the public one; the file of the private one ends in .private")]
+    PublicKey,
+    /// Its PEM is malformed, or is for another algorithm.
+    #[error("it is no private key for {}", usable())]
+    UnusablePem,
+    /// It is for this unsupported algorithm.
+    #[error(
+        "it is for algorithm {}, and Grapevine signs with {}; change the algorithm where the zone is signed now, \
+         and then move it", .0, usable()
+    )]
+    Algorithm(String),
+    /// The key is in an HSM.
+    #[error(
+        "its secret is in a security module (PKCS #11), and not in the file; change to a key in a file where the \
+         zone is signed now, and then move it"
+    )]
+    SecurityModule,
+    /// This field is missing or is not base64.
+    #[error("its field {0} is damaged")]
+    DamagedField(String),
+    /// The RSA key is too long.
+    #[error("it is too long")]
+    RsaTooLong,
+    /// The ECDSA key is too long.
+    #[error("its field PrivateKey is too long")]
+    EcdsaTooLong,
+    /// The key is invalid or too short.
+    #[error("its secret is no key that can sign here; RSA keys need 2048 bits or more")]
+    CannotSign,
+}
+
 /// Reads a private key as BIND, ldns and PowerDNS write it, or a PEM file of Knot or PowerDNS. Its DNSKEY record may
 /// follow, and gives the key's role. Without it, the result lists every possible key, the KSK first.
-pub fn read_key(text: &str) -> Result<Vec<ZoneKey>, String> {
+pub fn read_key(text: &str) -> Result<Vec<ZoneKey>, KeyFileError> {
     let (algorithms, secret) = if text.contains("-----BEGIN") { from_pem(text)? } else { from_fields(text)? };
     let uses = algorithms.iter().flat_map(|algorithm| [(*algorithm, true), (*algorithm, false)]);
     let mut keys: Vec<ZoneKey> =
@@ -27,7 +65,7 @@ pub fn read_key(text: &str) -> Result<Vec<ZoneKey>, String> {
     }
     keys.sort_by_key(|key| !key.is_named());
     if keys.is_empty() {
-        return Err("its secret is no key that can sign here; RSA keys need 2048 bits or more".to_owned());
+        return Err(KeyFileError::CannotSign);
     }
     Ok(keys)
 }
@@ -53,7 +91,7 @@ pub(super) fn field<'t>(text: &'t str, name: &str) -> Option<&'t str> {
 /// The algorithms that a secret can be for, and the secret.
 type ReadSecret = (Vec<Algorithm>, Vec<u8>);
 
-fn from_pem(text: &str) -> Result<ReadSecret, String> {
+fn from_pem(text: &str) -> Result<ReadSecret, KeyFileError> {
     let read = || {
         let (label, document) = SecretDocument::from_pem(text.trim()).ok()?;
         match label {
@@ -78,7 +116,7 @@ fn from_pem(text: &str) -> Result<ReadSecret, String> {
             }
         })
     };
-    read().ok_or_else(|| format!("it is no private key for {}", usable()))
+    read().ok_or(KeyFileError::UnusablePem)
 }
 
 /// A private scalar. Some programs omit its leading zeros, and Knot adds one.
@@ -93,41 +131,28 @@ fn usable() -> String {
     format!("{} or {}", others.join(", "), last.1)
 }
 
-fn from_fields(text: &str) -> Result<ReadSecret, String> {
+fn from_fields(text: &str) -> Result<ReadSecret, KeyFileError> {
     let field = |name: &str| field(text, name);
     let bytes = |name: &str| {
         let value = field(name).and_then(|value| data_encoding::BASE64.decode(value.as_bytes()).ok());
-        value.ok_or_else(|| format!("its field {name} is damaged"))
+        value.ok_or_else(|| KeyFileError::DamagedField(name.to_owned()))
     };
     let Some(algorithm) = field("Algorithm") else {
-        let public = if text.contains("DNSKEY") {
-            ": it is the public one; the file of the private one ends in .private"
-        } else {
-            ""
-        };
-        return Err(format!("it is no private key{public}"));
+        return Err(if text.contains("DNSKEY") { KeyFileError::PublicKey } else { KeyFileError::NoPrivateKey });
     };
     if field("Engine").is_some() || field("Label").is_some() {
-        return Err(
-            "its secret is in a security module (PKCS #11), and not in the file; change to a key in a file where the \
-                    zone is signed now, and then move it"
-                .to_owned(),
-        );
+        return Err(KeyFileError::SecurityModule);
     }
     let known = algorithm.split(' ').next().and_then(|number| Algorithm::with_number(number.parse().ok()?));
     let secret = match known {
         None => {
-            return Err(format!(
-                "it is for algorithm {algorithm}, and Grapevine signs with {}; change the algorithm where the zone is signed \
-                 now, and then move it",
-                usable()
-            ));
+            return Err(KeyFileError::Algorithm(algorithm.to_owned()));
         }
         Some(Algorithm::Rsa | Algorithm::RsaSha512) => {
             let numbers: Vec<Vec<u8>> = RSA_FIELDS.iter().map(|name| bytes(name)).collect::<Result<_, _>>()?;
-            rsa_der(&numbers).ok_or("it is too long")?
+            rsa_der(&numbers).ok_or(KeyFileError::RsaTooLong)?
         }
-        Some(Algorithm::Ecdsa) => number(&bytes("PrivateKey")?).ok_or("its field PrivateKey is too long")?,
+        Some(Algorithm::Ecdsa) => number(&bytes("PrivateKey")?).ok_or(KeyFileError::EcdsaTooLong)?,
         Some(Algorithm::Ed25519) => bytes("PrivateKey")?,
     };
     Ok((known.into_iter().collect(), secret))
@@ -174,7 +199,7 @@ K0Zv7MnU8A==
         assert_eq!(key.dnskey()[..4], [1, 1, 3, 13]);
         assert_eq!(read_key(PRIVATE).map(|keys| keys[1].dnskey()[..2].to_vec()), Ok(vec![1, 0]));
 
-        let refused = |text: &str| read_key(text).expect_err("it is none");
+        let refused = |text: &str| read_key(text).expect_err("it is none").to_string();
         assert!(refused("Algorithm: 5 (RSASHA1)\nModulus: AQ==\n").contains("algorithm 5 (RSASHA1)"));
         assert!(refused("Algorithm: 8 (RSASHA256)\nModulus: AQ==\n").contains("PublicExponent"));
         assert!(refused("example.test. IN DNSKEY 257 3 13 U6Yy\n").contains(".private"));

@@ -30,9 +30,9 @@ mod upkeep;
 mod zone_signer;
 
 pub use chain::Denial;
-pub use key::{Algorithm, ZoneKey, key_tag};
-pub use key_file::{public_key, read_key};
-pub use key_stage::{KeyStage, is_revoked};
+pub use key::{Algorithm, UnknownAlgorithm, ZoneKey, key_tag};
+pub use key_file::{KeyFileError, public_key, read_key};
+pub use key_stage::{KeyStage, LeavingReason, is_revoked};
 pub use parent::{Departure, ParentNote, ParentRecords};
 pub use parent_answer::ParentAnswer;
 pub use period::{PARTS, Period};

@@ -6,6 +6,6 @@ mod sealer;
 mod secret_url;
 
 pub use key_change::{KeyChange, KeyStep, KeyText};
-pub use sealed_url::without_root;
+pub use sealed_url::LockedUrl;
 pub use sealer::KeySealer;
 pub use secret_url::{HIDDEN, SEAL_MARK, is_sealed_url, shown_url, without_secrets};

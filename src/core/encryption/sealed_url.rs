@@ -13,11 +13,12 @@ use crate::zone::{Change, Rdata, Record, RecordKey, RecordType, Zone, rdata};
 /// key as a URL and have it sent somewhere.
 const PURPOSE: &str = "list ";
 
-/// Why the URL of a list cannot be decrypted, and the remedy.
-pub fn without_root(list: &str) -> String {
-    format!(
-        "its URL is sealed with a key that this cluster does not have: `grapevine blocklist add {list} URL` stores it again"
-    )
+/// The URL of a list cannot be decrypted.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("its URL is sealed with a key that this cluster does not have")]
+pub struct LockedUrl {
+    /// The name of the list.
+    pub list: String,
 }
 
 impl KeySealer {

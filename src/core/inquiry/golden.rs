@@ -15,7 +15,7 @@ use crate::querylog::{
     AnswerSource, AskingClient, FoundQueries, GapCause, KeptQuery, KeptSpan, QueryGap, QuerySearch, WantedAnswers,
     WantedClients, WantedNames,
 };
-use crate::report::{MemberHealth, NodeDetails, NodeReport, NodeVitals, OwnAnswer};
+use crate::report::{DiskFault, MemberHealth, NodeDetails, NodeReport, NodeVitals, OwnAnswer};
 use crate::resolution::{OutsideQuestion, SharedAnswer, UpstreamFacts};
 use crate::secondary::{MirrorState, MirroredZone};
 use crate::service_address::{Impairment, OtherMachine, RouterSession, RouterState, ServiceReport, ServiceState};
@@ -323,6 +323,7 @@ fn the_golden_answers_between_members() {
         upstreams: Some(upstreams),
         details_version: 300,
         details: Some(details),
+        disk_fault: Some(DiskFault::Full),
     };
     golden.value("NodeDetails", &report.details);
     golden.value("NodeReport", &report);

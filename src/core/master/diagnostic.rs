@@ -44,6 +44,9 @@ pub struct Diagnostic {
     pub source_line: String,
     /// The number of characters in `source_line` before the position.
     pub caret: u32,
+    /// Whether it reports a record that is skipped because its owner is not in the zone.
+    #[serde(skip)]
+    pub is_out_of_zone: bool,
 }
 
 /// Whether a text has a no-break space, which looks like a blank and divides nothing.
@@ -77,7 +80,16 @@ impl Diagnostic {
                 .push_str("; the line has a no-break space, as in text from a web page: replace it by an ordinary one");
         }
         let column = characters(&text[start..at]).count() as u32 + 1;
-        Diagnostic { path: path.to_owned(), line, column, level, message, source_line, caret: caret as u32 }
+        Diagnostic {
+            path: path.to_owned(),
+            line,
+            column,
+            level,
+            message,
+            source_line,
+            caret: caret as u32,
+            is_out_of_zone: false,
+        }
     }
 
     /// The finding, its line, and a caret below the position.

@@ -11,8 +11,7 @@ use super::Level;
 use super::entry::{EntryKind, GenerateEntry};
 use super::lexer::{Extent, Lexer, Token};
 use super::parser::{Parser, ReadState, header, read_owner};
-use super::rdata::number;
-use super::rdata::{self, TextError};
+use super::rdata::{self, TextError, number};
 use crate::zone::{Name, Rdata, RecordType, is_wire_at_or_below};
 
 /// The most records that all `$GENERATE` lines of a zone may create: one for each address of a network such as
@@ -69,9 +68,7 @@ impl Parser<'_> {
             let text = expand(&owner_parts, value);
             read_owner(&Token { text: &text, at: owner.at, quoted: false, glued: false }, &place.origin, &mut name)?;
             if !is_wire_at_or_below(&name, self.origin.as_wire()) {
-                let message =
-                    format!("{} is not in the zone {} and is left out", Name::from_valid_wire(&name), self.origin);
-                self.report(place, (extent.start, extent.line), owner.at, Level::Warning, message);
+                self.report_out_of_zone(place, (extent.start, extent.line), owner.at, &Name::from_valid_wire(&name));
                 continue;
             }
             let text = expand(&value_parts, value);

@@ -278,8 +278,7 @@ impl<'i> Parser<'i> {
         let in_zone = is_wire_at_or_below(owner, self.origin.as_wire());
         if !in_zone && !extent.indented {
             let owner = Name::from_valid_wire(owner);
-            let message = format!("{owner} is not in the zone {} and is left out", self.origin);
-            self.report(place, (extent.start, extent.line), tokens[0].at, Level::Warning, message);
+            self.report_out_of_zone(place, (extent.start, extent.line), tokens[0].at, &owner);
         }
         let header = header(rest, tokens)?;
         let rtype = header.rtype;
@@ -432,6 +431,16 @@ impl<'i> Parser<'i> {
         let known = if level == Level::Error { self.errors } else { self.warnings };
         if known < MAX_REPORTED {
             self.keep(Diagnostic::new(path, &place.text, entry, at, level, message));
+        }
+    }
+
+    /// Warns that a record is skipped because its owner is not in the zone.
+    pub(super) fn report_out_of_zone(&mut self, place: &ReadState, entry: (usize, u32), at: usize, owner: &Name) {
+        if self.warnings < MAX_REPORTED {
+            let path = &self.sources[place.source as usize].path;
+            let message = format!("{owner} is not in the zone {} and is left out", self.origin);
+            let warning = Diagnostic::new(path, &place.text, entry, at, Level::Warning, message);
+            self.keep(Diagnostic { is_out_of_zone: true, ..warning });
         }
     }
 

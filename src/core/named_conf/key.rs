@@ -2,7 +2,7 @@
 
 use data_encoding::BASE64;
 
-use super::left_out::LeftOuts;
+use super::left_out::{LeftOutReason, LeftOuts};
 use super::syntax::{Statement, SyntaxError, parse};
 use crate::access::TsigKey;
 
@@ -61,7 +61,7 @@ impl KeyFile {
         let keys = statements.iter().filter(|statement| is_key(statement));
         for key in keys.filter(|key| key.word(1).is_some_and(is_left_out)) {
             let name = key.word(1).unwrap_or_default();
-            left_out.add(&key.place, format!("key {name}"), None, "only `rndc` uses it, to control BIND");
+            left_out.add(&key.place, format!("key {name}"), None, LeftOutReason::ControlKey);
             self.unusable.retain(|(other, _)| other != name);
             self.keys.retain(|other| name.parse().ok().as_ref() != Some(&other.name));
         }

@@ -1,4 +1,4 @@
-//! Statements that have no counterpart here, each with the way to make up for it.
+//! Statements that have no counterpart here, each with the reason.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,7 +7,8 @@ use std::net::{IpAddr, SocketAddr};
 use ipnet::IpNet;
 
 use super::syntax::{Place, Statement, last};
-use crate::zone::Name;
+use crate::access::RuleError;
+use crate::zone::{Name, NameError};
 
 /// The most zones that one line names.
 const MAX_NAMED: usize = 3;
@@ -21,8 +22,62 @@ pub struct LeftOut {
     pub what: String,
     /// The zones that it stands in. None if it is for the whole server.
     pub zones: Vec<Name>,
-    /// What follows from it, and the command or setting that makes up for it.
-    pub advice: String,
+    /// Why it is left out.
+    pub reason: LeftOutReason,
+}
+
+/// Why a statement is not imported.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum LeftOutReason {
+    /// The statement is not imported, and no setting corresponds to it.
+    Unsupported,
+    /// A setting corresponds to it.
+    Setting {
+        /// The key of the setting.
+        key: &'static str,
+        /// Its values, if they could be converted.
+        values: Vec<String>,
+    },
+    /// The key is only for `rndc`.
+    ControlKey,
+    /// The primaries of a zone have different TSIG keys.
+    SeveralKeys,
+    /// The name of a zone is invalid.
+    InvalidName(NameError),
+    /// A zone notifies these servers, which can only be set for all zones.
+    AlsoNotify(Vec<String>),
+    /// The class of a zone is not IN.
+    OtherClass,
+    /// Only this other view has the zones.
+    OtherView(String),
+    /// An included file cannot be read, for this reason.
+    MissingInclude(String),
+    /// It results in an invalid access rule.
+    InvalidRule(RuleError),
+    /// No access rule can express an element of an address match list.
+    Clients {
+        /// The action that the list allows.
+        action: &'static str,
+        /// The zone.
+        origin: Name,
+    },
+    /// It is `update-policy local`, whose key is a session key.
+    LocalPolicy,
+    /// It is a grant after a denial.
+    AfterDenial,
+    /// It is not a grant.
+    Denial,
+    /// The key of a grant has a wildcard.
+    KeyWildcard,
+    /// The name of a grant is not in its zone.
+    OutsideZone {
+        /// The name.
+        name: Name,
+        /// The zone.
+        origin: Name,
+    },
+    /// A grant has this unsupported rule type.
+    RuleType(String),
 }
 
 impl fmt::Display for LeftOut {
@@ -37,7 +92,7 @@ impl fmt::Display for LeftOut {
                 write!(f, " of {} zones ({}{more})", zones.len(), named.join(", "))?;
             }
         }
-        write!(f, ": {}", self.advice)
+        Ok(())
     }
 }
 
@@ -45,35 +100,26 @@ impl fmt::Display for LeftOut {
 #[derive(Debug, Default)]
 pub(super) struct LeftOuts {
     found: Vec<LeftOut>,
-    known: BTreeMap<(String, String), usize>,
+    known: BTreeMap<(String, LeftOutReason), usize>,
 }
 
 impl LeftOuts {
-    pub(super) fn add(
-        &mut self,
-        place: &Place,
-        what: impl Into<String>,
-        zone: Option<&Name>,
-        advice: impl Into<String>,
-    ) {
-        let (what, advice) = (what.into(), advice.into());
-        let at = *self.known.entry((what.clone(), advice.clone())).or_insert(self.found.len());
+    pub(super) fn add(&mut self, place: &Place, what: impl Into<String>, zone: Option<&Name>, reason: LeftOutReason) {
+        let what = what.into();
+        let at = *self.known.entry((what.clone(), reason.clone())).or_insert(self.found.len());
         if at == self.found.len() {
-            self.found.push(LeftOut { place: place.clone(), what, zones: Vec::new(), advice });
+            self.found.push(LeftOut { place: place.clone(), what, zones: Vec::new(), reason });
         }
         self.found[at].zones.extend(zone.cloned());
     }
 
-    /// Adds a statement for which the table below has an advice. Other statements need no counterpart.
+    /// Adds a statement, unless it is imported elsewhere or needs no counterpart.
     pub(super) fn add_statement(&mut self, statement: &Statement, zone: Option<&Name>) {
         let name = statement.name();
         if let Some((key, values)) = setting(statement) {
-            let values = if values.is_empty() { "VALUE…".to_owned() } else { values.join(" ") };
-            self.add(&statement.place, name, zone, format!("`grapevine settings set {key} {values}`"));
-        } else if let Some((_, advice)) = ADVICE.iter().find(|(names, _)| names.contains(&name)) {
-            self.add(&statement.place, name, zone, *advice);
+            self.add(&statement.place, name, zone, LeftOutReason::Setting { key, values });
         } else if !HANDLED.contains(&name) {
-            self.add(&statement.place, name, zone, "it has no counterpart here");
+            self.add(&statement.place, name, zone, LeftOutReason::Unsupported);
         }
     }
 
@@ -160,30 +206,3 @@ fn setting(statement: &Statement) -> Option<(&'static str, Vec<String>)> {
         _ => return None,
     })
 }
-
-const UPSTREAMS: &str = "name the resolvers with `grapevine settings set resolver.upstreams ADDRESS…`";
-const RESOLVING: &str = "name the clients with `grapevine settings set resolver.allow NETWORK…`";
-const SIGNED: &str = "the zone is served without signatures, and a validating resolver refuses it while its parent has a DS \
-                      record: import the signed zone with `--from ADDRESS`, or remove the DS record first";
-const ENCRYPTED: &str = "give the certificate and addresses in [dns.tls] of grapevine.toml";
-
-/// Statements that people would miss, and what to do.
-const ADVICE: &[(&[&str], &str)] = &[
-    (
-        &["allow-query", "allow-query-on", "blackhole", "match-clients", "match-destinations"],
-        "everybody who reaches a node gets answers: let it listen on internal addresses only (`--dns`), or use a firewall",
-    ),
-    (&["forward"], UPSTREAMS),
-    (&["recursion", "allow-recursion-on"], RESOLVING),
-    (
-        &["listen-on", "listen-on-v6", "port"],
-        "name the addresses as `listen` in [dns] of grapevine.toml, or with `--dns`",
-    ),
-    (&["trust-anchors", "trusted-keys", "managed-keys"], "`grapevine settings set resolver.validate true`"),
-    (&["dnssec-policy", "auto-dnssec", "inline-signing"], SIGNED),
-    (&["catalog-zones"], "mirror the catalog with `grapevine zone mirror CATALOG ADDRESS --catalog`"),
-    (&["rrset-order", "sortlist"], "`grapevine settings set dns.rotate true` changes the order of records"),
-    (&["max-cache-size"], "set `cache-size` in [resolver] of grapevine.toml"),
-    (&["tls", "http"], ENCRYPTED),
-    (&["dyndb", "dlz", "database"], "zones in a database are transferred: import them with `--from ADDRESS`"),
-];

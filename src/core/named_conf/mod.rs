@@ -1,7 +1,7 @@
 //! The configuration of BIND (`named.conf`): its syntax, and the parts of it that a cluster can take over.
 //!
 //! This module is pure: the caller reads the files. [`parse`] returns statements, [`BindServer::read`] finds the zones, keys
-//! and rights in them, and lists every statement that has no counterpart here, with the way to make up for it.
+//! and rights in them, and lists every statement that has no counterpart here, with the reason.
 
 mod clients;
 mod key;
@@ -14,7 +14,7 @@ mod tests;
 mod zones;
 
 pub use key::{KeyFile, read_keys};
-pub use left_out::LeftOut;
+pub use left_out::{LeftOut, LeftOutReason};
 pub use server::{BindServer, Choice};
 pub use syntax::{Load, Place, Statement, SyntaxError, expand, parse};
-pub use zones::{BindZone, ZoneSource};
+pub use zones::{BindZone, NoContent, ZoneSource};

@@ -1,7 +1,7 @@
 //! What the clients of a zone may do, as rules of `grapevine access`.
 
 use super::clients::{Acls, clients};
-use super::left_out::LeftOuts;
+use super::left_out::{LeftOutReason, LeftOuts};
 use super::syntax::{Statement, last};
 use crate::access::AccessRule;
 use crate::zone::Name;
@@ -21,7 +21,7 @@ pub(super) fn rules(
     let mut found = Vec::new();
     let mut add = |text: String, statement: &Statement, left_out: &mut LeftOuts| match text.parse::<AccessRule>() {
         Ok(rule) => found.push(rule),
-        Err(error) => left_out.add(&statement.place, statement.name(), Some(origin), error.to_string()),
+        Err(error) => left_out.add(&statement.place, statement.name(), Some(origin), LeftOutReason::InvalidRule(error)),
     };
     for (list, action) in RIGHTS {
         let Some(statement) = settings.iter().find_map(|of| last(of, &[list])) else { continue };
@@ -30,16 +30,14 @@ pub(super) fn rules(
             add(format!("{client} {action} {origin}"), statement, left_out);
         }
         for element in clients.left_out {
-            let advice =
-                format!("add a rule for the clients that are meant: `grapevine access add CLIENT {action} {origin}`");
-            left_out.add(&statement.place, format!("{list} with {element}"), Some(origin), advice);
+            let reason = LeftOutReason::Clients { action, origin: origin.clone() };
+            left_out.add(&statement.place, format!("{list} with {element}"), Some(origin), reason);
         }
     }
     if let Some(policy) = settings.first().and_then(|own| last(own, &["update-policy"])) {
         if policy.word(1) == Some("local") {
-            let advice = "its key is made anew at each start of named: make one with `grapevine tsig add NAME`, and allow it \
-                          with `grapevine access add NAME update ZONE`";
-            left_out.add(&policy.place, "update-policy local", Some(origin), advice);
+            let reason = LeftOutReason::LocalPolicy;
+            left_out.add(&policy.place, "update-policy local", Some(origin), reason);
         }
         for (at, grant) in policy.block().iter().enumerate() {
             match granted(grant, origin) {
@@ -53,9 +51,8 @@ pub(super) fn rules(
                 // The first line that fits counts, so later ones allow less than they say.
                 for later in &policy.block()[at + 1..] {
                     let words: Vec<&str> = later.words().collect();
-                    let advice =
-                        "it comes after a denial, which no rule can say: add what is meant with `grapevine access add`";
-                    left_out.add(&later.place, format!("`{}`", words.join(" ")), Some(origin), advice);
+                    let reason = LeftOutReason::AfterDenial;
+                    left_out.add(&later.place, format!("`{}`", words.join(" ")), Some(origin), reason);
                 }
                 break;
             }
@@ -65,13 +62,13 @@ pub(super) fn rules(
 }
 
 /// The rules for one line of an `update-policy`: `grant KEY KIND [NAME] [TYPES]`.
-fn granted(grant: &Statement, origin: &Name) -> Result<Vec<String>, String> {
+fn granted(grant: &Statement, origin: &Name) -> Result<Vec<String>, LeftOutReason> {
     let words: Vec<&str> = grant.words().collect();
     let ["grant", key, kind, rest @ ..] = &words[..] else {
-        return Err("no rule denies anything: what is not allowed is refused".to_owned());
+        return Err(LeftOutReason::Denial);
     };
     if key.contains('*') {
-        return Err("a rule names one key: add one for each with `grapevine access add KEY update ZONE`".to_owned());
+        return Err(LeftOutReason::KeyWildcard);
     }
     let key = format!("{}.", key.trim_end_matches('.'));
     let has_name = !matches!(*kind, "zonesub");
@@ -87,9 +84,7 @@ fn granted(grant: &Statement, origin: &Name) -> Result<Vec<String>, String> {
     let name = match Name::parse(name.as_bytes(), Some(&Name::root())) {
         Ok(name) if name.is_at_or_below(origin) => name.to_string(),
         Ok(name) if matches!(*kind, "name" | "subdomain" | "wildcard") => {
-            return Err(format!(
-                "{name} is not in the zone, so this line allows nothing: name all of it, as in x.{origin}"
-            ));
+            return Err(LeftOutReason::OutsideZone { name, origin: origin.clone() });
         }
         _ => String::new(),
     };
@@ -103,7 +98,7 @@ fn granted(grant: &Statement, origin: &Name) -> Result<Vec<String>, String> {
         "self" => vec!["self".to_owned()],
         "selfsub" => vec!["self".to_owned(), below(&key)],
         "selfwild" => vec![below(&key)],
-        other => return Err(format!("no rule can say {other}: add what is meant with `grapevine access add`")),
+        other => return Err(LeftOutReason::RuleType(other.to_owned())),
     };
     Ok(names
         .iter()

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::clients::Acls;
 use super::key::KeyFile;
-use super::left_out::{LeftOut, LeftOuts};
+use super::left_out::{LeftOut, LeftOutReason, LeftOuts};
 use super::rules::rules;
 use super::syntax::{Statement, last};
 use super::zones::{BindZone, Remote, Remotes, ZoneSource, source};
@@ -66,7 +66,7 @@ impl BindServer {
             let origin = match text.parse::<Name>() {
                 Ok(origin) => origin,
                 Err(error) => {
-                    left_out.add(&zone.place, format!("zone {text:?}"), None, error.to_string());
+                    left_out.add(&zone.place, format!("zone {text:?}"), None, LeftOutReason::InvalidName(error));
                     continue;
                 }
             };
@@ -79,9 +79,8 @@ impl BindServer {
                 zone.block().iter().for_each(|statement| left_out.add_statement(statement, Some(&origin)));
                 if let Some(list) = settings.iter().find_map(|of| last(of, &["also-notify"])) {
                     let servers: Vec<String> = remotes.servers(list).iter().map(notified).collect();
-                    let advice =
-                        format!("`grapevine settings set dns.also-notify {}`, for all zones", servers.join(" "));
-                    left_out.add(&list.place, "also-notify", Some(&origin), advice);
+                    let reason = LeftOutReason::AlsoNotify(servers);
+                    left_out.add(&list.place, "also-notify", Some(&origin), reason);
                 }
             }
             zones.push(BindZone { origin, place: zone.place.clone(), source });
@@ -91,23 +90,23 @@ impl BindServer {
         for zone in statements.iter().chain(of_view).filter(|zone| zone.name() == "zone" && !is_internet(zone, "zone"))
         {
             let name = zone.word(1).unwrap_or_default();
-            left_out.add(&zone.place, format!("zone {name:?}"), None, "nodes serve only zones of the class IN");
+            left_out.add(&zone.place, format!("zone {name:?}"), None, LeftOutReason::OtherClass);
         }
         for (other, only) in only_elsewhere(statements, view, &zones) {
             let name = other.word(1).unwrap_or_default();
-            let advice = format!("import them with `--view {name}` as well, if everybody may see them");
+            let reason = LeftOutReason::OtherView(name.to_owned());
             left_out.add(
                 &other.place,
                 format!("the zones that only view {name} has, {}", only.join(", ")),
                 None,
-                advice,
+                reason,
             );
         }
         for include in statements.iter().filter(|statement| statement.name() == "include") {
             let words: Vec<&str> = include.words().collect();
             let [_, name, why, ..] = words[..] else { continue };
-            let advice = format!("{why}; its zones and keys are missing here: `named-checkconf -p` prints them too");
-            left_out.add(&include.place, format!("include {name:?}"), None, advice);
+            let reason = LeftOutReason::MissingInclude(why.to_owned());
+            left_out.add(&include.place, format!("include {name:?}"), None, reason);
         }
         let keys = KeyFile::of(statements).without_control(statements, &mut left_out);
         Ok(BindServer {

@@ -55,7 +55,10 @@ fn included_files_take_the_place_of_their_statement_and_missing_ones_are_named()
     assert_eq!(asked, ["zones /var", "body /var", "gone /var"]);
     let server = BindServer::read(&found, None).expect("no views");
     assert_eq!(server.zones.iter().map(|zone| zone.place.to_string()).collect::<Vec<_>>(), ["zones:1", "named.conf:1"]);
-    assert!(shown(&server.left_out)[0].contains("\"gone\": no such file"), "{:?}", server.left_out);
+    assert!(shown(&server.left_out)[0].ends_with("include \"gone\""), "{:?}", server.left_out);
+    assert!(
+        matches!(&server.left_out[0].reason, LeftOutReason::MissingInclude(why) if why.starts_with("no such file"))
+    );
     let endless = expand(parse("a", "include \"a\";").expect("well-formed"), &mut |name, _| {
         Ok(vec![(name.to_owned(), "include \"a\";".to_owned())])
     });
@@ -81,9 +84,11 @@ fn zones_are_found_with_their_files_and_primaries() {
     assert_eq!(sources[0], &ZoneSource::File("corp.db".to_owned()));
     assert_eq!(sources[1], &ZoneSource::Primaries(addresses.to_vec(), None));
     assert_eq!(sources[2], &ZoneSource::Primaries(vec!["192.0.2.9:53".to_owned()], "xfr".parse().ok()));
-    for (at, reason) in [(3, "named-compilezone"), (4, "fwd.example=192.0.2.5"), (5, "root servers")] {
-        assert!(matches!(sources[at], ZoneSource::Nothing(why) if why.contains(reason)), "{:?}", sources[at]);
-    }
+    assert!(matches!(sources[3], ZoneSource::Nothing(NoContent::BinaryFile(_))));
+    assert!(
+        matches!(sources[4], ZoneSource::Nothing(NoContent::Forwarded { servers, .. }) if servers[0].starts_with("192.0.2.5"))
+    );
+    assert_eq!(sources[5], &ZoneSource::Nothing(NoContent::Hints));
     assert_eq!(sources.len(), 6);
 }
 
@@ -99,8 +104,9 @@ fn a_view_must_be_chosen_if_there_are_several() {
     assert_eq!(chosen.zones.len(), 1);
     assert_eq!(chosen.zones[0].source, ZoneSource::File("out.db".to_owned()));
     let left_out = shown(&chosen.left_out);
-    assert!(left_out[0].starts_with("named.conf:1: match-clients: everybody"));
-    assert!(left_out[1].contains("only view in has, x.example.") && left_out[1].contains("--view in"), "{left_out:?}");
+    assert_eq!(left_out[0], "named.conf:1: match-clients");
+    assert!(left_out[1].contains("only view in has, x.example."), "{left_out:?}");
+    assert_eq!(chosen.left_out[1].reason, LeftOutReason::OtherView("in".to_owned()));
 }
 
 #[test]
@@ -162,17 +168,20 @@ fn what_is_left_out_is_one_line_for_all_zones_that_have_it() {
     let zones: String = ('a'..='f')
         .map(|name| format!("zone \"{name}.example\" {{ type primary; file \"z\"; dnssec-policy default; also-notify {{ 192.0.2.7 key k; }}; }};\n"))
         .collect();
-    let left_out = shown(
-        &only(&format!("options {{ pid-file none; forwarders {{ 9.9.9.9; }}; zone-statistics yes; }};\n{zones}"))
-            .left_out,
+    let left_out =
+        only(&format!("options {{ pid-file none; forwarders {{ 9.9.9.9; }}; zone-statistics yes; }};\n{zones}"))
+            .left_out;
+    assert_eq!(
+        left_out[0].to_string(),
+        "named.conf:2: dnssec-policy of 6 zones (a.example., b.example., c.example., …)"
     );
-    assert_eq!(left_out.len(), 4, "{left_out:#?}");
-    assert!(
-        left_out[0]
-            .starts_with("named.conf:2: dnssec-policy of 6 zones (a.example., b.example., c.example., …): the zone is")
-    );
-    assert!(left_out[1].contains("settings set dns.also-notify 192.0.2.7#k`"));
-    assert!(left_out[2].contains("settings set resolver.upstreams 9.9.9.9`") && left_out[3].contains("no counterpart"));
+    let expected = [
+        LeftOutReason::Unsupported,
+        LeftOutReason::AlsoNotify(vec!["192.0.2.7#k".to_owned()]),
+        LeftOutReason::Setting { key: "resolver.upstreams", values: vec!["9.9.9.9".to_owned()] },
+        LeftOutReason::Unsupported,
+    ];
+    assert_eq!(Vec::from_iter(left_out.into_iter().map(|left_out| left_out.reason)), expected);
 }
 
 #[test]
@@ -217,7 +226,7 @@ fn the_key_that_controls_bind_is_no_key_of_the_cluster() {
         let server = BindServer::read(&statements, None).expect("no views");
         let names: Vec<String> = server.keys.keys.iter().map(|key| key.name.to_string()).collect();
         assert_eq!(names, [expected], "{text}");
-        let told = server.left_out.iter().any(|left_out| left_out.advice.contains("rndc"));
+        let told = server.left_out.iter().any(|left_out| left_out.reason == LeftOutReason::ControlKey);
         assert_eq!(told, expected == "acme.", "{text}");
     }
 }

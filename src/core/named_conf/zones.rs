@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
-use super::left_out::LeftOuts;
+use super::left_out::{LeftOutReason, LeftOuts};
 use super::syntax::{Place, Statement, last};
 use crate::zone::Name;
 
@@ -33,7 +33,40 @@ pub enum ZoneSource {
     /// Other servers that the configuration does not name, for this reason.
     UnknownPrimaries(&'static str),
     /// The zone has no content of its own that could be taken over, for this reason.
-    Nothing(String),
+    Nothing(NoContent),
+}
+
+/// Why a zone has no content that can be imported.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum NoContent {
+    /// Its file has this binary format.
+    BinaryFile(String),
+    /// It is a primary zone without a file.
+    NoFile,
+    /// It is a local copy of the root zone (RFC 8806).
+    RootMirror,
+    /// It has the root hints.
+    Hints,
+    /// Its queries go to other servers.
+    Forwarded {
+        /// Its type, such as `forward` or `stub`.
+        kind: String,
+        /// The servers.
+        servers: Vec<String>,
+    },
+    /// It has this unsupported type.
+    OtherType(String),
+    /// It refers to this view, which lacks it.
+    NotInView(String),
+    /// It has no type.
+    NoType,
+}
+
+impl NoContent {
+    /// Whether the running server can transfer the zone all the same.
+    pub fn is_transferable(&self) -> bool {
+        matches!(self, NoContent::BinaryFile(_) | NoContent::NoFile)
+    }
 }
 
 /// The named lists of servers in a configuration, and the keys for single servers.
@@ -112,20 +145,17 @@ pub(super) fn source(
     match last(own, &["type"]).and_then(|kind| kind.word(1)) {
         Some("primary" | "master") => {
             if let Some(format) = value(&["masterfile-format"]).filter(|format| *format != "text") {
-                return ZoneSource::Nothing(format!(
-                    "its file is not text but {format}: convert it with `named-compilezone -f {format} -F text -o NEW \
-                     {origin} FILE`, or import it with `--from ADDRESS`"
-                ));
+                return ZoneSource::Nothing(NoContent::BinaryFile(format.to_owned()));
             }
             match last(own, &["file"]).and_then(|file| file.word(1)) {
                 Some(file) => ZoneSource::File(file.to_owned()),
-                None => ZoneSource::Nothing("it names no file; import it with `--from ADDRESS`".to_owned()),
+                None => ZoneSource::Nothing(NoContent::NoFile),
             }
         }
         Some("secondary" | "slave" | "mirror") => {
             let Some(list) = last(own, &["primaries", "masters"]) else {
                 if origin.is_root() {
-                    return ZoneSource::Nothing("it is a copy of the root zone, which no node needs".to_owned());
+                    return ZoneSource::Nothing(NoContent::RootMirror);
                 }
                 return ZoneSource::UnknownPrimaries("it names no primaries");
             };
@@ -135,28 +165,23 @@ pub(super) fn source(
             }
             let key = servers.iter().find_map(|server| server.key.clone());
             if servers.iter().any(|server| server.key != key) {
-                let advice = "all primaries of a zone share one key: mirror it again with the right one (`grapevine zone \
-                              mirror ZONE ADDRESS… --key NAME`)";
-                left_out.add(&list.place, "the different keys for its primaries", Some(origin), advice);
+                let reason = LeftOutReason::SeveralKeys;
+                left_out.add(&list.place, "the different keys for its primaries", Some(origin), reason);
             }
             let addresses = servers.iter().map(|server| server.address.to_string()).collect();
             ZoneSource::Primaries(addresses, key.and_then(|key| key.parse().ok()))
         }
-        Some("hint") => ZoneSource::Nothing("it only names the root servers, which no node needs".to_owned()),
+        Some("hint") => ZoneSource::Nothing(NoContent::Hints),
         Some(kind @ ("forward" | "stub" | "static-stub")) => {
             let list = last(own, &["forwarders", "server-addresses", "primaries", "masters"]);
             let servers: Vec<String> =
                 list.map(|list| remotes.servers(list)).unwrap_or_default().iter().map(Remote::text).collect();
-            ZoneSource::Nothing(format!(
-                "its type is {kind}: add it to the routes, `grapevine settings set resolver.routes {}={}`",
-                origin.to_string().trim_end_matches('.'),
-                servers.join(",")
-            ))
+            ZoneSource::Nothing(NoContent::Forwarded { kind: kind.to_owned(), servers })
         }
-        Some(kind) => ZoneSource::Nothing(format!("its type is {kind}")),
+        Some(kind) => ZoneSource::Nothing(NoContent::OtherType(kind.to_owned())),
         None => match last(own, &["in-view"]).and_then(|other| other.word(1)) {
-            Some(view) => ZoneSource::Nothing(format!("it is in view {view}, which lacks it")),
-            None => ZoneSource::Nothing("it has no type".to_owned()),
+            Some(view) => ZoneSource::Nothing(NoContent::NotInView(view.to_owned())),
+            None => ZoneSource::Nothing(NoContent::NoType),
         },
     }
 }

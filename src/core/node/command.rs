@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::wait::{Spread, Wait};
 use crate::cluster_state::ClusterChange;
 use crate::replica::{
-    EditSource, EditTerms, EntryEdit, FileNote, IncarnationId, Rival, VersionHash, WholeSource, ZoneNote,
+    DropRefused, EditSource, EditTerms, EntryEdit, FileNote, IncarnationId, Rival, VersionHash, WholeSource, ZoneNote,
 };
 use crate::tables::ChangeRefused;
 use crate::zone::{Change, Name, Prerequisite, RecordType, Zone, catalog_name};
@@ -323,10 +323,7 @@ pub enum CommandError {
     #[error("this node has no zone {0}; `grapevine zones` lists its zones")]
     NoSuchZone(Name),
     /// No member that is down has this name.
-    #[error(
-        "no member that is down or was stopped is named {0:?}; `grapevine members` lists them, and one that still runs \
-         must be stopped first; a silent one counts as down after some seconds"
-    )]
+    #[error("no member that is down or was stopped is named {0:?}")]
     NoSuchMember(String),
     /// Another node deleted the zone or created it anew while the edit was being stored.
     #[error(
@@ -341,7 +338,7 @@ pub enum CommandError {
     #[error("this node is still reading its zone files or looking for its cluster, and takes no edits until then")]
     NotInitialised,
     /// The node was told to start a cluster, and has one. Nothing was changed.
-    #[error("this node is in a cluster or is joining one, so it starts no new one; see `grapevine status`")]
+    #[error("this node is in a cluster or is joining one, so it starts no new one")]
     HasCluster,
     /// The edit could not be made durable.
     #[error("the edit was not stored and is refused: {0}")]
@@ -352,6 +349,17 @@ pub enum CommandError {
     /// The zone would not be valid after the edit.
     #[error("the edit is refused: {0}")]
     Invalid(String),
+    /// No incarnation of a zone has an id with a prefix.
+    #[error("the edit is refused: zone {zone} has no incarnation {prefix:?}")]
+    NoSuchIncarnation {
+        /// The zone.
+        zone: Name,
+        /// The prefix.
+        prefix: String,
+    },
+    /// An incarnation cannot be dropped.
+    #[error("the edit is refused: {0}")]
+    NotDropped(DropRefused),
     /// A prerequisite of a dynamic update is not met.
     #[error("a prerequisite is not met: {0}")]
     Unmet(Prerequisite),
@@ -364,10 +372,7 @@ pub enum CommandError {
         current: u32,
     },
     /// The client has seen another version than the one served.
-    #[error(
-        "zone {zone} has serial {served}, and not {expected}, so nothing was changed: `grapevine zone log {zone}` shows who \
-         changed it, and `grapevine zone diff {zone} {expected}` what; check it, and repeat with the new serial"
-    )]
+    #[error("zone {zone} has serial {served}, and not {expected}, so nothing was changed")]
     Outdated {
         /// The zone.
         zone: Name,

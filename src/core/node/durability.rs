@@ -20,6 +20,7 @@ use super::outbox::{Outbox, Timer};
 use super::snapshot::Snapshot;
 use super::{Applied, Effect, PersistId, Severity};
 use crate::replica::{Digest, Write};
+use crate::report::{DiskFault, WriteFailure};
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// The pause before refused writes are tried again. The store refuses a hopeless attempt at once, so attempts are cheap.
@@ -80,7 +81,7 @@ pub(super) struct Durability {
     /// Whether the disk has just refused a write. [`Timer::RetryWrites`] is armed then.
     is_paused: bool,
     /// The last error, while something has not been stored.
-    failure: Option<String>,
+    failure: Option<WriteFailure>,
     waiting: BTreeMap<PersistId, Waiting>,
     /// Answers about zones in the backlog.
     blocked: Vec<(Name, Effect)>,
@@ -170,12 +171,17 @@ impl Durability {
     /// Why an edit of this zone is not even tried: the disk has refused so much about it that the traces of another
     /// refusal have no room in memory.
     pub(super) fn refuses(&self, zone: &Name) -> Option<&str> {
-        self.failure.as_deref().filter(|_| self.backlog.is_full_of(zone))
+        self.failure().filter(|_| self.backlog.is_full_of(zone))
     }
 
     /// Why something is not stored.
     pub(super) fn failure(&self) -> Option<&str> {
-        self.failure.as_deref()
+        self.failure.as_ref().map(|failure| failure.reason.as_str())
+    }
+
+    /// The disk fault behind [`Durability::failure`], if it is a known one.
+    pub(super) fn disk_fault(&self) -> Option<DiskFault> {
+        self.failure.as_ref()?.fault
     }
 
     /// The zones that are not served in their newest version, because it is not stored; `None` if these are all.
@@ -279,7 +285,7 @@ impl Durability {
 
     /// The disk has stored or refused writes. Returns whether waiting ones are stored now, so that
     /// [`Durability::catch_up`] is due.
-    pub(super) fn on_written(&mut self, id: PersistId, result: &Result<(), String>, out: &mut Outbox) -> bool {
+    pub(super) fn on_written(&mut self, id: PersistId, result: &Result<(), WriteFailure>, out: &mut Outbox) -> bool {
         let Some(UnderWay { purpose, writes, bytes, taken }) = self.under_way.remove(&id) else { return false };
         self.bytes -= bytes;
         match result {
@@ -314,10 +320,10 @@ impl Durability {
         purpose: Purpose,
         writes: Vec<Write>,
         taken: &[SetKey],
-        reason: &str,
+        reason: &WriteFailure,
         out: &mut Outbox,
     ) {
-        self.failure = Some(reason.to_owned());
+        self.failure = Some(reason.clone());
         match purpose {
             Purpose::Edit => return,
             Purpose::Repetition => {

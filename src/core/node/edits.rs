@@ -30,6 +30,7 @@ use crate::blocking::BlockingReader;
 use crate::cluster_state::ClusterChange;
 use crate::node::{Decide, Part, Together};
 use crate::replica::{Batch, Changed, EditError, FileNote, StageError, Staged, Stated, Write};
+use crate::report::WriteFailure;
 use crate::zone::{Name, catalog_name};
 
 /// The most commands that wait for others to finish.
@@ -126,7 +127,7 @@ impl Edits {
         &mut self,
         state: &mut NodeState,
         id: PersistId,
-        result: Result<(), String>,
+        result: Result<(), WriteFailure>,
     ) -> Option<StoredEdit> {
         let (waiters, staged) = self.staged.remove(&id)?;
         let refusal = match result {
@@ -141,7 +142,7 @@ impl Edits {
                 return Some(StoredEdit { waiters, batches, changed });
             }
             Ok(()) => CommandError::Disowned,
-            Err(reason) => CommandError::NotStored(reason),
+            Err(failure) => CommandError::NotStored(failure.reason),
         };
         self.take_back(state, waiters, &staged, &refusal);
         if self.staged.is_empty() {
@@ -277,6 +278,7 @@ fn lost_meanwhile(state: &NodeState, batch: &Batch) -> Option<CommandError> {
 fn refusal(error: StageError, zone: &Name) -> CommandError {
     match error {
         StageError::Busy => CommandError::Busy,
+        StageError::NotDropped(reason) => CommandError::NotDropped(reason),
         StageError::NoSuchZone => CommandError::NoSuchZone(zone.clone()),
         StageError::ZoneExists => CommandError::ZoneExists(zone.clone()),
         StageError::Whole => CommandError::Whole(zone.clone()),

@@ -8,7 +8,7 @@ use super::version_search::{SearchResult, VersionSearch};
 use super::{Applied, Command, CommandError, NoVersion};
 use crate::inquiry::{AskError, Inquiry, Reply};
 use crate::replica::{FoundVersion, Write};
-use crate::report::NodeReport;
+use crate::report::{NodeReport, WriteFailure};
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// Identifies a command until [`Effect::Done`], an inquiry until [`Effect::Inquired`], or a search for a version until
@@ -100,7 +100,7 @@ pub enum Event {
         /// Which writes.
         id: PersistId,
         /// After `Ok` all of the writes are on disk, after an error none.
-        result: Result<(), String>,
+        result: Result<(), WriteFailure>,
     },
     /// Someone needs an older version of a zone. It is answered with [`Effect::VersionFound`].
     FindVersion {

@@ -6,6 +6,7 @@ use super::node::Node;
 use super::{CommandError, NodeStatus};
 use crate::membership::MemberEvent;
 use crate::replica::{IncarnationId, LiveStatement, Shadowed, Standing, ZoneReplica};
+use crate::report::DiskFault;
 use crate::zone::{Name, Rdata, Record, Zone};
 
 /// The most records in one answer about a whole zone. For a larger zone, ask about single names.
@@ -57,6 +58,8 @@ pub enum InspectionResult {
     Condition {
         /// The node's problems.
         problems: Vec<String>,
+        /// Why its disk refuses writes, if it does.
+        disk_fault: Option<DiskFault>,
         /// Its warnings.
         warnings: Vec<String>,
         /// The number of other live members.
@@ -125,6 +128,7 @@ impl Node {
             }
             Inspection::Condition => Ok(InspectionResult::Condition {
                 problems: self.problems(),
+                disk_fault: self.state.durability.disk_fault(),
                 warnings: self.state.swim.read(|swim| swim.path_warnings()),
                 members: self.state.membership.alive_count(),
             }),
@@ -183,9 +187,7 @@ impl Node {
         found.retain(|one| !id.is_empty() && one.id.to_string().starts_with(&id.to_ascii_lowercase()));
         match found.len() {
             1 => Ok(InspectionResult::Incarnation(found.remove(0))),
-            0 => Err(CommandError::Invalid(format!(
-                "zone {origin} has no incarnation {id:?}; `grapevine conflicts` lists them not served"
-            ))),
+            0 => Err(CommandError::NoSuchIncarnation { zone: origin.clone(), prefix: id.to_owned() }),
             count => Err(CommandError::Invalid(format!(
                 "{count} incarnations of {origin} begin with {id}; give more digits"
             ))),

@@ -23,6 +23,7 @@ use super::{
 use crate::clock::Now;
 use crate::membership::{Identity, MemberEventKind, Membership, Output, next_generation, process_id};
 use crate::replica::{Changed, Facts, Replica, StoredState, VersionName, Write};
+use crate::report::WriteFailure;
 use crate::zone::{Zone, ZoneSet};
 
 /// The usual [`NodeConfig::waiting_bytes`]: some seconds of fast large edits.
@@ -255,7 +256,7 @@ impl Node {
         }
     }
 
-    fn on_persisted(&mut self, id: PersistId, result: Result<(), String>) {
+    fn on_persisted(&mut self, id: PersistId, result: Result<(), WriteFailure>) {
         let state = &mut self.state;
         let was_full = state.durability.is_full();
         let has_caught_up = state.durability.on_written(id, &result, &mut state.out);

@@ -43,6 +43,7 @@ impl Node {
             synced: self.sync.is_synced(),
             rejoining: self.state.is_rejoining(),
             problems: self.problems(),
+            disk_fault: self.state.durability.disk_fault(),
             warnings,
             health_score: health.score(),
             at_ms: now.wall_ms,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::membership::MemberState;
-use crate::report::{DEFAULT_SITE, NodeReport};
+use crate::report::{DEFAULT_SITE, DiskFault, NodeReport};
 use crate::zone::Name;
 
 /// The status of a node, its members and its zones at one moment.
@@ -34,6 +34,9 @@ pub struct NodeStatus {
     /// Problems that keep the node from doing its work, each with the remedy.
     #[serde(default)]
     pub problems: Vec<String>,
+    /// Why its disk refuses writes, if it does. The JSON has this in `problems`.
+    #[serde(skip)]
+    pub disk_fault: Option<DiskFault>,
     /// Faults that the node works around, each with the remedy.
     #[serde(default)]
     pub warnings: Vec<String>,

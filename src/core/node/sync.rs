@@ -207,7 +207,7 @@ impl NodeState {
             }
             Err(reason) => {
                 self.out.push(Effect::Malformed);
-                let alarm = self.replica.quarantine(batch.incarnation, batch.dot, &reason);
+                let alarm = self.replica.quarantine(batch.incarnation, batch.dot, &reason.to_string());
                 Changed { alarms: alarm.into_iter().collect(), ..Changed::default() }
             }
         }

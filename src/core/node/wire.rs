@@ -78,6 +78,17 @@ pub(super) struct ShortBatch {
     pub(super) batch: Enclosed,
 }
 
+/// Why the batch in an envelope cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum EnvelopeError {
+    /// It cannot be decoded.
+    #[error(transparent)]
+    Decode(#[from] DecodeError),
+    /// Its incarnation or its dot differs from the envelope's.
+    #[error("it is not what its envelope says")]
+    Mismatch,
+}
+
 impl ShortBatch {
     /// About how many bytes it takes.
     pub(super) fn size(&self) -> usize {
@@ -128,10 +139,10 @@ impl Enclosed {
         HEAD + self.batch.len()
     }
 
-    pub(super) fn open(&self) -> Result<Batch, String> {
-        let batch: Batch = codec::decode(&self.batch).map_err(|error| error.to_string())?;
+    pub(super) fn open(&self) -> Result<Batch, EnvelopeError> {
+        let batch: Batch = codec::decode(&self.batch)?;
         let names_match = (batch.incarnation, batch.dot) == (self.incarnation, self.dot);
-        if names_match { Ok(batch) } else { Err("it is not what its envelope says".to_owned()) }
+        if names_match { Ok(batch) } else { Err(EnvelopeError::Mismatch) }
     }
 }
 

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::{Dot, Hlc, IncarnationId, Stamp, VersionVector};
-use crate::zone::{Name, Rdata, RecordKey, RecordType, rdata, wire_name_len};
+use crate::zone::{Name, Rdata, RdataError, RecordKey, RecordType, rdata, wire_name_len};
 
 /// The longest TTL in seconds (RFC 2181 §8).
 pub const MAX_TTL: u32 = i32::MAX as u32;
@@ -70,6 +70,47 @@ pub struct ClientRequest {
     pub id: String,
     /// A hash of the request. The same id with another request is a mistake, not a repetition.
     pub hash: [u8; 8],
+}
+
+/// Why a batch is malformed.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum BatchError {
+    /// An owner is outside the zone.
+    #[error("{owner} is not in zone {zone}")]
+    OutOfZone {
+        /// The owner.
+        owner: Name,
+        /// The zone.
+        zone: Name,
+    },
+    /// A record is an SOA record or has a meta type.
+    #[error("a record of type {rtype} at {owner}")]
+    ForbiddenType {
+        /// Its owner.
+        owner: Name,
+        /// Its type.
+        rtype: RecordType,
+    },
+    /// The rdata of a record is invalid.
+    #[error("{owner}: {error}")]
+    Rdata {
+        /// Its owner.
+        owner: Name,
+        /// The cause.
+        error: RdataError,
+    },
+    /// A TTL is out of range.
+    #[error("a TTL beyond 2147483647 seconds")]
+    Ttl,
+    /// A name in the SOA record is malformed.
+    #[error("a malformed name in the SOA")]
+    SoaName,
+    /// A field of its source is too long.
+    #[error("a text about its source of more than {MAX_SOURCE_TEXT} bytes")]
+    SourceTooLong,
+    /// Its lowest serial is out of range.
+    #[error("a serial out of range")]
+    Serial,
 }
 
 impl ClientRequest {
@@ -204,32 +245,33 @@ impl Batch {
     }
 
     /// Checks that names are in the zone, rdata fits its type and TTLs are in range. Returns the reason if not.
-    pub fn check(&self) -> Result<(), String> {
+    pub fn check(&self) -> Result<(), BatchError> {
         let ttl_owners = self.ttls.iter().map(|write| (&write.owner, write.rtype));
         for (owner, rtype) in self.keys().chain(ttl_owners) {
             if !owner.is_at_or_below(&self.zone) {
-                return Err(format!("{owner} is not in zone {}", self.zone));
+                return Err(BatchError::OutOfZone { owner: owner.clone(), zone: self.zone.clone() });
             }
             if rtype == RecordType::SOA || rtype.is_meta() {
-                return Err(format!("a record of type {rtype} at {owner}"));
+                return Err(BatchError::ForbiddenType { owner: owner.clone(), rtype });
             }
         }
         for key in &self.adds {
-            rdata::check(key.rtype, key.rdata.as_wire()).map_err(|error| format!("{}: {error}", key.owner))?;
+            rdata::check(key.rtype, key.rdata.as_wire())
+                .map_err(|error| BatchError::Rdata { owner: key.owner.clone(), error })?;
         }
         let ttls = self.ttls.iter().filter_map(|write| write.ttl).chain(self.soa.ttl);
         if ttls.into_iter().any(|ttl| ttl > MAX_TTL) {
-            return Err("a TTL beyond 2147483647 seconds".to_owned());
+            return Err(BatchError::Ttl);
         }
         let names = self.soa.mname.iter().chain(&self.soa.rname);
         if names.into_iter().any(|name| wire_name_len(name.as_wire()) != Ok(name.as_wire().len())) {
-            return Err("a malformed name in the SOA".to_owned());
+            return Err(BatchError::SoaName);
         }
         if !self.source.is_bounded() {
-            return Err(format!("a text about its source of more than {MAX_SOURCE_TEXT} bytes"));
+            return Err(BatchError::SourceTooLong);
         }
         if self.floor.is_some_and(|floor| floor > MAX_FLOOR) {
-            return Err("a serial out of range".to_owned());
+            return Err(BatchError::Serial);
         }
         Ok(())
     }

@@ -129,7 +129,7 @@ impl ZoneState {
         if empty {
             return Ok(None);
         }
-        batch.check().map_err(EditError::Invalid)?;
+        batch.check().map_err(|error| EditError::Invalid(error.to_string()))?;
         // What is in the zone already stays.
         let owners = OwnerCache::new(self);
         let mut new = batch.adds.iter().filter(|key| owners.stamps(key).is_empty());

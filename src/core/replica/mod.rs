@@ -65,7 +65,9 @@ mod whole;
 mod zone_replica;
 
 pub use aliases::{AliasNote, AliasTarget, addresses_at, alias_notes, following_edit, without_alias_addresses};
-pub use batch::{Batch, ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT, MAX_TTL, SoaChange, TtlWrite};
+pub use batch::{
+    Batch, BatchError, ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT, MAX_TTL, SoaChange, TtlWrite,
+};
 #[cfg(test)]
 pub(crate) use catalog::stub_owner;
 pub use catalog::{
@@ -94,7 +96,7 @@ pub use root::ChangeNumber;
 pub use serial_search::{UnusableSerial, find_serial};
 pub use short_deps::DepsBase;
 pub use spared_addresses::is_following;
-pub use stage::{StageError, Staged, StagedGroup};
+pub use stage::{DropRefused, StageError, Staged, StagedGroup};
 pub use state::{ApplyError, ZoneState};
 pub use statements::{LiveStatement, StatedRrset};
 pub use transfer::{StateChunks, StateDecoder, StateError};

@@ -4,13 +4,13 @@
 //! ones, and only the stamp is stored beside them, or nothing if it is the stamp of the zone's first content. So even a
 //! zone of a million names needs little memory for it.
 
-use super::edit_error::refuse_reserved;
+use super::edit_error::{EditError, refuse_reserved};
 use super::owner_state::{LiveRecord, OwnerState, RrsetState, Stamps};
 use super::projection::project;
 use super::{ActorId, Dot, Hlc, MAX_TTL, Stamp};
-use crate::codec;
+use crate::codec::{self, DecodeError};
 use crate::zone::rdata::{check, may_spell_differently};
-use crate::zone::{Block, Rdata, RecordKey, RecordType, Rrset, Zone};
+use crate::zone::{Block, Rdata, RdataError, RecordKey, RecordType, Rrset, Zone};
 
 /// All served records are live with one stamp, which follows. If there are no bytes at all, it is that of the first
 /// content.
@@ -19,6 +19,44 @@ const UNIFORM: u8 = 1;
 const FULL: u8 = 2;
 /// The bytes of a stamp: time, actor, number.
 const STAMP: usize = 32;
+
+/// Why a block of a received or stored state is malformed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum BlockError {
+    /// Its live records cannot be decoded.
+    #[error(transparent)]
+    Decode(#[from] DecodeError),
+    /// A record has a reserved type.
+    #[error(transparent)]
+    Reserved(#[from] EditError),
+    /// The rdata of a record is invalid.
+    #[error(transparent)]
+    Rdata(#[from] RdataError),
+    /// Its stamp is truncated.
+    #[error("a stamp is cut short")]
+    TruncatedStamp,
+    /// It has this unknown encoding.
+    #[error("a node of an unknown kind, {0}")]
+    UnknownKind(u8),
+    /// The apex does not have the full encoding.
+    #[error("the apex is not told in full")]
+    ShortApex,
+    /// The records of this type are not sorted.
+    #[error("{0} is out of order")]
+    RecordOrder(RecordType),
+    /// Its RRsets are not sorted.
+    #[error("types are out of order")]
+    TypeOrder,
+    /// The served records differ from the live ones.
+    #[error("what is served there is not what is live")]
+    NotLive,
+    /// A record is an SOA record or has this meta type.
+    #[error("a record of type {0}")]
+    ForbiddenType(RecordType),
+    /// The TTL of this type is out of range.
+    #[error("a TTL of {0} out of range")]
+    Ttl(RecordType),
+}
 
 /// The data stored with the RRsets of an owner that is not the apex. All its live records are served except `shadowed`.
 pub(super) fn pack(live: &OwnerState, shadowed: usize, genesis: Stamp) -> Vec<u8> {
@@ -65,12 +103,12 @@ pub(super) fn unpack(block: &Block, genesis: Stamp) -> OwnerState {
     try_unpack(block, genesis).expect("a block of a state was packed here or checked when it came")
 }
 
-fn try_unpack(block: &Block, genesis: Stamp) -> Result<OwnerState, String> {
+fn try_unpack(block: &Block, genesis: Stamp) -> Result<OwnerState, BlockError> {
     let stamp = match block.extra().split_first() {
         None => genesis,
-        Some((&UNIFORM, stamp)) => read_stamp(stamp).ok_or("a stamp is cut short")?,
-        Some((&FULL, live)) => return codec::decode(live).map_err(|error| error.to_string()),
-        Some((kind, _)) => return Err(format!("a node of an unknown kind, {kind}")),
+        Some((&UNIFORM, stamp)) => read_stamp(stamp).ok_or(BlockError::TruncatedStamp)?,
+        Some((&FULL, live)) => return Ok(codec::decode(live)?),
+        Some((kind, _)) => return Err(BlockError::UnknownKind(*kind)),
     };
     let mut live = OwnerState::default();
     for rrset in block.rrsets().filter(|rrset| rrset.rtype != RecordType::SOA) {
@@ -179,16 +217,16 @@ pub(super) fn serves_all(block: &Block, genesis: Stamp) -> bool {
 
 /// Checks a block from a peer or from disk. At the apex it must have the complete live content. Returns the reason if
 /// it is invalid.
-pub(super) fn check_block(block: &Block, apex: bool, genesis: Stamp) -> Result<(), String> {
+pub(super) fn check_block(block: &Block, apex: bool, genesis: Stamp) -> Result<(), BlockError> {
     match block.extra().split_first() {
-        Some((&FULL, live)) => check_in_full(&codec::decode(live).map_err(|error| error.to_string())?),
-        _ if apex => Err("the apex is not told in full".to_owned()),
+        Some((&FULL, live)) => check_in_full(&codec::decode(live)?),
+        _ if apex => Err(BlockError::ShortApex),
         None => check_served(block, genesis),
         Some((&UNIFORM, stamp)) => {
-            read_stamp(stamp).ok_or("a stamp is cut short")?;
+            read_stamp(stamp).ok_or(BlockError::TruncatedStamp)?;
             check_served(block, genesis)
         }
-        Some((kind, _)) => Err(format!("a node of an unknown kind, {kind}")),
+        Some((kind, _)) => Err(BlockError::UnknownKind(*kind)),
     }
 }
 
@@ -201,76 +239,76 @@ pub(super) struct ConvertedBlock {
 }
 
 /// Gives every write in a block another time, and removes records of the reserved type.
-pub(super) fn convert(block: &Block, time: fn(Hlc) -> Hlc) -> Result<ConvertedBlock, String> {
+pub(super) fn convert(block: &Block, time: fn(Hlc) -> Hlc) -> Result<ConvertedBlock, BlockError> {
     let served: Vec<Rrset<'_>> = block.rrsets().filter(|rrset| rrset.rtype != RecordType::RESERVED).collect();
     let mut is_shorter = served.len() < usize::from(block.rrset_count());
     let (extra, is_live) = match block.extra().split_first() {
         None => (Vec::new(), !served.is_empty()),
         Some((&UNIFORM, stamp)) => {
-            let stamp = read_stamp(stamp).ok_or("a stamp is cut short")?;
+            let stamp = read_stamp(stamp).ok_or(BlockError::TruncatedStamp)?;
             (pack_stamp(Stamp { hlc: time(stamp.hlc), ..stamp }), !served.is_empty())
         }
         Some((&FULL, live)) => {
-            let mut live: OwnerState = codec::decode(live).map_err(|error| error.to_string())?;
+            let mut live: OwnerState = codec::decode(live)?;
             is_shorter |= live.get(RecordType::RESERVED).is_some();
             live.change(RecordType::RESERVED, |rrset| *rrset = RrsetState::default());
             live.convert(time);
             (pack_in_full(&live), !live.is_empty())
         }
-        Some((kind, _)) => return Err(format!("a node of an unknown kind, {kind}")),
+        Some((kind, _)) => return Err(BlockError::UnknownKind(*kind)),
     };
     Ok(ConvertedBlock { block: is_live.then(|| Block::new(block.owner(), &served, &extra)), is_shorter })
 }
 
 /// Checks a block whose live records are all served, without unpacking it, because a large zone has a million of them.
-fn check_served(block: &Block, genesis: Stamp) -> Result<(), String> {
+fn check_served(block: &Block, genesis: Stamp) -> Result<(), BlockError> {
     for rrset in block.rrsets() {
-        refuse_reserved(rrset.rtype).map_err(|error| error.to_string())?;
+        refuse_reserved(rrset.rtype)?;
         check_write(rrset.rtype, rrset.ttl)?;
         for rdata in rrset.rdatas() {
-            check(rrset.rtype, rdata).map_err(|error| error.to_string())?;
+            check(rrset.rtype, rdata)?;
         }
         if !rrset.rdatas().zip(rrset.rdatas().skip(1)).all(|(one, next)| one < next) {
-            return Err(format!("{} is out of order", rrset.rtype));
+            return Err(BlockError::RecordOrder(rrset.rtype));
         }
     }
     if block.rrset_count() == 0 || !serves_all(block, genesis) {
-        return Err("what is served there is not what is live".to_owned());
+        return Err(BlockError::NotLive);
     }
     Ok(())
 }
 
 /// Checks the complete live content of an owner.
-fn check_in_full(live: &OwnerState) -> Result<(), String> {
+fn check_in_full(live: &OwnerState) -> Result<(), BlockError> {
     for (rtype, rrset) in live.with_marks() {
         rrset.ttls.iter().try_for_each(|(_, ttl)| check_write(rtype, *ttl))?;
         for record in &rrset.records {
             check_write(rtype, 0)?;
-            check(rtype, record.rdata.as_wire()).map_err(|error| error.to_string())?;
+            check(rtype, record.rdata.as_wire())?;
         }
         let in_order = rrset.records.is_sorted_by(|a, b| a.rdata < b.rdata)
             && rrset.records.iter().all(|record| !record.stamps.is_empty() && record.stamps.is_sorted())
             && rrset.ttls.is_sorted();
         if rrset.is_empty() || !in_order {
-            return Err(format!("{rtype} is out of order"));
+            return Err(BlockError::RecordOrder(rtype));
         }
     }
     if live.is_empty() {
-        return Err("what is served there is not what is live".to_owned());
+        return Err(BlockError::NotLive);
     }
     if !live.with_marks().is_sorted_by(|a, b| a.0 < b.0) {
-        return Err("types are out of order".to_owned());
+        return Err(BlockError::TypeOrder);
     }
     Ok(())
 }
 
 /// Checks the type and the TTL of a record.
-fn check_write(rtype: RecordType, ttl: u32) -> Result<(), String> {
+fn check_write(rtype: RecordType, ttl: u32) -> Result<(), BlockError> {
     if rtype.is_meta() || rtype == RecordType::SOA {
-        return Err(format!("a record of type {rtype}"));
+        return Err(BlockError::ForbiddenType(rtype));
     }
     if ttl > MAX_TTL {
-        return Err(format!("a TTL of {rtype} out of range"));
+        return Err(BlockError::Ttl(rtype));
     }
     Ok(())
 }

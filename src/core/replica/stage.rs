@@ -26,6 +26,27 @@ pub struct Staged {
     pub(super) created: Vec<ZoneReplica>,
 }
 
+/// Why an incarnation of a zone cannot be dropped.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum DropRefused {
+    /// It is the one that is served.
+    #[error("{incarnation} is the incarnation of {zone} that is served")]
+    Served {
+        /// The zone.
+        zone: Name,
+        /// The incarnation.
+        incarnation: IncarnationId,
+    },
+    /// The catalog does not list it.
+    #[error("zone {zone} has no incarnation {incarnation}")]
+    Unknown {
+        /// The zone.
+        zone: Name,
+        /// The incarnation.
+        incarnation: IncarnationId,
+    },
+}
+
 impl Staged {
     /// The batches in the order of their edits.
     pub fn batches(&self) -> Vec<Arc<Batch>> {
@@ -75,6 +96,9 @@ pub enum StageError {
     /// The edit is invalid.
     #[error(transparent)]
     Edit(#[from] EditError),
+    /// The incarnation cannot be dropped.
+    #[error(transparent)]
+    NotDropped(DropRefused),
 }
 
 impl Replica {
@@ -138,15 +162,12 @@ impl Replica {
         wall_ms: u64,
     ) -> Result<Staged, StageError> {
         let serving = self.serving(origin).ok_or(StageError::NoSuchZone)?.state().incarnation();
-        let invalid = |reason: String| StageError::Edit(EditError::Invalid(reason));
         if incarnation == serving || self.in_service.get(origin) == Some(&incarnation) {
-            let advice = format!("to delete the zone in all its incarnations: `grapevine zone delete {origin}`");
-            return Err(invalid(format!("{incarnation} is the incarnation of {origin} that is served; {advice}")));
+            return Err(StageError::NotDropped(DropRefused::Served { zone: origin.clone(), incarnation }));
         }
         let member = self.catalog().get(incarnation).filter(|member| member.origin == *origin).cloned();
         let Some(member) = member else {
-            let advice = "`grapevine conflicts` lists them";
-            return Err(invalid(format!("zone {origin} has no incarnation {incarnation}; {advice}")));
+            return Err(StageError::NotDropped(DropRefused::Unknown { zone: origin.clone(), incarnation }));
         };
         let serial = self.get(incarnation).map_or(0, |zone| zone.state().serial());
         let changes = self.catalog().drop_listed(&member, serial);

@@ -282,7 +282,7 @@ impl ZoneState {
         if batch.zone != self.zone {
             return Err(ApplyError::Illegal(format!("it is an edit of {}, not of this zone", batch.zone)));
         }
-        batch.check().map_err(ApplyError::Illegal)?;
+        batch.check().map_err(|error| ApplyError::Illegal(error.to_string()))?;
         if batch.deps.get(batch.dot.actor) + 1 != batch.dot.seq {
             return Err(ApplyError::Illegal("its sequence number does not follow its dependencies".to_owned()));
         }

@@ -221,7 +221,7 @@ pub(super) fn convert(bytes: &[u8], time: fn(Hlc) -> Hlc, removed: &mut BTreeSet
     let mut nodes = Vec::with_capacity(chunk.nodes.len());
     for block in Block::of_row(&chunk.nodes) {
         let block = block.map_err(|reason| StateError(reason.to_owned()))?;
-        let converted = packed::convert(&block, time).map_err(StateError)?;
+        let converted = packed::convert(&block, time).map_err(|error| StateError(error.to_string()))?;
         if converted.is_shorter {
             removed.insert(Name::from_valid_wire(block.owner()));
         }

@@ -15,4 +15,4 @@ pub use member_zones::{
 };
 pub use notifications::{Notifications, Recipient};
 pub use notify_settings::{DNS_PORT, NotifyMode, SecondaryAddress, SecondarySettings};
-pub use zone::{MirrorState, MirroredZone};
+pub use zone::{MirrorState, MirroredZone, MirroredZoneError};

@@ -1,7 +1,7 @@
 //! Secondary zones and their primaries.
 
 use super::zone::MirroredZone;
-use crate::tables::{Field, Kind, Permission, Role};
+use crate::tables::{Field, InvalidRow, Kind, Permission, Role};
 
 impl Kind for MirroredZone {
     const TABLE: &str = "secondary";
@@ -15,8 +15,8 @@ impl Kind for MirroredZone {
         self.origin.to_string()
     }
 
-    fn check(&self) -> Result<(), String> {
-        if self.primaries.is_empty() { Err(format!("{} has no primary", self.origin)) } else { Ok(()) }
+    fn check(&self) -> Result<(), InvalidRow> {
+        if self.primaries.is_empty() { Err(InvalidRow::NoPrimary(self.origin.clone())) } else { Ok(()) }
     }
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {

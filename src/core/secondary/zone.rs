@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::zone::Name;
+use crate::zone::{Name, NameError};
 
 /// The port of DNS.
 const PORT: u16 = 53;
@@ -24,24 +24,51 @@ pub struct MirroredZone {
     pub is_catalog: bool,
 }
 
-impl FromStr for MirroredZone {
-    type Err = String;
+/// Why a text does not describe a secondary zone.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum MirroredZoneError {
+    /// It is empty.
+    #[error("there is no zone")]
+    NoZone,
+    /// The name of the zone or of its key is invalid.
+    #[error("{text}: {error}")]
+    Name {
+        /// The name.
+        text: String,
+        /// The cause.
+        error: NameError,
+    },
+    /// It lists no primaries.
+    #[error("there is no primary")]
+    NoPrimary,
+    /// This primary is not an IP address.
+    #[error("{0} is not an address, such as 192.0.2.1 or 192.0.2.1:5353")]
+    Address(String),
+    /// This option is unknown.
+    #[error("{0} is unknown")]
+    UnknownOption(String),
+}
 
-    fn from_str(text: &str) -> Result<MirroredZone, String> {
+impl FromStr for MirroredZone {
+    type Err = MirroredZoneError;
+
+    fn from_str(text: &str) -> Result<MirroredZone, MirroredZoneError> {
         let mut words = text.split_ascii_whitespace();
-        let name = |text: &str| text.parse::<Name>().map_err(|error| format!("{text}: {error}"));
-        let origin = name(words.next().ok_or("there is no zone")?)?;
+        let name =
+            |text: &str| text.parse::<Name>().map_err(|error| MirroredZoneError::Name { text: text.to_owned(), error });
+        let origin = name(words.next().ok_or(MirroredZoneError::NoZone)?)?;
         let address = |text: &str| {
             let address = text.parse::<SocketAddr>().or_else(|_| text.parse::<IpAddr>().map(|ip| (ip, PORT).into()));
-            address.map_err(|_| format!("{text} is not an address, such as 192.0.2.1 or 192.0.2.1:5353"))
+            address.map_err(|_| MirroredZoneError::Address(text.to_owned()))
         };
-        let primaries = words.next().ok_or("there is no primary")?.split(',').map(address).collect::<Result<_, _>>()?;
+        let primaries =
+            words.next().ok_or(MirroredZoneError::NoPrimary)?.split(',').map(address).collect::<Result<_, _>>()?;
         let mut mirror = MirroredZone { origin, primaries, key: None, is_catalog: false };
         for word in words {
             match word.strip_prefix("key=") {
                 Some(key) => mirror.key = Some(name(key)?),
                 None if word == "catalog" => mirror.is_catalog = true,
-                None => return Err(format!("{word} is unknown")),
+                None => return Err(MirroredZoneError::UnknownOption(word.to_owned())),
             }
         }
         Ok(mirror)

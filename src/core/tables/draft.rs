@@ -6,7 +6,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::cell::{Author, Cell, Unreadable, is_sealed};
-use super::kind::{Fields, Kind, Secrecy, from_fields, to_fields};
+use super::kind::{Fields, InvalidRow, Kind, Secrecy, from_fields, to_fields};
 use super::merge::Image;
 use super::migration;
 use super::slot::{Decoded, Trouble};
@@ -28,19 +28,19 @@ pub enum TableError {
     #[error("there is no {} {}", .0.schema().noun, .0.key)]
     Missing(RowId),
     /// The row is invalid.
-    #[error("{0}")]
-    Invalid(String),
+    #[error(transparent)]
+    Invalid(InvalidRow),
     /// One value is too long.
     #[error("a value of {} {} is longer than {MAX_CELL} bytes", .0.schema().noun, .0.key)]
     TooLong(RowId),
     /// The row has a secret, and the cluster has no key.
-    #[error("the cluster has no key to seal it with; `grapevine keygen` makes one")]
+    #[error("the cluster has no key to seal it with")]
     NoKey,
     /// A later release has written the row.
     #[error("{} {} was written by a later release; change it on an upgraded node", .0.schema().noun, .0.key)]
     Later(RowId),
     /// The row exceeds a limit of the old forms.
-    #[error("{0} until all members are upgraded; `grapevine status` lists the others")]
+    #[error("{0} until all members are upgraded")]
     OldLimit(String),
     /// An undo does not find the row as the change left it.
     #[error("{} {} has changed since; undo the later change first", .0.schema().noun, .0.key)]

@@ -8,6 +8,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::blocking::{GroupMember, InvalidShortName};
+use crate::users::InvalidUserName;
+use crate::zone::Name;
+
 /// The fields of a row, as its type serializes them.
 pub(super) type Fields = serde_json::Map<String, Value>;
 
@@ -41,7 +45,7 @@ pub trait Kind: Serialize + DeserializeOwned + Clone + Send + Sync + 'static {
     }
 
     /// Validates a row before it is written, and after a merge.
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), InvalidRow> {
         Ok(())
     }
 
@@ -68,6 +72,29 @@ pub enum Role {
     Managed,
     /// Maintained by the nodes, and not in the history.
     Internal,
+}
+
+/// Why a row may not be stored.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum InvalidRow {
+    /// The name of a group, a list or a device is invalid.
+    #[error(transparent)]
+    ShortName(#[from] InvalidShortName),
+    /// The name of a user is invalid.
+    #[error(transparent)]
+    UserName(#[from] InvalidUserName),
+    /// A pause ends after the year 9999.
+    #[error("the pause does not end")]
+    EndlessPause,
+    /// This list is neither for all clients nor for a group.
+    #[error("the list {0} has no group")]
+    ListWithoutGroup(String),
+    /// A device has this network as an address.
+    #[error("{0} is not the address of a single device")]
+    NotOneDevice(GroupMember),
+    /// This secondary zone has no primary.
+    #[error("{0} has no primary")]
+    NoPrimary(Name),
 }
 
 impl Role {
@@ -167,7 +194,7 @@ impl Field {
 /// A row of any kind.
 pub(super) trait AnyRow: Any + Send + Sync {
     fn alias(&self) -> Option<String>;
-    fn check(&self) -> Result<(), String>;
+    fn check(&self) -> Result<(), InvalidRow>;
     fn fields(&self) -> Fields;
 }
 
@@ -176,7 +203,7 @@ impl<K: Kind> AnyRow for K {
         Kind::alias(self)
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), InvalidRow> {
         Kind::check(self)
     }
 

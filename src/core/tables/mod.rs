@@ -35,7 +35,7 @@ mod undo;
 
 pub use cell::{Author, is_logged, is_policy_cell, row_counts};
 pub use draft::{RowChange, TableDraft, TableError};
-pub use kind::{Field, Kind, Permission, Role, Schema};
+pub use kind::{Field, InvalidRow, Kind, Permission, Role, Schema};
 pub use kinds::{DeletedZone, Format, Irreversible, MissedChange};
 
 pub use listing::ListedRow;

@@ -1,15 +1,28 @@
 //! The reasons why a change of the configuration is refused.
 
+use super::draft::TableError;
+use crate::blocking::BlockingRefusal;
+use crate::zone::Name;
+
 /// Why a change is refused. Nothing has changed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ChangeRefused {
-    /// It can never be made.
-    #[error("{0}")]
-    Wrong(String),
-    /// It does not fit what is decided now.
-    #[error("{0}")]
-    Unfitting(String),
-    /// It is about something that is not there.
-    #[error("{0}")]
-    Unknown(String),
+    /// A row cannot be changed.
+    #[error(transparent)]
+    Table(#[from] TableError),
+    /// The blocking configuration cannot be changed.
+    #[error(transparent)]
+    Blocking(Box<BlockingRefusal>),
+    /// A zone to mirror exists already.
+    #[error("zone {0} exists already; delete it first, or choose another")]
+    ZoneExists(Name),
+    /// A TSIG key with this name has another secret.
+    #[error("key {0} exists with another secret; remove it first")]
+    KeyExists(Name),
+}
+
+impl From<BlockingRefusal> for ChangeRefused {
+    fn from(reason: BlockingRefusal) -> ChangeRefused {
+        ChangeRefused::Blocking(Box::new(reason))
+    }
 }

@@ -7,7 +7,7 @@ mod shell_words;
 mod span;
 
 pub use encoding::{has_only_returns, is_utf16, legible, packed_with, text_of};
-pub use pasted_name::{asked_name, expression_within, name_within};
+pub use pasted_name::{QueryNameError, asked_name, expression_within, name_within};
 pub use shell_words::shell_word;
 pub use span::span;
 

@@ -2,7 +2,34 @@
 
 use std::net::IpAddr;
 
-use crate::zone::Name;
+use crate::zone::{Name, NameError};
+
+/// Why a text is not a name to query.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum QueryNameError {
+    /// It is an IP address.
+    #[error("{text} is an address; its name is the PTR record of {name}")]
+    Address {
+        /// The address.
+        text: String,
+        /// Its reverse name.
+        name: Name,
+    },
+    /// It is a wildcard or a regular expression.
+    #[error("{0} stands for many names; ask about one of them")]
+    Pattern(String),
+    /// It contains no name.
+    #[error("a name is like www.example.net")]
+    Empty,
+    /// It is not a domain name.
+    #[error("{name:?} is no name: {error}")]
+    Invalid {
+        /// The text.
+        name: String,
+        /// The cause.
+        error: NameError,
+    },
+}
 
 /// The name in a pasted text. A text that is only a name is returned as it is.
 pub fn name_within(text: &str) -> &str {
@@ -26,23 +53,23 @@ pub fn expression_within(text: &str) -> Option<&str> {
 }
 
 /// Parses the name that a user wants to look up.
-pub fn asked_name(text: &str) -> Result<Name, String> {
+pub fn asked_name(text: &str) -> Result<Name, QueryNameError> {
     let text = text.trim();
     if let Ok(address) = text.parse::<IpAddr>() {
         let name = crate::net::reverse_zones(address.into()).pop().expect("an address has a name");
-        return Err(format!("{text} is an address; its name is the PTR record of {name}"));
+        return Err(QueryNameError::Address { text: text.to_owned(), name });
     }
     // Names can have escaped letters, and those of classless reverse zones have slashes (RFC 2317).
     let is_name = text.contains('\\') || text.trim_end_matches('.').ends_with(".arpa");
     let name = if is_name { text } else { name_within(text) };
     // `*.example.net` is a name too, and patterns have their wildcards elsewhere.
     if expression_within(text).is_some() || name.trim_start_matches("*.").contains('*') {
-        return Err(format!("{text} stands for many names; ask about one of them"));
+        return Err(QueryNameError::Pattern(text.to_owned()));
     }
     if name.is_empty() {
-        return Err("a name is like www.example.net".to_owned());
+        return Err(QueryNameError::Empty);
     }
-    name.parse().map_err(|error| format!("{name:?} is no name: {error}"))
+    name.parse().map_err(|error| QueryNameError::Invalid { name: name.to_owned(), error })
 }
 
 #[cfg(test)]
@@ -73,7 +100,7 @@ mod tests {
 
     #[test]
     fn what_is_no_name_is_refused_with_the_way_out() {
-        let advice = |text: &str| asked_name(text).expect_err(text);
+        let advice = |text: &str| asked_name(text).expect_err(text).to_string();
         assert!(advice("192.0.2.1").contains("PTR record of 1.2.0.192.in-addr.arpa."));
         assert!(advice("2001:db8::1").contains("8.b.d.0.1.0.0.2.ip6.arpa."));
         for text in [r"(\.|^)ads\.example$", "/^ads[0-9]+/", "ads-*.example.net", "^ad([sxv]?[0-9]*)[_.-]"] {

@@ -8,8 +8,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::access::{NotCovered, RecordLimits, within};
-use crate::zone::{Change, Name, RecordType, Zone};
+use crate::access::{NotCovered, RecordLimits, RuleError, within};
+use crate::zone::{Change, Name, NameError, RecordType, Zone};
 
 /// The permissions of a client.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -35,6 +35,50 @@ pub struct RecordsScope {
     /// Empty for all zones.
     zones: Vec<Name>,
     limits: RecordLimits,
+}
+
+/// Why a text is not a scope.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum ScopeError {
+    /// It is none of the scopes.
+    #[error("{0:?} is not a scope: read, queries, records:ZONE[:NAMES[:TYPES]], edit, edit:ZONE,ZONE or admin")]
+    Unknown(String),
+    /// The arguments of `records` are invalid.
+    #[error("{text:?}: {error}; it is records:ZONE,ZONE:NAMES:TYPES, such as {EXAMPLE}")]
+    Records {
+        /// The scope.
+        text: String,
+        /// The cause.
+        error: Box<ScopeError>,
+    },
+    /// The zones of `edit` are invalid.
+    #[error("{text:?}: {error}")]
+    Edit {
+        /// The scope.
+        text: String,
+        /// The cause.
+        error: Box<ScopeError>,
+    },
+    /// The name of a zone is invalid.
+    #[error("{zone:?}: {error}")]
+    Zone {
+        /// The name.
+        zone: String,
+        /// The cause.
+        error: NameError,
+    },
+    /// The names or the types are invalid.
+    #[error("{}", .0.reason())]
+    Limits(RuleError),
+    /// It contains whitespace.
+    #[error("it has no spaces")]
+    Whitespace,
+    /// It has this part after the types.
+    #[error("{0:?} is too much; a colon in a name is written \\058")]
+    ExtraPart(String),
+    /// The scope of a user is invalid.
+    #[error("{0}; `+queries` after it also shows who asked what")]
+    OfUser(Box<ScopeError>),
 }
 
 impl TokenScope {
@@ -103,24 +147,22 @@ impl fmt::Display for TokenScope {
 }
 
 impl FromStr for TokenScope {
-    type Err = String;
+    type Err = ScopeError;
 
-    fn from_str(text: &str) -> Result<TokenScope, String> {
+    fn from_str(text: &str) -> Result<TokenScope, ScopeError> {
         match text.split_once(':') {
             None if text == "read" => Ok(TokenScope::Read),
             None if text == "queries" => Ok(TokenScope::Queries),
             None if text == "records" => RecordsScope::try_from("all".to_owned()).map(TokenScope::Records),
             None if text == "edit" => Ok(TokenScope::Edit(Vec::new())),
             None if text == "admin" => Ok(TokenScope::Admin),
-            Some(("edit", zones)) => {
-                read_zones(zones).map(TokenScope::Edit).map_err(|error| format!("{text:?}: {error}"))
-            }
+            Some(("edit", zones)) => read_zones(zones)
+                .map(TokenScope::Edit)
+                .map_err(|error| ScopeError::Edit { text: text.to_owned(), error: Box::new(error) }),
             Some(("records", records)) => RecordsScope::try_from(records.to_owned())
                 .map(TokenScope::Records)
-                .map_err(|error| format!("{text:?}: {error}; it is records:ZONE,ZONE:NAMES:TYPES, such as {EXAMPLE}")),
-            _ => Err(format!(
-                "{text:?} is not a scope: read, queries, records:ZONE[:NAMES[:TYPES]], edit, edit:ZONE,ZONE or admin"
-            )),
+                .map_err(|error| ScopeError::Records { text: text.to_owned(), error: Box::new(error) }),
+            _ => Err(ScopeError::Unknown(text.to_owned())),
         }
     }
 }
@@ -128,21 +170,21 @@ impl FromStr for TokenScope {
 const EXAMPLE: &str = "records:corp.example:_acme-challenge.*:TXT";
 
 impl TryFrom<String> for RecordsScope {
-    type Error = String;
+    type Error = ScopeError;
 
-    fn try_from(text: String) -> Result<RecordsScope, String> {
+    fn try_from(text: String) -> Result<RecordsScope, ScopeError> {
         if text.contains(char::is_whitespace) {
-            return Err("it has no spaces".to_owned());
+            return Err(ScopeError::Whitespace);
         }
         let mut parts = text.split(':');
         let zones = match parts.next().unwrap_or_default() {
             "all" => Vec::new(),
             zones => read_zones(zones)?,
         };
-        let limits = RecordLimits::of_token(parts.next(), parts.next())?;
+        let limits = RecordLimits::of_token(parts.next(), parts.next()).map_err(ScopeError::Limits)?;
         match parts.next() {
             None => Ok(RecordsScope { zones, limits }),
-            Some(extra) => Err(format!(r"{extra:?} is too much; a colon in a name is written \058")),
+            Some(extra) => Err(ScopeError::ExtraPart(extra.to_owned())),
         }
     }
 }
@@ -154,8 +196,10 @@ impl From<RecordsScope> for String {
     }
 }
 
-fn read_zones(text: &str) -> Result<Vec<Name>, String> {
-    text.split(',').map(|zone| zone.parse().map_err(|error| format!("{zone:?}: {error}"))).collect()
+fn read_zones(text: &str) -> Result<Vec<Name>, ScopeError> {
+    text.split(',')
+        .map(|zone| zone.parse().map_err(|error| ScopeError::Zone { zone: zone.to_owned(), error }))
+        .collect()
 }
 
 #[cfg(test)]

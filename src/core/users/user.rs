@@ -4,11 +4,9 @@ use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::user_name::{InvalidUserName, MAX_NAME};
 use super::user_scope::UserScope;
-use crate::tables::{Field, Kind, Role};
-
-/// The maximum length of a name, in bytes.
-const MAX_NAME: usize = 63;
+use crate::tables::{Field, InvalidRow, Kind, Role};
 
 /// A user. After concurrent changes, the user has what all scopes permit, and all new passwords work.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -28,12 +26,10 @@ impl User {
     }
 
     /// Why a name is invalid. Names are words in commands and in the history.
-    pub fn misnamed(name: &str) -> Option<String> {
+    pub fn misnamed(name: &str) -> Option<InvalidUserName> {
         let is_usual = |letter: char| letter.is_alphanumeric() || "-_.@".contains(letter);
         let is_right = !name.is_empty() && name.len() <= MAX_NAME && name.chars().all(is_usual);
-        (!is_right).then(|| {
-            format!("{name:?} is not a person's name: it has up to {MAX_NAME} bytes of letters, digits, `.`, `-`, `_` and `@`")
-        })
+        (!is_right).then(|| InvalidUserName(name.to_owned()))
     }
 
     /// Identifies the password. A session ends when it changes.
@@ -58,8 +54,8 @@ impl Kind for User {
         Some(self.password_id())
     }
 
-    fn check(&self) -> Result<(), String> {
-        User::misnamed(&self.name).map_or(Ok(()), Err)
+    fn check(&self) -> Result<(), InvalidRow> {
+        User::misnamed(&self.name).map_or(Ok(()), |error| Err(error.into()))
     }
 
     fn describe(before: Option<&Self>, after: Option<&Self>) -> String {

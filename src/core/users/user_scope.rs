@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::token_scope::TokenScope;
+use super::token_scope::{ScopeError, TokenScope};
 
 /// The scope suffix that grants access to the query log.
 const QUERIES: &str = "+queries";
@@ -61,21 +61,20 @@ impl fmt::Display for UserScope {
 }
 
 impl FromStr for UserScope {
-    type Err = String;
+    type Err = ScopeError;
 
-    fn from_str(text: &str) -> Result<UserScope, String> {
+    fn from_str(text: &str) -> Result<UserScope, ScopeError> {
         let (scope, sees_queries) = text.strip_suffix(QUERIES).map_or((text, false), |scope| (scope, true));
-        let scope: TokenScope =
-            scope.parse().map_err(|problem| format!("{problem}; `+queries` after it also shows who asked what"))?;
+        let scope: TokenScope = scope.parse().map_err(|problem| ScopeError::OfUser(Box::new(problem)))?;
         let is_included = matches!(scope, TokenScope::Admin | TokenScope::Queries);
         Ok(UserScope { scope, sees_queries: sees_queries && !is_included })
     }
 }
 
 impl TryFrom<String> for UserScope {
-    type Error = String;
+    type Error = ScopeError;
 
-    fn try_from(text: String) -> Result<UserScope, String> {
+    fn try_from(text: String) -> Result<UserScope, ScopeError> {
         text.parse()
     }
 }

@@ -26,7 +26,7 @@ pub struct Name(Arc<[u8]>);
 pub type NameMap<V> = hashbrown::HashMap<Name, V, BuildHasherDefault<NameHasher>>;
 
 /// Why bytes or text are not a domain name.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum NameError {
     /// Two dots in a row, or a leading dot.
     #[error("empty label")]

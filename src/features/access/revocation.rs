@@ -17,14 +17,14 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::state::AccessFeature;
 use crate::access::{EndedSessions, Removal, Revocations};
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, Remedy};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{CommandFailed, others, served};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::inquiry::{ApplyRevocations, AskError, ServedZone, StoreRemoval};
 use crate::node::{Command, CommandError, Decide, MemberStatus, NodeStatus};
 use crate::replica::{EditOrigin, EditSource};
-use crate::tables::ChangeRefused;
+use crate::tables::{ChangeRefused, TableError};
 use crate::wall_clock::wall_ms;
 use crate::zone::catalog_name;
 
@@ -302,7 +302,10 @@ impl AccessFeature {
         let source = EditSource { who, ..EditSource::new(EditOrigin::Api) };
         match self.cluster.execute(Command::Decide(Decide { change: change.into(), wait: None, source })).await {
             // It was removed earlier, which the other member could not store either.
-            Ok(_) | Err(CommandFailed::Refused(CommandError::Decision(ChangeRefused::Unknown(_)))) => Ok(revocations),
+            Ok(_)
+            | Err(CommandFailed::Refused(CommandError::Decision(ChangeRefused::Table(TableError::Missing(_))))) => {
+                Ok(revocations)
+            }
             Err(error) => Err(error.into()),
         }
     }

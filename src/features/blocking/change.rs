@@ -22,11 +22,13 @@ use crate::features::explain::reason;
 use crate::features::zones::{Edited, answer, apply_saves, parse_wait, report, who};
 
 use super::state::{BlockingFeature, Ctx};
+use crate::admin::Remedy;
 use crate::admin::api_request::{ApiRequest, post_body};
-use crate::blocking::{Hours, POLICY_ZONE, group_of};
+use crate::blocking::{BlockingRefusal, Hours, POLICY_ZONE, group_of};
 use crate::devices::DeviceIndex;
 use crate::node::{Command, CommandError, Decide, Declare, Part, Together, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource};
+use crate::tables::ChangeRefused;
 use crate::zone::Name;
 
 /// The options of a change.
@@ -288,7 +290,7 @@ impl BlockingFeature {
         let present = zones.state().blocking().group(&name.to_ascii_lowercase());
         let clients = match clients {
             Some(_) if !add.is_empty() || !remove.is_empty() => {
-                return Err(bad("give either all clients, or those that come and go".to_owned()));
+                return Err(bad("give either all clients, or those that come and go"));
             }
             Some(clients) => GroupClients::All(self.devices.members(&clients, present)?),
             None => GroupClients::But {
@@ -315,14 +317,14 @@ impl NamesRequest {
 impl ChangeOptions {
     fn wait(&self) -> Result<Option<Wait>, ApiError> {
         let level = self.wait.as_ref().map(|level| serde_json::from_value(level.clone().into()));
-        let wrong = |_| bad("wait is local, quorum or all".to_owned());
+        let wrong = |_| bad("wait is local, quorum or all");
         let level: WaitFor = level.transpose().map_err(wrong)?.unwrap_or_default();
         parse_wait(level, self.timeout.as_deref()).map_err(bad)
     }
 }
 
-fn bad(message: String) -> ApiError {
-    ApiError::new(StatusCode::BAD_REQUEST, message)
+fn bad(reason: impl std::fmt::Display) -> ApiError {
+    ApiError::new(StatusCode::BAD_REQUEST, reason.to_string())
 }
 
 impl BlockingFeature {
@@ -346,7 +348,7 @@ impl BlockingFeature {
         if let ForWhom::Group(group) = place
             && self.cluster.zones.load().state().blocking().group(group).is_none()
         {
-            let message = format!("there is no group {group}; make it with `grapevine group set {group} ADDRESS...`");
+            let message = BlockingRefusal::NoGroup(group.clone()).with_remedy();
             return Err(ApiError::new(StatusCode::CONFLICT, message));
         }
         Ok(change.zone())
@@ -373,14 +375,8 @@ impl BlockingFeature {
         let place = self.place(parse_origin(origin)?);
         let hours = request.hours()?;
         let names = request.subjects().await?;
-        let change = BlockingChange::Names { place: place.clone(), names: names.clone(), action, hours };
-        let changed = self.change_blocking(change, options, caller).await;
-        let (_, Json(mut edited)) = match changed {
-            Err(refused) if action.is_none() && refused.status() == StatusCode::CONFLICT => {
-                return Err(self.with_advice(refused, &place, &names));
-            }
-            changed => changed?,
-        };
+        let change = BlockingChange::Names { place: place.clone(), names, action, hours };
+        let (_, Json(mut edited)) = self.change_blocking(change, options, caller).await?;
         let zone = &edited.origin;
         if !matches!(place, ForWhom::Group(_)) && !self.answers.is_configured_policy(zone) {
             let warning =
@@ -395,21 +391,25 @@ impl BlockingFeature {
         self.cluster.zones.load().state().client_of(group, |hardware| self.devices.known.addresses_of(hardware))
     }
 
-    /// Adds advice when a name to remove is not listed: another rule may block it.
-    fn with_advice(&self, refused: ApiError, place: &ForWhom, names: &[Subject]) -> ApiError {
+    /// The refusal of a change. If a name to remove has no rule, it reports what else blocks the name.
+    fn with_advice(&self, error: CommandError, change: &BlockingChange) -> ApiError {
+        let refused = ApiError::from(error.clone());
+        let BlockingChange::Names { place, action: None, .. } = change else { return refused };
+        if refused.status() != StatusCode::CONFLICT {
+            return refused;
+        }
         let client = match place {
             ForWhom::Group(group) => self.client_of_group(group),
             _ => None,
         };
         let client = client.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
-        let blocked_by = names.iter().find_map(|name| match name {
-            Subject::Domain(known) if refused.message().starts_with(&format!("{name} ")) => {
-                let rule = self.answers.policy_rule(known, client)?;
-                Some(reason(known, &rule))
-            }
-            _ => None,
-        });
-        refused.and(&blocked_by.unwrap_or_else(|| "`grapevine block` lists all".to_owned()))
+        if let CommandError::Decision(ChangeRefused::Blocking(refusal)) = error
+            && let BlockingRefusal::NoRule { name: Subject::Domain(name), .. } = *refusal
+            && let Some(rule) = self.answers.policy_rule(&name, client)
+        {
+            return refused.and(&reason(&name, &rule));
+        }
+        refused.and("`grapevine block` lists all")
     }
 
     /// Applies a change, and creates the policy zone if it is missing.
@@ -437,7 +437,8 @@ impl BlockingFeature {
                 self.guard.submit(caller, command(), patience).await?
             }
             applied => applied,
-        }?;
+        }
+        .map_err(|error| self.with_advice(error, &change))?;
         let applied =
             applied.detail.as_ref().and_then(|detail| detail.parts.first()).map_or(&applied, |(_, part)| part);
         if let Some(zone) = leftover.filter(|zone| self.cluster.zones.load().get(zone).is_some()) {

@@ -6,10 +6,10 @@ use axum::http::StatusCode;
 
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, Remedy};
 use crate::blocking::{ListState, list_origin};
 use crate::cluster::{Answers, ClusterFacts};
-use crate::encryption::without_root;
+use crate::encryption::LockedUrl;
 use crate::inquiry::ListStates;
 use crate::node::NodeStatus;
 use crate::wall_clock::wall_ms;
@@ -33,7 +33,7 @@ pub(crate) async fn url(State(shared): Ctx, Path(list): Path<String>) -> Result<
     let zones = shared.cluster.zones.load();
     let known = zones.state().blocking().list(&list);
     let known = known.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("there is no list {list}")))?;
-    let sealed = || ApiError::new(StatusCode::CONFLICT, without_root(&list));
+    let sealed = || ApiError::new(StatusCode::CONFLICT, LockedUrl { list: list.clone() }.with_remedy());
     shared.sealer.open_url(&known.source).map(Json).ok_or_else(sealed)
 }
 

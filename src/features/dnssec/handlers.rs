@@ -235,7 +235,7 @@ pub(super) fn unusable(message: String) -> ApiError {
 }
 
 fn parse_algorithm(text: Option<&str>) -> Result<Option<Algorithm>, ApiError> {
-    text.map(|text| text.parse().map_err(unusable)).transpose()
+    text.map(|text| text.parse::<Algorithm>().map_err(|error| unusable(error.to_string()))).transpose()
 }
 
 /// Capitalises the first letter.

@@ -3,7 +3,9 @@
 use super::handlers::{SignZone, now_s, unusable};
 use super::state::DnssecFeature;
 use crate::admin::ApiError;
-use crate::dnssec::{KeyStage, KeyUse, PlannedKey, ZoneKey, is_revoked, key_tag, public_key, read_key};
+use crate::dnssec::{
+    KeyFileError, KeyStage, KeyUse, LeavingReason, PlannedKey, ZoneKey, is_revoked, key_tag, public_key, read_key,
+};
 use crate::zone::{Name, RecordType};
 
 /// The keys imported from files.
@@ -23,6 +25,46 @@ struct PublishedKeys<'z> {
     is_signed: bool,
 }
 
+/// Why a zone does not have the key in a file. The file is skipped.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+enum Absence {
+    /// The key has left the zone, for this reason.
+    #[error("{0}")]
+    Gone(LeavingReason),
+    /// Its publication time is in the future.
+    #[error("the zone was to get it later")]
+    Coming,
+    /// This zone has no DNSKEY record for it.
+    #[error("{0} has no DNSKEY record for it")]
+    Unpublished(Name),
+}
+
+/// Why the given keys cannot sign a zone.
+#[derive(Debug, thiserror::Error)]
+enum ImportError {
+    /// One file is unusable.
+    #[error("{label}: {problem}")]
+    File { label: String, problem: Box<ImportError> },
+    /// A file has no key that can sign.
+    #[error(transparent)]
+    Key(#[from] KeyFileError),
+    /// Neither this zone nor a file shows whether a key is a KSK or a ZSK.
+    #[error(
+        "{0} has no DNSKEY record for it here, and the file does not say what the key is for: keep the file that \
+         ends in .key beside it, or save the signed zone first"
+    )]
+    UnknownRole(Name),
+    /// All files are skipped.
+    #[error("none of these keys signs {origin}: {reasons}")]
+    NoKey { origin: Name, reasons: String },
+    /// The zone has other keys too.
+    #[error("{origin} is also signed with the keys {tags}; give their files, too")]
+    MissingKeys { origin: Name, tags: String },
+    /// None of the keys is a KSK or a CSK.
+    #[error("none of these keys is a KSK or CSK")]
+    NoKsk,
+}
+
 impl DnssecFeature {
     /// The keys in the files of a request. If the zone is signed, these must be all of its keys. If it has no DNSKEY
     /// records, the files have to state each key's role, unless there is only one.
@@ -32,11 +74,17 @@ impl DnssecFeature {
         let dnskeys = zone.and_then(|zone| zone.apex().get(RecordType::DNSKEY));
         let dnskeys: Vec<&[u8]> = dnskeys.iter().flat_map(|keys| keys.rdatas()).collect();
         let is_signed = zone.is_some_and(|zone| zone.is_signed());
-        choose(origin, PublishedKeys { dnskeys: &dnskeys, is_signed }, request, now_s()).map_err(unusable)
+        choose(origin, PublishedKeys { dnskeys: &dnskeys, is_signed }, request, now_s())
+            .map_err(|error| unusable(error.to_string()))
     }
 }
 
-fn choose(origin: &Name, published: PublishedKeys<'_>, request: &SignZone, now_s: u32) -> Result<GivenKeys, String> {
+fn choose(
+    origin: &Name,
+    published: PublishedKeys<'_>,
+    request: &SignZone,
+    now_s: u32,
+) -> Result<GivenKeys, ImportError> {
     let mut given = GivenKeys { keys: Vec::new(), left_out: Vec::new() };
     for (index, text) in request.keys.iter().enumerate() {
         let label = label(request, index);
@@ -46,7 +94,7 @@ fn choose(origin: &Name, published: PublishedKeys<'_>, request: &SignZone, now_s
             Ok(Ok(key)) if given.keys.iter().any(|planned| planned.key == key) => {}
             Ok(Ok(key)) => given.keys.push(PlannedKey { is_for: use_at(&stage), key }),
             Ok(Err(why)) => given.left_out.push(format!("{label} is left out: {why}")),
-            Err(problem) => return Err(format!("{label}: {problem}")),
+            Err(problem) => return Err(ImportError::File { label, problem: Box::new(problem) }),
         }
     }
     for is_named in [true, false] {
@@ -59,13 +107,13 @@ fn choose(origin: &Name, published: PublishedKeys<'_>, request: &SignZone, now_s
         dnskeys.iter().map(|dnskey| key_tag(dnskey).to_string()).collect::<Vec<_>>().join(", ")
     };
     if given.keys.is_empty() {
-        return Err(format!("none of these keys signs {origin}: {}", given.left_out.join("; ")));
+        return Err(ImportError::NoKey { origin: origin.clone(), reasons: given.left_out.join("; ") });
     }
     if published.is_signed && !missing.is_empty() {
-        return Err(format!("{origin} is also signed with the keys {}; give their files, too", tags(&missing)));
+        return Err(ImportError::MissingKeys { origin: origin.clone(), tags: tags(&missing) });
     }
     if given.keys.iter().all(|planned| !planned.key.is_named()) {
-        return Err("none of these keys is a KSK or CSK".to_owned());
+        return Err(ImportError::NoKsk);
     }
     if published.is_signed && !revoked.is_empty() {
         given.left_out.push(format!("the key {} leaves the zone: it was revoked", tags(&revoked)));
@@ -80,11 +128,11 @@ fn find_key(
     text: &str,
     stage: &KeyStage,
     has_others: bool,
-) -> Result<Result<ZoneKey, String>, String> {
+) -> Result<Result<ZoneKey, Absence>, ImportError> {
     let is_published = |dnskey: &[u8]| published.dnskeys.contains(&dnskey);
     let absence = match stage {
-        KeyStage::Gone(reason) => Some(reason.to_string()),
-        KeyStage::Coming => Some("the zone was to get it later".to_owned()),
+        KeyStage::Gone(reason) => Some(Absence::Gone(reason.clone())),
+        KeyStage::Coming => Some(Absence::Coming),
         _ => None,
     };
     // The records of a signed zone count more than the dates in files.
@@ -92,7 +140,7 @@ fn find_key(
         Some(dnskey) if published.is_signed => !is_published(&dnskey),
         _ => absence.is_some() && !published.is_signed,
     };
-    let no_record = || format!("{origin} has no DNSKEY record for it");
+    let no_record = || Absence::Unpublished(origin.clone());
     if is_absent {
         return Ok(Err(absence.unwrap_or_else(no_record)));
     }
@@ -103,10 +151,9 @@ fn find_key(
     match (found.iter().find(|key| is_published(key.dnskey())), &found[..]) {
         (Some(key), _) => Ok(Ok(key.clone())),
         (None, _) if published.is_signed => Ok(Err(no_record())),
-        (None, [first, second, ..]) if has_others && first.algorithm() == second.algorithm() => Err(format!(
-            "{origin} has no DNSKEY record for it here, and the file does not say what the key is for: keep the file that ends in \
-             .key beside it, or save the signed zone first"
-        )),
+        (None, [first, second, ..]) if has_others && first.algorithm() == second.algorithm() => {
+            Err(ImportError::UnknownRole(origin.clone()))
+        }
         (None, found) => Ok(found.first().cloned().ok_or_else(no_record)),
     }
 }
@@ -165,7 +212,8 @@ mod tests {
         let names = (1..=files.len()).map(|number| format!("K{number}")).collect();
         let request = SignZone { keys, key_names: names, ..SignZone::default() };
         let origin = "example.".parse().expect("a name");
-        let given = choose(&origin, PublishedKeys { dnskeys: published, is_signed }, &request, NOW_S)?;
+        let given = choose(&origin, PublishedKeys { dnskeys: published, is_signed }, &request, NOW_S)
+            .map_err(|error| error.to_string())?;
         Ok((given.keys.iter().map(|planned| planned.is_for).collect(), given.left_out))
     }
 

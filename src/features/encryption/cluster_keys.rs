@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::encryption::{KeyChange, KeyText};
+use crate::gossip::{KeyError, KeyStepError};
 use crate::ports::CredentialCheck;
 
 /// The cluster's keys on this node.
@@ -17,9 +18,32 @@ pub trait ClusterKeys: std::fmt::Debug + Send + Sync {
         names: &[String],
         service: &[String],
         inviter: CredentialCheck,
-    ) -> Result<String, String>;
+    ) -> Result<String, ClusterKeysError>;
     /// Generates a new key, which no member uses yet.
-    fn generate(&self) -> Result<KeyText, String>;
+    fn generate(&self) -> Result<KeyText, ClusterKeysError>;
     /// Changes this node's key file, and uses the result at once.
-    fn change(&self, change: &KeyChange) -> Result<(), String>;
+    fn change(&self, change: &KeyChange) -> Result<(), ClusterKeysError>;
+}
+
+/// Why the keys of this node cannot be used or changed.
+#[derive(Debug, thiserror::Error)]
+pub enum ClusterKeysError {
+    /// The cluster has no key.
+    #[error("this cluster has no key: start its nodes with --key-file, see `grapevine keygen`")]
+    NoKey,
+    /// This node has begun another rotation.
+    #[error("{0} is rotating the key at the moment; try again in two minutes")]
+    Busy(String),
+    /// The new key is malformed.
+    #[error("the new key is malformed")]
+    Malformed,
+    /// The step does not fit the keys of this node.
+    #[error(transparent)]
+    Step(#[from] KeyStepError),
+    /// A key cannot be generated, read or written.
+    #[error(transparent)]
+    Key(#[from] KeyError),
+    /// The node is shutting down.
+    #[error("the node is stopping")]
+    Stopping,
 }

@@ -28,7 +28,9 @@ impl Feature for EncryptionFeature {
     }
 
     fn responders(on: &mut Responders<'_, Self>) {
-        on.later(|encryption, ChangeClusterKey(change)| async move { Some(encryption.change_own_keys(change).await) });
+        on.later(|encryption, ChangeClusterKey(change)| async move {
+            Some(encryption.change_own_keys(change).await.map_err(|error| error.to_string()))
+        });
     }
 
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::cluster_keys::ClusterKeys;
+use super::cluster_keys::{ClusterKeys, ClusterKeysError};
 use crate::config::Config;
 use crate::encryption::{KeyChange, KeySealer, KeyStep, KeyText};
 use crate::gossip::{ClusterKey, KeyError, Keyring, Secrets};
@@ -93,33 +93,35 @@ impl ClusterKeys for NodeKeys {
         names: &[String],
         service: &[String],
         inviter: CredentialCheck,
-    ) -> Result<String, String> {
+    ) -> Result<String, ClusterKeysError> {
         let state = self.state();
-        let file = state.file.as_ref().ok_or_else(without_key)?;
+        let file = state.file.as_ref().ok_or(ClusterKeysError::NoKey)?;
         // The key file may have been replaced since it was last read.
-        let loaded = Keyring::load(file).map_err(text)?;
-        self.secrets.invite(&loaded.keyring, valid, names, service, self.has_page, inviter).map_err(text)
+        let loaded = Keyring::load(file)?;
+        self.secrets
+            .invite(&loaded.keyring, valid, names, service, self.has_page, inviter)
+            .map_err(ClusterKeysError::Key)
     }
 
-    fn generate(&self) -> Result<KeyText, String> {
-        self.state().file.as_ref().ok_or_else(without_key)?;
-        ClusterKey::generate().map(|key| KeyText(key.to_base64())).map_err(text)
+    fn generate(&self) -> Result<KeyText, ClusterKeysError> {
+        self.state().file.as_ref().ok_or(ClusterKeysError::NoKey)?;
+        ClusterKey::generate().map(|key| KeyText(key.to_base64())).map_err(ClusterKeysError::Key)
     }
 
-    fn change(&self, change: &KeyChange) -> Result<(), String> {
+    fn change(&self, change: &KeyChange) -> Result<(), ClusterKeysError> {
         let mut state = self.state();
-        let file = state.file.clone().ok_or_else(without_key)?;
+        let file = state.file.clone().ok_or(ClusterKeysError::NoKey)?;
         if let Some((KeyChange { by, key, .. }, since)) = &state.exchange
             && *key != change.key
             && since.elapsed() < EXCHANGE_TIME
         {
-            return Err(format!("{by} is rotating the key at the moment; try again in two minutes"));
+            return Err(ClusterKeysError::Busy(by.clone()));
         }
-        let key = ClusterKey::parse(&change.key.0).ok_or("the new key is malformed")?;
-        let old = Keyring::load(&file).map_err(text)?.keyring;
+        let key = ClusterKey::parse(&change.key.0).ok_or(ClusterKeysError::Malformed)?;
+        let old = Keyring::load(&file)?.keyring;
         let new = old.with_step(change.step, &key)?;
         if new != old {
-            new.save(&file).map_err(text)?;
+            new.save(&file)?;
         }
         self.use_keys(&new, true);
         let is_last = matches!(change.step, KeyStep::AcceptOnly | KeyStep::Withdraw);
@@ -137,12 +139,4 @@ pub(crate) fn load_keys(config: &Config) -> anyhow::Result<Keyring> {
         tracing::warn!(path = %path.display(), "other users can read the key file; protect it with chmod 600");
     }
     Ok(loaded.keyring)
-}
-
-fn without_key() -> String {
-    "this cluster has no key: start its nodes with --key-file, see `grapevine keygen`".to_owned()
-}
-
-fn text(error: KeyError) -> String {
-    error.to_string()
 }

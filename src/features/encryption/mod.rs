@@ -9,7 +9,7 @@ pub(crate) mod rotation;
 mod sealed_urls;
 mod state;
 
-pub use cluster_keys::ClusterKeys;
+pub use cluster_keys::{ClusterKeys, ClusterKeysError};
 pub(crate) use keys::{NodeKeys, load_keys};
 pub(crate) use rotation::INVITE;
 pub use rotation::KeyRotation;

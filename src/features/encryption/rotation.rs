@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
+use super::cluster_keys::ClusterKeysError;
 use super::state::{Ctx, EncryptionFeature};
 use crate::admin::api_request::{ApiRequest, post, post_body};
 use crate::admin::{ApiError, Caller};
@@ -42,6 +43,22 @@ pub struct KeyRotation {
     pub members: Vec<String>,
 }
 
+/// Why a step of a key rotation has not reached all members.
+#[derive(Debug, thiserror::Error)]
+enum RotationError {
+    /// This member is down.
+    #[error("{0} is down and would not get the new key: start it, or remove it with `grapevine members forget {0}`")]
+    MemberDown(String),
+    /// A member has refused the step, or did not answer.
+    #[error("{node}: {reason}")]
+    Refused { node: String, reason: String },
+    /// Some secrets still have the old key.
+    #[error(
+        "the TSIG keys, the keys of signed zones and the URLs with passwords are not encrypted with the new key yet"
+    )]
+    NotResealed,
+}
+
 pub(crate) const INVITE: ApiRequest<u64, String> = post_body("/v1/invite", "Create an invitation for a new node");
 
 /// Creates an invitation. The body is the number of seconds for which it is valid.
@@ -56,7 +73,11 @@ pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     let service: BTreeSet<String> =
         service_addresses_wanted(&shared.cluster).into_iter().chain(held).map(|address| address.to_string()).collect();
     let service: Vec<String> = service.into_iter().collect();
-    shared.keys.invite(valid, &names, &service, caller.credential()).map(Json).map_err(refused)
+    shared
+        .keys
+        .invite(valid, &names, &service, caller.credential())
+        .map(Json)
+        .map_err(|error| refused(error.to_string()))
 }
 
 pub(crate) const ROTATE_KEY: ApiRequest<(), KeyRotation> =
@@ -70,13 +91,13 @@ pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<Ke
         sleep(LOOK_AGAIN).await;
     }
     let by = shared.cluster.node_status().await.name.clone();
-    let key = shared.keys.generate().map_err(refused)?;
+    let key = shared.keys.generate().map_err(|error| refused(error.to_string()))?;
     let change = |step| KeyChange { by: by.clone(), key: key.clone(), step };
     if let Err(reason) = shared.change_keys(&change(KeyStep::Accept)).await {
         let _ = shared.change_keys(&change(KeyStep::Withdraw)).await;
         return Err(refused(format!("the key stays as it was: {reason}")));
     }
-    let unfinished = |reason: String| {
+    let unfinished = |reason: RotationError| {
         refused(format!(
             "{reason}; all nodes keep running, and accept the old key too: run the command again when this is solved"
         ))
@@ -96,45 +117,40 @@ fn refused(reason: String) -> ApiError {
 
 impl EncryptionFeature {
     /// Changes this node's own keys.
-    pub(crate) async fn change_own_keys(&self, change: KeyChange) -> Result<(), String> {
+    pub(crate) async fn change_own_keys(&self, change: KeyChange) -> Result<(), ClusterKeysError> {
         let keys = Arc::clone(&self.keys);
-        spawn_blocking(move || keys.change(&change)).await.unwrap_or_else(|_| Err("the node is stopping".to_owned()))
+        spawn_blocking(move || keys.change(&change)).await.unwrap_or(Err(ClusterKeysError::Stopping))
     }
 }
 
 impl EncryptionFeature {
     /// Runs one step on all members, and returns their names. It fails if one of them is unreachable or refuses.
-    async fn change_keys(&self, change: &KeyChange) -> Result<Vec<String>, String> {
+    async fn change_keys(&self, change: &KeyChange) -> Result<Vec<String>, RotationError> {
         let node_status = self.cluster.node_status().await;
         if let Some(away) = node_status.missing().next() {
-            let name = &away.name;
-            let remedy = format!("start it, or remove it with `grapevine members forget {name}`");
-            return Err(format!("{name} is down and would not get the new key: {remedy}"));
+            return Err(RotationError::MemberDown(away.name.clone()));
         }
         let others = self.cluster.members.ask_each(&node_status, |_| ChangeClusterKey(change.clone()), WRITE_TIME);
         let (own, replies) = tokio::join!(self.change_own_keys(change.clone()), others);
-        let mut results = vec![(node_status.name.clone(), own)];
+        let mut results = vec![(node_status.name.clone(), own.map_err(|error| error.to_string()))];
         results
             .extend(replies.into_iter().map(|it| (it.node, it.reply.unwrap_or_else(|error| Err(error.to_string())))));
         results.sort();
         let named = |(node, result): (String, Result<(), String>)| match result {
             Ok(()) => Ok(node),
-            Err(reason) => Err(format!("{node}: {reason}")),
+            Err(reason) => Err(RotationError::Refused { node, reason }),
         };
         results.into_iter().map(named).collect()
     }
 
     /// Waits until no encrypted key needs the cluster's old key any more.
-    async fn await_sealed(&self) -> Result<(), String> {
+    async fn await_sealed(&self) -> Result<(), RotationError> {
         let since = Instant::now();
         while self.cluster.decisions().tables().with_trouble(Trouble::OldKey).next().is_some()
             || self.urls.has_old_seal()
         {
             if since.elapsed() > SEAL_TIME {
-                return Err(
-                    "the TSIG keys, the keys of signed zones and the URLs with passwords are not encrypted with the new key yet"
-                        .to_owned(),
-                );
+                return Err(RotationError::NotResealed);
             }
             sleep(LOOK_AGAIN).await;
         }

@@ -1,5 +1,6 @@
 //! Migration from other servers: resolver configurations, BIND's `named.conf`, and publishing zones to another cluster.
 
+mod bind_advice;
 mod feature;
 pub(crate) mod named_conf;
 pub(crate) mod publish;

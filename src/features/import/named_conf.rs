@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::bind_advice::{is_solved_by_transfer, why_skipped, with_advice};
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ask, print};
 use crate::client::ControlClient;
 use crate::features::access::{ADD_RULE, ADD_TSIG_KEYS, AddKeys, SharedKey};
@@ -54,8 +55,8 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     }
     let directory = server.directory.as_ref().map_or_else(|| home.clone(), |path| home.join(path));
     // Whoever transfers the zones need not be told to.
-    let is_news = |left_out: &&LeftOut| args.from.is_none() || !left_out.advice.contains("--from ADDRESS");
-    let mut left_out: Vec<String> = server.left_out.iter().filter(is_news).map(ToString::to_string).collect();
+    let is_news = |left_out: &&LeftOut| args.from.is_none() || !is_solved_by_transfer(left_out);
+    let mut left_out: Vec<String> = server.left_out.iter().filter(is_news).map(with_advice).collect();
     left_out.extend(server.zones.iter().filter_map(|zone| args.unfinished(zone)));
     let steps: Vec<(Name, ImportStep)> = server.zones.into_iter().map(|zone| args.step(zone, &directory)).collect();
     let mut table = TextTable::new(&[("ZONE", Alignment::Left), ("ACTION", Alignment::Left)]);
@@ -143,9 +144,11 @@ impl ZoneImportArgs {
     fn step(&self, zone: BindZone, directory: &Path) -> (Name, ImportStep) {
         let mirror = |primaries, key| ImportStep::Mirror(MirrorRequest { primaries, key, catalog: false });
         let step = match (zone.source, &self.from) {
-            (ZoneSource::Nothing(why), None) => ImportStep::Skip(why),
+            (ZoneSource::Nothing(why), None) => ImportStep::Skip(why_skipped(&zone.origin, &why)),
             // A running server can transfer all zones that have content, whatever form its files have.
-            (ZoneSource::Nothing(why), Some(_)) if !why.contains("--from") => ImportStep::Skip(why),
+            (ZoneSource::Nothing(why), Some(_)) if !why.is_transferable() => {
+                ImportStep::Skip(why_skipped(&zone.origin, &why))
+            }
             (ZoneSource::UnknownPrimaries(why), None) => ImportStep::Skip(why.to_owned()),
             (ZoneSource::Primaries(mut primaries, key), Some(address)) => {
                 // The running server goes away. Until then it helps if the primaries do not know the nodes yet.

@@ -395,7 +395,7 @@ fn wanted_names(text: &str) -> Result<WantedNames, String> {
     if is_word {
         return Ok(WantedNames::With(text.to_ascii_lowercase().into_bytes()));
     }
-    asked_name(text).map(WantedNames::Below)
+    asked_name(text).map(WantedNames::Below).map_err(|error| error.to_string())
 }
 
 /// The members whose query logs cannot be requested.

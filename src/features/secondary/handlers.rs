@@ -20,7 +20,7 @@ use crate::features::alias::foreign_aliases;
 use crate::inquiry::FailingSecondaries;
 use crate::node::NodeStatus;
 use crate::replica::following_zones;
-use crate::secondary::{CatalogZone, MirrorState, MirroredZone, all_mirrored_zones, member_owner};
+use crate::secondary::{CatalogZone, MirrorState, MirroredZone, MirroredZoneError, all_mirrored_zones, member_owner};
 use crate::tables::{Kind, RowChange, Trouble};
 use crate::zone::Name;
 
@@ -68,8 +68,9 @@ pub(crate) async fn mirror(
     let key = request.key.map(|key| format!(" key={key}")).unwrap_or_default();
     let catalog = if request.catalog { " catalog" } else { "" };
     let text = format!("{origin} {}{key}{catalog}", request.primaries.join(","));
-    let mirror: MirroredZone =
-        text.parse().map_err(|problem: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem))?;
+    let mirror: MirroredZone = text
+        .parse()
+        .map_err(|error: MirroredZoneError| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
     shared.cluster.decide_for_all(EntryChange::Follow(mirror), &caller).await.map(Json)
 }
 

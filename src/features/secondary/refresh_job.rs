@@ -170,6 +170,10 @@ impl Job for RefreshJob {
         Owner::hashed(&zone.origin)
     }
 
+    fn label(zone: &MirroredZone) -> Option<String> {
+        Some(zone.origin.to_string())
+    }
+
     fn lane(zone: &MirroredZone) -> Option<SocketAddr> {
         zone.primaries.first().copied()
     }

@@ -45,10 +45,12 @@ impl Feature for ServiceAddressFeature {
         on.now(|it, RouterSessions| it.routes.sessions.borrow().iter().map(|state| state.session.clone()).collect());
         on.now(|it, KeepAnnouncing(addresses)| it.routes.stays(&addresses, Impairment::None));
         on.now(|it, KeepAnnouncingFor(addresses, impairment)| it.routes.stays(&addresses, impairment));
-        on.later(
-            |it, SetDrained(is_drained)| async move { Some(it.service.drain(is_drained.then(Drain::default)).await) },
-        );
-        on.later(|it, StartDrain(drain)| async move { Some(it.service.drain(Some(drain)).await) });
+        on.later(|it, SetDrained(is_drained)| async move {
+            Some(it.service.drain(is_drained.then(Drain::default)).await.map_err(|error| error.to_string()))
+        });
+        on.later(|it, StartDrain(drain)| async move {
+            Some(it.service.drain(Some(drain)).await.map_err(|error| error.to_string()))
+        });
         on.later(|it, ValidateAddresses(addresses)| async move { Some(it.try_for_member(addresses).await) });
     }
 

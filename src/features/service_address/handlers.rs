@@ -119,7 +119,7 @@ impl ServiceAddressFeature {
         let node_status = self.cluster.node_status().await;
         let Some(name) = member.filter(|name| *name != node_status.name) else {
             let drained = self.service.drain(drain).await;
-            return drained.map(Json).map_err(|reason| ApiError::new(StatusCode::CONFLICT, reason));
+            return drained.map(Json).map_err(|error| ApiError::new(StatusCode::CONFLICT, error.to_string()));
         };
         let Some(member) = others(&node_status).find(|member| member.name == name) else {
             let message = format!("no running member is named {name:?}");

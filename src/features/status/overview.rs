@@ -233,6 +233,7 @@ mod tests {
             rejoining: false,
             problems: Vec::new(),
             warnings: Vec::new(),
+            disk_fault: None,
             health_score: 0,
             at_ms: 65_000,
             members: states.iter().enumerate().map(member).collect(),

@@ -14,7 +14,7 @@ use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
 use crate::tables::{Kind, Row, RowChange, Trouble};
-use crate::users::{User, UserScope};
+use crate::users::{ScopeError, User, UserScope};
 
 /// A user who may log in.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -105,13 +105,14 @@ impl UsersFeature {
         let refuse = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
         let SetUser { name, password, hash, rights } = request;
         if let Some(problem) = User::misnamed(&name) {
-            return Err(refuse(problem));
+            return Err(refuse(problem.to_string()));
         }
-        let rights: Option<UserScope> = rights.map(|rights| rights.parse()).transpose().map_err(refuse)?;
+        let invalid_scope = |error: ScopeError| refuse(error.to_string());
+        let rights: Option<UserScope> = rights.map(|rights| rights.parse()).transpose().map_err(invalid_scope)?;
         let hash = match (password, hash) {
             (Some(password), None) => {
                 let hashed = tokio::task::spawn_blocking(move || hash_password(&password)).await;
-                Some(hashed.map_err(|_| ApiError::stopping())?.map_err(refuse)?)
+                Some(hashed.map_err(|_| ApiError::stopping())?.map_err(|error| refuse(error.to_string()))?)
             }
             (None, Some(hash)) => Some(
                 hash_within_limits(&hash)
@@ -121,7 +122,7 @@ impl UsersFeature {
             _ => return Err(refuse("a new user needs a password, or its hash".to_owned())),
         };
         if is_new {
-            let rights = rights.map_or_else(|| "admin".parse(), Ok).map_err(refuse)?;
+            let rights = rights.map_or_else(|| "admin".parse(), Ok).map_err(invalid_scope)?;
             let user = User { name, rights, hash: hash.unwrap_or_default() };
             return self
                 .cluster

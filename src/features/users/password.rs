@@ -14,15 +14,29 @@ const LONGEST: usize = 1024;
 const OF_NOBODY: &str =
     "$argon2id$v=19$m=19456,t=2,p=1$Z3JhcGV2aW5lIG5vYm9keQ$Qm9ndXNCb2d1c0JvZ3VzQm9ndXNCb2d1c0JvZ3VzQm8";
 
+/// Why a new password was not hashed.
+#[derive(Debug, thiserror::Error)]
+pub enum PasswordError {
+    /// It is too short or too long.
+    #[error("a password needs at least {SHORTEST} characters, and at most {LONGEST} bytes")]
+    Length,
+    /// No salt could be generated.
+    #[error("the system has no random numbers: {0}")]
+    Random(rand::rngs::SysError),
+    /// Argon2 has failed.
+    #[error("{0}")]
+    Hash(argon2::password_hash::Error),
+}
+
 /// Hashes a new password, or returns why it is rejected.
-pub fn hash_password(password: &str) -> Result<String, String> {
+pub fn hash_password(password: &str) -> Result<String, PasswordError> {
     if password.chars().count() < SHORTEST || password.len() > LONGEST {
-        return Err(format!("a password needs at least {SHORTEST} characters, and at most {LONGEST} bytes"));
+        return Err(PasswordError::Length);
     }
     let mut random = [0; 16];
-    SysRng.try_fill_bytes(&mut random).map_err(|error| format!("the system has no random numbers: {error}"))?;
-    let salt = SaltString::encode_b64(&random).map_err(|error| error.to_string())?;
-    Ok(Argon2::default().hash_password(password.as_bytes(), &salt).map_err(|error| error.to_string())?.to_string())
+    SysRng.try_fill_bytes(&mut random).map_err(PasswordError::Random)?;
+    let salt = SaltString::encode_b64(&random).map_err(PasswordError::Hash)?;
+    Ok(Argon2::default().hash_password(password.as_bytes(), &salt).map_err(PasswordError::Hash)?.to_string())
 }
 
 /// Accepts a supplied hash if verifying it costs no more than verifying our own.
@@ -53,7 +67,7 @@ mod tests {
         let hash = hash_password("correct horse").expect("it is long enough");
         assert!(is_right("correct horse", Some(&hash)) && !is_right("correct horsf", Some(&hash)));
         assert!(!is_right("correct horse", None) && !is_right("correct horse", Some("$argon2id$later")));
-        assert_ne!(hash_password("correct horse"), Ok(hash.clone()), "each hash has a salt of its own");
+        assert_ne!(hash_password("correct horse").expect("it is long enough"), hash, "each hash has a salt of its own");
         assert!(PasswordHash::new(OF_NOBODY).is_ok_and(|hash| hash.hash.is_some()));
         for wrong in ["", "seven77", &"x".repeat(1025)] {
             assert!(hash_password(wrong).is_err());

@@ -208,7 +208,7 @@ pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: By
     };
     let hashed = tokio::task::spawn_blocking(move || hash_password(&new)).await;
     let hash = hashed.map_err(|_| ApiError::stopping())?;
-    let hash = hash.map_err(|problem| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem))?;
+    let hash = hash.map_err(|error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
     let change = EntryChange::ChangeUser { name: person.name.clone(), rights: None, hash: Some(hash.clone()) };
     let confirmation = shared.access.revoke(change, &caller).await?;
     let person = User { hash, ..person };

@@ -57,7 +57,7 @@ pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Resu
     let refuse = |status, message: String| Err(ApiError::new(status, message));
     let scope: TokenScope = match scope.parse() {
         Ok(scope) => scope,
-        Err(message) => return refuse(StatusCode::UNPROCESSABLE_ENTITY, message),
+        Err(error) => return refuse(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()),
     };
     if name.is_empty()
         || name.len() > 63

@@ -1,5 +1,6 @@
 //! The node's part in holding the service addresses, for requests.
 
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -39,6 +40,27 @@ pub struct HolderState {
     files: Arc<Mutex<Option<StateFiles>>>,
 }
 
+/// Why a drain could not be started or ended. Nothing was changed.
+#[derive(Debug, thiserror::Error)]
+pub enum DrainError {
+    /// This drain file exists.
+    #[error("nothing was changed: the node stays drained while the file {0} exists; remove it first")]
+    DrainFile(String),
+    /// The file that persists the drain cannot be changed.
+    #[error("cannot {verb} {}: {error}", .path.display())]
+    Marker {
+        /// `create` or `remove`.
+        verb: &'static str,
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        error: io::Error,
+    },
+    /// The task that changes the file has failed.
+    #[error(transparent)]
+    Task(#[from] tokio::task::JoinError),
+}
+
 impl HolderState {
     /// The state of a node that starts: it is drained if its last drain was persistent.
     pub fn new(files: StateFiles) -> HolderState {
@@ -51,15 +73,13 @@ impl HolderState {
     }
 
     /// Drains the node, or ends its drain. The options of an earlier drain stay in effect. Returns when the report shows it.
-    pub async fn drain(&self, drain: Option<Drain>) -> Result<(), String> {
+    pub async fn drain(&self, drain: Option<Drain>) -> Result<(), DrainError> {
         if let Some(file) = self.condition.borrow().drain_file.as_ref().filter(|_| drain.is_none()) {
-            return Err(format!(
-                "nothing was changed: the node stays drained while the file {file} exists; remove it first"
-            ));
+            return Err(DrainError::DrainFile(file.to_string()));
         }
         let (files, mut report) = (self.files.lock().await, self.report.subscribe());
         if let Some(files) = files.clone().filter(|_| drain.is_none_or(|drain| drain.persist)) {
-            spawn_blocking(move || files.set_drained(drain.is_some())).await.map_err(|error| error.to_string())??;
+            spawn_blocking(move || files.set_drained(drain.is_some())).await??;
         }
         let before = self.condition.borrow().drain;
         let Drain { persist, force } = before.unwrap_or_default();

@@ -355,7 +355,7 @@ impl HolderThread {
         let mut orders = Orders { hold, ..std::mem::take(&mut self.next_orders) };
         self.anycast.add_to(&mut orders);
         if let Err(reason) = self.permission.order(&orders) {
-            let failures = orders.hold.iter().map(|held| (held.address, reason.clone())).collect();
+            let failures = orders.hold.iter().map(|held| (held.address, reason.to_string())).collect();
             self.follow_outcome(OrderOutcome { failures, ..OrderOutcome::default() });
         }
     }

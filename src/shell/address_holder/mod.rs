@@ -22,7 +22,7 @@ mod trial;
 mod watch;
 
 pub use anycast::{AnycastHandle, AnycastOrders, LoopbackAddresses};
-pub use holder_state::HolderState;
+pub use holder_state::{DrainError, HolderState};
 pub use holder_thread::{HolderPorts, HolderThread};
 pub use orders::RouteProbe;
 pub use own_answer::ask_itself;

@@ -31,6 +31,20 @@ pub enum AddressPermission {
     Missing,
 }
 
+/// Why the process that sets addresses did not get its orders.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum OrderError {
+    /// The node may not set addresses.
+    #[error("{NO_PERMISSION}")]
+    NoPermission,
+    /// It could not be started.
+    #[error("the process that sets addresses does not start: {0}")]
+    Start(io::Error),
+    /// It has ended.
+    #[error("the process that sets addresses has ended: {0}")]
+    Ended(io::Error),
+}
+
 impl AddressPermission {
     /// Starts the process if that is only possible now. The node must not have started a thread.
     pub fn take() -> AddressPermission {
@@ -55,22 +69,20 @@ impl AddressPermission {
     }
 
     /// Passes on orders, and starts the process if it does not run yet. An error says why nothing is set.
-    pub(super) fn order(&mut self, orders: &Orders) -> Result<(), String> {
+    pub(super) fn order(&mut self, orders: &Orders) -> Result<(), OrderError> {
         if matches!(self, AddressPermission::OnDemand) && !orders.hold.is_empty() {
             let started = AddressSetter::start();
-            *self = AddressPermission::Given(
-                started.map_err(|error| format!("the process that sets addresses does not start: {error}"))?,
-            );
+            *self = AddressPermission::Given(started.map_err(OrderError::Start)?);
         }
         let setter = match self {
             AddressPermission::Given(setter) => setter,
-            AddressPermission::Missing if !orders.hold.is_empty() => return Err(NO_PERMISSION.to_owned()),
+            AddressPermission::Missing if !orders.hold.is_empty() => return Err(OrderError::NoPermission),
             _ => return Ok(()),
         };
         if let Err(error) = setter.order(orders) {
             let is_root = rustix::process::geteuid().is_root();
             *self = if is_root { AddressPermission::OnDemand } else { AddressPermission::Missing };
-            return Err(format!("the process that sets addresses has ended: {error}"));
+            return Err(OrderError::Ended(error));
         }
         Ok(())
     }

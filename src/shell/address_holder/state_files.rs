@@ -6,6 +6,8 @@ use std::io::{self, ErrorKind, Write};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use super::holder_state::DrainError;
+
 /// An empty file that exists during a persistent drain.
 const DRAINED: &str = "drained";
 /// A line for each virtual IP: the address, and the name of a node in its LAN.
@@ -25,15 +27,13 @@ impl StateFiles {
         self.0.join(DRAINED).exists()
     }
 
-    pub(super) fn set_drained(&self, is_drained: bool) -> Result<(), String> {
+    pub(super) fn set_drained(&self, is_drained: bool) -> Result<(), DrainError> {
         let path = self.0.join(DRAINED);
         let changed = if is_drained { File::create(&path).map(drop) } else { fs::remove_file(&path) };
         let verb = if is_drained { "create" } else { "remove" };
         match changed {
             Err(error) if !is_drained && error.kind() == ErrorKind::NotFound => Ok(()),
-            changed => {
-                changed.and_then(|()| self.sync()).map_err(|error| format!("cannot {verb} {}: {error}", path.display()))
-            }
+            changed => changed.and_then(|()| self.sync()).map_err(|error| DrainError::Marker { verb, path, error }),
         }
     }
 

@@ -4,9 +4,8 @@
 //! The cache has one directory for each zone, in the data directory. If any part is lost, no edit is lost. A part that
 //! cannot be read is reported and removed.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +18,7 @@ use super::kept_text::KeptText;
 use super::read::{Reading, SourceFile};
 use super::rewrite::Rewrite;
 use super::{origin, write};
+use crate::codec::DecodeError;
 
 /// The file of the last text.
 const TEXT: &str = "text";
@@ -42,6 +42,23 @@ const MAX_TEXT: usize = 256 << 20;
 #[derive(Clone, Debug)]
 pub(super) struct Cache {
     root: PathBuf,
+}
+
+/// Why the record of interrupted writes cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RewritesError {
+    /// Its file cannot be read.
+    #[error(transparent)]
+    Read(#[from] io::Error),
+    /// It fails its checksum.
+    #[error("it fails its checksum")]
+    Checksum,
+    /// It cannot be decompressed.
+    #[error(transparent)]
+    Decompress(#[from] lz4_flex::block::DecompressError),
+    /// It cannot be decoded.
+    #[error(transparent)]
+    Decode(#[from] DecodeError),
 }
 
 impl Cache {
@@ -133,15 +150,15 @@ impl Cache {
     }
 
     /// The records of a write-back that was interrupted by a crash; empty if there was none.
-    pub(super) fn rewrites(&self, origin: &Name) -> Result<Vec<Rewrite>, String> {
+    pub(super) fn rewrites(&self, origin: &Name) -> Result<Vec<Rewrite>, RewritesError> {
         let bytes = match fs::read(self.directory(origin).join(REWRITES)) {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(error) => return Err(error.to_string()),
+            Err(error) => return Err(error.into()),
         };
-        let packed = checked(&bytes).ok_or("it fails its checksum")?;
-        let plain = lz4_flex::decompress_size_prepended(packed).map_err(|error| error.to_string())?;
-        codec::decode_own(&plain).map_err(|error| error.to_string())
+        let packed = checked(&bytes).ok_or(RewritesError::Checksum)?;
+        let plain = lz4_flex::decompress_size_prepended(packed)?;
+        Ok(codec::decode_own(&plain)?)
     }
 
     /// Records that the write-back has ended.

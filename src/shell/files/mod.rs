@@ -53,6 +53,7 @@ mod tests;
 
 pub use directory::{DirectoryOptions, ZoneFiles};
 pub use error::FilesError;
+pub use naming::OriginError;
 pub use old_texts::OldTexts;
 pub use origin::{file_name, origin_of, stated_origin};
 pub use read::{MAX_FILE_BYTES, read_text};

@@ -65,9 +65,68 @@ const TEMPLATE: &str = "empty";
 const KNOWN_NETWORKS: [&[u8]; 9] =
     [&[10], &[127], &[192, 168], &[192, 0, 2], &[198, 51, 100], &[203, 0, 113], &[169, 254], &[100, 64], &[198, 18]];
 
+/// Why the zone of a file cannot be determined.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum OriginError {
+    /// Its content is for the root zone, and its name is not.
+    #[error("`$ORIGIN .` before its SOA record makes it the root zone: write the zone's own name there")]
+    RootOrigin,
+    /// Neither the content nor this file name gives an origin.
+    #[error(
+        "neither its SOA record nor its name says which zone {0} has: name it ORIGIN.zone, such as example.org.zone"
+    )]
+    Unknown(String),
+    /// Its name has a prefix or a suffix that may be part of the origin.
+    #[error("it may have the zone {inner} or {stem}: name it {inner_file} or {stem_file}")]
+    Ambiguous {
+        /// The origin without it.
+        inner: String,
+        /// The origin with it.
+        stem: String,
+        /// The file name for `inner`.
+        inner_file: String,
+        /// The file name for `stem`.
+        stem_file: String,
+    },
+    /// Its records contradict its name.
+    #[error("it is named after {zone}, but has records of {other}: name it {file}, if that is its zone")]
+    OtherZone {
+        /// The zone according to its name.
+        zone: Name,
+        /// The zone of its records.
+        other: Name,
+        /// The file name for `other`.
+        file: String,
+    },
+    /// It is a reverse zone, and this file name gives no network.
+    #[error(
+        "it has the records of a reverse zone, and {0} does not say of which network: name it like db.192.0.2, or \
+         begin it with $ORIGIN"
+    )]
+    UnknownNetwork(String),
+    /// This file name is not UTF-8.
+    #[error("{0} is not a name in UTF-8")]
+    NotUtf8(String),
+    /// This file name is abbreviated, and the content gives no origin.
+    #[error("{0} is the short form of a long name: begin the file with $ORIGIN and the whole name of its zone")]
+    ShortName(String),
+    /// It is a dangling symbolic link.
+    #[error("it is a link that leads to no file")]
+    BrokenLink,
+    /// It is a conflict copy of a file synchronisation tool.
+    #[error(
+        "a program that synchronises folders has made this copy, because the zone file was changed in two places: \
+         copy what is missing into the zone file, then remove this one"
+    )]
+    SyncConflict,
+    /// It is a zone file, and needs this name.
+    #[error("it has the records of a zone, and no name that zone files have: name it {0}")]
+    Misnamed(String),
+}
+
 /// The zone of a file with this name that begins with this text, or why it is not known. `plain` turns the name of a zone, as in
 /// a file name, into a name.
-pub(super) fn zone_of_file(file: &str, head: &[u8], plain: impl Fn(&str) -> Option<Name>) -> Result<Name, String> {
+pub(super) fn zone_of_file(file: &str, head: &[u8], plain: impl Fn(&str) -> Option<Name>) -> Result<Name, OriginError> {
     let (stated, lower) = (soa_owner(head), file.to_lowercase());
     let stem = stem(&lower);
     let is_usual = lower.ends_with(EXTENSION);
@@ -80,31 +139,29 @@ pub(super) fn zone_of_file(file: &str, head: &[u8], plain: impl Fn(&str) -> Opti
     let wanted = |name: &str| plain(name).map_or_else(|| format!("{name}{EXTENSION}"), |zone| file_name(&zone));
     if let Some(zone) = stated {
         if zone.is_root() && by_name().is_some_and(|named| !named.is_root()) {
-            return Err(
-                "`$ORIGIN .` before its SOA record makes it the root zone: write the zone's own name there".to_owned()
-            );
+            return Err(OriginError::RootOrigin);
         }
         return Ok(zone);
     }
     let Some(zone) = by_name() else {
-        return Err(format!(
-            "neither its SOA record nor its name says which zone {file} has: name it ORIGIN.zone, such as example.org.zone"
-        ));
+        return Err(OriginError::Unknown(file.to_owned()));
     };
     if let Some(inner) = decorated(stem, lower.starts_with("db.")).filter(|_| !is_usual && network(stem).is_none()) {
-        return Err(format!("it may have the zone {inner} or {stem}: name it {} or {}", wanted(inner), wanted(stem)));
+        return Err(OriginError::Ambiguous {
+            inner: inner.to_owned(),
+            stem: stem.to_owned(),
+            inner_file: wanted(inner),
+            stem_file: wanted(stem),
+        });
     }
     // A person who names a file as this program does means that name.
     match contradiction(head, &zone).filter(|_| !is_usual) {
         None => Ok(zone),
         Some(Contradiction::Elsewhere(other)) => {
             let name = file_name(&other);
-            Err(format!("it is named after {zone}, but has records of {other}: name it {name}, if that is its zone"))
+            Err(OriginError::OtherZone { zone, other, file: name })
         }
-        Some(Contradiction::Reverse) => Err(format!(
-            "it has the records of a reverse zone, and {file} does not say of which network: name it like db.192.0.2, or begin \
-             it with $ORIGIN"
-        )),
+        Some(Contradiction::Reverse) => Err(OriginError::UnknownNetwork(file.to_owned())),
     }
 }
 
@@ -245,7 +302,8 @@ mod tests {
         assert_eq!(zone("empty.db", text), None, "it stands for several zones");
         assert_eq!(zone("192.0.2.0_25.zone", text), None, "it is a part of a network");
         for file in ["pri.shop.example", "fwd.shop.example.db", "shop.example.external", "db.shop.example.txt"] {
-            let why = zone_of_file(file, text.as_bytes(), |stem| stem.parse().ok()).expect_err("it is not clear");
+            let why =
+                zone_of_file(file, text.as_bytes(), |stem| stem.parse().ok()).expect_err("it is not clear").to_string();
             assert!(why.contains("name it shop.example.zone or "), "{file}: {why}");
         }
     }
@@ -254,7 +312,7 @@ mod tests {
     fn a_file_whose_records_contradict_its_name_has_no_zone() {
         let soa = "$TTL 60\n@ IN SOA ns1 hm 1 2 3 4 5\n@ NS ns1\n";
         let why = |file: &str, text: &str| {
-            zone_of_file(file, text.as_bytes(), |stem| stem.parse().ok()).expect_err("it is not clear")
+            zone_of_file(file, text.as_bytes(), |stem| stem.parse().ok()).expect_err("it is not clear").to_string()
         };
         let reverse = format!("{soa}1 PTR a.shop.example.\n2\tPTR\tb.shop.example.\n");
         assert!(why("001.rev6", &reverse).contains("like db.192.0.2"));

@@ -13,7 +13,7 @@ use std::path::Path;
 
 use super::copies::is_other_version;
 use super::file_head::head;
-use super::naming::zone_of_file;
+use super::naming::{OriginError, zone_of_file};
 use super::short_name;
 use super::write::SWAPPING;
 use crate::master::soa_owner;
@@ -111,15 +111,14 @@ pub(super) fn form_of(path: &Path) -> FileNameKind {
 }
 
 /// The zone of a file, according to its content and its name. `None` if it has no name that zone files have.
-pub fn origin_of(path: &Path) -> Option<Result<Name, String>> {
+pub fn origin_of(path: &Path) -> Option<Result<Name, OriginError>> {
     let name = path.file_name()?;
     let Some(name) = name.to_str() else {
         let shown = name.to_string_lossy();
-        return shown.ends_with(EXTENSION).then(|| Err(format!("{shown} is not a name in UTF-8")));
+        return shown.ends_with(EXTENSION).then(|| Err(OriginError::NotUtf8(shown.to_string())));
     };
     if is_short(path) {
-        let message = "the short form of a long name: begin the file with $ORIGIN and the whole name of its zone";
-        return Some(named_inside(path, name).ok_or_else(|| format!("{name} is {message}")));
+        return Some(named_inside(path, name).ok_or_else(|| OriginError::ShortName(name.to_owned())));
     }
     if matches!(form_of(path), FileNameKind::Unnamed | FileNameKind::Other) {
         return None;

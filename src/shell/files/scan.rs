@@ -1,13 +1,12 @@
 //! Lists the zone directory.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use super::copies::is_conflict;
 use super::file_head::head;
-use super::naming::likely_zone;
+use super::naming::{OriginError, likely_zone};
 use super::origin::{FileNameKind, file_name, form_of, origin_before, origin_of, stated_origin};
 use crate::master::is_binary_zone;
 use crate::zone::Name;
@@ -86,14 +85,14 @@ pub(super) fn list_with(directory: &Path, known: &dyn KnownZones) -> io::Result<
                 }
                 None => drop(listing.files.insert(zone, path)),
             },
-            Err(why) => drop(listing.ignored.insert(path, why)),
+            Err(error) => drop(listing.ignored.insert(path, error.to_string())),
         }
     }
     Ok(listing)
 }
 
 /// A file with its zone, or with the reason why it is not used. `None` if it is no zone file.
-fn zone_in(path: PathBuf, known: &dyn KnownZones) -> Option<(PathBuf, Result<Name, String>)> {
+fn zone_in(path: PathBuf, known: &dyn KnownZones) -> Option<(PathBuf, Result<Name, OriginError>)> {
     let form = form_of(&path);
     if form == FileNameKind::Other {
         return None;
@@ -104,12 +103,10 @@ fn zone_in(path: PathBuf, known: &dyn KnownZones) -> Option<(PathBuf, Result<Nam
     // Earlier releases took the name of some files for the name of a zone. Such a zone keeps its file.
     let before = origin_before(&path).filter(|before| known.exists(before));
     if before.is_none() && form == FileNameKind::Usual && path.is_symlink() && !path.exists() {
-        return Some((path, Err("it is a link that leads to no file".to_owned())));
+        return Some((path, Err(OriginError::BrokenLink)));
     }
     if before.is_none() && path.file_name().is_some_and(|name| is_conflict(&name.to_string_lossy())) && has_soa(&path) {
-        let why = "a program that synchronises folders has made this copy, because the zone file was changed in two places: copy \
-                   what is missing into the zone file, then remove this one";
-        return Some((path, Err(why.to_owned())));
+        return Some((path, Err(OriginError::SyncConflict)));
     }
     // Some people name the files so that their zone files include.
     if before.is_none() && path.extension().is_some_and(|end| end == "inc" || end == "include") {
@@ -122,7 +119,7 @@ fn zone_in(path: PathBuf, known: &dyn KnownZones) -> Option<(PathBuf, Result<Nam
     let zone = origin_of(&path).unwrap_or_else(|| {
         let zone = stated_origin(&path).or_else(|| likely_zone(&path));
         let name = zone.map_or_else(|| "ORIGIN.zone, such as example.org.zone".to_owned(), |zone| file_name(&zone));
-        Err(format!("it has the records of a zone, and no name that zone files have: name it {name}"))
+        Err(OriginError::Misnamed(name))
     });
     let zone = match (zone, before) {
         (Ok(zone), Some(before)) if !known.exists(&zone) => Ok(before),

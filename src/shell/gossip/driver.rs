@@ -33,7 +33,7 @@ use crate::ports::{
     StatusReply, VersionRequest,
 };
 use crate::replica::{FoundVersion, VersionName, WriteSet};
-use crate::report::NodeReport;
+use crate::report::{NodeReport, WriteFailure};
 use crate::zone::{Zone, ZoneSet};
 
 /// The most commands that wait in the channel, and the most that the core works on. More have to wait outside.
@@ -159,7 +159,7 @@ pub struct Ports {
     /// For the store: sets of writes, in order.
     pub writes: mpsc::Receiver<WriteSet<PersistId>>,
     /// From the store: the result of each set. If this end is dropped, the driver ends with an error.
-    pub written: mpsc::Sender<(PersistId, Result<(), String>)>,
+    pub written: mpsc::Sender<(PersistId, Result<(), WriteFailure>)>,
     /// The zones to serve, for tasks that wait for changes.
     pub published: watch::Receiver<Arc<ZoneSet>>,
     /// The core's status for people.
@@ -210,7 +210,7 @@ pub struct Driver<C> {
     files: mpsc::Receiver<Vec<Zone>>,
     reports: mpsc::Receiver<NodeReport>,
     writes: mpsc::Sender<WriteSet<PersistId>>,
-    written: mpsc::Receiver<(PersistId, Result<(), String>)>,
+    written: mpsc::Receiver<(PersistId, Result<(), WriteFailure>)>,
     zones: Arc<Published>,
     published: watch::Sender<Arc<ZoneSet>>,
     node_status: watch::Sender<Arc<NodeStatus>>,

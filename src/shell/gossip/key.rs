@@ -84,6 +84,23 @@ pub enum KeyError {
     Random(String),
 }
 
+/// Why a step of a key rotation does not fit a keyring.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum KeyStepError {
+    /// The keyring is full.
+    #[error("it has too many keys already")]
+    TooManyKeys,
+    /// The keyring lacks the new key.
+    #[error("it does not have the new key yet")]
+    NotAccepted,
+    /// The new key does not encrypt yet.
+    #[error("it does not use the new key yet")]
+    NotInUse,
+    /// The new key encrypts already, so it cannot be withdrawn.
+    #[error("it uses the new key already")]
+    InUse,
+}
+
 impl ClusterKey {
     /// A new key.
     pub fn generate() -> Result<ClusterKey, KeyError> {
@@ -212,18 +229,18 @@ impl Keyring {
     }
 
     /// The keyring after one step of an exchange. Each step keeps what the other members may still seal with.
-    pub fn with_step(&self, step: KeyStep, key: &ClusterKey) -> Result<Keyring, &'static str> {
+    pub fn with_step(&self, step: KeyStep, key: &ClusterKey) -> Result<Keyring, KeyStepError> {
         let is_known = self.0.contains(key);
         let others = self.0.iter().filter(|other| *other != key).cloned();
         let keys = match step {
             KeyStep::Accept if is_known => self.0.clone(),
-            KeyStep::Accept if self.0.len() == MAX_KEYS => return Err("it has too many keys already"),
+            KeyStep::Accept if self.0.len() == MAX_KEYS => return Err(KeyStepError::TooManyKeys),
             KeyStep::Accept => self.0.iter().chain([key]).cloned().collect(),
             KeyStep::SealWith if is_known => [key.clone()].into_iter().chain(others).collect(),
-            KeyStep::SealWith => return Err("it does not have the new key yet"),
+            KeyStep::SealWith => return Err(KeyStepError::NotAccepted),
             KeyStep::AcceptOnly if self.0.first() == Some(key) => vec![key.clone()],
-            KeyStep::AcceptOnly => return Err("it does not use the new key yet"),
-            KeyStep::Withdraw if self.0.first() == Some(key) => return Err("it uses the new key already"),
+            KeyStep::AcceptOnly => return Err(KeyStepError::NotInUse),
+            KeyStep::Withdraw if self.0.first() == Some(key) => return Err(KeyStepError::InUse),
             KeyStep::Withdraw => others.collect(),
         };
         Ok(Keyring(keys))

@@ -98,6 +98,7 @@ mod tests {
             rejoining: false,
             problems: Vec::new(),
             warnings: Vec::new(),
+            disk_fault: None,
             health_score: 0,
             at_ms,
             members,

@@ -43,28 +43,39 @@ pub(super) enum Files {
     None,
 }
 
+/// Why the process could not be confined. It must not resolve.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ConfinementError {
+    /// Its capabilities cannot be dropped.
+    #[error("it cannot give up its capabilities: {0}; the service's SystemCallFilter must allow capset")]
+    Capabilities(Errno),
+    /// Landlock has failed.
+    #[error("its files cannot be limited: {0}")]
+    Files(RulesetError),
+    /// The seccomp filter cannot be installed.
+    #[error("its system calls cannot be limited: {0}")]
+    SystemCalls(Box<dyn std::error::Error>),
+}
+
 /// Confines this process to a directory and to the Internet protocols. It must not have started a thread. Returns an
 /// explanation if the system does not let it.
-pub(super) fn confine(directory: Option<&Path>) -> Result<Files, String> {
+pub(super) fn confine(directory: Option<&Path>) -> Result<Files, ConfinementError> {
     drop_capabilities()?;
-    let is_limited = limit_files(directory).map_err(|error| format!("its files cannot be limited: {error}"))?;
+    let is_limited = limit_files(directory).map_err(ConfinementError::Files)?;
     let files = if is_limited { Files::OnlyInDirectory } else { Files::None };
-    filter_calls(files).map_err(|error| format!("its system calls cannot be limited: {error}"))?;
+    filter_calls(files).map_err(ConfinementError::SystemCalls)?;
     Ok(files)
 }
 
-fn drop_capabilities() -> Result<(), String> {
-    let explain = |error: Errno| {
-        format!("it cannot give up its capabilities: {error}; the service's SystemCallFilter must allow capset")
-    };
-    thread::set_no_new_privs(true).map_err(explain)?;
+fn drop_capabilities() -> Result<(), ConfinementError> {
+    thread::set_no_new_privs(true).map_err(ConfinementError::Capabilities)?;
     let none = CapabilitySet::empty();
-    let now = thread::capabilities(None).map_err(explain)?;
+    let now = thread::capabilities(None).map_err(ConfinementError::Capabilities)?;
     if now.permitted.is_empty() && now.inheritable.is_empty() {
         return Ok(());
     }
     thread::set_capabilities(None, CapabilitySets { effective: none, permitted: none, inheritable: none })
-        .map_err(explain)
+        .map_err(ConfinementError::Capabilities)
 }
 
 /// Limits access to files to a directory, or forbids it. Returns whether the kernel can do that.

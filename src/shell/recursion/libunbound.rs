@@ -139,6 +139,35 @@ pub(super) struct Watched {
     free: unsafe extern "C" fn(*mut c_void),
 }
 
+/// Why a call of libunbound failed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum UnboundError {
+    /// The library cannot be loaded.
+    #[error(
+        "Unbound's library, built with libevent, cannot be used; on Debian and Ubuntu it is the package libunbound8 \
+         ({0})"
+    )]
+    Load(libloading::Error),
+    /// Its context cannot be allocated.
+    #[error("there is no memory for Unbound's library")]
+    NoContext,
+    /// An event cannot be allocated.
+    #[error("there is no memory for another connection")]
+    NoEvent,
+    /// An event cannot be added to the loop.
+    #[error("a connection cannot be watched")]
+    NotWatched,
+    /// An argument has a NUL byte.
+    #[error("a NUL byte")]
+    Nul,
+    /// It refuses an option.
+    #[error("{option}: {error}")]
+    Option { option: String, error: Box<UnboundError> },
+    /// It returned an error code with this description.
+    #[error("{0}")]
+    Call(String),
+}
+
 impl Watched {
     /// Tells once when it can be written.
     pub(super) fn tell_when_writable(&self) {
@@ -158,14 +187,9 @@ impl Drop for Watched {
 
 impl Unbound {
     /// Loads the library. Fails with an explanation.
-    pub(super) fn load() -> Result<Unbound, String> {
-        let functions = Functions::load().map_err(|error| {
-            format!(
-                "Unbound's library, built with libevent, cannot be used; on Debian and Ubuntu it is the package libunbound8 \
-                 ({error})"
-            )
-        })?;
-        let no_memory = || "there is no memory for Unbound's library".to_owned();
+    pub(super) fn load() -> Result<Unbound, UnboundError> {
+        let functions = Functions::load().map_err(UnboundError::Load)?;
+        let no_memory = || UnboundError::NoContext;
         // SAFETY: there are no requirements for the first call, and the result of the first one is what the second one needs.
         let (events, context) = unsafe {
             let events = NonNull::new((functions.new_events)()).ok_or_else(no_memory)?;
@@ -175,36 +199,39 @@ impl Unbound {
     }
 
     /// Sets an option of `unbound.conf`. All settings must come before the first question.
-    pub(super) fn set(&self, option: &CStr, value: &str) -> Result<(), String> {
+    pub(super) fn set(&self, option: &CStr, value: &str) -> Result<(), UnboundError> {
         let value = text(value)?;
         // SAFETY: the context is valid, and the library copies the strings.
         let result = unsafe { (self.functions.set_option)(self.context.as_ptr(), option.as_ptr(), value.as_ptr()) };
-        self.check(result).map_err(|error| format!("{}: {error}", option.to_string_lossy()))
+        self.check(result).map_err(|error| UnboundError::Option {
+            option: option.to_string_lossy().into_owned(),
+            error: Box::new(error),
+        })
     }
 
     /// Trusts a DS or DNSKEY record.
-    pub(super) fn trust(&self, record: &str) -> Result<(), String> {
+    pub(super) fn trust(&self, record: &str) -> Result<(), UnboundError> {
         let record = text(record)?;
         // SAFETY: as in `set`.
         self.check(unsafe { (self.functions.add_trusted)(self.context.as_ptr(), record.as_ptr()) })
     }
 
     /// Trusts the keys in a file, and keeps them up to date there.
-    pub(super) fn trust_file(&self, path: &str) -> Result<(), String> {
+    pub(super) fn trust_file(&self, path: &str) -> Result<(), UnboundError> {
         let path = text(path)?;
         // SAFETY: as in `set`.
         self.check(unsafe { (self.functions.follow_trusted)(self.context.as_ptr(), path.as_ptr()) })
     }
 
     /// Adds the address of a server of the root zone, instead of the public ones.
-    pub(super) fn add_root_server(&self, address: &str) -> Result<(), String> {
+    pub(super) fn add_root_server(&self, address: &str) -> Result<(), UnboundError> {
         let address = text(address)?;
         // SAFETY: as in `set`. The last argument says that the zone's own list of servers is asked for first.
         self.check(unsafe { (self.functions.set_stub)(self.context.as_ptr(), c".".as_ptr(), address.as_ptr(), 1) })
     }
 
     /// Begins to look for records. The name is in the form of master files. The result has the tag.
-    pub(super) fn resolve(&self, name: &str, rtype: u16, tag: usize) -> Result<(), String> {
+    pub(super) fn resolve(&self, name: &str, rtype: u16, tag: usize) -> Result<(), UnboundError> {
         let (name, tag) = (text(name)?, ptr::without_provenance_mut(tag));
         // SAFETY: the library copies the name and passes the tag to the callback, which does not use it as a pointer.
         let result = unsafe {
@@ -215,18 +242,18 @@ impl Unbound {
     }
 
     /// Watches a descriptor. Whenever it can be read, [`Happened`] has the tag.
-    pub(super) fn watch(&self, descriptor: BorrowedFd<'_>, tag: usize) -> Result<Watched, String> {
+    pub(super) fn watch(&self, descriptor: BorrowedFd<'_>, tag: usize) -> Result<Watched, UnboundError> {
         let event = |kinds| {
             let (fd, tag) = (descriptor.as_raw_fd(), ptr::without_provenance_mut(tag));
             // SAFETY: the callback does not use the tag as a pointer.
             let event = unsafe { (self.functions.new_event)(self.events.as_ptr(), fd, kinds, note_ready, tag) };
-            NonNull::new(event).ok_or_else(|| "there is no memory for another connection".to_owned())
+            NonNull::new(event).ok_or(UnboundError::NoEvent)
         };
         let (read, write) = (event(READABLE | PERSISTENT)?, event(WRITABLE)?);
         let watched = Watched { read, write, add: self.functions.add_event, free: self.functions.free_event };
         // SAFETY: as in `Watched::tell_when_writable`.
         let is_added = unsafe { (self.functions.add_event)(read.as_ptr(), ptr::null()) } == 0;
-        if is_added { Ok(watched) } else { Err("a connection cannot be watched".to_owned()) }
+        if is_added { Ok(watched) } else { Err(UnboundError::NotWatched) }
     }
 
     /// Lets the library work until something has happened that is of interest here, or until it has done something.
@@ -240,16 +267,16 @@ impl Unbound {
         HAPPENED.take()
     }
 
-    fn check(&self, result: c_int) -> Result<(), String> {
+    fn check(&self, result: c_int) -> Result<(), UnboundError> {
         if result == 0 {
             return Ok(());
         }
         // SAFETY: the library returns a constant string for every number.
         let text = unsafe { CStr::from_ptr((self.functions.describe)(result)) };
-        Err(text.to_string_lossy().into_owned())
+        Err(UnboundError::Call(text.to_string_lossy().into_owned()))
     }
 }
 
-fn text(text: &str) -> Result<CString, String> {
-    CString::new(text).map_err(|_| "a NUL byte".to_owned())
+fn text(text: &str) -> Result<CString, UnboundError> {
+    CString::new(text).map_err(|_| UnboundError::Nul)
 }

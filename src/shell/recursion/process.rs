@@ -13,10 +13,10 @@ use hashbrown::HashMap;
 use rustix::io::Errno;
 use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlags, recv, recvmsg, send};
 
-use super::confinement::{Files, confine};
+use super::confinement::{ConfinementError, Files, confine};
 use super::forbidden_servers::forbidden_networks;
 use super::key_file;
-use super::libunbound::{Resolved, Unbound, Watched};
+use super::libunbound::{Resolved, Unbound, UnboundError, Watched};
 use super::settings::{EngineSettings, LONGEST};
 use crate::zone::Name as ZoneName;
 
@@ -43,6 +43,23 @@ const OPTIONS: &[(&std::ffi::CStr, &str)] = &[
     (c"val-log-level:", "2"),
 ];
 
+/// Why the process cannot resolve. It reports this to the node and ends.
+#[derive(Debug, thiserror::Error)]
+enum StartError {
+    /// The library cannot be loaded or configured.
+    #[error(transparent)]
+    Unbound(#[from] UnboundError),
+    /// The process cannot be confined.
+    #[error(transparent)]
+    Confinement(#[from] ConfinementError),
+    /// The file for RFC 5011 cannot be written.
+    #[error("the root zone's keys cannot be kept on disk: {0}")]
+    TrustAnchors(io::Error),
+    /// The library refuses its settings at the first query.
+    #[error("Unbound's library does not accept its settings, such as the keys of the root zone: {0}")]
+    Settings(UnboundError),
+}
+
 /// Answers the queries that come from the node, until it closes standard input, a local socket.
 pub fn run() -> io::Result<()> {
     // For `top`, where it would be called `exe`. It works without the name.
@@ -54,7 +71,7 @@ pub fn run() -> io::Result<()> {
         return Ok(());
     }
     let settings = serde_json::from_slice(&buffer[..length]).map_err(|error| error.to_string());
-    let started = settings.and_then(|settings| start(&settings));
+    let started = settings.and_then(|settings| start(&settings).map_err(|error| error.to_string()));
     rustix::io::write(&node, &serde_json::to_vec(&started.as_ref().err())?)?;
     match started {
         Ok(unbound) => Engine::new(unbound, node).map_err(io::Error::other)?.serve(&mut buffer),
@@ -63,7 +80,7 @@ pub fn run() -> io::Result<()> {
 }
 
 /// Loads the library and confines the process. Fails with an explanation for people.
-fn start(settings: &EngineSettings) -> Result<Unbound, String> {
+fn start(settings: &EngineSettings) -> Result<Unbound, StartError> {
     let unbound = Unbound::load()?;
     for (option, value) in OPTIONS {
         unbound.set(option, value)?;
@@ -75,7 +92,7 @@ fn start(settings: &EngineSettings) -> Result<Unbound, String> {
         unbound.add_root_server(&server.to_string())?;
     }
     let keys = settings.key_directory.as_deref().map(|directory| key_file::prepare(directory, &settings.anchors));
-    let keys = keys.transpose().map_err(|error| format!("the root zone's keys cannot be kept on disk: {error}"))?;
+    let keys = keys.transpose().map_err(StartError::TrustAnchors)?;
     let files = confine(settings.key_directory.as_deref())?;
     match keys.as_ref().and_then(|path| path.to_str()).filter(|_| files == Files::OnlyInDirectory) {
         Some(path) => unbound.trust_file(path)?,
@@ -85,9 +102,7 @@ fn start(settings: &EngineSettings) -> Result<Unbound, String> {
         }
     }
     // The library reads its settings only now. It answers this itself, at once.
-    unbound.resolve("localhost.", Rtype::A.to_int(), 0).map_err(|error| {
-        format!("Unbound's library does not accept its settings, such as the keys of the root zone: {error}")
-    })?;
+    unbound.resolve("localhost.", Rtype::A.to_int(), 0).map_err(StartError::Settings)?;
     unbound.happened();
     Ok(unbound)
 }
@@ -123,7 +138,7 @@ struct Asked {
 const NODE: usize = 0;
 
 impl Engine {
-    fn new(unbound: Unbound, node: OwnedFd) -> Result<Engine, String> {
+    fn new(unbound: Unbound, node: OwnedFd) -> Result<Engine, UnboundError> {
         let watched = unbound.watch(node.as_fd(), NODE)?;
         let (links, questions) = Default::default();
         Ok(Engine { links, questions, last: NODE, node, _watched: watched, unbound })

@@ -2,7 +2,7 @@
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{IpAddr, Shutdown};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use socket2::{Domain, Protocol, Socket, Type};
 
@@ -38,10 +38,26 @@ pub(super) enum News {
     Ended(String),
 }
 
+/// Why a file has no password for a BGP session.
+#[derive(Debug, thiserror::Error)]
+pub enum PasswordFileError {
+    /// It cannot be read.
+    #[error("cannot read {}: {error}", .path.display())]
+    Unreadable {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        error: io::Error,
+    },
+    /// The content of this file is empty or too long.
+    #[error("{} has no password of 1 to {MAX_PASSWORD} bytes", .0.display())]
+    Length(PathBuf),
+}
+
 impl Connection {
     /// Begins to connect. An error says what a person can do.
     pub(super) fn start(to: &Neighbour, target: Target) -> Result<Connection, String> {
-        let password = to.password.as_deref().map(read_password).transpose()?;
+        let password = to.password.as_deref().map(read_password).transpose().map_err(|error| error.to_string())?;
         let address = target.socket(target.ip, PORT);
         let open = || -> io::Result<Socket> {
             let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
@@ -127,12 +143,12 @@ impl Connection {
 }
 
 /// The TCP-MD5 password in a file. An error names the file.
-pub fn read_password(file: &Path) -> Result<Vec<u8>, String> {
-    let shown = file.display();
-    let text = read_soon(file, MAX_PASSWORD as u64 + 2).map_err(|error| format!("cannot read {shown}: {error}"))?;
+pub fn read_password(file: &Path) -> Result<Vec<u8>, PasswordFileError> {
+    let text = read_soon(file, MAX_PASSWORD as u64 + 2)
+        .map_err(|error| PasswordFileError::Unreadable { path: file.to_owned(), error })?;
     let password = text.trim_ascii_end();
     if password.is_empty() || password.len() > MAX_PASSWORD {
-        return Err(format!("{shown} has no password of 1 to {MAX_PASSWORD} bytes"));
+        return Err(PasswordFileError::Length(file.to_owned()));
     }
     Ok(password.to_owned())
 }

@@ -15,6 +15,6 @@ mod socket_options;
 mod target;
 
 pub use announcer_thread::{AnnouncerPorts, RouteAnnouncer, RouterLinks};
-pub use connection::read_password;
+pub use connection::{PasswordFileError, read_password};
 pub use peer::Offers;
 pub use route_state::RouteState;

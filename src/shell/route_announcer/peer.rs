@@ -11,7 +11,7 @@ use rand::rngs::SysRng;
 use super::connection::{Connection, News};
 use super::next_hop::next_hops;
 use super::path_link::{PathReceivers, default_source, sender};
-use super::target::Target;
+use super::target::{Target, TargetError};
 use crate::bgp::{
     Advertisement, Neighbour, NextHops, PathEvent, PathWatch, RouteOffer, RouterAddress, Session, SessionEffect,
     SessionEnd, SessionEvent, SessionSettings, Standing,
@@ -45,7 +45,7 @@ pub(super) struct Peer {
     neighbour: Neighbour,
     settings: SessionSettings,
     session: Session,
-    target: Result<Target, String>,
+    target: Result<Target, TargetError>,
     interfaces: Vec<Link>,
     connection: Option<Connection>,
     next_hops: NextHops,
@@ -78,7 +78,7 @@ impl Peer {
             neighbour,
             settings,
             session: Session::new(settings, now_ms),
-            target: Err(String::new()),
+            target: Err(TargetError::NoAddress),
             interfaces: Vec::new(),
             connection: None,
             next_hops: NextHops::default(),
@@ -214,7 +214,12 @@ impl Peer {
         for effect in self.session.handle(event, now_ms) {
             match effect {
                 SessionEffect::Connect => {
-                    match self.target.clone().and_then(|target| Connection::start(&self.neighbour, target)) {
+                    match self
+                        .target
+                        .clone()
+                        .map_err(|error| error.to_string())
+                        .and_then(|target| Connection::start(&self.neighbour, target))
+                    {
                         Ok(connection) => self.connection = Some(connection),
                         Err(reason) => self.event(SessionEvent::Disconnected(reason), now_ms),
                     }
@@ -319,7 +324,7 @@ impl Peer {
                 .into_iter()
                 .find(|(prefix, _)| !carried.contains(prefix))
                 .map(|(_, reason)| reason),
-            Err(reason) => Some(reason.clone()),
+            Err(error) => Some(error.to_string()),
             Ok(target) if is_far(target) => {
                 Some("it is in no network of this machine; if routers are in between, add the word multihop".to_owned())
             }

@@ -1,6 +1,8 @@
 //! Finds the address and the interface of a neighbour.
 
-use std::net::{IpAddr, SocketAddr, SocketAddrV6};
+use std::io;
+use std::net::{IpAddr, Ipv6Addr, SocketAddr, SocketAddrV6};
+use std::sync::Arc;
 
 use crate::bgp::RouterAddress;
 use crate::netlink::{Egress, Link, route_to, routers_on};
@@ -13,18 +15,45 @@ pub(super) struct Target {
     pub(super) egress: Option<Egress>,
 }
 
+/// Why the address of a router cannot be determined.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(super) enum TargetError {
+    /// It has neither an address nor an interface.
+    #[error("it has no address")]
+    NoAddress,
+    /// This link-local address has no interface.
+    #[error("a link-local address needs its interface; write it like {0}%eth0")]
+    NoInterface(IpAddr),
+    /// This interface does not exist, or is down.
+    #[error("the interface {0} does not exist, or is down")]
+    InterfaceDown(String),
+    /// The neighbour table cannot be read.
+    #[error("cannot read the neighbour table: {0}")]
+    NeighbourTable(Arc<io::Error>),
+    /// This interface has no neighbour that is a router.
+    #[error("no router has been found on {0}; both ends need IPv6 link-local addresses")]
+    NoRouter(String),
+    /// An interface has several routers.
+    #[error("{name} has several routers; name one of them, such as {first}%{name}")]
+    SeveralRouters { name: String, first: Ipv6Addr },
+}
+
 impl Target {
     /// An error says what the operator can do. An unnumbered session keeps the router that it has `found`.
-    pub(super) fn find(router: &RouterAddress, interfaces: &[Link], found: Option<IpAddr>) -> Result<Target, String> {
+    pub(super) fn find(
+        router: &RouterAddress,
+        interfaces: &[Link],
+        found: Option<IpAddr>,
+    ) -> Result<Target, TargetError> {
         let Some(name) = router.interface() else {
-            let ip = router.ip().ok_or("it has no address")?;
+            let ip = router.ip().ok_or(TargetError::NoAddress)?;
             return match is_link_local(ip) {
-                true => Err(format!("a link-local address needs its interface; write it like {ip}%eth0")),
+                true => Err(TargetError::NoInterface(ip)),
                 false => Ok(Target { ip, egress: route_to(ip) }),
             };
         };
         let link = interfaces.iter().find(|link| link.name == name);
-        let link = link.ok_or_else(|| format!("the interface {name} does not exist, or is down"))?.index;
+        let link = link.ok_or_else(|| TargetError::InterfaceDown(name.to_owned()))?.index;
         let ip = router.ip().or(found).map_or_else(|| discover(name, link), Ok)?;
         Ok(Target { ip, egress: Some(Egress { link, has_gateway: false }) })
     }
@@ -48,10 +77,10 @@ pub(super) fn is_link_local(ip: IpAddr) -> bool {
     matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local())
 }
 
-fn discover(name: &str, link: u32) -> Result<IpAddr, String> {
-    match routers_on(link).map_err(|error| format!("cannot read the neighbour table: {error}"))?[..] {
-        [] => Err(format!("no router has been found on {name}; both ends need IPv6 link-local addresses")),
+fn discover(name: &str, link: u32) -> Result<IpAddr, TargetError> {
+    match routers_on(link).map_err(|error| TargetError::NeighbourTable(Arc::new(error)))?[..] {
+        [] => Err(TargetError::NoRouter(name.to_owned())),
         [only] => Ok(only.into()),
-        [first, ..] => Err(format!("{name} has several routers; name one of them, such as {first}%{name}")),
+        [first, ..] => Err(TargetError::SeveralRouters { name: name.to_owned(), first }),
     }
 }

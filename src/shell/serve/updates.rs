@@ -136,8 +136,8 @@ impl Updates {
             let served = zones.get(&zone).filter(|_| zone != catalog_name());
             let served = served.ok_or_else(|| (Rcode::NOTAUTH, format!("{zone} is not a zone of this server")))?;
             zones.state().decisions().access().check_update(requester, served, changes).map_err(|missing| {
-                self.refuse(requester, ClientAction::Update, &missing);
-                (Rcode::REFUSED, "no rule allows this update".to_owned())
+                self.refuse(requester, ClientAction::Update, &missing.0);
+                (Rcode::REFUSED, missing.to_string())
             })?
         };
         rules.iter().for_each(|rule| self.audit.used(CredentialKind::Rule, rule, requester.address));

@@ -3,7 +3,7 @@
 use redb::{Database, Durability, Table};
 
 use super::history::{HistoryTables, Retention};
-use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowKey};
+use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowError, RowKey};
 use crate::codec;
 use crate::replica::{Facts, FileNote, IncarnationId, StateChunks, Write};
 
@@ -123,7 +123,7 @@ impl Tables<'_> {
 }
 
 /// Reads the head row of a checkpoint, or describes the damage.
-pub(super) fn head(incarnation: IncarnationId, row: &[u8]) -> Result<CheckpointHead, String> {
+pub(super) fn head(incarnation: IncarnationId, row: &[u8]) -> Result<CheckpointHead, RowError> {
     let key = RowKey::Head(incarnation);
-    codec::decode(key.checked(row)?).map_err(|error| format!("{}: {error}", key.describe()))
+    codec::decode(key.checked(row)?).map_err(|error| RowError::Decode { row: key.describe(), error })
 }

@@ -3,6 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use crate::report::{DiskFault, WriteFailure};
+
 /// How a node continues without its store.
 const START_AGAIN: &str = "start again. If the cluster has other nodes, name one with --join (gossip.join); this node then gets \
     every zone from it. A node that never had peers imports its zone files";
@@ -96,6 +98,20 @@ impl StoreError {
     /// For `map_err`: the action that failed, and its file or directory.
     pub(super) fn directory(action: &'static str, path: &Path) -> impl Fn(io::Error) -> StoreError {
         move |source| StoreError::Directory { action, path: path.to_owned(), source }
+    }
+}
+
+impl From<StoreError> for WriteFailure {
+    fn from(error: StoreError) -> WriteFailure {
+        let kind = match &error {
+            StoreError::Directory { source, .. } => Some(source.kind()),
+            StoreError::Write { source, .. } | StoreError::Unconverted { source, .. } => match &**source {
+                redb::Error::Io(source) => Some(source.kind()),
+                _ => None,
+            },
+            _ => None,
+        };
+        WriteFailure { fault: kind.and_then(DiskFault::of), reason: error.to_string() }
     }
 }
 

@@ -9,9 +9,8 @@ use redb::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::commit::CommitError;
-use super::commit::Rows;
-use super::rows::{HISTORY, HISTORY_HEADS, HISTORY_OF, META, META_HISTORY, RowKey};
+use super::commit::{CommitError, Rows};
+use super::rows::{HISTORY, HISTORY_HEADS, HISTORY_OF, META, META_HISTORY, RowError, RowKey};
 use crate::codec;
 use crate::replica::{Converted, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery};
 use crate::zone::Name;
@@ -140,7 +139,7 @@ impl<'t> HistoryTables<'t> {
         let zone = match decode(number, &row) {
             Ok(entry) => entry.zone.as_wire().to_vec(),
             Err(error) => {
-                tracing::error!(error, "a damaged entry was removed from the history");
+                tracing::error!(%error, "a damaged entry was removed from the history");
                 let Some(zone) = self.zone_of(number)? else { return Ok(()) };
                 zone
             }
@@ -186,14 +185,14 @@ fn totals(meta: &Rows<'_, &'static str>, log: &Rows<'_, u64>) -> Result<Totals, 
     let stored = match meta.get(META_HISTORY)? {
         Some(row) => key
             .checked(row.value())
-            .and_then(|row| codec::decode_own(row).map_err(|error| format!("{}: {error}", key.describe()))),
+            .and_then(|row| codec::decode_own(row).map_err(|error| RowError::Decode { row: key.describe(), error })),
         None if log.is_empty()? => Ok(Totals::default()),
-        None => Err(format!("{} is missing", key.describe())),
+        None => Err(RowError::Missing(key.describe())),
     };
     let totals = match stored {
         Ok(totals) => totals,
         Err(error) => {
-            tracing::error!(error, "the entries of the history are counted again");
+            tracing::error!(%error, "the entries of the history are counted again");
             count(log)?
         }
     };
@@ -219,19 +218,20 @@ fn encode(number: u64, entry: &HistoryEntry) -> Vec<u8> {
     RowKey::History(number).with_checksum(&lz4_flex::compress_prepend_size(&codec::encode(entry)))
 }
 
-fn decode(number: u64, row: &[u8]) -> Result<HistoryEntry, String> {
+fn decode(number: u64, row: &[u8]) -> Result<HistoryEntry, RowError> {
     let plain = unpack(number, row)?;
-    codec::decode_own(&plain).map_err(|error| format!("{}: {error}", RowKey::History(number).describe()))
+    codec::decode_own(&plain).map_err(|error| RowError::Decode { row: RowKey::History(number).describe(), error })
 }
 
-fn unpack(number: u64, row: &[u8]) -> Result<Vec<u8>, String> {
+fn unpack(number: u64, row: &[u8]) -> Result<Vec<u8>, RowError> {
     let key = RowKey::History(number);
-    lz4_flex::decompress_size_prepended(key.checked(row)?).map_err(|error| format!("{}: {error}", key.describe()))
+    lz4_flex::decompress_size_prepended(key.checked(row)?)
+        .map_err(|error| RowError::Decompress { row: key.describe(), error })
 }
 
-fn decode_head(zone: &[u8], row: &[u8]) -> Result<HeadRow, String> {
+fn decode_head(zone: &[u8], row: &[u8]) -> Result<HeadRow, RowError> {
     let key = RowKey::HistoryHead(zone);
-    codec::decode_own(key.checked(row)?).map_err(|error| format!("{}: {error}", key.describe()))
+    codec::decode_own(key.checked(row)?).map_err(|error| RowError::Decode { row: key.describe(), error })
 }
 
 /// The first entry of each zone's history. If a row is damaged, that zone's history begins anew. The node starts all
@@ -248,7 +248,7 @@ pub(super) fn heads(transaction: &ReadTransaction) -> Result<Vec<(Name, HistoryH
         let (zone, row) = entry?;
         match (Name::from_wire(zone.value()), decode_head(zone.value(), row.value())) {
             (Ok(name), Ok(row)) => heads.push((name, row.head)),
-            (_, Err(error)) => tracing::error!(error, "a part of the history is lost"),
+            (_, Err(error)) => tracing::error!(%error, "a part of the history is lost"),
             (Err(error), _) => tracing::error!(%error, "a part of the history is lost"),
         }
     }
@@ -265,7 +265,7 @@ pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> 
     for number in numbers {
         let old = log.get(number)?.map(|row| row.value().to_vec()).unwrap_or_default();
         let entry = unpack(number, &old).and_then(|plain| {
-            let described = |error| format!("{}: {error}", RowKey::History(number).describe());
+            let described = |error| RowError::Decode { row: RowKey::History(number).describe(), error };
             converted.history_entry(&plain).map_err(described)
         });
         let mut length = old.len() as u64;
@@ -277,7 +277,7 @@ pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> 
                 log.insert(number, row.as_slice())?;
                 entries += 1;
             }
-            Err(error) => tracing::error!(error, "a part of the history is lost"),
+            Err(error) => tracing::error!(%error, "a part of the history is lost"),
         }
         totals.bytes += length;
     }
@@ -318,7 +318,7 @@ fn page(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, redb::
         bytes += row.value().len();
         match decode(number, row.value()) {
             Ok(entry) => page.entries.push((number, entry)),
-            Err(error) => return Err(redb::Error::Corrupted(error)),
+            Err(error) => return Err(redb::Error::Corrupted(error.to_string())),
         }
     }
     Ok(page)

@@ -8,7 +8,7 @@ use redb::{Database, ReadTransaction, ReadableDatabase, ReadableTable, TableErro
 
 use super::StoreError;
 use super::commit::head;
-use super::rows::{CHUNKS, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowKey};
+use super::rows::{CHUNKS, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowError, RowKey};
 use crate::codec;
 use crate::replica::{Batch, Facts, FileNote, IncarnationId, SavedZone, StoredState};
 use crate::zone::Name;
@@ -20,6 +20,12 @@ pub(super) fn load(path: &Path, database: &Database) -> Result<StoredState, Stor
 
 /// A description of the damage.
 struct Damage(String);
+
+impl Damage {
+    fn of_row(error: RowError) -> Damage {
+        Damage(error.to_string())
+    }
+}
 
 impl<E: Into<redb::Error>> From<E> for Damage {
     fn from(error: E) -> Damage {
@@ -59,7 +65,7 @@ fn read_file_notes(transaction: &ReadTransaction) -> Result<Vec<FileNote>, Damag
         match (Name::from_wire(key.value()), RowKey::FileNote(key.value()).checked(row.value())) {
             (Ok(zone), Ok(note)) => notes.push(FileNote { zone, note: Some(note.into()) }),
             (Ok(zone), Err(error)) => {
-                tracing::error!(%zone, error, "a note about a zone file is damaged");
+                tracing::error!(%zone, %error, "a note about a zone file is damaged");
                 notes.push(FileNote { zone, note: Some(Arc::default()) });
             }
             (Err(error), _) => tracing::error!(%error, "a note about a zone file is lost"),
@@ -80,12 +86,12 @@ fn read_checkpoints(transaction: &ReadTransaction, zones: &mut Zones) -> Result<
         let (key, row) = entry?;
         let id = key.value();
         let incarnation = IncarnationId(*id);
-        let head = head(incarnation, row.value()).map_err(Damage)?;
+        let head = head(incarnation, row.value()).map_err(Damage::of_row)?;
         let mut chunks: Vec<Arc<[u8]>> = Vec::new();
         for entry in all_chunks.range((id, 0)..=(id, u64::MAX))? {
             let (key, row) = entry?;
             let key = RowKey::Chunk(incarnation, key.value().1);
-            chunks.push(key.checked(row.value()).map_err(Damage)?.into());
+            chunks.push(key.checked(row.value()).map_err(Damage::of_row)?.into());
         }
         // Each chunk has the right index, so their number shows whether all are there.
         if chunks.len() as u64 != head.chunks {
@@ -108,6 +114,6 @@ fn read_journal(transaction: &ReadTransaction, zones: &mut Zones) -> Result<(), 
 }
 
 fn decode<T: serde::de::DeserializeOwned>(key: RowKey<'_>, row: &[u8]) -> Result<T, Damage> {
-    let payload = key.checked(row).map_err(Damage)?;
+    let payload = key.checked(row).map_err(Damage::of_row)?;
     codec::decode_own(payload).map_err(|error| Damage(format!("{}: {error}", key.describe())))
 }

@@ -3,6 +3,7 @@
 use redb::TableDefinition;
 use serde::{Deserialize, Serialize};
 
+use crate::codec::DecodeError;
 use crate::replica::IncarnationId;
 
 /// Facts about the store and the node: a few named rows. Later versions may add rows without a new format.
@@ -37,6 +38,23 @@ pub(super) trait ForEachTable {
         number: u8,
         table: TableDefinition<'static, K, V>,
     ) -> Result<(), Self::Error>;
+}
+
+/// The damage of a row. Each variant has the name of the row, from [`RowKey::describe`].
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RowError {
+    /// It fails its checksum.
+    #[error("{0} fails its checksum")]
+    Checksum(String),
+    /// It does not exist.
+    #[error("{0} is missing")]
+    Missing(String),
+    /// It cannot be decompressed.
+    #[error("{row}: {error}")]
+    Decompress { row: String, error: lz4_flex::block::DecompressError },
+    /// It cannot be decoded.
+    #[error("{row}: {error}")]
+    Decode { row: String, error: DecodeError },
 }
 
 /// Calls the action for each table of the store. A new table must be added here, or backups would not contain it.
@@ -102,10 +120,10 @@ impl RowKey<'_> {
     }
 
     /// The payload of a row, or the name of the row if it has changed.
-    pub(super) fn checked(self, row: &[u8]) -> Result<&[u8], String> {
+    pub(super) fn checked(self, row: &[u8]) -> Result<&[u8], RowError> {
         match row.split_at_checked(CHECKSUM) {
             Some((checksum, payload)) if checksum == self.checksum(payload) => Ok(payload),
-            _ => Err(format!("{} fails its checksum", self.describe())),
+            _ => Err(RowError::Checksum(self.describe())),
         }
     }
 

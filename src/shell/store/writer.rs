@@ -14,6 +14,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::{BackupError, Store, StoreSnapshot};
 use crate::replica::{HistoryPage, HistoryQuery, Write, WriteSet};
+use crate::report::WriteFailure;
 
 /// The most requests in one transaction. More would not be faster, and the first ones would wait for the last.
 const GROUP: usize = 256;
@@ -30,7 +31,7 @@ const PATIENCE: Duration = Duration::from_millis(50);
 const QUESTIONS: usize = 4;
 
 /// The result of a set of writes. After `Ok` all of them are on disk, after an error none is.
-pub type WriteResult<Id> = (Id, Result<(), String>);
+pub type WriteResult<Id> = (Id, Result<(), WriteFailure>);
 
 /// Receives the answer to a query of the history.
 type HistoryReply = oneshot::Sender<Result<HistoryPage, String>>;
@@ -166,7 +167,7 @@ fn answer(store: &mut Store, question: ReadRequest) {
 }
 
 /// Writes requests in transactions of limited size, in their order.
-fn keep_in_parts<Id>(store: &mut Store, requests: &[WriteSet<Id>]) -> Vec<Result<(), String>> {
+fn keep_in_parts<Id>(store: &mut Store, requests: &[WriteSet<Id>]) -> Vec<Result<(), WriteFailure>> {
     let (mut results, mut rest) = (Vec::new(), requests);
     while !rest.is_empty() {
         let mut bytes = 0;
@@ -184,14 +185,14 @@ fn keep_in_parts<Id>(store: &mut Store, requests: &[WriteSet<Id>]) -> Vec<Result
 /// Writes a group of requests together. If that fails, each is written alone, so that the failure affects as few as
 /// possible: on a full disk a small edit may still fit. An entry whose predecessor was lost does not prevent the
 /// others. The node tells the operator, once and not for every attempt.
-fn keep<Id>(store: &mut Store, group: &[WriteSet<Id>]) -> Vec<Result<(), String>> {
+fn keep<Id>(store: &mut Store, group: &[WriteSet<Id>]) -> Vec<Result<(), WriteFailure>> {
     let together: Vec<&[Write]> = group.iter().map(|set| set.writes.as_slice()).collect();
     let Err(error) = store.commit(&together) else {
         return vec![Ok(()); group.len()];
     };
     tracing::debug!(%error, requests = group.len(), "a write was refused");
     if group.len() == 1 {
-        return vec![Err(error.to_string())];
+        return vec![Err(error.into())];
     }
-    together.iter().map(|writes| store.commit(&[writes]).map_err(|error| error.to_string())).collect()
+    together.iter().map(|writes| store.commit(&[writes]).map_err(WriteFailure::from)).collect()
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::blocking::group_member::{GroupMember, check_short_name};
-use crate::tables::{Field, Kind, Permission, Role};
+use crate::tables::{Field, InvalidRow, Kind, Permission, Role};
 
 /// A group of clients with its own blocking rules.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -28,7 +28,7 @@ impl Kind for Group {
         self.name.clone()
     }
 
-    fn check(&self) -> Result<(), String> {
-        check_short_name(&self.name)
+    fn check(&self) -> Result<(), InvalidRow> {
+        Ok(check_short_name(&self.name)?)
     }
 }

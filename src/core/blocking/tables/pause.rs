@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::tables::{Field, Kind, Permission, Role};
+use crate::tables::{Field, InvalidRow, Kind, Permission, Role};
 
 /// The last pause for a group, or for all clients.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -30,9 +30,9 @@ impl Kind for Pause {
         self.group.clone()
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), InvalidRow> {
         /// The first second of the year 10000, which RFC 3339 cannot express.
         const NEVER_S: u64 = 253_402_300_800;
-        if self.until_s < NEVER_S { Ok(()) } else { Err("the pause does not end".to_owned()) }
+        if self.until_s < NEVER_S { Ok(()) } else { Err(InvalidRow::EndlessPause) }
     }
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::blocking::group_member::check_short_name;
 use crate::blocking::hours::Hours;
-use crate::tables::{Field, Kind, Permission, Role};
+use crate::tables::{Field, InvalidRow, Kind, Permission, Role};
 
 /// A subscription to a blocklist or an allowlist.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -52,10 +52,10 @@ impl Kind for Subscription {
         self.name.clone()
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), InvalidRow> {
         if !self.is_for_all && self.groups.is_empty() {
-            return Err(format!("the list {} has no group", self.name));
+            return Err(InvalidRow::ListWithoutGroup(self.name.clone()));
         }
-        check_short_name(&self.name)
+        Ok(check_short_name(&self.name)?)
     }
 }

@@ -4,6 +4,7 @@ use super::*;
 use crate::clock::Now;
 use crate::node::Ticket;
 use crate::replica::{Cause, Facts, FileNote, HistoryEntry, HistoryHead};
+use crate::report::WriteFailure;
 
 const FULL: &str = "the disk is full";
 /// The limit of the machine under test.
@@ -50,7 +51,7 @@ fn machine() -> (Durability, Outbox) {
 
 /// Tells the machine the result of a write.
 fn tell(disk: &mut Durability, id: u64, is_stored: bool, out: &mut Outbox) -> bool {
-    let result = if is_stored { Ok(()) } else { Err(FULL.to_owned()) };
+    let result = if is_stored { Ok(()) } else { Err(WriteFailure::disk_full(FULL)) };
     disk.on_written(PersistId(id), &result, out)
 }
 

@@ -5,6 +5,7 @@ use super::world::World;
 use super::*;
 use crate::node::wire::{Enclosed, Gossip};
 use crate::replica::{Facts, SavedZone};
+use crate::report::WriteFailure;
 use crate::zone::Zone;
 
 fn batch(node: &Node, note: &str) -> Batch {
@@ -157,7 +158,7 @@ fn nothing_is_served_before_what_failed_earlier_is_kept() {
     let under_way: Vec<PersistId> = world.hung.insert(1, Vec::new()).into_iter().flatten().map(|(id, _)| id).collect();
     let (first, others) = under_way.split_first().expect("both are written");
     assert!(!others.is_empty());
-    world.tell(1, Event::Persisted { id: *first, result: Err("no space left on device".to_owned()) });
+    world.tell(1, Event::Persisted { id: *first, result: Err(WriteFailure::disk_full("no space left on device")) });
     // Long enough for another attempt.
     world.pass(1_500);
     for id in others {
@@ -238,7 +239,7 @@ fn an_edit_that_is_stored_is_answered_though_the_disk_fills_up_behind_it() {
     world.pass(50);
     world.full.insert(1);
     for (index, (id, _)) in world.hung.remove(&1).expect("writes").into_iter().enumerate() {
-        let result = if index == 0 { Err("the disk is full".to_owned()) } else { Ok(()) };
+        let result = if index == 0 { Err(WriteFailure::disk_full("the disk is full")) } else { Ok(()) };
         world.tell(1, Event::Persisted { id, result });
     }
     world.pass(3_000);
@@ -369,7 +370,7 @@ fn a_refusal_is_told_while_the_disk_takes_nothing() {
             for effect in node.handle(event, at(1_000 * second)) {
                 match effect {
                     Effect::Persist { id, .. } => {
-                        events.push(Event::Persisted { id, result: Err("disk full".to_owned()) });
+                        events.push(Event::Persisted { id, result: Err(WriteFailure::disk_full("disk full")) });
                     }
                     Effect::Done { ticket, result } => told.push((ticket, result.is_ok())),
                     _ => {}

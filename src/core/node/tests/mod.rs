@@ -24,6 +24,7 @@ use crate::replica::{
     ActorId, Batch, Dot, EditOrigin, EditSource, Hlc, IncarnationId, SoaChange, StoredState, VersionVector, Write,
     ZoneState,
 };
+use crate::report::WriteFailure;
 use crate::zone::{Change, Rdata, Record, RecordKey, RecordType};
 
 fn at(ms: u64) -> Now {
@@ -267,7 +268,7 @@ fn writes(effects: Vec<Effect>) -> Vec<(PersistId, Vec<Write>)> {
 }
 
 /// Sends edits of one zone while the first one is on its way to disk, and then completes that write.
-fn edits_behind_a_write(node: &mut Node, result: Result<(), String>) -> Vec<(PersistId, Vec<Write>)> {
+fn edits_behind_a_write(node: &mut Node, result: Result<(), WriteFailure>) -> Vec<(PersistId, Vec<Write>)> {
     let zone = "corp.example.";
     handle(node, Event::Command { ticket: Ticket(0), command: add(zone, "warm-up") });
     let command = |index: u64| Event::Command { ticket: Ticket(index), command: add(zone, &format!("n{index}")) };
@@ -328,7 +329,7 @@ fn edits_of_a_failed_write_leave_nothing_behind_on_disk() {
         writes.iter().filter_map(position).collect()
     };
     let before = node.state.facts.actor;
-    let effects = node.handle(Event::Persisted { id, result: Err("disk full".to_owned()) }, at(1));
+    let effects = node.handle(Event::Persisted { id, result: Err(WriteFailure::disk_full("disk full")) }, at(1));
     let refusals = effects.iter().filter(|effect| matches!(effect, Effect::Done { result: Err(_), .. })).count();
     assert_eq!(refusals, 99);
     let (_, erasure) = writes(effects).pop().expect("a write");

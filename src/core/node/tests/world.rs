@@ -16,6 +16,7 @@ use crate::node::{
     RequestId, Severity, Ticket,
 };
 use crate::replica::{ClientRequest, Digest, EditOrigin, EditSource, EditTerms, FoundVersion, Write};
+use crate::report::WriteFailure;
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent, ZoneSet};
 
 pub(in crate::node) const ZONE: &str = "corp.example.";
@@ -193,7 +194,10 @@ impl World {
             Effect::Persist { id, writes, .. } => match self.hung.get_mut(&at) {
                 Some(waiting) => waiting.push((id, writes)),
                 None if self.full.contains(&at) => {
-                    self.events.push_back((at, Event::Persisted { id, result: Err("the disk is full".to_owned()) }));
+                    self.events.push_back((
+                        at,
+                        Event::Persisted { id, result: Err(WriteFailure::disk_full("the disk is full")) },
+                    ));
                 }
                 None => {
                     self.disks[at].keep(writes);

@@ -106,7 +106,7 @@ pub(crate) fn run(command: &BlocklistCommand) -> Result<Exit, CommandFailure> {
 fn source_of(text: &str, client: &ControlClient) -> Result<String, CommandFailure> {
     let usage = |message: String| CommandFailure::say(Exit::Usage, message);
     if text.contains("://") {
-        return checked_source(text).map_err(usage);
+        return checked_source(text).map_err(|error| usage(error.to_string()));
     }
     let path = Path::new(text);
     let path = path.canonicalize().map_err(|error| {

@@ -12,10 +12,10 @@ use super::omitted::OmittedLines;
 use super::policy_zone;
 use super::read::read;
 use super::rules::{Covers, ListAction, NameRule, Rules};
-use super::unpack::unpacked;
+use super::unpack::{UnpackError, unpacked};
 use crate::blocking::{ListPurpose, answers_owner, disabled_owner, expression_owner, expression_strings};
 use crate::text::text_of;
-use crate::zone::{Name, Rdata, RecordType, Soa, Zone, ZoneBuilder};
+use crate::zone::{Name, NameError, Rdata, RecordType, Soa, Zone, ZoneBuilder};
 
 /// The no-break space, common in web pages.
 const NO_BREAK_SPACE: char = '\u{a0}';
@@ -42,13 +42,39 @@ pub(super) struct ConvertedList {
     pub(super) left_out: OmittedLines,
 }
 
+/// Why a file cannot be converted into a policy zone.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ConvertError {
+    /// It cannot be unpacked.
+    #[error(transparent)]
+    Unpack(#[from] UnpackError),
+    /// It is a policy zone, and was added as an allowlist.
+    #[error("it is a policy zone, which has its own allow rules: add it without --allow")]
+    ZoneAsAllowlist,
+    /// It has no rules. It has this line, if any.
+    #[error("there is no rule for names in it{}", .0.as_ref().map(|line| format!("; its lines are such as {line}")).unwrap_or_default())]
+    NoRules(Option<String>),
+    /// An owner is too long below the origin of the list.
+    #[error(transparent)]
+    Name(#[from] NameError),
+    /// It is HTML.
+    #[error("it is a web page, not a list")]
+    WebPage,
+    /// It is a policy zone with this first error.
+    #[error("it is a policy zone with an error; details: {0}")]
+    InvalidZone(String),
+    /// It is a policy zone without rules. It has the summary of the skipped records.
+    #[error("there is no rule for names in it{0}")]
+    NoZoneRules(String),
+}
+
 /// Builds the policy zone of a list. `disabling` are lines of other lists that disable rules.
 pub(super) fn convert(
     origin: &Name,
     text: &[u8],
     purpose: ListPurpose,
     disabling: &[String],
-) -> Result<ConvertedList, String> {
+) -> Result<ConvertedList, ConvertError> {
     let text = unpacked(text)?;
     let text = text_of(&text);
     let text = text.trim_start_matches('\u{feff}');
@@ -57,8 +83,7 @@ pub(super) fn convert(
         &*if text.contains(NO_BREAK_SPACE) { Cow::Owned(text.replace(NO_BREAK_SPACE, " ")) } else { text.into() };
     let allows = purpose == ListPurpose::Allow;
     if let Some(form) = policy_zone::form_of(text) {
-        let problem = "it is a policy zone, which has its own allow rules: add it without --allow";
-        return if allows { Err(problem.to_owned()) } else { policy_zone::take_over(origin, text, form) };
+        return if allows { Err(ConvertError::ZoneAsAllowlist) } else { policy_zone::take_over(origin, text, form) };
     }
     let mut list = read(text, disabling)?;
     if allows {

@@ -26,7 +26,7 @@ pub(super) struct Downloaded {
 }
 
 /// Downloads a list, unless its ETag is still `tag`. Blocks.
-pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Downloaded>, String> {
+pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Downloaded>, DownloadError> {
     let authorities = rustls_native_certs::load_native_certs().certs;
     let authorities: Vec<_> =
         authorities.iter().map(|certificate| Certificate::from_der(certificate).to_owned()).collect();
@@ -39,12 +39,12 @@ pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Do
     if let Some(tag) = tag {
         request = request.header(IF_NONE_MATCH, tag);
     }
-    let mut response = request.call().map_err(|error| explain(&error))?;
+    let mut response = request.call()?;
     if response.status() == StatusCode::NOT_MODIFIED {
         return Ok(None);
     }
     let tag = response.headers().get(ETAG).cloned();
-    let text = response.body_mut().with_config().limit(MAX_BYTES).read_to_vec().map_err(|error| explain(&error))?;
+    let text = response.body_mut().with_config().limit(MAX_BYTES).read_to_vec()?;
     Ok(Some(Downloaded { text, tag }))
 }
 
@@ -74,6 +74,17 @@ fn is_metadata(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(address) => address.is_link_local() || IPV4.contains(&address),
         IpAddr::V6(address) => address.is_unicast_link_local() || IPV6.contains(&address),
+    }
+}
+
+/// A failed download. Its message has no secrets of the URL.
+#[derive(Debug, thiserror::Error)]
+#[error("{}", explain(.0))]
+pub(crate) struct DownloadError(ureq::Error);
+
+impl From<ureq::Error> for DownloadError {
+    fn from(error: ureq::Error) -> DownloadError {
+        DownloadError(error)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::net::IpAddr;
 
-use super::convert::{ConvertedList, PASS, TTL, soa};
+use super::convert::{ConvertError, ConvertedList, PASS, TTL, soa};
 use super::omitted::OmittedLines;
 use super::read::LOOKED_AT;
 use crate::master::{ZoneFile, soa_owner};
@@ -61,17 +61,17 @@ fn completed(origin: &Name, records: &str) -> String {
 }
 
 /// Reads a policy zone. Its publisher may have given it another name.
-pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<ConvertedList, String> {
+pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<ConvertedList, ConvertError> {
     let text = &*if form == ZoneForm::Records { completed(origin, text).into() } else { Cow::Borrowed(text) };
     let own = soa_owner(text.as_bytes()).unwrap_or_else(|| origin.clone());
     let mut include = |_: &str| Err("a list cannot include other files".to_owned());
     let file = ZoneFile::parse("the list", text.as_bytes(), &own, &mut include).map_err(|found| {
         let details = found.first().map_or_else(String::new, |diagnostic| diagnostic.to_string());
-        format!("it is a policy zone with an error; details: {details}")
+        ConvertError::InvalidZone(details)
     })?;
     let zone = file.zone();
     let (mut left_out, mut rules) = (OmittedLines::default(), 0);
-    let outside = file.warnings().iter().filter(|warning| warning.message.ends_with("is left out"));
+    let outside = file.warnings().iter().filter(|warning| warning.is_out_of_zone);
     outside.for_each(|warning| left_out.add(&warning.source_line, "it is not in the zone"));
     let mut builder = ZoneBuilder::default();
     builder.reserve(zone.name_count(), 64 * zone.name_count());
@@ -87,7 +87,7 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
             let is_second = name.is_some_and(|name| zone.get(&name).is_some_and(|name| name.rrsets().next().is_some()));
             rules += usize::from(!is_second);
         }
-        let owner = Name::from_wire(&[relative, origin.as_wire()].concat()).map_err(|error| error.to_string())?;
+        let owner = Name::from_wire(&[relative, origin.as_wire()].concat())?;
         for rrset in entry.rrsets().filter(|rrset| rrset.rtype != RecordType::SOA) {
             for rdata in rrset.rdatas() {
                 // An alias for the name itself is the old form of `rpz-passthru.`.
@@ -99,7 +99,7 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
     }
     let told = left_out.told("record");
     if rules == 0 {
-        return Err(format!("there is no rule for names in it{told}"));
+        return Err(ConvertError::NoZoneRules(told));
     }
     // The contact marks the zone as that of a list.
     let zone = builder.finish(origin.clone(), Soa { rname: soa().rname, ..zone.soa().clone() });
@@ -129,7 +129,8 @@ mod tests {
 
     fn taken_over(records: &str) -> Result<(usize, usize, String), String> {
         let text = format!("$ORIGIN rpz.example.\n$TTL 60\n@ SOA a. b. 5 1h 1h 1h 1h\n NS a.\n{records}");
-        let list = take_over(&"ads.list.".parse().expect("a name"), &text, form_of(&text).expect("a zone"))?;
+        let list = take_over(&"ads.list.".parse().expect("a name"), &text, form_of(&text).expect("a zone"));
+        let list = list.map_err(|error| error.to_string())?;
         Ok((list.rules, list.zone.record_count() - 2, list.read))
     }
 

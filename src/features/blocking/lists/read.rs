@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use super::browser_rule::{self, is_typical};
+use super::convert::ConvertError;
 use super::disabled::{DisabledRules, disables};
 use super::omitted::LineResult;
 use super::rules::Rules;
@@ -16,9 +17,9 @@ type LineReader = fn(&str, &mut Rules) -> LineResult;
 
 /// Reads a list. `disabling` are lines of other lists that disable rules. If the text is not a list, the error
 /// describes it.
-pub(super) fn read(text: &str, disabling: &[String]) -> Result<Rules, String> {
+pub(super) fn read(text: &str, disabling: &[String]) -> Result<Rules, ConvertError> {
     if text.trim_start().starts_with('<') {
-        return Err("it is a web page, not a list".to_owned());
+        return Err(ConvertError::WebPage);
     }
     let is_for_browsers = text.lines().map(str::trim).take(LOOKED_AT).any(|line| is_header(line) || is_typical(line));
     let text = &*if is_for_browsers { text.into() } else { server_line::without_comments(text) };
@@ -51,8 +52,7 @@ pub(super) fn read(text: &str, disabling: &[String]) -> Result<Rules, String> {
         rules.left_out.add(&line, "another answer can only be disabled for a whole rule");
     }
     if rules.names.is_empty() && rules.patterns.is_empty() && rules.void == 0 {
-        let left_out = rules.left_out.example().map(|line| format!("; its lines are such as {line}"));
-        return Err(format!("there is no rule for names in it{}", left_out.unwrap_or_default()));
+        return Err(ConvertError::NoRules(rules.left_out.example().map(|line| line.to_string())));
     }
     let is_hosts_file = || rules.names.len() > 1 && text.lines().take(LOOKED_AT).any(is_hosts_line);
     rules.form = match () {
@@ -106,7 +106,7 @@ mod tests {
     use crate::features::blocking::lists::rules::{Covers, ListAction, NameRule};
 
     fn read(text: &str) -> Result<Rules, String> {
-        super::read(text, &[])
+        super::read(text, &[]).map_err(|error| error.to_string())
     }
 
     fn left_out(rules: &Rules) -> Vec<&str> {

@@ -8,12 +8,13 @@ use std::time::{Duration, SystemTime};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use ureq::http::HeaderValue;
 
-use super::convert::{ConvertedList, convert};
-use super::download::{Downloaded, MAX_BYTES, download};
+use super::convert::{ConvertError, ConvertedList, convert};
+use super::download::{DownloadError, Downloaded, MAX_BYTES, download};
+use crate::admin::Remedy;
 use crate::blocking::{Blocklist, without_quote};
-use crate::encryption::without_root;
+use crate::encryption::LockedUrl;
 use crate::named_file::{open_at_once, read_opened};
-use crate::node::{Command, Declare};
+use crate::node::{Command, CommandError, Declare};
 use crate::ports::CommandRequest;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::{SecretFiles, file_id};
@@ -28,6 +29,35 @@ const MAX_DOWNLOADS: usize = 16;
 pub(super) struct ReadingLimits {
     downloads: Arc<Semaphore>,
     conversions: Arc<Semaphore>,
+}
+
+/// Why a list was not refreshed. Its zone stays as it is.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RefreshError {
+    /// The file of this list is not approved.
+    #[error("no administrator has named this file; `grapevine blocklist add {0} FILE` on its node approves it")]
+    NotApproved(String),
+    /// Its URL cannot be decrypted.
+    #[error("{}", .0.with_remedy())]
+    Locked(LockedUrl),
+    /// Its file cannot be read.
+    #[error("{}: {error}{}", path.display(), permission_advice(error))]
+    File { path: PathBuf, error: io::Error },
+    /// Its download has failed.
+    #[error(transparent)]
+    Download(DownloadError),
+    /// Its content is not a list.
+    #[error(transparent)]
+    Convert(#[from] ConvertError),
+    /// The node has refused the new content.
+    #[error("{}; if the new list is right, `grapevine blocklist refresh {list}` takes it as it is", error.with_remedy())]
+    Refused { error: CommandError, list: String },
+    /// The task that reads or converts it has failed.
+    #[error(transparent)]
+    Task(#[from] tokio::task::JoinError),
+    /// The node is shutting down.
+    #[error("the node is stopping")]
+    Stopping,
 }
 
 impl Default for ReadingLimits {
@@ -61,37 +91,29 @@ pub(super) enum ReadList {
 
 impl ListReading {
     /// Reads the list. On an error it stays unchanged.
-    pub(super) async fn run(self) -> Result<ReadList, String> {
+    pub(super) async fn run(self) -> Result<ReadList, RefreshError> {
         let ListReading { list, file, secrets, tag, disabling, commands, limits } = self;
-        let stopping = "the node is stopping";
+
         let origin = list.zone.clone();
         if list.is_sealed() {
-            return Err(without_root(&list.name));
+            return Err(RefreshError::Locked(LockedUrl { list: list.name.clone() }));
         }
-        let download_permit = limits.downloads.acquire().await.map_err(|_| stopping)?;
+        let download_permit = limits.downloads.acquire().await.map_err(|_| RefreshError::Stopping)?;
         let source = list.source.clone();
         let get = move || match file {
             Some(file) => {
-                let text = read_file(&file, &secrets).map_err(|error| {
-                    let is_closed = error.kind() == io::ErrorKind::PermissionDenied;
-                    let advice = if is_closed {
-                        "; the node's user must be able to read it: the service of the package reads no home directories, but /etc/grapevine"
-                    } else {
-                        ""
-                    };
-                    format!("{}: {error}{advice}", file.display())
-                })?;
+                let text = read_file(&file, &secrets).map_err(|error| RefreshError::File { path: file, error })?;
                 Ok(Some(Downloaded { text, tag: None }))
             }
-            None => download(&source, tag.as_ref()),
+            None => download(&source, tag.as_ref()).map_err(RefreshError::Download),
         };
-        let found = tokio::task::spawn_blocking(get).await.map_err(|error| error.to_string())??;
+        let found = tokio::task::spawn_blocking(get).await??;
         drop(download_permit);
         let Some(Downloaded { text, tag }) = found else { return Ok(ReadList::Same) };
-        let _permit = limits.conversions.acquire().await.map_err(|_| stopping)?;
+        let _permit = limits.conversions.acquire().await.map_err(|_| RefreshError::Stopping)?;
         let (zone, purpose) = (origin.clone(), list.purpose);
         let converted = tokio::task::spawn_blocking(move || convert(&zone, &text, purpose, &disabling)).await;
-        let ConvertedList { zone: content, rules, read, .. } = converted.map_err(|error| error.to_string())??;
+        let ConvertedList { zone: content, rules, read, .. } = converted??;
         let records = content.record_count();
         let who = "blocklist".to_owned();
         let note = format!("{}: {}", list.shown_source(), without_quote(&read));
@@ -107,10 +129,11 @@ impl ListReading {
             source,
         };
         let (reply, result) = oneshot::channel();
-        commands.send((Command::Declare(declare), reply)).await.map_err(|_| stopping)?;
-        let applied = result.await.map_err(|_| stopping)?.map_err(|error| {
-            format!("{error}; if the new list is right, `grapevine blocklist refresh {}` takes it as it is", list.name)
-        })?;
+        commands.send((Command::Declare(declare), reply)).await.map_err(|_| RefreshError::Stopping)?;
+        let applied = result
+            .await
+            .map_err(|_| RefreshError::Stopping)?
+            .map_err(|error| RefreshError::Refused { error, list: list.name.clone() })?;
         if applied.changed {
             tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
         }
@@ -130,6 +153,15 @@ fn was_just_wanted(wanted: &str) -> bool {
     let now = SystemTime::now();
     let difference = now.duration_since(wanted).unwrap_or_else(|ahead| ahead.duration());
     difference < WANTED_FOR
+}
+
+fn permission_advice(error: &io::Error) -> &'static str {
+    match error.kind() {
+        io::ErrorKind::PermissionDenied => {
+            "; the node's user must be able to read it: the service of the package reads no home directories, but /etc/grapevine"
+        }
+        _ => "",
+    }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use tokio::sync::watch;
 use ureq::http::HeaderValue;
 
-use super::reading::{ListReading, ReadList, ReadingLimits};
+use super::reading::{ListReading, ReadList, ReadingLimits, RefreshError};
 use crate::blocking::{Blocklist, ListFile, ListState, file_of, without_quote};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
@@ -96,7 +96,7 @@ impl ListJob {
 impl Job for ListJob {
     type Key = Blocklist;
     type State = RefreshState;
-    type Error = String;
+    type Error = RefreshError;
     const NAME: &'static str = "blocklist refresh";
     const LIMITS: Limits = Limits { total: MAX_LISTS, per_lane: MAX_LISTS };
     const BACKOFF: Backoff = Backoff { first: RETRY_AFTER, longest: RETRY_AFTER };
@@ -118,6 +118,10 @@ impl Job for ListJob {
         zones.state().blocking().lists.iter().map(decrypted).collect()
     }
 
+    fn label(list: &Blocklist) -> Option<String> {
+        Some(list.name.clone())
+    }
+
     fn owner(&self, list: &Blocklist) -> Owner {
         file_of(&list.source).map_or_else(|| Owner::hashed(&list.name), |(node, _)| Owner::Member(node.to_owned()))
     }
@@ -136,11 +140,12 @@ impl Job for ListJob {
         crate::ports::publish(&self.states, states);
     }
 
-    async fn run(&self, list: &Blocklist, state: &mut RefreshState) -> Result<Duration, String> {
+    async fn run(&self, list: &Blocklist, state: &mut RefreshState) -> Result<Duration, RefreshError> {
         let input = self.input_of(list, &self.cluster.zones.load());
         if input.lacks_approval {
-            *state = RefreshState { input, problem: Some(not_approved(&list.name)), ..RefreshState::default() };
-            return Err(not_approved(&list.name));
+            let error = RefreshError::NotApproved(list.name.clone());
+            *state = RefreshState { input, problem: Some(error.to_string()), ..RefreshState::default() };
+            return Err(error);
         }
         // With other disabled rules, or without its zone, the list is needed even if it has not changed.
         if input.disabling != state.input.disabling || self.cluster.zones.load().get(&list.zone).is_none() {
@@ -157,9 +162,10 @@ impl Job for ListJob {
             limits: self.limits.clone(),
         };
         let result = reading.run().await;
-        state.problem = result.as_ref().err().cloned();
-        let read = result.inspect_err(|problem| {
-            let (name, source, problem) = (&list.name, list.shown_source(), without_quote(problem));
+        state.problem = result.as_ref().err().map(ToString::to_string);
+        let read = result.inspect_err(|error| {
+            let message = error.to_string();
+            let (name, source, problem) = (&list.name, list.shown_source(), without_quote(&message));
             tracing::warn!(list = name, source, problem, "a blocklist was not refreshed and stays as it is");
         })?;
         state.read_ms = Some(wall_ms());
@@ -212,8 +218,4 @@ impl Job for ApproveFilesJob {
         }
         Ok(APPROVE_EVERY)
     }
-}
-
-fn not_approved(list: &str) -> String {
-    format!("no administrator has named this file; `grapevine blocklist add {list} FILE` on its node approves it")
 }

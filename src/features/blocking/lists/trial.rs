@@ -1,7 +1,9 @@
 //! A dry run: reads a list once and reports how it would be converted.
 
-use super::convert::{ConvertedList, convert};
-use super::download::{MAX_BYTES, download};
+use std::io;
+
+use super::convert::{ConvertError, ConvertedList, convert};
+use super::download::{DownloadError, MAX_BYTES, download};
 use crate::blocking::ListPurpose;
 use crate::named_file;
 use crate::zone::Name;
@@ -19,12 +21,29 @@ pub(crate) struct ListTrial {
     pub(crate) untold: usize,
 }
 
+/// Why a source cannot be read as a list.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TrialError {
+    /// The download has failed.
+    #[error(transparent)]
+    Download(#[from] DownloadError),
+    /// The server answered an unconditional request with status 304.
+    #[error("the server sent nothing")]
+    NotModified,
+    /// The file cannot be read.
+    #[error(transparent)]
+    File(#[from] io::Error),
+    /// The content is not a list.
+    #[error(transparent)]
+    Convert(#[from] ConvertError),
+}
+
 /// Reads a list from a URL or a file. Blocks.
-pub(crate) fn try_list(source: &str) -> Result<ListTrial, String> {
+pub(crate) fn try_list(source: &str) -> Result<ListTrial, TrialError> {
     let text = if source.starts_with("http://") || source.starts_with("https://") {
-        download(source, None)?.ok_or("the server sent nothing")?.text
+        download(source, None)?.ok_or(TrialError::NotModified)?.text
     } else {
-        named_file::read(source.as_ref(), MAX_BYTES).map_err(|error| error.to_string())?
+        named_file::read(source.as_ref(), MAX_BYTES)?
     };
     let origin: Name = "trial.list.".parse().expect("a name");
     let ConvertedList { rules, read, left_out, .. } = convert(&origin, &text, ListPurpose::Block, &[])?;

@@ -15,37 +15,60 @@ const DOMAINS: &str = "domains";
 /// The maximum number of archive files listed in an error message.
 const MAX_NAMED: usize = 3;
 
+/// Why a compressed or archived list cannot be unpacked.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum UnpackError {
+    /// It is damaged.
+    #[error("it cannot be unpacked; details: {0}")]
+    Damaged(#[from] io::Error),
+    /// It has this unsupported format.
+    #[error(
+        "it is packed with {0}: give the URL of the list itself, or unpack it and add the file with `grapevine \
+         blocklist add NAME FILE`"
+    )]
+    Unsupported(&'static str),
+    /// It exceeds the size limit.
+    #[error("unpacked it is too long")]
+    TooLong,
+    /// It is an archive without files.
+    #[error("it is an archive without files")]
+    Empty,
+    /// It is an archive with several files, of which these are the first.
+    #[error(
+        "it is an archive with several files: unpack it, and add those that you want with `grapevine blocklist add \
+         NAME FILE`; details: it has {0}"
+    )]
+    SeveralFiles(String),
+}
+
 /// The text of a list.
-pub(super) fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, String> {
+pub(super) fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, UnpackError> {
     let list = if bytes.starts_with(&[0x1f, 0x8b]) { Cow::Owned(decompressed(bytes)?) } else { Cow::Borrowed(bytes) };
     match packed_with(&list) {
         None => Ok(list),
         Some("tar") => only_list(&list).map(Cow::Owned),
-        Some(program) => Err(format!(
-            "it is packed with {program}: give the URL of the list itself, or unpack it and add the file with `grapevine blocklist \
-             add NAME FILE`"
-        )),
+        Some(program) => Err(UnpackError::Unsupported(program)),
     }
 }
 
-fn decompressed(bytes: &[u8]) -> Result<Vec<u8>, String> {
+fn decompressed(bytes: &[u8]) -> Result<Vec<u8>, UnpackError> {
     let mut list = Vec::new();
     let read = MultiGzDecoder::new(bytes).take(MAX_BYTES + 1).read_to_end(&mut list);
-    read.map_err(cannot_be_unpacked)?;
-    if list.len() as u64 > MAX_BYTES { Err("unpacked it is too long".to_owned()) } else { Ok(list) }
+    read?;
+    if list.len() as u64 > MAX_BYTES { Err(UnpackError::TooLong) } else { Ok(list) }
 }
 
 /// The list in a tar archive. If there are several, they are for different purposes, and a user has to choose.
-fn only_list(archive: &[u8]) -> Result<Vec<u8>, String> {
+fn only_list(archive: &[u8]) -> Result<Vec<u8>, UnpackError> {
     let (mut others, mut lists) = (Vec::new(), Vec::new());
-    for file in Archive::new(archive).entries().map_err(cannot_be_unpacked)? {
-        let mut file = file.map_err(cannot_be_unpacked)?;
+    for file in Archive::new(archive).entries()? {
+        let mut file = file?;
         if !file.header().entry_type().is_file() {
             continue;
         }
-        let path = file.path().map_err(cannot_be_unpacked)?.into_owned();
+        let path = file.path()?.into_owned();
         let mut text = Vec::new();
-        file.read_to_end(&mut text).map_err(cannot_be_unpacked)?;
+        file.read_to_end(&mut text)?;
         let files = if path.ends_with(DOMAINS) { &mut lists } else { &mut others };
         files.push((path.display().to_string(), text));
     }
@@ -53,17 +76,9 @@ fn only_list(archive: &[u8]) -> Result<Vec<u8>, String> {
     if files.len() > 1 {
         let named: Vec<&str> = files.iter().take(MAX_NAMED).map(|(path, _)| path.as_str()).collect();
         let more = if files.len() > MAX_NAMED { ", …" } else { "" };
-        return Err(format!(
-            "it is an archive with several files: unpack it, and add those that you want with `grapevine blocklist add NAME FILE`; \
-             details: it has {}{more}",
-            named.join(", ")
-        ));
+        return Err(UnpackError::SeveralFiles(named.join(", ") + more));
     }
-    files.pop().map(|(_, text)| text).ok_or_else(|| "it is an archive without files".to_owned())
-}
-
-fn cannot_be_unpacked(error: io::Error) -> String {
-    format!("it cannot be unpacked; details: {error}")
+    files.pop().map(|(_, text)| text).ok_or(UnpackError::Empty)
 }
 
 #[cfg(test)]
@@ -104,7 +119,7 @@ mod tests {
                 ("games/usage", "black"),
             ])),
         ] {
-            assert_eq!(unpacked(&list).as_deref(), Ok(text.as_bytes()));
+            assert_eq!(unpacked(&list).ok().as_deref(), Some(text.as_bytes()));
         }
         let several = archive(&[("BL/ads/domains", text), ("BL/games/domains", text), ("BL/COPYRIGHT", "")]);
         for (list, reason) in [
@@ -112,7 +127,7 @@ mod tests {
             (b"PK\x03\x04\x14\0", "packed with zip"),
             (&compressed(b"\xfd7zXZ\0\0"), "packed with xz"),
         ] {
-            assert!(unpacked(list).is_err_and(|why| why.contains(reason)), "{reason}");
+            assert!(unpacked(list).is_err_and(|why| why.to_string().contains(reason)), "{reason}");
         }
     }
 }

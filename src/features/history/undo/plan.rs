@@ -11,6 +11,7 @@ use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingUndo, ClientGroup, is_generated, listed_names};
 use crate::cluster::{is_dnssec_command, versions};
 
+use crate::admin::Remedy;
 use crate::blocking::{Group, Subscription, group_origin, list_of, list_origin, policy_zone};
 use crate::encryption::KeySealer;
 use crate::features::history::state::HistoryFeature;
@@ -265,7 +266,7 @@ impl Planner<'_> {
         }
         let reversals = self.rows.clone().of_policy().inverse(zones.state().tables()).map_err(refused)?;
         let rows = Vec::from_iter(reversals.into_iter().map(|reversal| reversal.change));
-        let after = zones.state().blocking_after(&rows, revert).map_err(refused)?;
+        let after = zones.state().blocking_after(&rows, revert).map_err(|error| refused(error.with_remedy()))?;
         if let Some(problem) = after.broken_since(now).first().filter(|_| zone.soa().serial != serial) {
             return Err(refused(format_args!(
                 "a later change depends on it, so undo that one first; the result would be {problem}"

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::change::{CLOCK_OFFSET_MS, refused};
 use super::plan::{has_locked_url, rows_of};
-use crate::admin::{ApiError, Caller, Needs};
+use crate::admin::{ApiError, Caller, Needs, Remedy};
 use crate::blocking::{Blocking, BlockingUndo, Subscription, policy_zone, row_of};
 use crate::cluster::{change_id, set_id, source_of};
 use crate::cluster_state::EntryChange;
@@ -131,7 +131,8 @@ impl HistoryFeature {
         }
         let zones = self.cluster.zones.load();
         let now: &Blocking = zones.state().blocking();
-        let after = zones.state().blocking_after(&undo.rows, &undo.records).map_err(refused)?;
+        let after =
+            zones.state().blocking_after(&undo.rows, &undo.records).map_err(|error| refused(error.with_remedy()))?;
         undo.report.warnings.extend([after.broken_since(now), after.stale_since(now)].concat());
         for group in
             after.groups.iter().filter(|group| now.group(&group.name).is_none() && zones.get(&group.zone).is_none())

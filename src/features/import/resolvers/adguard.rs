@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use serde_json::Value;
 
+use super::error::ImportError;
 use super::imported::{BLOCKED, Imported, PRIVATE_NETWORKS, REAL_ANSWER, short_name};
 use crate::features::blocking::GroupRequest;
 use crate::net::{HardwareAddress, network};
@@ -13,11 +14,10 @@ use crate::zone::Name;
 const OWN_HOSTS: [&str; 3] = ["version.bind", "id.server", "hostname.bind"];
 
 /// Reads the file. `look_up` finds the address of an upstream.
-pub(super) fn read(text: &str, look_up: &dyn Fn(&str) -> Option<IpAddr>) -> Result<Imported, String> {
-    let wrong = |problem| format!("it is not an AdGuardHome.yaml: {problem}");
-    let root: Value = serde_saphyr::from_str(text).map_err(|error| wrong(error.to_string()))?;
+pub(super) fn read(text: &str, look_up: &dyn Fn(&str) -> Option<IpAddr>) -> Result<Imported, ImportError> {
+    let root: Value = serde_saphyr::from_str(text).map_err(|error| ImportError::NotYaml(Box::new(error)))?;
     if !root["dns"].is_object() || root["schema_version"].is_null() {
-        return Err(wrong("it has no schema_version and no section dns".to_owned()));
+        return Err(ImportError::NotAdGuard);
     }
     // Sections that moved from `dns` to `filtering` in version 25.
     let moved = |key: &str| if root["filtering"][key].is_null() { &root["dns"][key] } else { &root["filtering"][key] };
@@ -342,7 +342,7 @@ filtering:
 schema_version: 29
 "#;
 
-    fn imported(text: &str) -> Result<Imported, String> {
+    fn imported(text: &str) -> Result<Imported, ImportError> {
         read(text, &|name| (name == "dns.example.net").then(|| [192, 0, 2, 99].into()))
     }
 
@@ -417,7 +417,7 @@ schema_version: 29
             "$ORIGIN example.\n@ SOA a b 1 2 3 4 5",
         ] {
             assert!(
-                imported(wrong).is_err_and(|problem| problem.starts_with("it is not an AdGuardHome.yaml")),
+                imported(wrong).is_err_and(|problem| problem.to_string().starts_with("it is not an AdGuardHome.yaml")),
                 "{wrong:?}"
             );
         }

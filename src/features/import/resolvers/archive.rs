@@ -33,8 +33,28 @@ pub(super) enum FileUse {
 /// The unpacked files by their names without directories.
 pub(super) type Files = BTreeMap<String, Vec<u8>>;
 
+/// Why a backup cannot be unpacked.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ArchiveError {
+    /// It is damaged.
+    #[error("the archive is damaged or cut off: {0}")]
+    Damaged(Box<dyn std::error::Error + Send + Sync>),
+    /// It exceeds the size limit of tar archives.
+    #[error("the archive unpacks to more than {} MiB; {REMEDY}", MAX_TAR >> 20)]
+    TooLarge,
+    /// A file exceeds the limit for all files of its kind.
+    #[error("with {}, {what} unpacks to more than {} MiB; {REMEDY}", name.escape_debug(), limit >> 20)]
+    FilesTooLarge { name: String, what: &'static str, limit: u64 },
+    /// A path is too long.
+    #[error("the archive has a file name of more than {MAX_PATH} bytes; {REMEDY}")]
+    LongName,
+    /// It has too many entries.
+    #[error("the archive has more than {MAX_ENTRIES} entries; {REMEDY}")]
+    TooManyEntries,
+}
+
 /// Unpacks a tar archive that is compressed with gzip.
-pub(super) fn unpack_tar(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Files, String> {
+pub(super) fn unpack_tar(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Files, ArchiveError> {
     let mut archive = tar::Archive::new(GzDecoder::new(bytes).take(MAX_TAR + 1));
     let mut unpacker = Unpacker::new(use_of);
     let mut long_path = None;
@@ -43,12 +63,12 @@ pub(super) fn unpack_tar(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Fi
         check_entries(index + 1)?;
         let entry = entry.map_err(damaged)?;
         if entry.raw_file_position().saturating_add(entry.size()) > MAX_TAR {
-            return Err(too_large("the archive", MAX_TAR));
+            return Err(ArchiveError::TooLarge);
         }
         let kind = entry.header().entry_type();
         if kind.is_gnu_longname() {
             if entry.size() > MAX_PATH {
-                return Err(format!("the archive has a file name of more than {MAX_PATH} bytes; {REMEDY}"));
+                return Err(ArchiveError::LongName);
             }
             let mut path = Vec::new();
             entry.take(MAX_PATH).read_to_end(&mut path).map_err(damaged)?;
@@ -63,13 +83,13 @@ pub(super) fn unpack_tar(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Fi
     });
     // At the limit the archive looks complete or cut off, and is neither.
     if archive.into_inner().limit() == 0 {
-        return Err(too_large("the archive", MAX_TAR));
+        return Err(ArchiveError::TooLarge);
     }
     result.map(|()| unpacker.files)
 }
 
 /// Unpacks a zip archive. Skipped files are not decompressed, so their size does not count.
-pub(super) fn unpack_zip(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Files, String> {
+pub(super) fn unpack_zip(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Files, ArchiveError> {
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
     check_entries(archive.len())?;
     let mut unpacker = Unpacker::new(use_of);
@@ -94,7 +114,7 @@ impl Unpacker {
         Unpacker { use_of, files: Files::new(), texts_left: MAX_TEXTS, databases_left: MAX_DATABASES }
     }
 
-    fn add(&mut self, path: &str, stated_size: u64, file: impl Read) -> Result<(), String> {
+    fn add(&mut self, path: &str, stated_size: u64, file: impl Read) -> Result<(), ArchiveError> {
         let name = path.rsplit('/').next().unwrap_or(path);
         let (left, what, limit) = match (self.use_of)(name) {
             FileUse::Skipped => return Ok(()),
@@ -105,7 +125,7 @@ impl Unpacker {
             FileUse::Text => (&mut self.texts_left, "its configuration", MAX_TEXTS),
             FileUse::Database => (&mut self.databases_left, "its database", MAX_DATABASES),
         };
-        let refusal = || too_large(&format!("with {}, {what}", name.escape_debug()), limit);
+        let refusal = || ArchiveError::FilesTooLarge { name: name.to_owned(), what, limit };
         if stated_size > *left {
             return Err(refusal());
         }
@@ -118,21 +138,17 @@ impl Unpacker {
     }
 }
 
-fn check_entries(count: usize) -> Result<(), String> {
+fn check_entries(count: usize) -> Result<(), ArchiveError> {
     if count > MAX_ENTRIES {
-        return Err(format!("the archive has more than {MAX_ENTRIES} entries; {REMEDY}"));
+        return Err(ArchiveError::TooManyEntries);
     }
     Ok(())
 }
 
 const REMEDY: &str = "nothing was imported. Use a backup as Pi-hole creates it under Settings, Teleporter";
 
-fn too_large(what: &str, limit: u64) -> String {
-    format!("{what} unpacks to more than {} MiB; {REMEDY}", limit >> 20)
-}
-
-fn damaged(error: impl Display) -> String {
-    format!("the archive is damaged or cut off: {error}")
+fn damaged(error: impl std::error::Error + Send + Sync + 'static) -> ArchiveError {
+    ArchiveError::Damaged(Box::new(error))
 }
 
 #[cfg(test)]
@@ -157,8 +173,8 @@ mod tests {
             archive.append_data(&mut header, path, &b"text"[..]).expect("memory");
             unpack_tar(&archive.into_inner().and_then(GzEncoder::finish).expect("memory"), use_of)
         };
-        assert_eq!(unpack(100), Ok(Files::from([("a.conf".to_owned(), b"text".to_vec())])));
-        assert!(unpack(1000).is_err_and(|error| error.contains("a file name of more than")));
+        assert_eq!(unpack(100).ok(), Some(Files::from([("a.conf".to_owned(), b"text".to_vec())])));
+        assert!(unpack(1000).is_err_and(|error| error.to_string().contains("a file name of more than")));
     }
 
     fn zip_of(files: &[(String, &[u8])]) -> Vec<u8> {
@@ -186,7 +202,8 @@ mod tests {
     fn the_limit_is_for_all_needed_files_together_and_not_for_the_others() {
         let part = vec![0; MAX_TEXTS as usize / 2 + 1];
         let archive = |names: [&str; 2]| zip_of(&names.map(|name| (name.to_owned(), &part[..])));
-        let refusal = unpack_zip(&archive(["a.conf", "etc/a.conf"]), use_of).map(drop).expect_err("it is too large");
+        let refusal =
+            unpack_zip(&archive(["a.conf", "etc/a.conf"]), use_of).map(drop).expect_err("it is too large").to_string();
         assert!(refusal.starts_with("with a.conf, its configuration unpacks to more than 64 MiB"), "{refusal}");
         let files = unpack_zip(&archive(["unused.db", "etc/a.conf"]), use_of).expect("it fits");
         assert_eq!(files.keys().collect::<Vec<_>>(), ["a.conf"]);
@@ -195,13 +212,16 @@ mod tests {
     #[test]
     fn a_file_that_is_larger_than_it_states_is_refused() {
         let mut unpacker = Unpacker { texts_left: 100, ..Unpacker::new(use_of) };
-        assert!(unpacker.add("a.conf", 1, std::io::repeat(0)).is_err_and(|why| why.contains("unpacks to more")));
+        assert!(
+            unpacker.add("a.conf", 1, std::io::repeat(0)).is_err_and(|why| why.to_string().contains("unpacks to more"))
+        );
     }
 
     #[test]
     fn a_large_tar_archive_is_refused_before_it_is_decompressed() {
-        let refusal =
-            unpack_tar(&tar_of([("a.conf", 0), ("unused.db", MAX_TAR)]), use_of).expect_err("it is too large");
+        let refusal = unpack_tar(&tar_of([("a.conf", 0), ("unused.db", MAX_TAR)]), use_of)
+            .expect_err("it is too large")
+            .to_string();
         assert!(refusal.starts_with("the archive unpacks to more than 256 MiB"), "{refusal}");
     }
 
@@ -210,7 +230,7 @@ mod tests {
         let files: Vec<(String, &[u8])> = (0..=MAX_ENTRIES).map(|number| (number.to_string(), &b""[..])).collect();
         let tar = tar_of(std::iter::repeat_n(("unused", 0), MAX_ENTRIES + 1));
         for result in [unpack_zip(&zip_of(&files), use_of), unpack_tar(&tar, use_of)] {
-            assert!(result.is_err_and(|why| why.contains("more than 10000 entries")));
+            assert!(result.is_err_and(|why| why.to_string().contains("more than 10000 entries")));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::imported::{Imported, Include, PRIVATE_NETWORKS, server};
+use super::imported::{Imported, Include, IncludeError, PRIVATE_NETWORKS, server};
 use crate::net::{HardwareAddress, network};
 use crate::text::plural;
 use crate::zone::Name;
@@ -33,7 +33,7 @@ struct Reader {
 }
 
 /// Reads the configuration of a whole server.
-pub(super) fn read(text: &str, include: Include<'_>) -> Result<Imported, String> {
+pub(super) fn read(text: &str, include: Include<'_>) -> Option<Imported> {
     let known = |line: &str| {
         let key = line.split('=').next().unwrap_or_default().trim();
         let others = "server local address rev-server host-record cname ptr-record mx-host srv-host txt-record caa-record \
@@ -43,7 +43,7 @@ pub(super) fn read(text: &str, include: Include<'_>) -> Result<Imported, String>
     };
     let lines = || text.lines().map(without_remark).filter(|line| !line.is_empty());
     if !lines().any(known) || lines().filter(|line| !known(line)).count() > lines().count() / 2 {
-        return Err("it is not a known configuration format".to_owned());
+        return None;
     }
     let mut imported = Imported::default();
     let mut reader = Reader::default();
@@ -58,12 +58,12 @@ pub(super) fn read(text: &str, include: Include<'_>) -> Result<Imported, String>
     }
     // dnsmasq answers the networks of its machine.
     imported.add_to("resolver.allow", PRIVATE_NETWORKS.map(str::to_owned).to_vec());
-    Ok(imported)
+    Some(imported)
 }
 
 /// Adds lines to an import in progress.
 pub(super) fn add(text: &str, domain: Option<&str>, imported: &mut Imported) {
-    let mut include = |file: &str| Err(format!("the backup does not have {file}"));
+    let mut include = |file: &str| Err(IncludeError::NotInBackup(file.to_owned()));
     let mut reader = Reader { domain: domain.map(str::to_owned), ..Reader::default() };
     reader.lines(text, &mut include, imported);
 }
@@ -160,7 +160,7 @@ impl Reader {
                         texts.iter().for_each(|text| self.lines(text, include, imported));
                         self.depth -= 1;
                     }
-                    Err(why) => imported.leave_out(line, why),
+                    Err(error) => imported.leave_out(line, error.to_string()),
                 }
             }
             "add-mac" | "add-subnet" | "add-cpe-id" | "umbrella" => {
@@ -332,7 +332,7 @@ strange=1
     fn each_line_of_dnsmasq_is_taken_over_or_named() {
         let mut include = |line: &str| match line {
             "addn-hosts=/etc/more" => Ok(vec!["127.0.0.1 localhost\n192.0.2.40 tv tv.lan\n".to_owned()]),
-            other => Err(format!("{other} cannot be read")),
+            other => Err(IncludeError::NotInBackup(other.to_owned())),
         };
         let mut imported = read(CONFIG, &mut include).expect("it is one");
         imported.settle();
@@ -373,7 +373,7 @@ strange=1
         for expected in ["conf-file=/etc/missing", "ipset=/x/y", "strange=1", "the"] {
             assert!(left_out.contains(&expected), "{expected}: {left_out:?}");
         }
-        assert!(["", "hello", "a=b\nc=d", "zone \"x\" { }"].iter().all(|text| read(text, &mut include).is_err()));
+        assert!(["", "hello", "a=b\nc=d", "zone \"x\" { }"].iter().all(|text| read(text, &mut include).is_none()));
     }
 
     #[test]

@@ -1,7 +1,9 @@
 //! The settings and rules that correspond to the configuration of another product.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::net::IpAddr;
+use std::path::PathBuf;
 
 use icu_normalizer::DecomposingNormalizerBorrowed;
 
@@ -33,7 +35,27 @@ pub(super) const PRIVATE_NETWORKS: [&str; 7] =
 pub(super) type LookUp<'l> = &'l dyn Fn(&str) -> Option<IpAddr>;
 
 /// Reads a file that another one includes. The error says why it cannot be read.
-pub(super) type Include<'i> = &'i mut dyn FnMut(&str) -> Result<Vec<String>, String>;
+pub(super) type Include<'i> = &'i mut dyn FnMut(&str) -> Result<Vec<String>, IncludeError>;
+
+/// Why an included file cannot be read. The line that includes it is skipped.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum IncludeError {
+    /// It is neither at its path nor beside the including file.
+    #[error("{named} is not here: copy it beside {}", .from.display())]
+    Missing { named: String, from: PathBuf },
+    /// It is a directory that cannot be listed.
+    #[error("it cannot be read: {0}")]
+    Directory(io::Error),
+    /// Its wildcards are malformed.
+    #[error(transparent)]
+    Pattern(#[from] glob::PatternError),
+    /// It cannot be read.
+    #[error("{}: {error}", .path.display())]
+    Unreadable { path: PathBuf, error: io::Error },
+    /// A backup lacks this file.
+    #[error("the backup does not have {0}")]
+    NotInBackup(String),
+}
 
 /// The settings and rules for the cluster, and the parts that cannot be imported.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -155,7 +177,7 @@ impl Imported {
     pub(super) fn decide(&mut self, line: &str, subject: &str, is_allowed: bool) {
         match Subject::read(subject) {
             Ok(_) => (if is_allowed { &mut self.allow } else { &mut self.block }).push(subject.to_owned()),
-            Err(advice) => self.leave_out(line, advice),
+            Err(error) => self.leave_out(line, error.to_string()),
         }
     }
 

@@ -12,12 +12,14 @@ use crate::master::{ZoneFile, render};
 use crate::node::WaitFor;
 use crate::text::{plural, text_of};
 
-use self::imported::Imported;
+use self::error::ImportError;
+use self::imported::{Imported, IncludeError};
 use crate::features::history::CHANGE_TOGETHER;
 
 mod adguard;
 mod archive;
 mod dnsmasq;
+mod error;
 mod imported;
 mod pihole;
 mod technitium;
@@ -44,7 +46,7 @@ pub(crate) struct ImportArgs {
 
 pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     let shown = args.file.display();
-    let wrong = |problem: String| CommandFailure::say(Exit::Usage, format_args!("{shown}: {problem}"));
+    let wrong = |problem: ImportError| CommandFailure::say(Exit::Usage, format_args!("{shown}: {problem}"));
     let bytes = read(&args.file)
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("cannot read {shown}: {error}")))?;
     let imported = imported(&args.file, &bytes).map_err(wrong)?;
@@ -73,11 +75,11 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
 }
 
 /// Detects which product a file is from, and reads it.
-fn imported(path: &Path, bytes: &[u8]) -> Result<Imported, String> {
+fn imported(path: &Path, bytes: &[u8]) -> Result<Imported, ImportError> {
     let mut more = |line: &str| other_files(path, line);
     match bytes {
-        [b'P', b'K', 3 | 5, ..] => return pihole::Backup::of_zip(bytes)?.imported(),
-        [0x1f, 0x8b, ..] => return pihole::Backup::of_tar(bytes)?.imported(),
+        [b'P', b'K', 3 | 5, ..] => return pihole::Backup::of_zip(bytes)?.imported().map_err(ImportError::Pihole),
+        [0x1f, 0x8b, ..] => return pihole::Backup::of_tar(bytes)?.imported().map_err(ImportError::Pihole),
         _ => {}
     }
     let text = text_of(bytes);
@@ -105,15 +107,10 @@ fn imported(path: &Path, bytes: &[u8]) -> Result<Imported, String> {
     if !first.is_empty() && lines().all(is_name) && lines().any(|line| line.contains('.')) {
         return match is_allowed || is_blocked {
             true => Ok(technitium::names(&text, is_allowed)),
-            false => {
-                Err("it is a list of names: call the file allowed.txt or blocked.txt, so that it says what they are"
-                    .to_owned())
-            }
+            false => Err(ImportError::NamesWithoutPurpose),
         };
     }
-    dnsmasq::read(&text, &mut more).map_err(|problem| {
-        format!("{problem}: give a backup of Pi-hole, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, or an export of Technitium")
-    })
+    dnsmasq::read(&text, &mut more).ok_or(ImportError::UnknownFormat)
 }
 
 /// A zone that another server has exported.
@@ -127,17 +124,17 @@ fn exported_zone(path: &Path, bytes: &[u8]) -> Option<Imported> {
 
 /// Reads the files that a line of a dnsmasq or Unbound configuration includes. They are searched at their original
 /// paths, or beside the file.
-fn other_files(from: &Path, line: &str) -> Result<Vec<String>, String> {
+fn other_files(from: &Path, line: &str) -> Result<Vec<String>, IncludeError> {
     let named =
         line.split_once('=').map_or(line, |(_, named)| named).split(',').next().unwrap_or_default().trim_matches('"');
     let beside = from.parent().unwrap_or(Path::new("")).join(Path::new(named).file_name().unwrap_or_default());
     let place = if Path::new(named).exists() || named.contains('*') { PathBuf::from(named) } else { beside };
-    let missing = || format!("{named} is not here: copy it beside {}", from.display());
+    let missing = || IncludeError::Missing { named: named.to_owned(), from: from.to_owned() };
     let mut paths: Vec<PathBuf> = if place.is_dir() {
-        let entries = std::fs::read_dir(&place).map_err(|error| format!("it cannot be read: {error}"))?;
+        let entries = std::fs::read_dir(&place).map_err(IncludeError::Directory)?;
         entries.flatten().map(|entry| entry.path()).filter(|path| path.is_file()).collect()
     } else {
-        glob::glob(&place.to_string_lossy()).map_err(|error| error.to_string())?.flatten().collect()
+        glob::glob(&place.to_string_lossy())?.flatten().collect()
     };
     // Packages and editors leave these files behind.
     paths.retain(|path| !path.to_string_lossy().ends_with(['~', '#']) && !path.to_string_lossy().contains(".dpkg-"));
@@ -146,7 +143,7 @@ fn other_files(from: &Path, line: &str) -> Result<Vec<String>, String> {
         return Err(missing());
     }
     let text = |path: &PathBuf| {
-        read(path).map(|bytes| text_of(&bytes)).map_err(|error| format!("{}: {error}", path.display()))
+        read(path).map(|bytes| text_of(&bytes)).map_err(|error| IncludeError::Unreadable { path: path.clone(), error })
     };
     paths.iter().map(text).collect()
 }

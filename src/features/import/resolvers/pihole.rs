@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use self::rows::{Row, RowReader};
-use super::archive::{FileUse, Files, unpack_tar, unpack_zip};
+use self::rows::{Row, RowReader, RowsError};
+use super::archive::{ArchiveError, FileUse, Files, unpack_tar, unpack_zip};
 use super::dnsmasq;
 use super::imported::{BLOCKED, Imported, PRIVATE_NETWORKS, REAL_ANSWER, server, short_name};
 use crate::features::blocking::GroupRequest;
@@ -46,9 +46,47 @@ pub(super) struct Backup {
     tables: BTreeMap<String, Vec<Row>>,
 }
 
+/// Why an archive cannot be imported as a backup of Pi-hole.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum BackupError {
+    /// It cannot be unpacked.
+    #[error(transparent)]
+    Archive(#[from] ArchiveError),
+    /// A table in JSON cannot be read.
+    #[error(transparent)]
+    Rows(#[from] RowsError),
+    /// Its database cannot be read.
+    #[error("its gravity.db cannot be read: {0}")]
+    Database(RowsError),
+    /// Its settings are not TOML.
+    #[error("its pihole.toml cannot be read: {0}")]
+    Settings(toml::de::Error),
+    /// Its settings cannot be converted into JSON.
+    #[error(transparent)]
+    SettingsValue(#[from] serde_json::Error),
+    /// Its settings exceed the size limit.
+    #[error("its pihole.toml has more than {} MiB; nothing was imported", MAX_SETTINGS >> 20)]
+    SettingsTooLarge,
+    /// Its configuration has too many words.
+    #[error(
+        "its configuration has more than {MAX_WORDS} words; nothing was imported. Publish so many names as a \
+         blocklist instead"
+    )]
+    TooManyWords,
+    /// It is a backup of Technitium.
+    #[error(
+        "it is a backup of Technitium, which only Technitium can read: save the answer of its /api/settings/get, \
+         and export zones and names on its pages; `grapevine import` takes these"
+    )]
+    Technitium,
+    /// It has none of Pi-hole's files.
+    #[error("the archive is not a Pi-hole backup: create one under Settings, Teleporter")]
+    OtherArchive,
+}
+
 impl Backup {
     /// Unpacks an archive of version 5.
-    pub(super) fn of_tar(bytes: &[u8]) -> Result<Backup, String> {
+    pub(super) fn of_tar(bytes: &[u8]) -> Result<Backup, BackupError> {
         let mut backup = Backup { files: unpack_tar(bytes, use_of)?, ..Backup::default() };
         let mut reader = RowReader::default();
         for table in TABLES {
@@ -69,37 +107,31 @@ impl Backup {
     }
 
     /// Unpacks an archive of version 6.
-    pub(super) fn of_zip(bytes: &[u8]) -> Result<Backup, String> {
+    pub(super) fn of_zip(bytes: &[u8]) -> Result<Backup, BackupError> {
         let mut backup = Backup { files: unpack_zip(bytes, use_of)?, ..Backup::default() };
         if let Some(database) = backup.files.remove(DATABASE) {
-            backup.tables = RowReader::default()
-                .tables(database)
-                .map_err(|error| format!("its gravity.db cannot be read: {error}"))?;
+            backup.tables = RowReader::default().tables(database).map_err(BackupError::Database)?;
         }
         backup.checked()
     }
 
     /// Rejects an archive that is not a Pi-hole backup.
-    fn checked(self) -> Result<Backup, String> {
+    fn checked(self) -> Result<Backup, BackupError> {
         let has = |name: &str| self.files.contains_key(name);
         if OF_TECHNITIUM.into_iter().any(has) {
-            return Err("it is a backup of Technitium, which only Technitium can read: save the answer of its /api/settings/get, \
-                        and export zones and names on its pages; `grapevine import` takes these"
-                .to_owned());
+            return Err(BackupError::Technitium);
         }
         if self.files.get("pihole.toml").is_some_and(|file| file.len() > MAX_SETTINGS) {
-            return Err(format!("its pihole.toml has more than {} MiB; nothing was imported", MAX_SETTINGS >> 20));
+            return Err(BackupError::SettingsTooLarge);
         }
         let words =
             self.files.values().flat_map(|file| file.split(|byte| byte.is_ascii_whitespace() || b"/,".contains(byte)));
         if words.filter(|word| !word.is_empty()).nth(MAX_WORDS).is_some() {
-            return Err(format!(
-                "its configuration has more than {MAX_WORDS} words; nothing was imported. Publish so many names as a blocklist instead"
-            ));
+            return Err(BackupError::TooManyWords);
         }
         match self.tables.contains_key("adlist") || has("setupVars.conf") || has("pihole.toml") {
             true => Ok(self),
-            false => Err("the archive is not a Pi-hole backup: create one under Settings, Teleporter".to_owned()),
+            false => Err(BackupError::OtherArchive),
         }
     }
 
@@ -108,7 +140,7 @@ impl Backup {
     }
 
     /// Imports everything that has an equivalent.
-    pub(super) fn imported(&self) -> Result<Imported, String> {
+    pub(super) fn imported(&self) -> Result<Imported, BackupError> {
         let mut imported = Imported::default();
         let domain = match self.text("pihole.toml") {
             Some(text) => self.settings_of_6(&text, &mut imported)?,
@@ -160,9 +192,9 @@ impl Backup {
         value("PIHOLE_DOMAIN").map(str::to_owned)
     }
 
-    fn settings_of_6(&self, text: &str, imported: &mut Imported) -> Result<Option<String>, String> {
-        let root: toml::Table = text.parse().map_err(|error| format!("its pihole.toml cannot be read: {error}"))?;
-        let root: Value = serde_json::to_value(root).map_err(|error| error.to_string())?;
+    fn settings_of_6(&self, text: &str, imported: &mut Imported) -> Result<Option<String>, BackupError> {
+        let root: toml::Table = text.parse().map_err(BackupError::Settings)?;
+        let root: Value = serde_json::to_value(root)?;
         let dns = &root["dns"];
         let list = |value: &Value| -> Vec<String> {
             value.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
@@ -351,7 +383,7 @@ fn rule(domain: &str, kind: i64, is_common: bool, groups: &[String], imported: &
                 let of = if is_allowed { &mut imported.allow_for } else { &mut imported.block_for };
                 of.entry(group.clone()).or_default().push(subject);
             }
-            Err(why) => imported.leave_out(format!("{domain} for {group}"), why),
+            Err(why) => imported.leave_out(format!("{domain} for {group}"), why.to_string()),
         }
     }
 }

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use serde_json::Value;
 
+use super::error::ImportError;
 use super::imported::{Imported, LookUp, PRIVATE_NETWORKS};
 use crate::net::network;
 
@@ -12,15 +13,15 @@ const PROTOCOLS: [(&str, &str); 5] =
     [("Udp", ""), ("Tcp", ""), ("Tls", "tls://"), ("Https", "https://"), ("HttpsJson", "https://")];
 
 /// Reads the response of `/api/settings/get`.
-pub(super) fn read(text: &str, look_up: LookUp<'_>) -> Result<Imported, String> {
-    let root: Value = serde_json::from_str(text).map_err(|error| format!("it is not JSON: {error}"))?;
+pub(super) fn read(text: &str, look_up: LookUp<'_>) -> Result<Imported, ImportError> {
+    let root: Value = serde_json::from_str(text).map_err(ImportError::NotJson)?;
     if root["status"] == "error" || root["status"] == "invalid-token" {
         let why = root["errorMessage"].as_str().unwrap_or("the token is not valid");
-        return Err(format!("the server has refused the request: {why}"));
+        return Err(ImportError::TechnitiumRefused(why.to_owned()));
     }
     let settings = if root["response"].is_object() { &root["response"] } else { &root };
     if settings["dnsServerDomain"].is_null() {
-        return Err("it is not a response of Technitium's /api/settings/get".to_owned());
+        return Err(ImportError::NotTechnitium);
     }
     let mut imported = Imported::default();
     forwarders(settings, look_up, &mut imported);

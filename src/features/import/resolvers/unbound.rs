@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::error::ImportError;
 use super::imported::{Imported, Include, LookUp, server};
 use crate::net::network;
 use crate::zone::Name;
@@ -44,12 +45,12 @@ impl Clause {
 }
 
 /// Reads the configuration of a whole server.
-pub(super) fn read(text: &str, look_up: LookUp<'_>, include: Include<'_>) -> Result<Imported, String> {
+pub(super) fn read(text: &str, look_up: LookUp<'_>, include: Include<'_>) -> Result<Imported, ImportError> {
     let mut imported = Imported::default();
     let mut clauses = Vec::<Clause>::new();
     collect(text, include, 0, &mut clauses, &mut imported);
     if !clauses.iter().any(|clause| clause.kind == "server") {
-        return Err("it is not an Unbound configuration: it has no `server:` clause".to_owned());
+        return Err(ImportError::NotUnbound);
     }
     let mut has_general = false;
     for clause in &clauses {
@@ -90,7 +91,7 @@ fn collect(text: &str, include: Include<'_>, depth: usize, clauses: &mut Vec<Cla
                     texts.iter().for_each(|text| collect(text, include, depth + 1, clauses, imported));
                 }
                 Ok(_) => imported.leave_out(line.trim(), "files are nested too deeply"),
-                Err(why) => imported.leave_out(line.trim(), why),
+                Err(error) => imported.leave_out(line.trim(), error.to_string()),
             }
         } else if value.is_empty() && CLAUSES.split_whitespace().any(|known| known == key) {
             clauses.push(Clause { kind: key, lines: Vec::new() });
@@ -274,7 +275,7 @@ fn policy(clause: &Clause, imported: &mut Imported) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::import::resolvers::imported::BLOCKED;
+    use crate::features::import::resolvers::imported::{BLOCKED, IncludeError};
 
     const CONFIG: &str = r#"
 server:
@@ -314,7 +315,7 @@ remote-control:
 
     #[test]
     fn each_part_of_unbound_is_taken_over_or_named() {
-        let mut include = |file: &str| Err(format!("{file} is missing"));
+        let mut include = |file: &str| Err(IncludeError::NotInBackup(file.to_owned()));
         let mut imported = read(CONFIG, &|_| None, &mut include).expect("it is one");
         imported.settle();
         let setting = |key: &str| {

@@ -245,7 +245,7 @@ impl FirstNode {
             person: match value("person") {
                 "" | "no" => None,
                 name => match misnamed(name) {
-                    Some(problem) => return Err(problem),
+                    Some(problem) => return Err(problem.to_string()),
                     None => Some(name.to_owned()),
                 },
             },

@@ -34,6 +34,7 @@ fn node_status(name: &str, members: Vec<MemberStatus>) -> NodeStatus {
         rejoining: false,
         problems: Vec::new(),
         warnings: Vec::new(),
+        disk_fault: None,
         health_score: 0,
         at_ms: 0,
         members,

@@ -7,6 +7,7 @@ use crate::node::edits::Waiter;
 use crate::node::tests::world::{World, ZONE, a, name};
 use crate::node::{Command, CommandError, Edit, Event, Ticket};
 use crate::replica::{EditOrigin, EditSource, FileNote, Write};
+use crate::report::WriteFailure;
 use crate::zone::{Change, Record};
 
 fn note(text: &str) -> FileNote {
@@ -27,7 +28,7 @@ fn on_disk(world: &World) -> Option<String> {
 }
 
 /// Answers the oldest pending write.
-fn answer(world: &mut World, kept: bool, result: Result<(), String>) -> Vec<Write> {
+fn answer(world: &mut World, kept: bool, result: Result<(), WriteFailure>) -> Vec<Write> {
     let (id, writes) = world.hung.get_mut(&0).expect("a disk that hangs").remove(0);
     if kept {
         world.disks[0].keep(writes.clone());
@@ -86,7 +87,7 @@ fn a_note_that_a_failing_disk_kept_is_put_back() {
     world.hung.insert(0, Vec::new());
     world.tell(0, Event::Command { ticket: Ticket(2), command: save(2, "second") });
     world.pass(50);
-    answer(&mut world, true, Err("the disk is on fire".to_owned()));
+    answer(&mut world, true, Err(WriteFailure { fault: None, reason: "the disk is on fire".to_owned() }));
     assert!(matches!(world.done[&Ticket(2)], Err(CommandError::NotStored(_))));
     assert_eq!(on_disk(&world).as_deref(), Some("second"), "the disk erred");
     world.release_disk(0);

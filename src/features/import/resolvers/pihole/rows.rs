@@ -36,6 +36,23 @@ const COLUMNS: [&str; 12] = [
 #[derive(Clone, Debug, Default)]
 pub(super) struct Row(pub(super) Vec<(&'static str, Value)>);
 
+/// Why the tables of a backup cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RowsError {
+    /// A table in JSON is malformed.
+    #[error("its {name} cannot be read: {error}")]
+    Json { name: String, error: serde_json::Error },
+    /// SQLite cannot read the database.
+    #[error(transparent)]
+    Database(#[from] rusqlite::Error),
+    /// The rows exceed the size limit.
+    #[error("its rows have more than {} MiB", MAX_TEXTS >> 20)]
+    TooLarge,
+    /// There are too many rows.
+    #[error("the tables have more than {MAX_ROWS} rows; publish so many names as a blocklist instead")]
+    TooManyRows,
+}
+
 impl Row {
     pub(super) fn get(&self, column: &str) -> Option<&Value> {
         self.0.iter().find(|(name, _)| *name == column).map(|(_, value)| value)
@@ -56,39 +73,38 @@ pub(super) struct RowReader {
 
 impl RowReader {
     /// The rows of a table in JSON.
-    pub(super) fn rows(&mut self, file: &[u8], name: &str) -> Result<Vec<Row>, String> {
+    pub(super) fn rows(&mut self, file: &[u8], name: &str) -> Result<Vec<Row>, RowsError> {
         let mut json = serde_json::Deserializer::from_slice(file);
         let rows = json.deserialize_seq(self).and_then(|rows| json.end().map(|()| rows));
-        rows.map_err(|error| format!("its {name} cannot be read: {error}"))
+        rows.map_err(|error| RowsError::Json { name: name.to_owned(), error })
     }
 
     /// The tables of a database.
-    pub(super) fn tables(&mut self, mut database: Vec<u8>) -> Result<BTreeMap<String, Vec<Row>>, String> {
-        let text = |error: rusqlite::Error| error.to_string();
-        let mut connection = Connection::open_in_memory().map_err(text)?;
+    pub(super) fn tables(&mut self, mut database: Vec<u8>) -> Result<BTreeMap<String, Vec<Row>>, RowsError> {
+        let mut connection = Connection::open_in_memory()?;
         // A view can generate rows without end.
-        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_VIEW, false).map_err(text)?;
+        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_VIEW, false)?;
         // A database with a write-ahead log beside it says so here (SQLite's file format, 1.3.3), and is not opened in memory. In
         // a backup it is whole without one.
         if let Some(versions) = database.get_mut(18..20) {
             versions.fill(1);
         }
-        connection.deserialize_read_exact(MAIN_DB, &database[..], database.len(), true).map_err(text)?;
+        connection.deserialize_read_exact(MAIN_DB, &database[..], database.len(), true)?;
         drop(database);
         let (mut tables, mut bytes) = (BTreeMap::new(), 0);
         for table in TABLES {
-            let mut statement = connection.prepare(&format!("SELECT * FROM \"{table}\"")).map_err(text)?;
+            let mut statement = connection.prepare(&format!("SELECT * FROM \"{table}\""))?;
             let columns: Vec<_> =
                 COLUMNS.iter().filter_map(|name| Some((*name, statement.column_index(name).ok()?))).collect();
-            let (mut found, mut rows) = (statement.query([]).map_err(text)?, Vec::new());
-            while let Some(found) = found.next().map_err(text)? {
+            let (mut found, mut rows) = (statement.query([])?, Vec::new());
+            while let Some(found) = found.next()? {
                 self.count_row()?;
                 let mut row = Row::default();
                 for (name, at) in &columns {
-                    match found.get_ref(*at).map_err(text)? {
+                    match found.get_ref(*at)? {
                         ValueRef::Integer(number) => row.set(name, number.into()),
                         ValueRef::Text(text) if bytes + text.len() > MAX_TEXTS => {
-                            return Err(format!("its rows have more than {} MiB", MAX_TEXTS >> 20));
+                            return Err(RowsError::TooLarge);
                         }
                         ValueRef::Text(text) => {
                             bytes += text.len();
@@ -104,12 +120,10 @@ impl RowReader {
         Ok(tables)
     }
 
-    fn count_row(&mut self) -> Result<(), String> {
+    fn count_row(&mut self) -> Result<(), RowsError> {
         self.count += 1;
         if self.count > MAX_ROWS {
-            return Err(format!(
-                "the tables have more than {MAX_ROWS} rows; publish so many names as a blocklist instead"
-            ));
+            return Err(RowsError::TooManyRows);
         }
         Ok(())
     }

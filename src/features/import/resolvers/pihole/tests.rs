@@ -170,11 +170,11 @@ fn half_a_backup_and_other_archives_are_refused() {
     damaged.start_file("etc/pihole/gravity.db", zip::write::SimpleFileOptions::default()).expect("a file");
     damaged.write_all(&database()[..5000]).expect("memory");
     let problem = Backup::of_zip(&damaged.finish().expect("an archive").into_inner()).err().expect("it is damaged");
-    assert!(problem.contains("gravity.db cannot be read"), "{problem}");
+    assert!(problem.to_string().contains("gravity.db cannot be read"), "{problem}");
     let mut other = zip::ZipWriter::new(Cursor::new(Vec::new()));
     other.start_file("dns.config", zip::write::SimpleFileOptions::default()).expect("a file");
     let problem = Backup::of_zip(&other.finish().expect("an archive").into_inner()).err().expect("it is another's");
-    assert!(problem.contains("/api/settings/get"), "{problem}");
+    assert!(problem.to_string().contains("/api/settings/get"), "{problem}");
 }
 
 #[test]
@@ -211,6 +211,6 @@ fn files_that_take_far_more_memory_than_bytes_are_refused() {
         archive.append_data(&mut header, name, content.as_bytes()).expect("memory");
         let bytes = archive.into_inner().and_then(GzEncoder::finish).expect("memory");
         let error = Backup::of_tar(&bytes).err().expect(name);
-        assert!(error.contains(refusal), "{error}");
+        assert!(error.to_string().contains(refusal), "{error}");
     }
 }

@@ -1,0 +1,94 @@
+//! The commands that resolve the errors of the core. The core states the fact, and does not know the command line.
+
+use crate::blocking::BlockingRefusal;
+use crate::encryption::LockedUrl;
+use crate::node::CommandError;
+use crate::replica::DropRefused;
+use crate::tables::{ChangeRefused, TableError};
+
+/// An error of the core for which a command may help.
+pub(crate) trait Remedy: std::error::Error {
+    /// The text that follows the error's message, with its leading punctuation.
+    fn remedy(&self) -> Option<String>;
+
+    /// The message for users: the error, and then its remedy.
+    fn with_remedy(&self) -> String {
+        format!("{self}{}", self.remedy().unwrap_or_default())
+    }
+}
+
+impl Remedy for CommandError {
+    fn remedy(&self) -> Option<String> {
+        Some(match self {
+            CommandError::NoSuchMember(_) => {
+                "; `grapevine members` lists them, and one that still runs must be stopped first; a \
+                 silent one counts as down after some seconds"
+                    .to_owned()
+            }
+            CommandError::HasCluster => "; see `grapevine status`".to_owned(),
+            CommandError::Outdated { zone, expected, .. } => format!(
+                ": `grapevine zone log {zone}` shows who changed it, and `grapevine zone diff {zone} {expected}` what; check \
+                 it, and repeat with the new serial"
+            ),
+            CommandError::NoSuchIncarnation { .. } => {
+                "; `grapevine conflicts` lists those that are not served".to_owned()
+            }
+            CommandError::NotDropped(DropRefused::Unknown { .. }) => "; `grapevine conflicts` lists them".to_owned(),
+            CommandError::NotDropped(DropRefused::Served { zone, .. }) => {
+                format!("; to delete the zone in all its incarnations: `grapevine zone delete {zone}`")
+            }
+            CommandError::Decision(ChangeRefused::Table(error)) => error.remedy()?,
+            CommandError::Decision(ChangeRefused::Blocking(reason)) => reason.remedy()?,
+            CommandError::Part { reason, .. } => reason.remedy()?,
+            _ => return None,
+        })
+    }
+}
+
+impl Remedy for TableError {
+    fn remedy(&self) -> Option<String> {
+        match self {
+            TableError::NoKey => Some("; `grapevine keygen` makes one".to_owned()),
+            TableError::OldLimit(_) => Some("; `grapevine status` lists the others".to_owned()),
+            _ => None,
+        }
+    }
+}
+
+impl Remedy for BlockingRefusal {
+    fn remedy(&self) -> Option<String> {
+        use BlockingRefusal as Refusal;
+        Some(match self {
+            Refusal::OtherDevice { before, .. } => format!("; first run `grapevine device forget {before}`"),
+            Refusal::NoDevice(_) | Refusal::NoDeviceToForget(_) => "; `grapevine device` lists all".to_owned(),
+            Refusal::EmptyGroup(group) => format!("; `grapevine group remove {group}` removes it"),
+            Refusal::InOtherGroup { group, client } => format!("; first run `grapevine group remove {group} {client}`"),
+            Refusal::NoGroupToRemove(_) => "; `grapevine group list` shows all".to_owned(),
+            Refusal::NoGroup(group) => format!("; make it with `grapevine group set {group} ADDRESS...`"),
+            Refusal::GroupInUse { list, .. } => format!("; first run `grapevine blocklist remove {list}`"),
+            Refusal::PauseTooShort => "; `grapevine pause --end` ends one".to_owned(),
+            Refusal::NoList(_) => "; `grapevine blocklist list` shows all".to_owned(),
+            Refusal::LockedList(url) => url.remedy()?,
+            _ => return None,
+        })
+    }
+}
+
+impl Remedy for LockedUrl {
+    fn remedy(&self) -> Option<String> {
+        Some(format!(": `grapevine blocklist add {} URL` stores it again", self.list))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refused_part_of_a_change_set_keeps_its_remedy() {
+        let reason = Box::new(CommandError::Decision(BlockingRefusal::EmptyGroup("kids".to_owned()).into()));
+        let error = CommandError::Part { zone: "rpz.".parse().expect("a name"), reason };
+        let message = "nothing was changed, because of rpz.: a group has a client at least; `grapevine group remove kids` removes it";
+        assert_eq!(error.with_remedy(), message);
+    }
+}

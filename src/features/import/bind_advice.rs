@@ -1,0 +1,117 @@
+//! Advice for the parts of a BIND configuration that are not imported: the commands and settings that replace them.
+
+use crate::named_conf::{LeftOut, LeftOutReason, NoContent};
+use crate::zone::Name;
+
+const UPSTREAMS: &str = "name the resolvers with `grapevine settings set resolver.upstreams ADDRESS…`";
+const RESOLVING: &str = "name the clients with `grapevine settings set resolver.allow NETWORK…`";
+const SIGNED: &str = "the zone is served without signatures, and a validating resolver refuses it while its parent has a DS \
+                      record: import the signed zone with `--from ADDRESS`, or remove the DS record first";
+const ENCRYPTED: &str = "give the certificate and addresses in [dns.tls] of grapevine.toml";
+
+/// Statements that people would miss, and what to do.
+const ADVICE: &[(&[&str], &str)] = &[
+    (
+        &["allow-query", "allow-query-on", "blackhole", "match-clients", "match-destinations"],
+        "everybody who reaches a node gets answers: let it listen on internal addresses only (`--dns`), or use a firewall",
+    ),
+    (&["forward"], UPSTREAMS),
+    (&["recursion", "allow-recursion-on"], RESOLVING),
+    (
+        &["listen-on", "listen-on-v6", "port"],
+        "name the addresses as `listen` in [dns] of grapevine.toml, or with `--dns`",
+    ),
+    (&["trust-anchors", "trusted-keys", "managed-keys"], "`grapevine settings set resolver.validate true`"),
+    (SIGNING, SIGNED),
+    (&["catalog-zones"], "mirror the catalog with `grapevine zone mirror CATALOG ADDRESS --catalog`"),
+    (&["rrset-order", "sortlist"], "`grapevine settings set dns.rotate true` changes the order of records"),
+    (&["max-cache-size"], "set `cache-size` in [resolver] of grapevine.toml"),
+    (&["tls", "http"], ENCRYPTED),
+    (DATABASES, "zones in a database are transferred: import them with `--from ADDRESS`"),
+];
+
+/// Statements of zones that BIND signs.
+const SIGNING: &[&str] = &["dnssec-policy", "auto-dnssec", "inline-signing"];
+/// Statements of zones that BIND reads from a database.
+const DATABASES: &[&str] = &["dyndb", "dlz", "database"];
+
+/// Whether an import by zone transfer makes up for a statement.
+pub(super) fn is_solved_by_transfer(left_out: &LeftOut) -> bool {
+    let statement = left_out.what.as_str();
+    SIGNING.contains(&statement) || DATABASES.contains(&statement)
+}
+
+/// The statement, the consequence, and the command or setting that replaces it.
+pub(super) fn with_advice(left_out: &LeftOut) -> String {
+    let advice = match &left_out.reason {
+        LeftOutReason::Unsupported => {
+            let advice = ADVICE.iter().find(|(names, _)| names.contains(&left_out.what.as_str()));
+            advice.map_or("it has no counterpart here", |(_, advice)| advice).to_owned()
+        }
+        LeftOutReason::Setting { key, values } => {
+            let values = if values.is_empty() { "VALUE…".to_owned() } else { values.join(" ") };
+            format!("`grapevine settings set {key} {values}`")
+        }
+        LeftOutReason::ControlKey => "only `rndc` uses it, to control BIND".to_owned(),
+        LeftOutReason::SeveralKeys => {
+            "all primaries of a zone share one key: mirror it again with the right one (`grapevine zone mirror ZONE \
+             ADDRESS… --key NAME`)"
+                .to_owned()
+        }
+        LeftOutReason::InvalidName(error) => error.to_string(),
+        LeftOutReason::AlsoNotify(servers) => {
+            format!("`grapevine settings set dns.also-notify {}`, for all zones", servers.join(" "))
+        }
+        LeftOutReason::OtherClass => "nodes serve only zones of the class IN".to_owned(),
+        LeftOutReason::OtherView(view) => {
+            format!("import them with `--view {view}` as well, if everybody may see them")
+        }
+        LeftOutReason::MissingInclude(why) => {
+            format!("{why}; its zones and keys are missing here: `named-checkconf -p` prints them too")
+        }
+        LeftOutReason::InvalidRule(error) => error.to_string(),
+        LeftOutReason::Clients { action, origin } => {
+            format!("add a rule for the clients that are meant: `grapevine access add CLIENT {action} {origin}`")
+        }
+        LeftOutReason::LocalPolicy => {
+            "its key is made anew at each start of named: make one with `grapevine tsig add NAME`, and allow it with \
+             `grapevine access add NAME update ZONE`"
+                .to_owned()
+        }
+        LeftOutReason::AfterDenial => {
+            "it comes after a denial, which no rule can say: add what is meant with `grapevine access add`".to_owned()
+        }
+        LeftOutReason::Denial => "no rule denies anything: what is not allowed is refused".to_owned(),
+        LeftOutReason::KeyWildcard => {
+            "a rule names one key: add one for each with `grapevine access add KEY update ZONE`".to_owned()
+        }
+        LeftOutReason::OutsideZone { name, origin } => {
+            format!("{name} is not in the zone, so this line allows nothing: name all of it, as in x.{origin}")
+        }
+        LeftOutReason::RuleType(kind) => {
+            format!("no rule can say {kind}: add what is meant with `grapevine access add`")
+        }
+    };
+    format!("{left_out}: {advice}")
+}
+
+/// Why a zone is skipped, and the alternative.
+pub(super) fn why_skipped(origin: &Name, reason: &NoContent) -> String {
+    match reason {
+        NoContent::BinaryFile(format) => format!(
+            "its file is not text but {format}: convert it with `named-compilezone -f {format} -F text -o NEW \
+             {origin} FILE`, or import it with `--from ADDRESS`"
+        ),
+        NoContent::NoFile => "it names no file; import it with `--from ADDRESS`".to_owned(),
+        NoContent::RootMirror => "it is a copy of the root zone, which no node needs".to_owned(),
+        NoContent::Hints => "it only names the root servers, which no node needs".to_owned(),
+        NoContent::Forwarded { kind, servers } => format!(
+            "its type is {kind}: add it to the routes, `grapevine settings set resolver.routes {}={}`",
+            origin.to_string().trim_end_matches('.'),
+            servers.join(",")
+        ),
+        NoContent::OtherType(kind) => format!("its type is {kind}"),
+        NoContent::NotInView(view) => format!("it is in view {view}, which lacks it"),
+        NoContent::NoType => "it has no type".to_owned(),
+    }
+}
