@@ -21,7 +21,7 @@ impl Remedy for CommandError {
     fn remedy(&self) -> Option<String> {
         Some(match self {
             CommandError::NoSuchMember(_) => {
-                "; `grapevine members` lists them, and one that still runs must be stopped first; a \
+                "; `grapevine member list` lists them, and one that still runs must be stopped first; a \
                  silent one counts as down after some seconds"
                     .to_owned()
             }
@@ -31,11 +31,13 @@ impl Remedy for CommandError {
                  it, and repeat with the new serial"
             ),
             CommandError::NoSuchIncarnation { .. } => {
-                "; `grapevine conflicts` lists those that are not served".to_owned()
+                "; `grapevine conflict list` lists those that are not served".to_owned()
             }
-            CommandError::NotDropped(DropRefused::Unknown { .. }) => "; `grapevine conflicts` lists them".to_owned(),
+            CommandError::NotDropped(DropRefused::Unknown { .. }) => {
+                "; `grapevine conflict list` lists them".to_owned()
+            }
             CommandError::NotDropped(DropRefused::Served { zone, .. }) => {
-                format!("; to delete the zone in all its incarnations: `grapevine zone delete {zone}`")
+                format!("; to delete the zone in all its incarnations: `grapevine zone remove {zone}`")
             }
             CommandError::Decision(ChangeRefused::Table(error)) => error.remedy()?,
             CommandError::Decision(ChangeRefused::Blocking(reason)) => reason.remedy()?,
@@ -48,7 +50,7 @@ impl Remedy for CommandError {
 impl Remedy for TableError {
     fn remedy(&self) -> Option<String> {
         match self {
-            TableError::NoKey => Some("; `grapevine keygen` makes one".to_owned()),
+            TableError::NoKey => Some("; `grapevine key generate` makes one".to_owned()),
             TableError::OldLimit(_) => Some("; `grapevine status` lists the others".to_owned()),
             _ => None,
         }
@@ -59,8 +61,8 @@ impl Remedy for BlockingRefusal {
     fn remedy(&self) -> Option<String> {
         use BlockingRefusal as Refusal;
         Some(match self {
-            Refusal::OtherDevice { before, .. } => format!("; first run `grapevine device forget {before}`"),
-            Refusal::NoDevice(_) | Refusal::NoDeviceToForget(_) => "; `grapevine device` lists all".to_owned(),
+            Refusal::OtherDevice { before, .. } => format!("; first run `grapevine device remove {before}`"),
+            Refusal::NoDevice(_) | Refusal::NoDeviceToForget(_) => "; `grapevine device list` lists all".to_owned(),
             Refusal::EmptyGroup(group) => format!("; `grapevine group remove {group}` removes it"),
             Refusal::InOtherGroup { group, client } => format!("; first run `grapevine group remove {group} {client}`"),
             Refusal::NoGroupToRemove(_) => "; `grapevine group list` shows all".to_owned(),

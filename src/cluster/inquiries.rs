@@ -16,9 +16,10 @@ use crate::ports::IncomingInquiry;
 /// Answers one kind of request. There is no reply while the node stops; the other member notices the closed connection.
 pub(crate) struct Responder {
     pub(crate) request: &'static str,
-    answer: Box<dyn Fn(&Registry, Inquiry) -> Answer + Send + Sync>,
+    answer: Box<AnswerFn>,
 }
 
+type AnswerFn = dyn Fn(&Registry, Inquiry) -> Answer + Send + Sync;
 type Answer = BoxFuture<'static, Option<Reply>>;
 
 /// Collects the responders of the feature `F`.

@@ -183,7 +183,7 @@ pub(super) fn unknown(path: &str) -> String {
     if distance(&last(path), &last(best)) <= 2 {
         format!("there is no setting {path}; did you mean {best}?")
     } else if siblings.is_empty() || section.is_empty() {
-        format!("there is no setting {path}; `grapevine config` lists all")
+        format!("there is no setting {path}; `grapevine local-config show` lists all")
     } else {
         format!("there is no setting {path}; [{section}] has {}", siblings.join(", "))
     }

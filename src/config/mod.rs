@@ -1,7 +1,7 @@
 //! The configuration of a node: flags over a TOML file over the settings of the cluster over defaults, checked as a whole.
 //!
 //! All errors are reported at once, each with its place (file, line and column, or flag) and with the correct form.
-//! [`Settings`](SETTINGS) lists every setting once, and the file, the flags and `grapevine config` all use it.
+//! [`Settings`](SETTINGS) lists every setting once, and the file, the flags and `grapevine local-config show` all use it.
 
 mod cluster;
 mod effective;

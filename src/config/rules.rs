@@ -30,13 +30,14 @@ fn check_gossip(config: &Config, layers: &mut Layers<'_>) {
         && let Err(error) = open_at_once(path)
     {
         let path = path.display();
-        let message = format!("cannot read {path}: {error}; `grapevine keygen {path}` makes a key for a new cluster");
+        let message =
+            format!("cannot read {path}: {error}; `grapevine key generate {path}` makes a key for a new cluster");
         layers.blame(GOSSIP_KEY_FILE, message);
     }
     if gossip.key_file.is_none() && !gossip.insecure && !gossip.listen.ip().is_loopback() {
         let message = format!(
             "gossip on {} without a key would let anyone who reaches it edit every zone: make a key with `grapevine \
-             keygen FILE`, copy it to every node and give it with --key-file FILE; or listen on loopback; or allow it \
+             key generate FILE`, copy it to every node and give it with --key-file FILE; or listen on loopback; or allow it \
              with --insecure",
             gossip.listen
         );

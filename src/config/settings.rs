@@ -11,7 +11,7 @@ pub struct Setting {
     pub is_live: bool,
     /// Why each node has its own value. `None` if the cluster can have one, see [`super::ClusterValues`].
     pub per_node: Option<&'static str>,
-    /// Its purpose, in one line for `--help` and `grapevine config`.
+    /// Its purpose, in one line for `--help` and `grapevine local-config show`.
     pub help: &'static str,
 }
 
@@ -36,7 +36,7 @@ macro_rules! settings {
             help: $help,
         };)*
 
-        /// Every setting, in the order in which `grapevine config` prints them.
+        /// Every setting, in the order in which `grapevine local-config show` prints them.
         pub const SETTINGS: &[Setting] = &[$($constant),*];
     };
     (@flag) => { None };
@@ -110,7 +110,7 @@ settings! {
     RESOLVER_TIME_ZONE "resolver.time-zone" live []: "The time zone of blocking schedules, such as Europe/Berlin.";
     DEVICES_LEASES "devices.leases" live ["it is a path on this machine"]: "DHCP lease files of dnsmasq and Kea, which identify the devices of clients. By default those in the usual places.";
     DEVICES_FORWARDERS "devices.forwarders" live []: "Networks of forwarders that are trusted to identify their clients, by EDNS Client Subnet (RFC 7871) or dnsmasq's add-mac.";
-    QUERIES_KEEP "queries.keep" live []: "The retention time of the query log, such as 7d, or off to disable it. `grapevine queries` searches the log.";
+    QUERIES_KEEP "queries.keep" live []: "The retention time of the query log, such as 7d, or off to disable it. `grapevine query list` searches the log.";
     QUERIES_SIZE "queries.size" live []: "The maximum size of the query log on each node. At the limit, the oldest queries are deleted.";
     QUERIES_DISK "queries.disk" live []: "Store the query log on disk, so that it survives a restart.";
     QUERIES_ADDRESSES "queries.addresses" live []: "How the query log records clients: whole for addresses and devices, networks for anonymized addresses, or none.";
@@ -124,7 +124,7 @@ settings! {
     GOSSIP_LISTEN "gossip.listen" ("--gossip" "ADDR:PORT") ["it is an address of this machine"]: "The address for gossip and replication between nodes, over UDP and TCP.";
     GOSSIP_ADVERTISE "gossip.advertise" ("--advertise" "ADDR:PORT") ["it is an address of this machine"]: "The address at which other nodes reach this one, if it differs from gossip.listen.";
     GOSSIP_JOIN "gossip.join" ("--join" "HOST:PORT" list) live ["a node finds its cluster by it"]: "Seed nodes through which the node finds its cluster. Without any it starts a new cluster, unless it has been in one.";
-    GOSSIP_KEY_FILE "gossip.key-file" ("--key-file" "FILE") live ["a node finds its cluster by it"]: "The file with the cluster key. `grapevine keygen` generates one.";
+    GOSSIP_KEY_FILE "gossip.key-file" ("--key-file" "FILE") live ["a node finds its cluster by it"]: "The file with the cluster key. `grapevine key generate` generates one.";
     GOSSIP_INSECURE "gossip.insecure" ("--insecure") ["a node finds its cluster by it"]: "Allow gossip beyond this machine without a key. Anyone who reaches the port can then edit every zone.";
     HISTORY_KEEP "history.keep" ["it depends on the machine's disk"]: "The retention time of the history.";
     HISTORY_EDITS "history.edits" ["it depends on the machine's disk"]: "The maximum number of history entries for each zone.";

@@ -132,7 +132,7 @@ red = 1
         "8:16: dns.tcp.idle-timeout: \"soon\" is not a time from 100ms to 1h, such as 10s",
         "10:12: gossip.insecure takes true or false, not a string: true or false",
         "11:1: there is no setting gossip.name; did you mean name?",
-        "12:2: there is no setting colour; `grapevine config` lists all",
+        "12:2: there is no setting colour; `grapevine local-config show` lists all",
     ];
     assert_eq!(found, expected);
 }
@@ -168,7 +168,7 @@ fn a_file_that_is_not_named_declares_no_zones_for_a_node_elsewhere() {
 #[test]
 fn gossip_beyond_loopback_wants_a_key() {
     let [complaint] = &complaints("[gossip]\nlisten = '192.0.2.1:7946'\n")[..] else { panic!("one complaint") };
-    assert!(complaint.starts_with("2:10: ") && complaint.contains("grapevine keygen"), "{complaint}");
+    assert!(complaint.starts_with("2:10: ") && complaint.contains("grapevine key generate"), "{complaint}");
     assert!(load("[gossip]\nlisten = '192.0.2.1:7946'\ninsecure = true\n", &Overrides::default()).is_ok());
     let found = complaints("[gossip]\nlisten = '192.0.2.1:7946'\nkey-file = 'no.key'\n");
     assert!(found[0].starts_with("3:12: cannot read") && found.len() == 1, "{found:?}");

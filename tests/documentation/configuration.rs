@@ -5,14 +5,13 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use grapevine::config::SETTINGS;
-use grapevine::config::{Config, Overrides, Setting};
+use grapevine::config::{SETTINGS, Config, Overrides, Setting};
 
 const INTRODUCTION: &str = r#"# Configuration reference
 
 Grapevine reads the file that `--config` names, else `grapevine.toml` in the working directory, else `/etc/grapevine/grapevine.toml`.
 Flags override the file, the file overrides the [cluster settings](../guides/cluster-settings.md), and those override the defaults.
-`grapevine config` prints every setting with its value and its source. If the configuration is invalid, the node does not start, and
+`grapevine local-config show` prints every setting with its value and its source. If the configuration is invalid, the node does not start, and
 reports all errors with their line numbers.
 
 ```toml

@@ -142,7 +142,7 @@ impl Oracle {
     }
 
     /// Whether no machine may have a listed incarnation. Either it was on lost disks, or all machines have deleted it, and one
-    /// crashed before it knew that its own listing was stored. `grapevine conflicts` shows such a listing.
+    /// crashed before it knew that its own listing was stored. `grapevine conflict list` shows such a listing.
     pub(crate) fn may_be_held_by_nobody(&self, incarnation: IncarnationId) -> bool {
         self.lost_incarnations.contains(&incarnation) || self.ledger.has_ended(incarnation)
     }

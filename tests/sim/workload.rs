@@ -89,7 +89,7 @@ impl Run {
     /// Sends a request to a machine, for the first time or again.
     pub(crate) fn send_request(&mut self, index: usize, edit: Edit) {
         self.tickets += 1;
-        // The client states the whole RRset, like `record replace`.
+        // The client states the whole RRset, like `record set`.
         let stated = |change: &Change| Some((change.owner()?.clone(), change.rtype()?));
         let terms = EditTerms { whole: edit.changes.iter().filter_map(stated).collect(), ..EditTerms::default() };
         let direct = DirectEdit { edit, wait: None, dry_run: false, prerequisites: None, terms };

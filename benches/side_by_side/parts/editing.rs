@@ -45,7 +45,7 @@ pub(crate) fn propagation(options: &Options) -> io::Result<()> {
     report.say(&versions(&[Kind::Grapevine, Kind::Knot, Kind::Nsd]));
     report.say(
         "The time from the edit until the last of the servers answers with it. The zone has 1,000 names. All servers run on this \
-         machine, and use all cores. Grapevine: `record replace` on a random node. Knot: UPDATE to the primary, NOTIFY and IXFR \
+         machine, and use all cores. Grapevine: `record set` on a random node. Knot: UPDATE to the primary, NOTIFY and IXFR \
          to the secondaries. NSD: the primary's file is saved and SIGHUP sent, NOTIFY and IXFR to the secondaries.",
     );
     let mut rows = Vec::new();

@@ -126,7 +126,7 @@ impl WebCertificates {
         {
             self.log_once(format!(
                 "a client refused the console's certificate at {address}. It does not trust the cluster's certificate authority, or \
-                 its copy is older than this node's names and addresses or the cluster key: `grapevine person certificate` \
+                 its copy is older than this node's names and addresses or the cluster key: `grapevine ca show` \
                  exports the current one"
             ));
         }

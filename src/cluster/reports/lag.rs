@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::cluster::status::{HealthReport, LagReport};
+use crate::cluster::status::LagReport;
 use crate::report::{DiskFault, NodeReport};
 use crate::text::span;
 use crate::zone::Name;

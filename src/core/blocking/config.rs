@@ -205,7 +205,7 @@ impl Blocking {
             let (mut clients, mut problems) = (Vec::new(), Vec::new());
             for client in &row.clients {
                 if matches!(client, GroupMember::Device(device) if self.device(device).is_none()) {
-                    problems.push(format!("there is no device {client}; `grapevine device` lists them"));
+                    problems.push(format!("there is no device {client}; `grapevine device list` lists them"));
                     continue;
                 }
                 let owners =

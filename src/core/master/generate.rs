@@ -7,7 +7,6 @@
 use std::borrow::Cow;
 use std::fmt::Write;
 
-use super::Level;
 use super::entry::{EntryKind, GenerateEntry};
 use super::lexer::{Extent, Lexer, Token};
 use super::parser::{Parser, ReadState, header, read_owner};

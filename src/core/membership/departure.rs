@@ -79,7 +79,7 @@ impl Membership {
             let (kind, reason) = match since_ms {
                 FORGOTTEN => (
                     MemberEventKind::Forgotten,
-                    "removed with `grapevine members forget`, or at another address now".to_owned(),
+                    "removed with `grapevine member remove`, or at another address now".to_owned(),
                 ),
                 _ => (
                     MemberEventKind::Left,

@@ -68,7 +68,7 @@ impl Bootstrap {
             format!(
                 "this node was in a cluster and has lost its store. It answers from its zone files, which may be outdated, and \
                  accepts no edits until it reaches a member that has the cluster's zones (last known: {}). Start one, or name one \
-                 with --join. If no such member is left, `grapevine members new-cluster` starts a new cluster from these files",
+                 with --join. If no such member is left, `grapevine member new-cluster` starts a new cluster from these files",
                 named.join(", ")
             )
         })

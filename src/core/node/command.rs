@@ -320,7 +320,7 @@ pub struct Applied {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CommandError {
     /// No zone of that name.
-    #[error("this node has no zone {0}; `grapevine zones` lists its zones")]
+    #[error("this node has no zone {0}; `grapevine zone list` lists its zones")]
     NoSuchZone(Name),
     /// No member that is down has this name.
     #[error("no member that is down or was stopped is named {0:?}")]

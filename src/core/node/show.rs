@@ -70,7 +70,7 @@ impl Node {
         let unreadable = self.state.replica.unreadable().map(|zone| {
             format!(
                 "this node cannot read what it has stored of {zone}, and serves it once another member sends it; if none has \
-                 it: `grapevine zone delete {zone}`, and create it again"
+                 it: `grapevine zone remove {zone}`, and create it again"
             )
         });
         duplicate.into_iter().chain(self.state.bootstrap.problem()).chain(disk).chain(unreadable).collect()

@@ -4,7 +4,7 @@
 //! batches. The merged zone has a higher serial than both, but a secondary may have transferred one of the versions in
 //! between.
 //!
-//! Only versions of one incarnation are compared. `grapevine conflicts` lists the other incarnations of a name.
+//! Only versions of one incarnation are compared. `grapevine conflict list` lists the other incarnations of a name.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
 //! Statements: what clients said that whole RRsets should be.
 //!
-//! `record replace` and deployments state whole RRsets. If two of them do so without having seen each other, the records of
+//! `record set` and deployments state whole RRsets. If two of them do so without having seen each other, the records of
 //! both are live after the merge, and neither client got what it stated. So each statement that changes an RRset leaves a mark
 //! ([`super::marks`]) with its content, in place of the marks that its author had seen. Several marks about one RRset
 //! therefore come from concurrent statements that differ; equal ones leave equal marks. They stay until an edit that has seen

@@ -38,7 +38,7 @@ impl WorkingCopy {
         Some(format!(
             "the last save of {origin} removed {owner} {rtype} {rdata}{others}, but the zone keeps what was removed: the save \
              lacked the line `; grapevine: …`, so it counts as a deployment, which removes only records that were deployed \
-             before. To remove it, delete it from the file once more, or use `grapevine record delete {origin} {quoted}`"
+             before. To remove it, delete it from the file once more, or use `grapevine record remove {origin} {quoted}`"
         ))
     }
 }

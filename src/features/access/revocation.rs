@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::state::AccessFeature;
 use crate::access::{EndedSessions, Removal, Revocations};
-use crate::admin::{ApiError, Caller, Remedy};
+use crate::admin::{ApiError, Caller};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{CommandFailed, others, served};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};

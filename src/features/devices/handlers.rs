@@ -130,7 +130,8 @@ impl DevicesFeature {
 
     /// The change that names a device, after [`DevicesFeature::find_devices`].
     pub(crate) fn device_name(&self, NameDevice { device, name }: &NameDevice) -> Result<BlockingChange, ApiError> {
-        let missing = || format!("there is no device {device}; `grapevine device` lists all, and an address works too");
+        let missing =
+            || format!("there is no device {device}; `grapevine device list` lists all, and an address works too");
         let marks = self.marks_of(device);
         let mark = marks.first().ok_or_else(|| ApiError::new(StatusCode::CONFLICT, missing()))?.clone();
         let addresses = marks.iter().filter_map(GroupMember::address);
@@ -269,7 +270,7 @@ impl DevicesFeature {
         };
         if marks.is_empty() {
             let message = format!(
-                "there is no device {text}; `grapevine device` lists all, and an address or a network works too"
+                "there is no device {text}; `grapevine device list` lists all, and an address or a network works too"
             );
             return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
         }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! neighbour table ─┐
-//! lease files ─────┼──► KnownDevices ──► the policy for a query, `grapevine device`
+//! lease files ─────┼──► KnownDevices ──► the policy for a query, `grapevine device list`
 //! other members ───┘         ▲
 //! queries ───────────────────┘  mark an address as in use; an unknown one is looked up in the neighbour table, once
 //! ```

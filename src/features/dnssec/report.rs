@@ -95,7 +95,7 @@ impl DnssecFeature {
         {
             let names = missing.join(", ");
             next = format!(
-                "The keys stay as they are while {names} is away; if it will not return: `grapevine members forget {first}`. {next}"
+                "The keys stay as they are while {names} is away; if it will not return: `grapevine member remove {first}`. {next}"
             );
         }
         SignedZone {
@@ -120,7 +120,7 @@ impl DnssecFeature {
         let origin = &plan.origin;
         (!tags.is_empty()).then(|| {
             format!(
-                "The zone also has the keys {} of another provider. If none signs it: `grapevine record delete {origin} @ DNSKEY`.",
+                "The zone also has the keys {} of another provider. If none signs it: `grapevine record remove {origin} @ DNSKEY`.",
                 tags.join(", ")
             )
         })

@@ -29,7 +29,7 @@ pub trait ClusterKeys: std::fmt::Debug + Send + Sync {
 #[derive(Debug, thiserror::Error)]
 pub enum ClusterKeysError {
     /// The cluster has no key.
-    #[error("this cluster has no key: start its nodes with --key-file, see `grapevine keygen`")]
+    #[error("this cluster has no key: start its nodes with --key-file, see `grapevine key generate`")]
     NoKey,
     /// This node has begun another rotation.
     #[error("{0} is rotating the key at the moment; try again in two minutes")]

@@ -1,4 +1,4 @@
-//! `grapevine keygen` and `grapevine keys`: the key that the nodes of a cluster share.
+//! `grapevine key generate` and `grapevine key`: the key that the nodes of a cluster share.
 
 use std::path::PathBuf;
 

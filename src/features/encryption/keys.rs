@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::cluster_keys::{ClusterKeys, ClusterKeysError};
 use crate::config::Config;
 use crate::encryption::{KeyChange, KeySealer, KeyStep, KeyText};
-use crate::gossip::{ClusterKey, KeyError, Keyring, Secrets};
+use crate::gossip::{ClusterKey, Keyring, Secrets};
 use crate::ports::{CredentialCheck, Published};
 use crate::serve::CookieRoots;
 

@@ -47,7 +47,7 @@ pub struct KeyRotation {
 #[derive(Debug, thiserror::Error)]
 enum RotationError {
     /// This member is down.
-    #[error("{0} is down and would not get the new key: start it, or remove it with `grapevine members forget {0}`")]
+    #[error("{0} is down and would not get the new key: start it, or remove it with `grapevine member remove {0}`")]
     MemberDown(String),
     /// A member has refused the step, or did not answer.
     #[error("{node}: {reason}")]

@@ -10,7 +10,7 @@ use crate::inquiry::SEALED_URLS;
 use crate::settings::ClusterSetting;
 use crate::zone::{Change, Name, Record, RecordKey, Zone};
 
-const NO_KEY: &str = "this cluster has no key to encrypt it with; `grapevine keygen` generates one";
+const NO_KEY: &str = "this cluster has no key to encrypt it with; `grapevine key generate` generates one";
 
 /// Encrypts the secrets in URLs.
 pub(crate) struct UrlSealer {
@@ -53,7 +53,7 @@ impl UrlSealer {
         if let Some(away) = node_status.missing().next() {
             let name = &away.name;
             return Some(format!(
-                "it is encrypted once {name} is back, or is removed with `grapevine members forget {name}`"
+                "it is encrypted once {name} is back, or is removed with `grapevine member remove {name}`"
             ));
         }
         let old = self.cluster.member_without(&node_status, ability).await?;

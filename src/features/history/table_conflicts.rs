@@ -54,7 +54,7 @@ impl TableConflicts {
         let tables = decisions.tables();
         let mut problems = Vec::from_iter(self.setting_conflicts(decisions.settings()).into_iter().map(|(_, why)| why));
         problems.extend(counted(tables, &[Trouble::Conflict, Trouble::Invalid]).map(|(noun, count)| {
-            format!("concurrent changes conflict for {count} of the {noun}s; `grapevine conflicts` lists them")
+            format!("concurrent changes conflict for {count} of the {noun}s; `grapevine conflict list` lists them")
         }));
         problems.extend(counted(tables, &[Trouble::Later]).map(|(noun, count)| {
             format!("this node ignores {count} of the {noun}s, which a later release wrote; upgrade this node")
@@ -128,7 +128,7 @@ fn conflict_of(trouble: Trouble, id: &RowId, tables: &Tables) -> String {
         }
         Trouble::Invalid => "concurrent changes have merged into an invalid value, which does not apply; set it again",
         _ if id.schema().is::<User>() => {
-            "changed concurrently, so the lower scope applies, or several passwords work; `grapevine person rights` or `person password` sets it again"
+            "changed concurrently, so the lower scope applies, or several passwords work; `grapevine user set scope` or `user set password` sets it again"
         }
         _ if id.schema().role == Role::Credential => "added twice at the same time; remove it, and add it again",
         _ => {

@@ -45,7 +45,7 @@ pub(crate) async fn member_events(
     if let Some(name) = &query.member {
         events.retain(|event| event.member == *name);
         if events.is_empty() && !shared.cluster.node_status().await.members.iter().any(|member| member.name == *name) {
-            let message = format!("no member is named {name:?}; `grapevine members` lists them");
+            let message = format!("no member is named {name:?}; `grapevine member list` lists them");
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         }
     }

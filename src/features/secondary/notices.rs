@@ -59,7 +59,7 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
     if !abandoned.is_empty() {
         notices.push(format!(
             "nothing refreshes {} any more, because no followed catalog lists it: keep it with `grapevine zone adopt ZONE`, or \
-             delete it with `grapevine zone delete ZONE`",
+             delete it with `grapevine zone remove ZONE`",
             named(&abandoned.iter().collect::<Vec<_>>())
         ));
     }

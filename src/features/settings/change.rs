@@ -188,7 +188,7 @@ impl SettingsFeature {
         let mut present = elements(base.as_deref()).unwrap_or_default();
         let (known, removed) = (HashSet::<&String>::from_iter(&present), HashSet::<&String>::from_iter(&removed));
         if let Some(unknown) = removed.difference(&known).min() {
-            let message = format!("{unknown} is not in {key}; `grapevine settings` shows its value");
+            let message = format!("{unknown} is not in {key}; `grapevine settings list` shows its value");
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         }
         present.retain(|element| !removed.contains(element));

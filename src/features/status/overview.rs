@@ -139,7 +139,7 @@ fn members_away(node_status: &NodeStatus) -> impl Iterator<Item = String> {
             (&member.name, span(Duration::from_millis(node_status.at_ms.saturating_sub(member.since_ms))));
         let what = if member.state == MemberState::Left { "was stopped" } else { "has been down for" };
         let since = if member.state == MemberState::Left { format!("{since} ago") } else { since };
-        format!("{name} {what} {since}; if it will not return: `grapevine members forget {name}`")
+        format!("{name} {what} {since}; if it will not return: `grapevine member remove {name}`")
     })
 }
 
@@ -148,7 +148,7 @@ fn of_zone(zone: &ZoneStatus) -> Vec<String> {
     let origin = &zone.origin;
     let mut notices = Vec::new();
     if zone.conflicts + zone.shadowed > 0 {
-        notices.push(format!("{origin} has conflicting edits: `grapevine conflicts` shows both sides"));
+        notices.push(format!("{origin} has conflicting edits: `grapevine conflict list` shows both sides"));
     }
     if zone.contested > 0 {
         let names = match zone.contested {
@@ -157,7 +157,7 @@ fn of_zone(zone: &ZoneStatus) -> Vec<String> {
         };
         notices.push(format!(
             "{origin} has {names} with different records from concurrent edits, and both are served: `grapevine \
-             conflicts` shows them"
+             conflict list` shows them"
         ));
     }
     if zone.drift > 0 {
@@ -277,7 +277,7 @@ mod tests {
     #[test]
     fn a_member_that_is_down_can_be_forgotten() {
         let away: Vec<String> = members_away(&node_status(&[MemberState::Alive, MemberState::Down], 1)).collect();
-        assert_eq!(away, ["ns2 has been down for 1m 5s; if it will not return: `grapevine members forget ns2`"]);
+        assert_eq!(away, ["ns2 has been down for 1m 5s; if it will not return: `grapevine member remove ns2`"]);
     }
 
     #[test]
@@ -288,7 +288,7 @@ mod tests {
         node_status.members[1].since_ms = 5_000;
         assert_eq!(
             notices(&node_status),
-            ["ns2 was stopped 1m ago; if it will not return: `grapevine members forget ns2`"]
+            ["ns2 was stopped 1m ago; if it will not return: `grapevine member remove ns2`"]
         );
         assert_eq!(summary(&node_status, &health(&["ns1"]), None), "1 of 2 nodes serve the same zone; ns2 was stopped");
         let elsewhere = MemberStatus { state: MemberState::Alive, ..node_status.members[1].clone() };

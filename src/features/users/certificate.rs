@@ -29,7 +29,8 @@ pub(crate) async fn authority(State(shared): Ctx) -> Result<Json<String>, ApiErr
     for member in others.filter(|member| !answered.contains(&member.name)) {
         hosts.extend([member.name.clone(), member.gossip.ip().to_string()]);
     }
-    let none = || ApiError::new(StatusCode::NOT_FOUND, "the cluster has no key; `grapevine keygen` generates one");
+    let none =
+        || ApiError::new(StatusCode::NOT_FOUND, "the cluster has no key; `grapevine key generate` generates one");
     shared.certificates.authority(hosts.iter().map(String::as_str)).map(Json).ok_or_else(none)
 }
 

@@ -124,7 +124,7 @@ impl UsersFeature {
             });
         }
         let message =
-            "the name or the password is wrong; `grapevine person password NAME` on any node sets another one";
+            "the name or the password is wrong; `grapevine user set password NAME` on any node sets another one";
         Err(ApiError::new(StatusCode::UNAUTHORIZED, message).into_response())
     }
 

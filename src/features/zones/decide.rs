@@ -107,7 +107,7 @@ impl ZonesFeature {
         may_delete: bool,
     ) -> Result<DecisionOutcome, ApiError> {
         let Some(member) = others(node_status).find(|member| member.name == node) else {
-            let message = format!("no live member is named {node:?}; `grapevine members` lists them");
+            let message = format!("no live member is named {node:?}; `grapevine member list` lists them");
             return Err(ApiError::new(StatusCode::NOT_FOUND, message));
         };
         let (members, to) = (&self.cluster.members, member.gossip);

@@ -222,7 +222,7 @@ fn unserved(plan: &SigningPlan, zone: &Zone, record: &Record) -> Option<String> 
         Unserved::OwnWork => format!("the cluster signs {origin}, and makes such records itself"),
         Unserved::Former => format!(
             "{origin} has signatures that another program made, so the record counts as a remainder of that; remove them with \
-             `grapevine record delete {origin} @ RRSIG`"
+             `grapevine record remove {origin} @ RRSIG`"
         ),
         Unserved::OtherAlgorithm(number) => format!(
             "it is for algorithm {number}, and the cluster signs {origin} with another one; providers that sign a zone together \

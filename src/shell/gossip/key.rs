@@ -49,7 +49,7 @@ pub struct LoadedKeyring {
 #[derive(Debug, thiserror::Error)]
 pub enum KeyError {
     /// There is no such file.
-    #[error("key file {0} does not exist; make one with `grapevine keygen` and copy it to every node")]
+    #[error("key file {0} does not exist; make one with `grapevine key generate` and copy it to every node")]
     Missing(PathBuf),
     /// The file exists already and is not overwritten.
     #[error("key file {0} exists already; it is not overwritten, as the cluster may depend on it")]
@@ -63,7 +63,9 @@ pub enum KeyError {
         error: std::io::Error,
     },
     /// A line is not a key.
-    #[error("key file {path}, line {line}: not a key; a key is 44 characters of base64, as `grapevine keygen` prints")]
+    #[error(
+        "key file {path}, line {line}: not a key; a key is 44 characters of base64, as `grapevine key generate` prints"
+    )]
     Malformed {
         /// The file.
         path: PathBuf,
@@ -71,7 +73,7 @@ pub enum KeyError {
         line: usize,
     },
     /// The file contains no key.
-    #[error("key file {0} holds no key; make one with `grapevine keygen`")]
+    #[error("key file {0} holds no key; make one with `grapevine key generate`")]
     Empty(PathBuf),
     /// The file contains too many keys.
     #[error("key file {0} holds more than {MAX_KEYS} keys; delete those that no node uses for sealing any more")]
@@ -324,7 +326,7 @@ mod tests {
     fn errors_name_the_file_and_the_line() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("cluster.key");
-        assert!(Keyring::load(&path).unwrap_err().to_string().contains("grapevine keygen"));
+        assert!(Keyring::load(&path).unwrap_err().to_string().contains("grapevine key generate"));
         fs::write(&path, "# nothing\n").unwrap();
         assert!(matches!(Keyring::load(&path), Err(KeyError::Empty(_))));
         for bad in ["secret", "AAAA", "\u{fffd}"] {

@@ -57,7 +57,7 @@ fn one_authority_covers_the_consoles_of_all_members_and_no_other_name() {
         let refusal = open(&authority, name, at_later);
         assert!(refusal.contains("subtree violation"), "{name}: {refusal}");
     }
-    until("the advice", || later.log().contains("grapevine person certificate"));
+    until("the advice", || later.log().contains("grapevine ca show"));
     until("a new export", || open(&export(&first), "ns3", at_later) == "ok\n");
 }
 

@@ -98,9 +98,9 @@ fn what_two_people_stated_stays_in_sight_until_somebody_decides() {
         until("the conflict", || node.told(&["conflicts"]) != "no conflicts\n");
         let shown = node.told(&["conflicts"]);
         assert!(shown.contains(&format!("{WWW} A has conflicting concurrent edits")), "{shown}");
-        let keep = format!("grapevine record replace {ORIGIN}. '{WWW} 300 A 192.0.2.2'");
+        let keep = format!("grapevine record set {ORIGIN}. '{WWW} 300 A 192.0.2.2'");
         assert!(shown.contains(&keep) && shown.contains("served now:"), "{shown}");
-        assert!(node.told(&["status"]).contains("`grapevine conflicts`"));
+        assert!(node.told(&["status"]).contains("`grapevine conflict list`"));
     }
     two.told(&["record", "replace", ORIGIN, "www", "A", "192.0.2.2", "--wait", "all"]);
     until("both to have the zone", agree);

@@ -29,7 +29,7 @@ fn assert_waits(node: &Node) {
     assert!(said(&node.ctl(&["backup", text(&node.home.join("backup"))])).contains("the backup would be empty"));
     let status = said(&node.ctl(&["status"]));
     assert!(status.contains("has lost its store") && status.contains("new-cluster"), "{status}");
-    assert!(node.log().contains("grapevine members new-cluster"));
+    assert!(node.log().contains("grapevine member new-cluster"));
 }
 
 #[test]

@@ -16,7 +16,7 @@ fn any_node_tells_in_one_sentence_how_the_cluster_is() {
     until("its silence to be seen", || says(&cluster, &format!("2 of 3 nodes serve the same zone; {gone}")));
     let early = cluster.nodes[1].ctl(&["members", "forget", &cluster.nodes[0].name]);
     assert!(said(&early).contains("must be stopped first"), "{}", said(&early));
-    until("it to count as down", || says(&cluster, &format!("members forget {gone}")));
+    until("it to count as down", || says(&cluster, &format!("member remove {gone}")));
     until("the other node to see it too", || cluster.nodes[1].ctl(&["members", "forget", &gone]).status.success());
     until("it to be forgotten everywhere", || {
         cluster.running().all(|node| node.told(&["status"]) == "2 of 2 nodes serve the same zone\n")
@@ -47,7 +47,7 @@ fn a_node_that_restarts_alone_misses_the_others() {
     until("the others to be missed", || alone.told(&["status"]).starts_with("1 of 3 nodes"));
     assert_eq!(alone.ctl(&["status", "--check"]).status.code(), Some(1));
     let refused = alone.ctl(&["keys", "rotate"]);
-    assert!(said(&refused).contains("members forget"), "{}", said(&refused));
+    assert!(said(&refused).contains("member remove"), "{}", said(&refused));
     // Only their addresses are known.
     for (name, state) in alone.members().into_iter().filter(|(_, state)| state != "alive") {
         assert_eq!(state, "down");

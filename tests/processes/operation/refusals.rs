@@ -240,7 +240,7 @@ fn gossip_beyond_loopback_wants_a_key() {
     assert_refused(
         node.refuse(),
         USAGE,
-        &["--gossip", "without a key", "grapevine keygen", "--key-file", "--insecure"],
+        &["--gossip", "without a key", "grapevine key generate", "--key-file", "--insecure"],
     );
     // On loopback no key is needed.
     let mut node = scene.node("local");

@@ -78,7 +78,7 @@ fn a_key_is_not_changed_behind_the_back_of_a_node() {
     until("it to be missed", || said(&nodes[0].ctl(&["members"])).contains("down"));
     let refused = nodes[0].ctl(&["keys", "rotate"]);
     assert!(
-        said(&refused).contains("ns3 is down") && said(&refused).contains("grapevine members forget ns3"),
+        said(&refused).contains("ns3 is down") && said(&refused).contains("grapevine member remove ns3"),
         "{refused:?}"
     );
     assert!(nodes.iter().all(|node| keys(node) == old));

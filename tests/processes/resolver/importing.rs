@@ -1,4 +1,4 @@
-//! `grapevine import`: the configurations of other servers, taken over by a running cluster as one change.
+//! `grapevine resolver import`: the configurations of other servers, taken over by a running cluster as one change.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -67,7 +67,7 @@ export const words = {
   token: "Token",
   passwordOrToken: "Password, or a token without a name",
   needsTls: "Passwords need an encrypted connection: ",
-  nobodyYet: "Nobody has a password yet: `grapevine person add NAME` on any node makes the first one.",
+  nobodyYet: "Nobody has a password yet: `grapevine user add NAME` on any node makes the first one.",
 
   // People, programs and nodes
   somebody: "Somebody",

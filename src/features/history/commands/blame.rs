@@ -33,7 +33,7 @@ pub(crate) fn run(args: &ZoneBlameArgs) -> Result<Exit, CommandFailure> {
     } else {
         let mut text = String::new();
         for record in &blame.records {
-            let shadowed = if record.served { "" } else { "  (shadowed: see `grapevine conflicts`)" };
+            let shadowed = if record.served { "" } else { "  (shadowed: see `grapevine conflict list`)" };
             writeln!(text, "{}{shadowed}\n    {}", record.record, origin_of(record)).expect("a string takes all");
         }
         print(&text)?;

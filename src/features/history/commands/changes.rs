@@ -1,4 +1,4 @@
-//! `grapevine changes`: the history of all zones and of the cluster's configuration.
+//! `grapevine change list`: the history of all zones and of the cluster's configuration.
 
 use super::log;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};

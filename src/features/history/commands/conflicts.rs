@@ -1,4 +1,4 @@
-//! `grapevine conflicts`: lists the conflicts from concurrent edits that a user must resolve.
+//! `grapevine conflict list`: lists the conflicts from concurrent edits that a user must resolve.
 
 use std::fmt::Write;
 

@@ -1,4 +1,4 @@
-//! `grapevine zone drop`: resolves a conflict between incarnations of a zone by dropping one that is not served.
+//! `grapevine zone incarnation remove`: resolves a conflict between incarnations of a zone by dropping one that is not served.
 
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
 use crate::features::history::conflicts::DROP_INCARNATION;
@@ -11,7 +11,7 @@ use crate::zone::Name;
 pub(crate) struct ZoneDropArgs {
     /// The zone
     origin: Name,
-    /// The incarnation's id, or a unique prefix of it; `grapevine conflicts` lists them
+    /// The incarnation's id, or a unique prefix of it; `grapevine conflict list` lists them
     incarnation: String,
     #[command(flatten)]
     control: ControlArgs,

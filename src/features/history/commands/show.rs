@@ -12,7 +12,7 @@ pub(crate) struct ZoneShowArgs {
     /// The version with this serial on this node; `grapevine zone log` lists them
     #[arg(long, value_name = "SERIAL")]
     at: Option<u32>,
-    /// The id of an incarnation, served or not; `grapevine conflicts` lists them
+    /// The id of an incarnation, served or not; `grapevine conflict list` lists them
     #[arg(long, value_name = "ID", conflicts_with = "at")]
     incarnation: Option<String>,
     /// Include the DNSSEC signatures that the cluster generates (served version only)

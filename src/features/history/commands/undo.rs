@@ -21,15 +21,15 @@ const NOT_FOUND: u16 = 404;
 /// Undoes any change atomically, and keeps later changes
 #[derive(clap::Args, Debug)]
 pub(crate) struct UndoArgs {
-    /// The change's number in `grapevine changes`; by default the latest change by a user
+    /// The change's number in `grapevine change list`; by default the latest change by a user
     number: Option<u64>,
     /// Undo the last change with this note in each zone, such as a deployment of several zones
     #[arg(long, value_name = "TEXT", conflicts_with = "number")]
     note: Option<String>,
-    /// The change's cluster-wide id in `grapevine changes --json`
+    /// The change's cluster-wide id in `grapevine change list --json`
     #[arg(long, value_name = "ID", conflicts_with_all = ["number", "note", "set"])]
     id: Option<String>,
-    /// The id of a change set in `grapevine changes`
+    /// The id of a change set in `grapevine change list`
     #[arg(long, value_name = "ID", conflicts_with_all = ["number", "note"])]
     set: Option<String>,
     /// Show what would be undone, and change nothing
@@ -151,7 +151,7 @@ fn with_note(client: &ControlClient, note: &str) -> Result<Vec<Target>, CommandF
     };
     let targets: Vec<Target> = last.into_iter().filter_map(target).collect();
     if targets.is_empty() {
-        let message = "there is no such change in the history of this node; `grapevine changes` lists what it has";
+        let message = "there is no such change in the history of this node; `grapevine change list` lists what it has";
         return Err(CommandFailure::say(Exit::No, message));
     }
     Ok(targets)

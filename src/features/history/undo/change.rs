@@ -119,7 +119,7 @@ impl UserChanges {
 }
 
 fn not_found() -> ApiError {
-    let message = "there is no such change in the history of this node; `grapevine changes` lists what it has";
+    let message = "there is no such change in the history of this node; `grapevine change list` lists what it has";
     ApiError::new(StatusCode::NOT_FOUND, message.to_owned())
 }
 
@@ -156,7 +156,7 @@ impl HistoryFeature {
         let entry = self.find_entry(selector).await?;
         let (Some(id), Some(made)) = (change_id(&entry), entry.cause.made().cloned()) else {
             return Err(refused(format_args!(
-                "this node got {} in bulk, so its history does not have the single changes; use `grapevine changes` on a node \
+                "this node got {} in bulk, so its history does not have the single changes; use `grapevine change list` on a node \
                  that was up at the time, or `grapevine zone rollback`",
                 if entry.zone == catalog_name() {
                     "the cluster's configuration".to_owned()
@@ -225,7 +225,7 @@ impl HistoryFeature {
     pub(super) async fn check_is_newest(&self, change: &RecordedChange) -> Result<(), ApiError> {
         if let Some(number) = self.made_after(change).await? {
             return Err(refused(format_args!(
-                "change {number} was made after the one that arrived here last; give the command a number from `grapevine changes`"
+                "change {number} was made after the one that arrived here last; give the command a number from `grapevine change list`"
             )));
         }
         let is_later = |other: &ChangeOutline| other.id != change.id && other.made_ms > change.made.hlc.wall_ms();
@@ -233,7 +233,7 @@ impl HistoryFeature {
             None => Ok(()),
             Some((node, ChangeOutline { id, .. })) => Err(refused(format_args!(
                 "the newest change on {node} is not the newest one here; give the command `--id {id}` for that one, or a number from \
-                 `grapevine changes`"
+                 `grapevine change list`"
             ))),
         }
     }
@@ -266,7 +266,7 @@ impl HistoryFeature {
         {
             return Ok(Some(format!(
                 "{author} runs an earlier release, which records the steps of a command as separate changes; check \
-                 `grapevine changes` for others"
+                 `grapevine change list` for others"
             )));
         }
         let is_single_edit =

@@ -187,7 +187,7 @@ impl Planner<'_> {
                 let is_other = |it: &ZoneStatus| it.conflicts > 0 || Some(&it.incarnation) != incarnation.as_ref();
                 if node_status.zones.iter().any(|it| it.origin == *zone && is_other(it)) {
                     return Err(refused(format_args!(
-                        "zone {zone} has also been created by another change; see `grapevine conflicts`, or use `grapevine zone delete`"
+                        "zone {zone} has also been created by another change; see `grapevine conflict list`, or use `grapevine zone remove`"
                     )));
                 }
                 if serial_now.is_some() {
@@ -201,7 +201,7 @@ impl Planner<'_> {
                 Ok(())
             }
             (Cause::Created(_), ..) => Err(refused(format_args!(
-                "the change created zone {zone} from a file or a transfer; `grapevine zone delete {zone}` deletes it"
+                "the change created zone {zone} from a file or a transfer; `grapevine zone remove {zone}` deletes it"
             ))),
             (Cause::Deleted(_), ..) if serial_now.is_some() => Err(refused(format_args!(
                 "zone {zone} exists again; `grapevine zone rollback` restores an earlier version of it"

@@ -50,7 +50,7 @@ impl Planner<'_> {
             match rows {
                 (Some(MirroredZone { origin, .. }), None) => {
                     return Err(refused(format_args!(
-                        "the change added the secondary zone {origin}; `grapevine zone delete` deletes it, and `grapevine zone \
+                        "the change added the secondary zone {origin}; `grapevine zone remove` deletes it, and `grapevine zone \
                          adopt` makes it a primary zone"
                     )));
                 }

@@ -148,7 +148,7 @@ impl HistoryFeature {
                         format!("this node received {zone} with that edit already in it; run the command on {node}")
                     }
                     None => {
-                        format!("the zone {zone} was created with serial {serial}; `grapevine zone delete` deletes it")
+                        format!("the zone {zone} was created with serial {serial}; `grapevine zone remove` deletes it")
                     }
                 };
                 refuse(StatusCode::CONFLICT, message)

@@ -271,7 +271,7 @@ fn client(client: &Value, imported: &mut Imported) {
     for id in others {
         imported.leave_out(
             format!("{id} of {name}"),
-            "a group has devices, addresses and networks: `grapevine device` shows its address",
+            "a group has devices, addresses and networks: `grapevine device list` shows its address",
         );
     }
     if !addresses.is_empty() {

@@ -1,7 +1,6 @@
 //! Unpacks the files of a backup that an import needs. A small archive can expand a thousandfold, so everything has a limit.
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
 use std::io::{Cursor, Read};
 
 use flate2::read::GzDecoder;

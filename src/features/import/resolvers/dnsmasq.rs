@@ -179,7 +179,7 @@ impl Reader {
                 self.dhcp.push(line);
             }
             key if key.starts_with("auth-") => {
-                imported.leave_out(line, "nodes answer everybody about the cluster's zones: `grapevine zone create`");
+                imported.leave_out(line, "nodes answer everybody about the cluster's zones: `grapevine zone add`");
             }
             _ => imported.leave_out(line, "there is no such setting here"),
         }

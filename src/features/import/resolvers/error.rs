@@ -1,7 +1,5 @@
 //! The reasons why the configuration of another resolver cannot be imported.
 
-use std::io;
-use std::path::PathBuf;
 
 use super::pihole::BackupError;
 

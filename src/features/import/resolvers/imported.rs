@@ -90,7 +90,8 @@ impl Imported {
         options.sort_unstable();
         options.dedup();
         if !options.is_empty() {
-            let why = "nodes have settings of their own for this, or need none; `grapevine config` shows them";
+            let why =
+                "nodes have settings of their own for this, or need none; `grapevine local-config show` shows them";
             self.leave_out(options.join(", "), why);
         }
     }

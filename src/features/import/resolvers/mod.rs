@@ -1,4 +1,4 @@
-//! `grapevine import`: imports the configuration of another product, as one change.
+//! `grapevine resolver import`: imports the configuration of another product, as one change.
 
 use std::net::{IpAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};

@@ -76,7 +76,7 @@ pub(super) enum BackupError {
     /// It is a backup of Technitium.
     #[error(
         "it is a backup of Technitium, which only Technitium can read: save the answer of its /api/settings/get, \
-         and export zones and names on its pages; `grapevine import` takes these"
+         and export zones and names on its pages; `grapevine resolver import` takes these"
     )]
     Technitium,
     /// It has none of Pi-hole's files.
@@ -288,7 +288,7 @@ impl Backup {
                 Some(member) => sets.entry(groups).or_default().push(member),
                 None => imported.leave_out(
                     format!("the client {client}"),
-                    "a group has devices, addresses and networks: `grapevine device` shows its address, and `grapevine group add` adds it",
+                    "a group has devices, addresses and networks: `grapevine device list` shows its address, and `grapevine group add` adds it",
                 ),
             }
         }

@@ -50,8 +50,7 @@ pub(super) fn read(text: &str, look_up: LookUp<'_>) -> Result<Imported, ImportEr
             imported.leave_out(what, why);
         }
     }
-    let why =
-        "export the zones, and the allowed and blocked names, on their pages; `grapevine import` takes these files too";
+    let why = "export the zones, and the allowed and blocked names, on their pages; `grapevine resolver import` takes these files too";
     imported.leave_out("zones, allowed and blocked names", why);
     imported.leave_to_nodes(vec!["other settings"]);
     Ok(imported)

@@ -282,7 +282,7 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
         let name = &node.name;
         let message = format!(
             "a node of the cluster is called {name} already; choose another name with --name. If this machine replaces it, \
-             run `grapevine members forget {name}` there first, and then `grapevine invite` again"
+             run `grapevine member remove {name}` there first, and then `grapevine invite` again"
         );
         return Err(CommandFailure::say(Exit::Refused, message));
     }
@@ -354,7 +354,7 @@ impl NewNode {
         self.file.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."))
     }
 
-    /// The service may write its own directory only, and `keys rotate` replaces the file.
+    /// The service may write its own directory only, and `key rotate` replaces the file.
     fn key_file(&self) -> PathBuf {
         if self.is_system() {
             PathBuf::from(SYSTEM_STATE).join("cluster.key")
@@ -438,7 +438,7 @@ impl NewNode {
         let off = if self.has_page { "" } else { "# " };
         format!(
             "\
-# This node of a Grapevine cluster. `grapevine config` shows all settings, and SIGHUP applies most changes.
+# This node of a Grapevine cluster. `grapevine local-config show` shows all settings, and SIGHUP applies most changes.
 
 name = {name:?}
 cluster = {cluster:?}

@@ -1,4 +1,4 @@
-//! `grapevine members`: lists the members of the cluster, as this node sees them.
+//! `grapevine member`: lists the members of the cluster, as this node sees them.
 
 use std::collections::BTreeMap;
 

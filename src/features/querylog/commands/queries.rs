@@ -1,4 +1,4 @@
-//! `grapevine queries`: who asked what, on all nodes.
+//! `grapevine query list`: who asked what, on all nodes.
 
 use std::thread::sleep;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! `grapevine upstreams`: lists the resolvers that the node asks about names outside its zones.
+//! `grapevine upstream list`: lists the resolvers that the node asks about names outside its zones.
 
 use std::fmt::Write;
 

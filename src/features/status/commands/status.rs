@@ -163,7 +163,7 @@ fn details(status: &Status, now_ms: u64) -> String {
     text.push_str(&format!("\n{}", members::render(&node_status.members, &status.overview.health, now_ms)));
     if node_status.zones.is_empty() {
         let place = process.zones_dir.display();
-        text.push_str(&format!("\nno zones yet: save one as {place}/<origin>.zone, or use `grapevine zone create`\n"));
+        text.push_str(&format!("\nno zones yet: save one as {place}/<origin>.zone, or use `grapevine zone add`\n"));
     } else {
         text.push_str(&format!("\n{}", list::render(&node_status.zones)));
     }

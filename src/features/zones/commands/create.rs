@@ -1,4 +1,4 @@
-//! `grapevine zone create`: creates a zone on every node.
+//! `grapevine zone add`: creates a zone on every node.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -80,7 +80,7 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
     for server in servers.iter().filter(|server| server.is_at_or_below(origin)) {
         match address {
             Some(address) => print(&format!(
-                "its name server is {server} at {address}; for another address: `grapevine record replace {origin} \
+                "its name server is {server} at {address}; for another address: `grapevine record set {origin} \
                  {server} {} ADDRESS`\n",
                 if address.is_ipv4() { "A" } else { "AAAA" }
             ))?,
@@ -92,7 +92,7 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
     if let Some(label) = origin.labels().find(|label| label.is_ascii() && !is_usual(label)) {
         let label = String::from_utf8_lossy(label);
         eprintln!(
-            "warning: {label:?} is not a usual part of a domain name; to undo this: `grapevine zone delete '{origin}'`"
+            "warning: {label:?} is not a usual part of a domain name; to undo this: `grapevine zone remove '{origin}'`"
         );
     }
     Ok(Exit::Ok)

@@ -1,4 +1,4 @@
-//! `grapevine zone delete`: deletes a zone on every node.
+//! `grapevine zone remove`: deletes a zone on every node.
 
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json, wrap};
 use crate::cluster::{Deleted, ZoneReport};

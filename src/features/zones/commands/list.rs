@@ -1,4 +1,4 @@
-//! `grapevine zones`: lists the zones that a node serves, or shows one of them in detail.
+//! `grapevine zone list`: lists the zones that a node serves, or shows one of them in detail.
 
 use std::fmt::Write;
 

@@ -297,7 +297,7 @@ another node stored the whole zone with other content at the same time, and one 
     if edited.contested.len() > SHOWN {
         write!(text, "\n… and {} more", edited.contested.len() - SHOWN).expect("writing to a string does not fail");
     }
-    text + "\n`grapevine conflicts` shows how to settle it, and `grapevine zone log` what is served now"
+    text + "\n`grapevine conflict list` shows how to settle it, and `grapevine zone log` what is served now"
 }
 
 /// Explains why a wait timed out.

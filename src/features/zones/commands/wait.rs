@@ -48,7 +48,7 @@ pub(crate) fn run(args: &ZoneWaitArgs) -> Result<Exit, CommandFailure> {
     }
     let state = match &report.zone {
         Some(zone) => format!("serial {}, served by {} live members", zone.serial, same_on(zone)),
-        None => "this node has no zone of that name (`grapevine zones` lists them)".to_owned(),
+        None => "this node has no zone of that name (`grapevine zone list` lists them)".to_owned(),
     };
     if !report.reached {
         let limit = humantime::format_duration(args.timeout);
