@@ -296,6 +296,7 @@ fn the_golden_answers_between_members() {
     let upstreams = UpstreamFacts { fingerprint: 70_000, is_local: true, validates: false, is_failing: true };
     golden.value("RouterState", &router);
     golden.value("UpstreamFacts", &upstreams);
+    variants!(golden, DiskFault { Full, ReadOnly });
     let details = NodeDetails {
         dns: health.dns.clone(),
         problems: health.problems.clone(),

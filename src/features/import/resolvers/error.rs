@@ -1,6 +1,5 @@
 //! The reasons why the configuration of another resolver cannot be imported.
 
-
 use super::pihole::BackupError;
 
 /// Why a file cannot be imported as the configuration of another resolver.
