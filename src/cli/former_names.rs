@@ -16,6 +16,7 @@ const FORMER_NAMES: &[(&str, &str)] = &[
     ("conflicts", "conflict list"),
     ("device forget", "device remove"),
     ("device name", "device set"),
+    ("dnssec status", "dnssec list"),
     ("import", "resolver import"),
     ("keygen", "key generate"),
     ("keys", "key"),
@@ -48,6 +49,15 @@ pub(super) fn translate(args: &[OsString]) -> Vec<OsString> {
         Some(words.map(OsString::from).chain(rest.iter().cloned()).collect())
     });
     translated.unwrap_or_else(|| args.to_vec())
+}
+
+/// A command line from the API under its current name. The API keeps the released names, which every client can run.
+pub(crate) fn with_current_name(command: &str) -> String {
+    let renamed = FORMER_NAMES.iter().rev().find_map(|(former, current)| {
+        let rest = command.strip_prefix(&format!("grapevine {former} "))?;
+        Some(format!("grapevine {current} {rest}"))
+    });
+    renamed.unwrap_or_else(|| command.to_owned())
 }
 
 /// The arguments after `name`, and whether `help` precedes one of its words, as in `help zone create` or `zone help create`.

@@ -25,6 +25,7 @@ pub(crate) use confirm::ConfirmArgs;
 pub(crate) use control::{ControlArgs, JsonArgs, ask};
 pub use exit::Exit;
 pub(crate) use exit::{CommandFailure, OrExit};
+pub(crate) use former_names::with_current_name;
 pub(crate) use output::{Colour, WIDTH, paint, print, print_json, wrap};
 pub(crate) use show::ShowArgs;
 pub(crate) use spec::{CommandSpec, HelpGroup};

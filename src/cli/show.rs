@@ -18,9 +18,12 @@ pub(crate) struct ShowArgs {
 }
 
 impl ShowArgs {
-    /// Whether `name` is the requested one.
-    pub(crate) fn selects(&self, name: &str) -> bool {
-        self.name.eq_ignore_ascii_case(name)
+    /// Finds the entry with the requested name. Case matters only if several names differ in nothing else.
+    pub(crate) fn select<T>(&self, mut entries: Vec<T>, name_of: impl Fn(&T) -> Option<&String>) -> Option<T> {
+        let exact = entries.iter().position(|entry| name_of(entry) == Some(&self.name));
+        let is_similar = |entry| name_of(entry).is_some_and(|name| name.to_lowercase() == self.name.to_lowercase());
+        let index = exact.or_else(|| entries.iter().position(is_similar))?;
+        Some(entries.swap_remove(index))
     }
 
     /// Prints the entry as JSON or as text. Fails with [`Exit::No`] if there is none.

@@ -8,6 +8,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
 use crate::inquiry::{AskError, MemberRequest};
+use crate::node::PROTOCOL;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::ports::OutgoingInquiry;
 
@@ -63,7 +64,20 @@ impl MemberClient {
         }
     }
 
-    /// Queries all other live members concurrently, each with the request for its name. The replies are sorted by name.
+    /// Sends a request to a member, unless its release cannot read the request.
+    pub(crate) async fn ask_member<Q: MemberRequest>(
+        &self,
+        member: &MemberStatus,
+        request: Q,
+        limit: Duration,
+    ) -> Result<Q::Response, AskError> {
+        if Q::IS_NAMED && member.protocol <= PROTOCOL {
+            return Err(AskError::Unsupported);
+        }
+        self.ask(member.gossip, request, limit).await
+    }
+
+    /// Asks all other live members concurrently, each with the request for its name. The replies are sorted by name.
     pub(crate) async fn ask_each<Q: MemberRequest>(
         &self,
         status: &NodeStatus,
@@ -72,10 +86,10 @@ impl MemberClient {
     ) -> Vec<MemberReply<Q::Response>> {
         let mut asked = Vec::new();
         for member in others(status) {
-            let (node, to, request) = (member.name.clone(), member.gossip, request(&member.name));
+            let (node, request) = (member.name.clone(), request(&member.name));
             asked.push(async move {
                 let began = Instant::now();
-                let reply = self.ask(to, request, limit).await;
+                let reply = self.ask_member(member, request, limit).await;
                 MemberReply { node, reply, took: began.elapsed() }
             });
         }

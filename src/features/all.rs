@@ -1,4 +1,4 @@
-//! The list of all features, and their life in a node.
+//! The list of all features, and the steps that apply to each of them.
 
 use std::sync::{Arc, Weak};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
-use super::lag::Lag;
+use super::lag::{Lag, cause};
 use super::state::Reports;
 use crate::cluster::served::served;
 use crate::inquiry::ServedZone;
@@ -18,15 +18,34 @@ const MAX_COMPARED: usize = 8;
 /// The maximum number of history entries read to find how long a member has been behind.
 const MAX_ENTRIES: usize = 200;
 
+/// Asks a member why its disk refuses writes.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ReportDiskFault {}
+
+impl NamedRequest for ReportDiskFault {
+    const WIRE_NAME: &'static str = "members.disk-fault";
+    type Answer = Option<DiskFault>;
+}
+
 impl Reports {
     /// Compares the zones that not all members serve with a member's. Either side can be behind.
     pub(super) async fn lags_of(&self, node_status: &NodeStatus, member: &MemberStatus) -> Vec<Lag> {
+        let fault = match member.report.as_ref().is_some_and(|report| !report.is_healthy) {
+            true => self.ask_member(member, ReportDiskFault {}).await.ok().flatten(),
+            false => None,
+        };
         let differing = node_status.zones.iter().filter(|zone| zone.same_on < zone.live && !zone.provisional);
-        let compared = differing.take(MAX_COMPARED).map(|zone| self.lag(node_status, member, &zone.origin));
+        let compared = differing.take(MAX_COMPARED).map(|zone| self.lag(node_status, member, &zone.origin, fault));
         join_all(compared).await.into_iter().flatten().collect()
     }
 
-    async fn lag(&self, node_status: &NodeStatus, member: &MemberStatus, zone: &Name) -> Option<Lag> {
+    async fn lag(
+        &self,
+        node_status: &NodeStatus,
+        member: &MemberStatus,
+        zone: &Name,
+        fault_there: Option<DiskFault>,
+    ) -> Option<Lag> {
         let there = self.ask_member(member, ServedZone(zone.clone())).await.ok()?;
         let here = served(&self.cluster.zones, zone).filter(|here| Some(*here) != there)?;
         let is_newer_there = there.is_some_and(|there| serial_gt(there.serial, here.serial));
@@ -41,6 +60,14 @@ impl Reports {
             let missing = page.entries.iter().take_while(|(_, entry)| entry.after.is_some_and(is_missing));
             age = missing.last().map(|(_, entry)| Duration::from_millis(wall_ms().saturating_sub(entry.at_ms)));
         }
-        Some(Lag { node: node.clone(), zone: zone.clone(), edits, age, measured: Instant::now(), cause: None })
+        let fault = if is_newer_there { node_status.disk_fault } else { fault_there };
+        Some(Lag {
+            node: node.clone(),
+            zone: zone.clone(),
+            edits,
+            age,
+            measured: Instant::now(),
+            cause: fault.map(cause),
+        })
     }
 }

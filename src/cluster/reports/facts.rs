@@ -56,11 +56,7 @@ impl Reports {
         let mut facts = ClusterFacts { reports, health, silent: Vec::new(), unreachable: Vec::new(), lags: Vec::new() };
         let own = facts.add(
             &node_status.name,
-            Arc::new(self.build_report(
-                node_status.problems.clone(),
-                node_status.disk_fault,
-                node_status.warnings.clone(),
-            )),
+            Arc::new(self.build_report(node_status.problems.clone(), node_status.warnings.clone())),
         );
         (own.health.queries, own.measured_ms, own.clock_offset_ms) =
             (self.queries_received(), Some(node_status.at_ms), Some(0));

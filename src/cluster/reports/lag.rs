@@ -31,7 +31,9 @@ impl Lag {
     /// The lags with their causes and current ages, the longest first. Edits in flight do not count.
     pub(super) fn worth_reporting(mut lags: Vec<Lag>, reports: &BTreeMap<String, Arc<NodeReport>>) -> Vec<Lag> {
         lags.retain_mut(|lag| {
-            lag.cause = reports.get(&lag.node).and_then(|report| cause(report));
+            let details = reports.get(&lag.node).and_then(|report| report.details.as_ref());
+            let has_problem = details.is_some_and(|details| !details.problems.is_empty());
+            lag.cause = has_problem.then(|| lag.cause.unwrap_or("it reports a problem"));
             let is_behind = lag.cause.is_some() || lag.age.is_none_or(|age| age >= ON_ITS_WAY);
             lag.age = lag.age.map(|age| age + lag.measured.elapsed());
             is_behind
@@ -59,11 +61,10 @@ impl Lag {
     }
 }
 
-/// A problem of a member in a few words.
-fn cause(report: &NodeReport) -> Option<&'static str> {
-    match report.disk_fault {
-        Some(DiskFault::Full) => Some("its disk is full"),
-        Some(DiskFault::ReadOnly) => Some("its disk is read-only"),
-        None => report.details.as_ref()?.problems.first().map(|_| "it reports a problem"),
+/// A disk fault as the cause of a lag.
+pub(super) fn cause(fault: DiskFault) -> &'static str {
+    match fault {
+        DiskFault::Full => "its disk is full",
+        DiskFault::ReadOnly => "its disk is read-only",
     }
 }

@@ -4,7 +4,7 @@
 //! time. It also requests the facts of members that have no reports.
 
 pub(crate) mod cluster_facts;
-mod compare;
+pub(crate) mod compare;
 pub(crate) mod facts;
 pub(crate) mod lag;
 pub(crate) mod observation;

@@ -61,7 +61,7 @@ impl Reports {
         member: &MemberStatus,
         request: Q,
     ) -> Result<Q::Response, AskError> {
-        self.cluster.members.ask(member.gossip, request, ANSWER_TIME).await
+        self.cluster.members.ask_member(member, request, ANSWER_TIME).await
     }
 
     /// Queries a member, with the default if its release does not know the request. `None` if it does not answer.

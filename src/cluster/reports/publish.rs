@@ -11,7 +11,7 @@ use super::own_report::LastReport;
 use super::state::Reports;
 use crate::inquiry::{ALIASES, SEALED_URLS, SEVERAL_RECORDS, SIGNING, WHOLE_CHANGES};
 use crate::node::{Inspection, InspectionResult};
-use crate::report::{DiskFault, NodeDetails, NodeReport};
+use crate::report::{NodeDetails, NodeReport};
 use crate::wall_clock::wall_ms;
 
 /// The features of this release that not every release has.
@@ -27,10 +27,8 @@ const JUMP_MS: u64 = 1000;
 pub(crate) async fn publish_reports(reports: Arc<Reports>, stop: CancellationToken) {
     let publish = async {
         loop {
-            if let Some(InspectionResult::Condition { problems, disk_fault, warnings, members }) =
-                reports.condition().await
-            {
-                reports.publish_report(problems, disk_fault, warnings).await;
+            if let Some(InspectionResult::Condition { problems, warnings, members, .. }) = reports.condition().await {
+                reports.publish_report(problems, warnings).await;
                 sleep(PAUSE_PER_MEMBER * members as u32).await;
             }
             let _ = timeout(POLL, reports.changed.notified()).await;
@@ -45,6 +43,12 @@ impl Reports {
         self.ask_node(Inspection::Condition).await
     }
 
+    /// Why this node's disk refuses writes. The outer `None` means that the node is stopping.
+    pub(crate) async fn disk_fault(&self) -> Option<Option<DiskFault>> {
+        let InspectionResult::Condition { disk_fault, .. } = self.condition().await? else { return None };
+        Some(disk_fault)
+    }
+
     pub(super) async fn ask_node(&self, question: Inspection) -> Option<InspectionResult> {
         let (reply, answer) = oneshot::channel();
         self.cluster.questions.send((question, reply)).await.ok()?;
@@ -53,21 +57,16 @@ impl Reports {
 
     /// The current report, which is also published. `None` if the node is stopping.
     pub(crate) async fn present_report(&self) -> Option<Arc<NodeReport>> {
-        let InspectionResult::Condition { problems, disk_fault, warnings, .. } = self.condition().await? else {
+        let InspectionResult::Condition { problems, warnings, .. } = self.condition().await? else {
             return None;
         };
-        Some(self.publish_report(problems, disk_fault, warnings).await)
+        Some(self.publish_report(problems, warnings).await)
     }
 
     /// Builds the report from the core's problems and warnings, and publishes it if it has changed.
-    async fn publish_report(
-        &self,
-        problems: Vec<String>,
-        disk_fault: Option<DiskFault>,
-        warnings: Vec<String>,
-    ) -> Arc<NodeReport> {
+    async fn publish_report(&self, problems: Vec<String>, warnings: Vec<String>) -> Arc<NodeReport> {
         let mut last = self.own_report.last.lock().await;
-        let mut report = self.build_report(problems, disk_fault, warnings);
+        let mut report = self.build_report(problems, warnings);
         let expected_ms = last.clocks.1.saturating_add(last.clocks.0.elapsed().as_millis() as u64);
         let has_jumped = wall_ms().abs_diff(expected_ms) > JUMP_MS;
         report.clock_jumps = last.report.clock_jumps.wrapping_add(has_jumped.into());
@@ -80,12 +79,7 @@ impl Reports {
     }
 
     /// The report without its counters.
-    pub(crate) fn build_report(
-        &self,
-        problems: Vec<String>,
-        disk_fault: Option<DiskFault>,
-        warnings: Vec<String>,
-    ) -> NodeReport {
+    pub(crate) fn build_report(&self, problems: Vec<String>, warnings: Vec<String>) -> NodeReport {
         let mut report = NodeReport {
             site: self.own_report.site.clone(),
             release: self.process.version.clone(),
@@ -93,7 +87,6 @@ impl Reports {
             started_ms: self.process.started_ms,
             // The core warns of nothing else.
             uses_tcp: !warnings.is_empty(),
-            disk_fault,
             ..NodeReport::default()
         };
         let mut details = NodeDetails { dns: self.process.dns.clone(), problems, warnings, ..NodeDetails::default() };

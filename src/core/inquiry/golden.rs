@@ -324,7 +324,6 @@ fn the_golden_answers_between_members() {
         upstreams: Some(upstreams),
         details_version: 300,
         details: Some(details),
-        disk_fault: Some(DiskFault::Full),
     };
     golden.value("NodeDetails", &report.details);
     golden.value("NodeReport", &report);

@@ -28,6 +28,8 @@ use crate::zone::{Name, RecordType};
 pub trait MemberRequest: Clone + Send + Sync + 'static {
     /// Its unique name, see [`Inquiry::name`].
     const NAME: &'static str;
+    /// Whether it is a [`NamedRequest`], which members of protocol 5 would count as malformed.
+    const IS_NAMED: bool = false;
     /// The member's response.
     type Response: Send;
     /// The request in its wire format.
@@ -50,6 +52,7 @@ pub trait NamedRequest: Clone + Send + Sync + Serialize + DeserializeOwned + 'st
 
 impl<Q: NamedRequest> MemberRequest for Q {
     const NAME: &'static str = Q::WIRE_NAME;
+    const IS_NAMED: bool = true;
     type Response = Q::Answer;
 
     fn into_inquiry(self) -> Inquiry {

@@ -4,7 +4,6 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::disk_fault::DiskFault;
 use crate::blocking::ListState;
 use crate::resolution::UpstreamFacts;
 use crate::secondary::MirrorState;
@@ -49,8 +48,6 @@ pub struct NodeReport {
     pub details_version: u64,
     /// `None` if they do not fit a datagram. Members then request them.
     pub details: Option<NodeDetails>,
-    /// Why its disk refuses writes, if it does.
-    pub disk_fault: Option<DiskFault>,
 }
 
 /// The facts that `status` shows about a node.

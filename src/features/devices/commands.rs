@@ -67,7 +67,7 @@ pub(crate) fn run(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
         Some(DeviceCommand::List(args)) => list(args),
         Some(DeviceCommand::Show(args)) => {
             let devices = args.control.ask(DEVICES)?.devices;
-            let device = devices.into_iter().find(|device| device.name.as_ref().is_some_and(|name| args.selects(name)));
+            let device = args.select(devices, |device| device.name.as_ref());
             args.print("device", device, |device| render(&[device], now_ms()))
         }
         Some(DeviceCommand::Set(args)) => {

@@ -16,8 +16,8 @@ const MIN_DAYS: u16 = 14;
 pub(crate) enum DnssecCommand {
     /// Signs a zone, and prints the DS record for its parent zone
     Sign(SignArgs),
-    /// Shows the signed zones, their next step, and any action that you must take
-    Status(SignedArgs),
+    /// Lists the signed zones, their next step, and any action that you must take
+    List(SignedArgs),
     /// Starts or schedules a key rollover; the old key stays until it has expired from caches
     Roll(RollArgs),
     /// Turns DNSSEC off for a zone
@@ -127,7 +127,7 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
                 RollKey { finish: *finish, algorithm: algorithm.clone(), zone_key: *zone_key, every_days: *every };
             show(&zone.control.ask(ROLL_KEY.with(&Some(request)).of(&zone.zone))?, &zone.json)?;
         }
-        DnssecCommand::Status(args) => {
+        DnssecCommand::List(args) => {
             let signed = args.control.ask(SIGNED_ZONES)?;
             if args.json.json {
                 print_json(&signed)?;

@@ -172,7 +172,7 @@ pub(crate) async fn roll(
         (true, false, false) => return Err(refused(format!("{origin} has no old key"))),
         _ => {
             return Err(refused(format!(
-                "{origin} is in a key rollover; `grapevine dnssec status` says what comes next"
+                "{origin} is in a key rollover; `grapevine dnssec list` says what comes next"
             )));
         }
     };

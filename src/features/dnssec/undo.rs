@@ -43,7 +43,7 @@ impl DnssecFeature {
     async fn plan_before(&self, zone: &Name, serial: u32, at_ms: u64) -> Result<SigningPlan, ApiError> {
         let refuse = |why: &str| {
             refused(format_args!(
-                "the change is a DNSSEC step for {zone}, and {why}; `grapevine dnssec status` shows the state, and `grapevine \
+                "the change is a DNSSEC step for {zone}, and {why}; `grapevine dnssec list` shows the state, and `grapevine \
                  dnssec sign`, `roll` and `unsign` change it safely"
             ))
         };

@@ -74,7 +74,7 @@ fn shadow_report(origin: &Name, shadowed: &Shadowed, edits: &EditIndex) -> Shado
 fn delete(origin: &Name, standing: &Standing) -> String {
     let record = &standing.record;
     let text = format!("{} {} {}", record.owner, record.rtype, rdata_to_text(record.rtype, record.rdata.as_wire()));
-    format!("grapevine record remove {origin} {}", shell_word(&text))
+    format!("grapevine record delete {origin} {}", shell_word(&text))
 }
 
 fn incarnation_report(origin: &Name, incarnation: &Incarnation, served: bool) -> IncarnationReport {
@@ -85,7 +85,7 @@ fn incarnation_report(origin: &Name, incarnation: &Incarnation, served: bool) ->
         serial: incarnation.zone.as_ref().map(|zone| zone.soa().serial),
         records: incarnation.zone.as_ref().map(|zone| zone.record_count()),
         show: format!("grapevine zone show {origin} --incarnation {id}"),
-        drop: (!served).then(|| format!("grapevine zone incarnation remove {origin} {id}")),
+        drop: (!served).then(|| format!("grapevine zone drop {origin} {id}")),
     }
 }
 

@@ -37,6 +37,7 @@ impl Feature for MembersFeature {
         on.now(|_, WallClock| wall_ms());
         on.now(|members, Capabilities| members.reports.capabilities());
         on.now(|members, CurrentVitals| NodeVitals { wall_ms: wall_ms(), queries: members.reports.queries_received() });
+        on.later(|members, ReportDiskFault {}| async move { members.reports.disk_fault().await });
         on.later(|members, FullReport| async move {
             Some(Box::new(Arc::unwrap_or_clone(members.reports.present_report().await?)))
         });

@@ -117,7 +117,7 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
         Some(SettingsCommand::List(args)) => print_list(args),
         Some(SettingsCommand::Show(args)) => {
             let SettingsReport { settings, silent } = args.control.ask(SETTINGS)?;
-            let setting = settings.into_iter().find(|setting| args.selects(&setting.key));
+            let setting = args.select(settings, |setting| Some(&setting.key));
             args.print("settings", setting, |setting| {
                 list(&SettingsReport { settings: vec![setting], silent }, now_ms())
             })

@@ -213,6 +213,10 @@ fn lists_of_local_files_and_revocations_work_across_an_upgrade() {
         cluster.nodes[0].terminate();
         cluster.nodes[0].wrapper = vec![PROGRAM.to_owned()];
         cluster.nodes[0].start();
+        until("the old member", || cluster.nodes[0].sees_alive(2));
+        let malformed = cluster.nodes[1].metric("gossip_malformed");
+        assert!(said(&cluster.nodes[0].ctl(&["job", "list"])).contains("node2 did not answer, or runs a release"));
+        assert_eq!(cluster.nodes[1].metric("gossip_malformed"), malformed, "it was sent a request that it cannot read");
         fs::write(&list, format!("before.example\n{name}\n")).expect("the directory is ours");
         until("the list to be read again", || has_rule(&cluster.nodes[1], name));
         until("the approval of its file", || cluster.nodes[0].log().contains("are approved for the cluster"));

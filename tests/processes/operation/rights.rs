@@ -330,3 +330,17 @@ fn any_node_says_who_made_and_used_a_right_on_which_node_and_who_was_refused() {
     until("its return", || one.sees_alive(2));
     check(&one);
 }
+
+#[test]
+fn show_prefers_the_exact_name_and_otherwise_ignores_case() {
+    let scene = Scene::new();
+    let mut node = scene.node("one");
+    node.start();
+    for (name, scope) in [("CI", "admin"), ("ci", "read"), ("Other", "queries")] {
+        node.told(&["token", "add", name, "--scope", scope]);
+    }
+    for (name, scope) in [("CI", "admin"), ("ci", "read"), ("other", "queries")] {
+        let shown = node.told(&["token", "show", name]);
+        assert!(shown.contains(scope), "{name}: {shown}");
+    }
+}

@@ -60,7 +60,7 @@ pub(crate) fn print_table<const N: usize>(
     report: Option<&CredentialsReport>,
 ) -> Result<(), CommandFailure> {
     let columns: Vec<(&str, Alignment)> =
-        columns.into_iter().chain(["MADE", "LAST USED"]).map(|title| (title, Alignment::Left)).collect();
+        columns.into_iter().chain(["CREATED", "LAST USED"]).map(|title| (title, Alignment::Left)).collect();
     let (mut table, now_ms) = (TextTable::new(&columns), now_ms());
     for row in rows {
         let entry = report.and_then(|report| report.credentials.iter().find(|entry| entry.name == row[0]));

@@ -95,7 +95,7 @@ pub(crate) fn run(command: &BlocklistCommand) -> Result<Exit, CommandFailure> {
         BlocklistCommand::Remove(args) => remove(args),
         BlocklistCommand::List(args) => list(args),
         BlocklistCommand::Show(args) => {
-            let list = read(&args.control.client()?)?.lists.into_iter().find(|list| args.selects(&list.name));
+            let list = args.select(read(&args.control.client()?)?.lists, |list| Some(&list.name));
             args.print("blocklist", list, |list| render(&[list], now_ms()))
         }
         BlocklistCommand::Check(args) => check(args),

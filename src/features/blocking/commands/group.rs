@@ -84,7 +84,7 @@ pub(crate) fn run(command: &GroupCommand) -> Result<Exit, CommandFailure> {
         GroupCommand::Remove(args) => change_clients(&args.control, &args.name, &[], &args.clients),
         GroupCommand::List(args) => list(args),
         GroupCommand::Show(args) => {
-            let group = read(&args.control.client()?)?.groups.into_iter().find(|group| args.selects(&group.name));
+            let group = args.select(read(&args.control.client()?)?.groups, |group| Some(&group.name));
             args.print("group", group, |group| render(&[group]))
         }
     }

@@ -15,7 +15,7 @@ pub(super) enum ImportError {
     #[error("it is not an AdGuardHome.yaml: {0}")]
     NotYaml(Box<serde_saphyr::Error>),
     /// It is YAML of another program.
-    #[error("it is no AdGuardHome.yaml: it has no schema_version and no section dns")]
+    #[error("it is not an AdGuardHome.yaml: it has no schema_version and no section dns")]
     NotAdGuard,
     /// It is not JSON.
     #[error("it is not JSON: {0}")]
@@ -31,7 +31,7 @@ pub(super) enum ImportError {
     NotUnbound,
     /// It has none of the known formats.
     #[error(
-        "it is no configuration that is known: give a backup of Pi-hole, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, or an \
+        "it is not a known configuration format: give a backup of Pi-hole, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, or an \
          export of Technitium"
     )]
     UnknownFormat,

@@ -100,7 +100,7 @@ fn events(args: &EventsArgs) -> Result<Exit, CommandFailure> {
 fn remove(args: &RemoveArgs) -> Result<Exit, CommandFailure> {
     args.control.ask(FORGET_MEMBER.of(&args.name))?;
     print(&format!(
-        "{} is forgotten on all nodes that this one reaches; if it starts again, it joins again\n",
+        "{} is removed on all nodes that this one reaches; it rejoins if it is started again\n",
         args.name
     ))?;
     Ok(Exit::Ok)
@@ -119,8 +119,7 @@ fn new_cluster(args: &NewClusterArgs) -> Result<Exit, CommandFailure> {
 
 fn show(args: &ShowArgs) -> Result<Exit, CommandFailure> {
     let status = args.control.ask(STATUS)?;
-    let member =
-        status.node_status.members.into_iter().find(|member| args.selects(&member.name) && !member.is_forgotten());
+    let member = args.select(status.node_status.members, |member| (!member.is_forgotten()).then_some(&member.name));
     args.print("member", member, |member| render(&[member], &status.overview.health, now_ms()))
 }
 

@@ -88,7 +88,7 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
             }
         }
         TokenCommand::Show(args) => {
-            let token = args.control.ask(TOKENS)?.into_iter().find(|token| args.selects(&token.name));
+            let token = args.select(args.control.ask(TOKENS)?, |token| Some(&token.name));
             return args.print("token", token, |token| format!("{}  {}\n", token.name, token.scope));
         }
         TokenCommand::Remove(args) => {

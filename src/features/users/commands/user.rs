@@ -98,7 +98,7 @@ pub(crate) fn run(command: &UserCommand) -> Result<Exit, CommandFailure> {
         }
         UserCommand::List(args) => list(args)?,
         UserCommand::Show(args) => {
-            let user = args.control.ask(USERS)?.into_iter().find(|user| args.selects(&user.name));
+            let user = args.select(args.control.ask(USERS)?, |user| Some(&user.name));
             return args.print("user", user, |user| render(vec![user]));
         }
         UserCommand::Remove(UserArgs { name, control }) => {
@@ -120,7 +120,7 @@ fn list(args: &UserListArgs) -> Result<(), CommandFailure> {
 }
 
 fn render(people: Vec<UserReport>) -> String {
-    let columns = [("USER", Alignment::Left), ("MAY", Alignment::Left), ("LOGGED IN", Alignment::Left)];
+    let columns = [("USER", Alignment::Left), ("SCOPE", Alignment::Left), ("LAST LOGIN", Alignment::Left)];
     let mut table = TextTable::new(&columns);
     for UserReport { name, rights, last_use, has_conflict, .. } in people {
         let last = last_use.map_or_else(
