@@ -7,9 +7,9 @@ pub(crate) enum Needs {
     /// No permission is needed.
     Nobody,
     Reader,
-    /// Any permission to edit. The handler checks each change with `HandlerState::check_right`.
+    /// Any permission to edit. The handler checks each change with `Permissions::check_right`.
     AnyEditor,
-    /// Permission to change some records of the zone. The handler checks which, with `HandlerState::permitted`.
+    /// Permission to change some records of the zone. The handler checks which, with `Permissions::permitted`.
     RecordEditor,
     /// Permission to edit the zone as a whole, and delete it.
     Editor,

@@ -13,8 +13,8 @@ use domain::rdata::AllRecordData;
 
 use crate::zone::{Change, Name, Prerequisite, Rdata, Record, RecordKey, RecordType, Soa, receivable};
 
-/// The payload size in responses.
-const UDP_PAYLOAD: u16 = 1232;
+/// The UDP payload size in responses to updates and NOTIFY messages.
+pub const UDP_PAYLOAD: u16 = 1232;
 
 /// What an UPDATE message asks for.
 #[derive(Clone, PartialEq, Eq, Debug)]

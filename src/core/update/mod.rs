@@ -5,6 +5,6 @@
 mod message;
 mod signature;
 
-pub use message::{ZoneUpdate, ZoneUpdateError, read_record, response};
+pub use message::{UDP_PAYLOAD, ZoneUpdate, ZoneUpdateError, read_record, response};
 pub(crate) use signature::sign_request;
 pub use signature::{ResponseSigner, SignatureCheck, check, message_id};

@@ -46,7 +46,6 @@ const LONGEST_TRANSFER: Duration = Duration::from_secs(3600);
 
 /// Refreshes the secondary zones.
 pub(crate) struct RefreshJob {
-    cluster: Cluster,
     refresher: Refresher,
     /// The zones for which a NOTIFY has arrived, and those that a catalog zone has changed.
     requests: tokio::sync::Mutex<(mpsc::Receiver<Name>, mpsc::UnboundedReceiver<Name>)>,
@@ -96,9 +95,9 @@ impl RefreshJob {
     ) -> (RefreshJob, LateZonesJob) {
         let refresher = Refresher { cluster: cluster.clone(), metrics, audit };
         let ((by_catalog, requests), gone) = (mpsc::unbounded_channel(), Arc::<Mutex<Gone>>::default());
-        let late = LateZonesJob { cluster: cluster.clone(), gone: Arc::clone(&gone) };
+        let late = LateZonesJob { cluster, gone: Arc::clone(&gone) };
         let (requests, renewed) = ((notified, requests).into(), Mutex::default());
-        (RefreshJob { cluster, refresher, requests, by_catalog, renewed, gone, states }, late)
+        (RefreshJob { refresher, requests, by_catalog, renewed, gone, states }, late)
     }
 
     /// Applies a new version of a catalog zone to its member zones.
@@ -117,15 +116,15 @@ impl RefreshJob {
 
     /// How long no primary of a zone has answered, according to the node that has refreshed it so far.
     fn silence(&self, zone: &Name) -> Duration {
-        let since =
-            self.cluster.zones.load().state().decisions().silent().get(zone).and_then(|since| since.first().copied());
+        let decisions = self.refresher.cluster.decisions();
+        let since = decisions.silent().get(zone).and_then(|since| since.first().copied());
         since.map_or(Duration::ZERO, |since| unix_time().saturating_sub(Duration::from_secs(since)))
     }
 
     /// Records for all nodes how long no primary of a zone has answered, and whether the zone has expired as a result
     /// (RFC 1034 §4.3.5).
     fn note_silence(&self, zone: &Name, silence: Option<Duration>, is_expired: bool) {
-        let decisions = Arc::clone(self.cluster.zones.load().state().decisions());
+        let decisions = Arc::clone(self.refresher.cluster.zones.load().state().decisions());
         let noted = decisions.silent().get(zone).into_iter().flatten();
         let noted: Vec<String> = noted.map(|since| format!("{zone} {since}")).collect();
         match silence {
@@ -149,7 +148,7 @@ impl RefreshJob {
         let source = EditSource::new(EditOrigin::System);
         let command = Command::Configure(Configure { edit: EntryEdit { kind, remove, add }, source });
         // If the node is busy, the next look at the primary repeats it.
-        let _ = self.cluster.commands.try_send((command, oneshot::channel().0));
+        let _ = self.refresher.cluster.commands.try_send((command, oneshot::channel().0));
     }
 }
 
@@ -195,7 +194,7 @@ impl Job for RefreshJob {
         };
         let more = std::iter::from_fn(|| notified.try_recv().or_else(|_| by_catalog.try_recv()).ok());
         let wanted: HashSet<Name> = more.chain([first]).collect();
-        all_mirrored_zones(&self.cluster.zones.load())
+        all_mirrored_zones(&self.refresher.cluster.zones.load())
             .into_iter()
             .filter(|zone| wanted.contains(&zone.origin))
             .collect()
@@ -217,7 +216,7 @@ impl Job for RefreshJob {
         let (contact, silent_before) = *state.contact.get_or_insert_with(|| (Instant::now(), self.silence(origin)));
         state.is_renewed |= lock(&self.renewed).remove(origin);
         let result = self.refresher.refresh(zone, state.is_renewed).await;
-        let soa = self.cluster.zones.load().get(origin).map(|zone| zone.soa().clone());
+        let soa = self.refresher.cluster.zones.load().get(origin).map(|zone| zone.soa().clone());
         let bounded = |seconds: u32| Duration::from_secs(seconds.into()).clamp(LEAST_REFRESH, MOST_REFRESH);
         (state.serial, state.retry) = soa.as_ref().map(|soa| (soa.serial, bounded(soa.retry))).unzip();
         match result {

@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::Semaphore;
 use ureq::http::HeaderValue;
 
 use super::convert::{ConvertError, ConvertedList, convert};
 use super::download::{DownloadError, Downloaded, MAX_BYTES, download};
 use crate::admin::Remedy;
 use crate::blocking::{Blocklist, without_quote};
+use crate::cluster::{Cluster, CommandFailed};
 use crate::encryption::LockedUrl;
 use crate::named_file::{open_at_once, read_opened};
 use crate::node::{Command, CommandError, Declare};
-use crate::ports::CommandRequest;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::{SecretFiles, file_id};
 
@@ -77,7 +77,7 @@ pub(super) struct ListReading {
     pub(super) tag: Option<HeaderValue>,
     /// The lines of all lists that disable rules.
     pub(super) disabling: Arc<[String]>,
-    pub(super) commands: mpsc::Sender<CommandRequest>,
+    pub(super) cluster: Cluster,
     pub(super) limits: ReadingLimits,
 }
 
@@ -92,7 +92,7 @@ pub(super) enum ReadList {
 impl ListReading {
     /// Reads the list. On an error it stays unchanged.
     pub(super) async fn run(self) -> Result<ReadList, RefreshError> {
-        let ListReading { list, file, secrets, tag, disabling, commands, limits } = self;
+        let ListReading { list, file, secrets, tag, disabling, cluster, limits } = self;
 
         let origin = list.zone.clone();
         if list.is_sealed() {
@@ -128,12 +128,10 @@ impl ListReading {
             expect: None,
             source,
         };
-        let (reply, result) = oneshot::channel();
-        commands.send((Command::Declare(declare), reply)).await.map_err(|_| RefreshError::Stopping)?;
-        let applied = result
-            .await
-            .map_err(|_| RefreshError::Stopping)?
-            .map_err(|error| RefreshError::Refused { error, list: list.name.clone() })?;
+        let applied = cluster.execute(Command::Declare(declare)).await.map_err(|failed| match failed {
+            CommandFailed::Refused(error) => RefreshError::Refused { error, list: list.name.clone() },
+            CommandFailed::Stopping => RefreshError::Stopping,
+        })?;
         if applied.changed {
             tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
         }

@@ -158,7 +158,7 @@ impl Job for ListJob {
             secrets: self.secrets.clone(),
             tag: state.tag.clone(),
             disabling: Arc::clone(&state.input.disabling),
-            commands: self.cluster.commands.clone(),
+            cluster: self.cluster.clone(),
             limits: self.limits.clone(),
         };
         let result = reading.run().await;

@@ -17,10 +17,8 @@ use super::unanswered;
 use crate::access::Requester;
 use crate::answer::Transport;
 use crate::serve::updates::Updates;
+use crate::update::UDP_PAYLOAD;
 use crate::zone::Name;
-
-/// The UDP payload size in responses.
-const UDP_PAYLOAD: u16 = 1232;
 
 /// The response to a NOTIFY message. `None` if the message is malformed.
 pub(in crate::serve) async fn answer_notify(
