@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cluster::Ended;
 use crate::cluster_state::Decisions;
-use crate::config::{ClusterValues, Config, Overrides, RefusedValues, SETTINGS, SettingPlace};
+use crate::config::{ClusterValues, Config, Overrides, RefusedValues, SETTINGS, SettingError, SettingPlace};
 use crate::features::settings::SharedSettings;
 use crate::ports::Published;
 use crate::resolver::any_answers;
@@ -100,9 +100,9 @@ impl SharedSettings for SettingsInUse {
         self.own.subscribe()
     }
 
-    fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, String> {
+    fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, SettingError> {
         let config = self.config().clone();
-        config.check_value(&self.overrides, key, words, before).map_err(|error| error.to_string())
+        config.check_value(&self.overrides, key, words, before)
     }
 }
 

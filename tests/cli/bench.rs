@@ -8,6 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use grapevine::admin::{ControlSocket, Logins, WebCertificates, serve};
 use grapevine::audit::AuditJournal;
 use grapevine::cluster::{Cluster, JobResults, MemberClient, OwnReport, Parts, Process, Registry};
+use grapevine::config::SettingError;
 use grapevine::dnssec::Signer;
 use grapevine::encryption::{KeyChange, KeySealer, KeyText};
 use grapevine::features::Features;
@@ -236,8 +237,8 @@ impl SharedSettings for WithoutSettings {
         watch::channel(Arc::default()).1
     }
 
-    fn check(&self, key: &str, _: Option<&[String]>, _: Option<&str>) -> Result<CheckedValue, String> {
-        Err(format!("there is no setting {key}"))
+    fn check(&self, key: &str, _: Option<&[String]>, _: Option<&str>) -> Result<CheckedValue, SettingError> {
+        Err(SettingError::Unknown(key.to_owned()))
     }
 }
 

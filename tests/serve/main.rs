@@ -63,7 +63,10 @@ fn what_a_node_asks_itself_is_no_traffic() {
     let (at, zone) = (server.address(), "example.".parse().unwrap());
     let ask = || {
         let come_from = |sources| server.metrics.own_questions.come_from(sources);
-        server.runtime.block_on(ask_itself(&[at].into(), Some(&zone), come_from))[&at].clone()
+        server.runtime.block_on(ask_itself(&[at].into(), Some(&zone), come_from))[&at]
+            .as_ref()
+            .copied()
+            .map_err(ToString::to_string)
     };
     for _ in 0..5 {
         assert_eq!(ask(), Ok(()));

@@ -12,6 +12,7 @@ use super::hours::Hours;
 use super::policy_zones::{group_origin, policy_zone};
 use super::refusal::BlockingRefusal;
 use super::subject::Subject;
+use super::tables::subscription::Subscription;
 use crate::tables::ChangeRefused;
 use crate::zone::{Change, Name};
 
@@ -123,8 +124,23 @@ pub struct CheckedChange {
     pub records: Vec<Change>,
     /// The reason for the zone's history.
     pub note: String,
-    /// The result message for the user, as complete lines.
-    pub said: String,
+    /// The results for the user.
+    pub said: Vec<ChangeOutcome>,
+}
+
+/// A result of a change. The program adds the command that a user needs next.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ChangeOutcome {
+    /// A result that needs no further command, as complete lines.
+    Done(String),
+    /// This list is new, and not downloaded yet.
+    ListAdded(Subscription),
+    /// These lists are downloaded now. Empty if the cluster has none.
+    Refreshing(Vec<String>),
+    /// This new group keeps this number of rules from an earlier group of its name.
+    KeptRules(String, usize),
+    /// There was no pause to end. These others are active: the group, and the end in Unix seconds.
+    NotPaused(Vec<(Option<String>, u64)>),
 }
 
 impl BlockingChange {

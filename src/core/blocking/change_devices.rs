@@ -25,7 +25,7 @@ impl BlockingDraft {
         let (before, shown) = (index.device_name(mark).cloned(), index.shown(mark));
         let (mut marks, mut said) = match (&before, index.device(name)) {
             (Some(before), _) if before == name => {
-                return Ok(ChangeTexts { said: format!("{name} has that name already\n"), ..ChangeTexts::default() });
+                return Ok(ChangeTexts::done(String::new(), format!("{name} has that name already\n")));
             }
             (Some(before), Some(_)) => {
                 return refuse(BlockingRefusal::OtherDevice {
@@ -56,7 +56,7 @@ impl BlockingDraft {
         if !groups.is_empty() {
             said.push_str(&format!("it stays in the group {}, whatever address it gets\n", groups.join(", ")));
         }
-        Ok(ChangeTexts { note: format!("device {name}"), said })
+        Ok(ChangeTexts::done(format!("device {name}"), said))
     }
 
     pub(super) fn forget_device(&mut self, name: &str) -> DraftResult {
@@ -73,7 +73,7 @@ impl BlockingDraft {
             let marks: Vec<String> = marks.iter().map(GroupMember::short_text).collect();
             said.push_str(&format!("it stays in the group {} as {}\n", groups.join(", "), marks.join(", ")));
         }
-        Ok(ChangeTexts { note: format!("device {name} forgotten"), said })
+        Ok(ChangeTexts::done(format!("device {name} forgotten"), said))
     }
 }
 

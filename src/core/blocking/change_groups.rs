@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::change::{GroupClients, refuse, short_name};
+use super::change::{ChangeOutcome, GroupClients, refuse, short_name};
 use super::client_index::ClientIndex;
 use super::config::time_text;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
@@ -62,13 +62,9 @@ impl BlockingDraft {
         }
         let zone = group_origin(name).filter(|_| !existed);
         let rules = zone.and_then(|zone| self.zones.get(&zone)).map_or(0, |zone| listed_names(zone).len());
-        if rules > 0 {
-            said += &format!(
-                "it keeps {} of an earlier group; `grapevine block --group {name}` and `allow --group {name}` list them\n",
-                plural(rules, "rule")
-            );
-        }
-        Ok(ChangeTexts { note: format!("group {name}"), said })
+        let mut texts = ChangeTexts::done(format!("group {name}"), said);
+        texts.said.extend((rules > 0).then(|| ChangeOutcome::KeptRules(name.to_owned(), rules)));
+        Ok(texts)
     }
 
     pub(super) fn remove_group(&mut self, name: &str) -> DraftResult {
@@ -87,7 +83,7 @@ impl BlockingDraft {
         }
         self.clients().remove_group(name);
         self.pauses.insert(name.to_owned(), None);
-        Ok(ChangeTexts { note: format!("group {name} removed"), said: format!("group {name} removed\n") })
+        Ok(ChangeTexts::done(format!("group {name} removed"), format!("group {name} removed\n")))
     }
 
     pub(super) fn pause(&mut self, group: Option<&str>, seconds: u64) -> DraftResult {
@@ -100,7 +96,7 @@ impl BlockingDraft {
         let until_s = self.now_ms / 1000 + seconds;
         self.set_pause(group.as_deref(), until_s);
         let said = format!("nothing is blocked{} until {}\n", whom(group.as_deref()), time_text(until_s));
-        Ok(ChangeTexts { note: format!("pause{}", whom(group.as_deref())), said })
+        Ok(ChangeTexts::done(format!("pause{}", whom(group.as_deref())), said))
     }
 
     pub(super) fn resume(&mut self, group: Option<&str>) -> DraftResult {
@@ -112,11 +108,12 @@ impl BlockingDraft {
         }
         let now_s = self.now_ms / 1000;
         let said = if end_s > Some(now_s) {
-            format!("names are blocked again{}\n", whom(group.as_deref()))
+            ChangeOutcome::Done(format!("names are blocked again{}\n", whom(group.as_deref())))
         } else {
-            self.before.told_pauses(now_s)
+            let others = self.before.active_pauses(now_s);
+            ChangeOutcome::NotPaused(others.map(|(group, end_s)| (group.map(str::to_owned), end_s)).collect())
         };
-        Ok(ChangeTexts { note: format!("pause{} ended", whom(group.as_deref())), said })
+        Ok(ChangeTexts { note: format!("pause{} ended", whom(group.as_deref())), said: vec![said] })
     }
 
     fn set_pause(&mut self, group: Option<&str>, until_s: u64) {

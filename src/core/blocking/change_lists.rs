@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::change::refuse;
+use super::change::{ChangeOutcome, refuse};
 use super::config::ListPurpose;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::group_member::is_short_name;
@@ -15,9 +15,6 @@ use super::tables::subscription::Subscription;
 use crate::encryption::{HIDDEN, LockedUrl, shown_url, without_secrets};
 use crate::tables::{ChangeRefused, RowId, Trouble};
 use crate::zone::Name;
-
-/// The message for a cluster without blocklists.
-const NO_LISTS: &str = "no lists; add one with `grapevine blocklist add NAME URL`\n";
 
 impl BlockingDraft {
     pub(super) fn set_list(
@@ -41,7 +38,11 @@ impl BlockingDraft {
             // Most of the list can be replaced.
             self.request_refresh(&name);
         }
-        let said = told(known.as_ref(), &list);
+        let said =
+            vec![known.map_or_else(
+                || ChangeOutcome::ListAdded(list.clone()),
+                |known| ChangeOutcome::Done(told(&known, &list)),
+            )];
         self.new_zones.extend(list_origin(&name));
         self.lists.insert(name.clone(), Some(list));
         Ok(ChangeTexts { note: format!("blocklist {name}"), said })
@@ -52,7 +53,7 @@ impl BlockingDraft {
         let Some(known) = self.list(&name) else { return refuse(BlockingRefusal::NoList(name)) };
         let said = format!("list {name} is for {}\n", whom(&groups));
         self.update_list(Subscription { is_for_all: groups.is_empty(), groups, ..known.clone() })?;
-        Ok(ChangeTexts { note: format!("blocklist {name}"), said })
+        Ok(ChangeTexts::done(format!("blocklist {name}"), said))
     }
 
     pub(super) fn refresh_lists(&mut self, names: &[String]) -> DraftResult {
@@ -60,18 +61,14 @@ impl BlockingDraft {
             [] => self.all_lists().map(|list| list.name.clone()).collect(),
             names => names.iter().map(|name| name.to_ascii_lowercase()).collect(),
         };
-        if names.is_empty() {
-            return Ok(ChangeTexts { said: NO_LISTS.to_owned(), ..ChangeTexts::default() });
-        }
         for name in &names {
             if self.list(name).is_none() {
                 return refuse(BlockingRefusal::NoList(name.clone()));
             }
             self.request_refresh(name);
         }
-        let are = if names.len() == 1 { "is" } else { "are" };
-        let said = format!("{} {are} read now; `grapevine blocklist list` shows the result\n", names.join(", "));
-        Ok(ChangeTexts { note: "blocklists refreshed".to_owned(), said })
+        let note = if names.is_empty() { "" } else { "blocklists refreshed" };
+        Ok(ChangeTexts { note: note.to_owned(), said: vec![ChangeOutcome::Refreshing(names)] })
     }
 
     pub(super) fn remove_list(&mut self, name: &str) -> DraftResult {
@@ -85,7 +82,7 @@ impl BlockingDraft {
         }
         self.lists.insert(name.to_owned(), None);
         self.refreshes.insert(name.to_owned(), None);
-        Ok(ChangeTexts { note: format!("blocklist {name} removed"), said: format!("list {name} removed\n") })
+        Ok(ChangeTexts::done(format!("blocklist {name} removed"), format!("list {name} removed\n")))
     }
 
     fn list(&self, name: &str) -> Option<&Subscription> {
@@ -166,15 +163,9 @@ pub fn checked_source(text: &str) -> Result<String, SourceError> {
 }
 
 /// Describes the change of a list. `known` is its previous state.
-fn told(known: Option<&Subscription>, list: &Subscription) -> String {
+fn told(known: &Subscription, list: &Subscription) -> String {
     let (Subscription { name, source, groups, .. }, hours) = (list, list.hours);
     let what = if list.is_allowlist { "allowed" } else { "blocked" };
-    let place = format!("`grapevine blocklist list` shows when its names are {what}");
-    let Some(known) = known else {
-        let whom = if groups.is_empty() { String::new() } else { format!(" for {}", whom(groups)) };
-        let when = hours.map_or(String::new(), |hours| format!(" {hours}"));
-        return format!("list {name} added{whom}{when}; {place}\n");
-    };
     let mut changes = Vec::new();
     if known.source != *source {
         changes.push(match (shown_url(source), shown_url(&known.source)) {

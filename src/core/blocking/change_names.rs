@@ -74,7 +74,7 @@ impl BlockingDraft {
             None => format!("removed{whom}; the lists decide about them again"),
         };
         let said = format!("{} {done}\n", plural(names.len(), "name"));
-        Ok(ChangeTexts { note: String::new(), said })
+        Ok(ChangeTexts::done(String::new(), said))
     }
 
     /// Registers a schedule in a policy zone, so that nodes look up its names.

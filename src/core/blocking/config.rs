@@ -155,20 +155,7 @@ impl Blocking {
 
     /// Describes each active pause, with its group. No group means all clients.
     pub fn pauses(&self, now_s: u64) -> impl Iterator<Item = (String, Option<&str>)> {
-        self.active_pauses(now_s).map(|(group, end_s)| {
-            let whom = group.map_or(String::new(), |group| format!(" for the group {group}"));
-            (format!("nothing is blocked{whom} until {}", time_text(end_s)), group)
-        })
-    }
-
-    /// The active pauses, one per line, each with how to end it.
-    pub fn told_pauses(&self, now_s: u64) -> String {
-        let tell = |(pause, group): (String, Option<&str>)| {
-            let option = group.map_or(String::new(), |group| format!(" --group {group}"));
-            format!("{pause}; `grapevine pause --end{option}` ends that\n")
-        };
-        let lasting: String = self.pauses(now_s).map(tell).collect();
-        if lasting.is_empty() { "there is no pause\n".to_owned() } else { lasting }
+        self.active_pauses(now_s).map(|(group, end_s)| (pause_text(group, end_s), group))
     }
 
     /// Resolves the references between the rows. Concurrent changes can have broken them.
@@ -202,20 +189,20 @@ impl Blocking {
         let mut taken: BTreeMap<GroupMember, &str> = BTreeMap::new();
         for (name, row) in &rows.groups {
             let Some(zone) = group_origin(name) else { continue };
-            let (mut clients, mut problems) = (Vec::new(), Vec::new());
+            let (mut clients, ignore) = (Vec::new(), |why| rows.ignore(PolicyRecord::Group(name), why));
             for client in &row.clients {
                 if matches!(client, GroupMember::Device(device) if self.device(device).is_none()) {
-                    problems.push(format!("there is no device {client}; `grapevine device list` lists them"));
+                    self.ignored
+                        .push(IgnoredRecord { lacks_device: true, ..ignore(format!("there is no device {client}")) });
                     continue;
                 }
                 let owners =
                     Vec::from_iter(self.marks_of(client).into_iter().map(|mark| *taken.entry(mark).or_insert(name)));
                 let other = owners.into_iter().find(|other| other != name);
-                problems
-                    .extend(other.map(|other| format!("{client} is also in the group {other}, which counts for it")));
+                let why = other.map(|other| format!("{client} is also in the group {other}, which counts for it"));
+                self.ignored.extend(why.map(ignore));
                 clients.push(client.clone());
             }
-            self.ignored.extend(problems.into_iter().map(|why| rows.ignore(PolicyRecord::Group(name), why)));
             self.zones.insert(zone.clone());
             let (sorted, paused_until_s) = (clients.iter().cloned().collect(), paused_until_s(rows, name));
             self.groups.push(ClientGroup {
@@ -252,6 +239,12 @@ impl Blocking {
 
 fn paused_until_s(rows: &PolicyRows, group: &str) -> u64 {
     rows.pauses.get(group).map_or(0, |pause| pause.until_s)
+}
+
+/// Describes a pause. No group means all clients.
+pub fn pause_text(group: Option<&str>, end_s: u64) -> String {
+    let whom = group.map_or(String::new(), |group| format!(" for the group {group}"));
+    format!("nothing is blocked{whom} until {}", time_text(end_s))
 }
 
 /// A time in RFC 3339 format.

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::change::{BlockingChange, CheckedChange};
+use super::change::{BlockingChange, ChangeOutcome, CheckedChange};
 use super::client_index::ClientIndex;
 use super::config::{Blocking, BlockingReader};
 use super::policy_zones::policy_zone;
@@ -51,7 +51,7 @@ pub(super) type Changed<K> = BTreeMap<String, Option<K>>;
 struct ZoneEdit {
     records: RecordDraft,
     notes: Vec<String>,
-    said: String,
+    said: Vec<ChangeOutcome>,
 }
 
 /// The messages for one change.
@@ -59,8 +59,15 @@ struct ZoneEdit {
 pub(super) struct ChangeTexts {
     /// The reason for the zone's history.
     pub(super) note: String,
-    /// The result for the user, in whole lines.
-    pub(super) said: String,
+    /// The results for the user.
+    pub(super) said: Vec<ChangeOutcome>,
+}
+
+impl ChangeTexts {
+    /// The messages for a change whose result is these complete lines.
+    pub(super) fn done(note: String, lines: String) -> ChangeTexts {
+        ChangeTexts { note, said: vec![ChangeOutcome::Done(lines)] }
+    }
 }
 
 pub(super) type DraftResult = Result<ChangeTexts, ChangeRefused>;
@@ -110,7 +117,7 @@ impl BlockingDraft {
         }?;
         let edit = self.edits.entry(origin).or_default();
         edit.notes.extend(Some(note).filter(|note| !note.is_empty()));
-        edit.said.push_str(&said);
+        edit.said.extend(said);
         Ok(())
     }
 

@@ -45,10 +45,10 @@ mod timed_rules;
 mod undo;
 mod zone_rules;
 
-pub use change::{BlockingChange, CheckedChange, ForWhom, GroupClients};
+pub use change::{BlockingChange, ChangeOutcome, CheckedChange, ForWhom, GroupClients};
 pub use change_lists::{checked_source, file_of, zone_of_removed};
 pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
-pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, NamedDevice};
+pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, NamedDevice, pause_text};
 pub use draft::BlockingDraft;
 pub use expressions::{
     ExpressionError, MAX_EXPRESSION, MAX_EXPRESSIONS, check_expression, expression_of, expression_owner,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::change::{BlockingChange, ForWhom, GroupClients};
+use super::change::{BlockingChange, ChangeOutcome, ForWhom, GroupClients};
 use super::change_lists::checked_source;
 use super::config::ListPurpose;
 use super::draft::BlockingDraft;
@@ -71,7 +71,11 @@ impl Decisions {
         let mut draft = draft(&zones);
         changes.iter().try_for_each(|change| draft.apply(change, zones.get(&change.zone())))?;
         let checked = draft.finish(&mut entries)?;
-        let said = checked.values().map(|checked| checked.said.as_str()).collect();
+        let text = |outcome: &ChangeOutcome| match outcome {
+            ChangeOutcome::Done(lines) => lines.clone(),
+            fact => format!("{fact:?}"),
+        };
+        let said = checked.values().flat_map(|checked| &checked.said).map(text).collect();
         let edits = checked.into_iter().map(|(zone, checked)| (zone, checked.records));
         Ok(Edits(edits.chain([(catalog_name(), entries.finish().0)]).filter(|(_, it)| !it.is_empty()).collect(), said))
     }
@@ -110,7 +114,7 @@ impl Decisions {
 
     pub(super) fn ignored(&self) -> Vec<String> {
         let ignored = self.snapshot().state().ignored();
-        ignored.into_iter().map(|IgnoredRecord { record, why }| format!("{record}: {why}")).collect()
+        ignored.into_iter().map(|IgnoredRecord { record, why, .. }| format!("{record}: {why}")).collect()
     }
 }
 
@@ -321,7 +325,7 @@ fn groups_have_one_name_in_any_letters() {
 fn a_change_says_what_it_does_to_a_list() {
     let mut decided = Decisions::default();
     let told = |decided: &mut Decisions, change| decided.make(change);
-    assert!(told(&mut decided, list("Ads", &[])).starts_with("list ads added; `grapevine blocklist list` shows when"));
+    assert!(told(&mut decided, list("Ads", &[])).starts_with("ListAdded"));
     assert_eq!(told(&mut decided, list("ads", &[])), "list ads was there already, and nothing has changed\n");
     let BlockingChange::SetList { name, groups, .. } = list("ads", &[]) else { unreachable!("it is one") };
     let source = "https://other.example/".to_owned();
@@ -334,11 +338,11 @@ fn a_change_says_what_it_does_to_a_list() {
     assert!(decided.refusal(list("ads", &["nobody"])).starts_with("there is no group nobody"));
     assert!(decided.refusal(list("a.b", &[])).contains("letters, digits and hyphens"));
     let refresh = |names: &[&str]| BlockingChange::RefreshLists(names.iter().map(|name| (*name).to_owned()).collect());
-    assert!(told(&mut decided, refresh(&[])).starts_with("ads is read now"));
+    assert!(told(&mut decided, refresh(&[])).starts_with(r#"Refreshing(["ads"])"#));
     assert!(decided.refusal(refresh(&["missing"])).starts_with("there is no list missing"));
     assert_eq!(told(&mut decided, BlockingChange::RemoveList("ADS".to_owned())), "list ads removed\n");
     assert!(decided.refusal(BlockingChange::RemoveList("ads".to_owned())).starts_with("there is no list ads"));
-    assert!(told(&mut decided, refresh(&[])).starts_with("no lists"));
+    assert!(told(&mut decided, refresh(&[])).starts_with("Refreshing([])"));
     assert_eq!(decided.snapshot().state().blocking().rows, crate::tables::PolicyRows::default(), "nothing is left");
 }
 
@@ -370,11 +374,10 @@ fn a_pause_has_an_end_and_can_be_ended() {
     assert_eq!(decided.make(pause(60)), "nothing is blocked until 2026-01-31T18:01:00Z\n");
     let blocking = Arc::clone(decided.snapshot().state().blocking());
     let now_s = NOW_MS / 1000;
-    let told = "nothing is blocked until 2026-01-31T18:01:00Z; `grapevine pause --end` ends that\n";
-    assert_eq!(blocking.told_pauses(now_s), told);
-    assert_eq!(blocking.told_pauses(now_s + 60), "there is no pause\n");
+    assert_eq!(Vec::from_iter(blocking.active_pauses(now_s)), [(None, now_s + 60)]);
+    assert_eq!(blocking.active_pauses(now_s + 60).count(), 0);
     assert_eq!(decided.make(BlockingChange::Resume(None)), "names are blocked again\n");
-    assert_eq!(decided.make(BlockingChange::Resume(None)), "there is no pause\n");
+    assert_eq!(decided.make(BlockingChange::Resume(None)), "NotPaused([])");
     assert!(
         decided.refusal(pause(0)).contains("a second or longer") && decided.refusal(pause(u64::MAX)).contains("a year")
     );
@@ -494,7 +497,8 @@ fn names_and_lists_count_in_some_hours_until_they_are_left_to_the_lists() {
         }
         other => other,
     };
-    assert!(decided.make(set(hours)).starts_with("list social added from 20:00"));
+    let added = decided.make(set(hours));
+    assert!(added.starts_with("ListAdded") && added.contains(&format!("{hours:?}")), "{added}");
     assert!(decided.make(set(None)).contains("it counted from 20:00 to 07:00 on weekdays, and counts always now"));
     assert_eq!(decided.snapshot().state().blocking().lists[0].hours, None);
 }

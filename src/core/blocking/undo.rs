@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::config::{Blocking, Blocklist};
 use crate::cluster_state::ClusterState;
-use crate::tables::{Author, PolicyRecord, RowChange, RowDelta, RowId, TableDraft, TableError};
+use crate::tables::{Author, IgnoredRecord, PolicyRecord, RowChange, RowDelta, RowId, TableDraft, TableError};
 use crate::zone::{Change, Zone};
 
 /// An undo, as far as it concerns blocking.
@@ -40,25 +40,17 @@ impl ClusterState {
 }
 
 impl Blocking {
-    /// Warnings about the lists whose downloaded rules are still those for an earlier configuration.
-    pub fn stale_since(&self, earlier: &Blocking) -> Vec<String> {
-        let is_stale = |list: &&Blocklist| {
+    /// The lists whose downloaded rules are still those for an earlier configuration.
+    pub fn stale_since(&self, earlier: &Blocking) -> impl Iterator<Item = &Blocklist> {
+        self.lists.iter().filter(|list| {
             earlier.list(&list.name).is_some_and(|known| (&known.source, known.purpose) != (&list.source, list.purpose))
-        };
-        let warning = |list: &Blocklist| {
-            format!(
-                "the list {} keeps its present rules until its next download; `grapevine blocklist list` shows that",
-                list.name
-            )
-        };
-        self.lists.iter().filter(is_stale).map(warning).collect()
+        })
     }
 
     /// The references between groups, devices and lists that are broken here, but not in an earlier configuration.
-    pub fn broken_since(&self, earlier: &Blocking) -> Vec<String> {
+    pub fn broken_since(&self, earlier: &Blocking) -> impl Iterator<Item = &IgnoredRecord> {
         let known = BTreeSet::from_iter(earlier.ignored.iter().map(|ignored| &ignored.why));
-        let references = self.ignored[self.rows.ignored.len()..].iter().filter(|ignored| !known.contains(&ignored.why));
-        references.map(|ignored| format!("{}: {}", ignored.record, ignored.why)).collect()
+        self.ignored[self.rows.ignored.len()..].iter().filter(move |ignored| !known.contains(&ignored.why))
     }
 }
 

@@ -219,13 +219,15 @@ impl ClusterState {
         for rules in zones {
             let origin = rules.zone.origin().to_string();
             let place = if origin == POLICY_ZONE { String::new() } else { format!(" in {origin}") };
-            let wrong = rules.wrong().map(|(rule, why)| IgnoredRecord {
-                record: format!("/{}/{place}", rule.expression),
-                why: why.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned(),
+            let wrong = rules.wrong().map(|(rule, why)| {
+                IgnoredRecord::new(
+                    format!("/{}/{place}", rule.expression),
+                    why.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned(),
+                )
             });
             ignored.extend(wrong);
             let why = "this release does not know the form of the rule; a later one may".to_owned();
-            let unknown = IgnoredRecord { record: format!("{} of rpz-pattern{place}", rules.unknown), why };
+            let unknown = IgnoredRecord::new(format!("{} of rpz-pattern{place}", rules.unknown), why);
             ignored.extend((rules.unknown > 0).then_some(unknown));
         }
         ignored

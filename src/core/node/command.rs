@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::wait::{Spread, Wait};
+use crate::blocking::ChangeOutcome;
 use crate::cluster_state::ClusterChange;
 use crate::replica::{
     DropRefused, EditSource, EditTerms, EntryEdit, FileNote, IncarnationId, Rival, VersionHash, WholeSource, ZoneNote,
@@ -295,8 +296,8 @@ pub struct Detail {
     pub rivals: Vec<Rival>,
     /// Whether another node stored the whole zone with other content at the same time, if the client waited for members.
     pub is_overtaken: bool,
-    /// What a typed change has done, in whole lines for people.
-    pub said: String,
+    /// What a typed change has done.
+    pub said: Vec<ChangeOutcome>,
     /// The results of several changes that were made as one, in their order.
     pub parts: Vec<(Name, Applied)>,
 }

@@ -26,7 +26,7 @@ use super::outbox::Timer;
 use super::state::NodeState;
 use super::wait::Wait;
 use super::{Applied, Command, CommandError, Detail, Effect, PersistId, Severity, Ticket};
-use crate::blocking::BlockingReader;
+use crate::blocking::{BlockingReader, ChangeOutcome};
 use crate::cluster_state::ClusterChange;
 use crate::node::{Decide, Part, Together};
 use crate::replica::{Batch, Changed, EditError, FileNote, StageError, Staged, Stated, Write};
@@ -46,7 +46,7 @@ struct Expected {
     /// What the client states, to be compared with what others state meanwhile.
     stated: Stated,
     /// What has happened, in words.
-    said: String,
+    said: Vec<ChangeOutcome>,
     /// The results of several changes that are made as one.
     parts: Vec<PartResult>,
 }

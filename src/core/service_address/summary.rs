@@ -77,38 +77,6 @@ impl ServiceAddress {
         let (holders, next, absent, others, routers, sites, prefix, is_virtual_ip) = Default::default();
         ServiceAddress { address, holders, next, absent, others, routers, sites, prefix, is_virtual_ip }
     }
-
-    /// Whether a name is that of a member, other than the only holder.
-    fn is_other_member(&self, node: &str) -> bool {
-        match self.holders.iter().any(|holder| holder.node == node) {
-            true => self.holders.len() > 1,
-            false => self.absent.iter().any(|absent| absent.node == node),
-        }
-    }
-
-    /// A message with the remedy for each address conflict.
-    pub fn about_others(&self) -> impl Iterator<Item = String> {
-        let ip = self.address;
-        self.others.iter().map(move |machine| match &machine.node {
-            _ if machine.is_copy => format!(
-                "a copy of the machine that holds {ip} is in the network, with the same hardware address: {machine}; stop the copy, \
-                 or give it another one"
-            ),
-            // Another cluster can have the same names, and a node does not notice itself.
-            Some(node) if self.is_other_member(node) => format!(
-                "{machine} holds {ip} too, because heartbeats are lost: let UDP through between the nodes, at the port after \
-                 that of gossip"
-            ),
-            Some(_) => format!(
-                "a node outside this cluster has the service address {ip} too: {machine}; stop it, or take the address from one \
-                 of the clusters with `grapevine service remove {ip}`"
-            ),
-            None => format!(
-                "another machine has the service address {ip} too, and gets the queries of some clients: {machine}; give it \
-                 another address"
-            ),
-        })
-    }
 }
 
 /// A node that holds a service address.

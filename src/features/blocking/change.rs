@@ -21,6 +21,7 @@ use crate::features::access::read;
 use crate::features::explain::reason;
 use crate::features::zones::{Edited, answer, apply_saves, parse_wait, report, who};
 
+use super::messages::result_message;
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::Remedy;
 use crate::admin::api_request::{ApiRequest, post_body};
@@ -447,7 +448,7 @@ impl BlockingFeature {
                 Err(error) => return Err(ApiError::from(error).after("it was removed")),
             }
         }
-        let message = applied.detail.as_ref().map(|detail| detail.said.clone()).unwrap_or_default();
+        let message = result_message(applied);
         let mut edited = Edited { held, message, ..report(&zone, applied, false) };
         if change.has_rows() {
             edited.spread = self.zones.spread_of_zone(zone.clone(), &source, wait).await;

@@ -7,6 +7,7 @@ use axum::extract::{Path, State};
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
+use super::messages::{pauses_message, with_remedy};
 use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_origin};
@@ -132,11 +133,11 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<Blockin
         .active_pauses(now_s)
         .map(|(group, end_s)| PauseReport { group: group.map(str::to_owned), until_ms: end_s.saturating_mul(1000) });
     Json(BlockingReport {
-        pauses: blocking.told_pauses(now_s),
+        pauses: pauses_message(blocking.active_pauses(now_s)),
         active_pauses: Some(active_pauses.collect()),
         groups: groups.collect(),
         lists: lists.collect(),
-        ignored: zones.state().ignored(),
+        ignored: zones.state().ignored().into_iter().map(with_remedy).collect(),
     })
 }
 

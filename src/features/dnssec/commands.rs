@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use anyhow::{anyhow, ensure};
+
 use super::handlers::{ROLL_KEY, RollKey, SIGN, SIGNED_ZONES, SignZone, UNSIGN, UnsignZone};
 use super::key_files::KeyFiles;
 use super::report::SignedZone;
@@ -69,11 +71,11 @@ pub(crate) struct RollArgs {
 }
 
 /// A whole number of days.
-fn read_days(text: &str) -> Result<u16, String> {
-    let time = humantime::parse_duration(text).map_err(|_| "write an interval such as 90d".to_owned())?;
-    let days = u16::try_from(time.as_secs() / 86_400).map_err(|_| "it is too long".to_owned())?;
-    let is_usual = days >= MIN_DAYS || time.is_zero();
-    if is_usual { Ok(days) } else { Err(format!("the minimum rollover interval is {MIN_DAYS}d")) }
+fn read_days(text: &str) -> anyhow::Result<u16> {
+    let time = humantime::parse_duration(text).map_err(|_| anyhow!("write an interval such as 90d"))?;
+    let days = u16::try_from(time.as_secs() / 86_400).map_err(|_| anyhow!("it is too long"))?;
+    ensure!(days >= MIN_DAYS || time.is_zero(), "the minimum rollover interval is {MIN_DAYS}d");
+    Ok(days)
 }
 
 #[derive(clap::Args, Debug)]
@@ -178,7 +180,7 @@ mod tests {
 
     #[test]
     fn a_schedule_has_whole_days() {
-        assert_eq!((read_days("90d"), read_days("3months"), read_days("0d")), (Ok(90), Ok(91), Ok(0)));
+        assert_eq!(["90d", "3months", "0d"].map(|text| read_days(text).ok()), [90, 91, 0].map(Some));
         assert!(read_days("90").is_err() && read_days("1d").is_err() && read_days("1000y").is_err());
     }
 

@@ -24,6 +24,7 @@ use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, ForWhom, ListPurpose, POLICY_ZONE};
 use crate::cluster_state::{ClusterChange, EntryChange};
+use crate::features::blocking::result_message;
 use crate::node::{Applied, Command, Declare, Part, Together, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms};
 use crate::zone::{Name, RecordType, catalog_name};
@@ -169,7 +170,7 @@ pub(crate) async fn change(
     let text = body.clone();
     let request: ChangeSet = blocking(move || read(&text)).await??;
     let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
-    let wait = parse_wait(request.wait, request.timeout.as_deref()).map_err(bad)?;
+    let wait = parse_wait(request.wait, request.timeout.as_deref())?;
     if request.changes.is_empty() || request.changes.len() > MAX_CHANGES {
         return Err(bad(format!("a request has 1 to {MAX_CHANGES} changes")));
     }
@@ -335,7 +336,7 @@ impl HistoryFeature {
         wait: Option<Wait>,
         source: &EditSource,
     ) -> Edited {
-        let message = applied.detail.as_ref().map(|detail| detail.said.clone()).unwrap_or_default();
+        let message = result_message(&applied);
         let warnings = if dry_run { Vec::new() } else { self.zones.doubts(&zone, &applied) };
         let edited = Edited { warnings, message, ..report(&zone, &applied, dry_run) };
         Edited { spread: self.zones.spread_of_zone(zone, source, wait).await, ..edited }

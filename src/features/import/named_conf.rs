@@ -3,6 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use anyhow::{anyhow, bail};
+
 use super::bind_advice::{is_solved_by_transfer, why_skipped, with_advice};
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ask, print};
 use crate::client::ControlClient;
@@ -120,7 +122,8 @@ impl ZoneImportArgs {
         let wrong = |error: String| CommandFailure::say(Exit::Usage, error);
         let text = read_words(&self.file).map_err(|error| self.unusable(error))?;
         let statements = parse(&self.file.display().to_string(), &text).map_err(|error| wrong(error.to_string()))?;
-        let mut load = |name: &str, directory: Option<&str>| included(home, directory, name);
+        let mut load =
+            |name: &str, directory: Option<&str>| included(home, directory, name).map_err(|error| error.to_string());
         let statements = expand(statements, &mut load).map_err(|error| wrong(error.to_string()))?;
         BindServer::read(&statements, self.view.as_deref()).map_err(|error| self.unusable(error))
     }
@@ -172,23 +175,23 @@ fn read_words(path: &Path) -> io::Result<String> {
 }
 
 /// The files that an `include` names, which can have wildcards.
-fn included(home: &Path, directory: Option<&str>, name: &str) -> Result<Vec<(String, String)>, String> {
+fn included(home: &Path, directory: Option<&str>, name: &str) -> anyhow::Result<Vec<(String, String)>> {
     // named resolves names in its directory. A copied configuration often lies beside the files that it includes.
     let bases = [directory.map_or_else(|| home.to_owned(), |directory| home.join(directory)), home.to_owned()];
     let mut files = Vec::new();
     for base in bases {
         let pattern = base.join(name);
-        let found = glob::glob(&pattern.to_string_lossy()).map_err(|error| error.to_string())?;
+        let found = glob::glob(&pattern.to_string_lossy())?;
         files = found.filter_map(Result::ok).collect();
         if !files.is_empty() {
             break;
         }
     }
     if files.is_empty() && !name.contains(['*', '?', '[']) {
-        return Err("there is no such file".to_owned());
+        bail!("there is no such file");
     }
     let read = |path: PathBuf| {
-        let text = read_words(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+        let text = read_words(&path).map_err(|error| anyhow!("{}: {error}", path.display()))?;
         Ok((path.display().to_string(), text))
     };
     files.into_iter().map(read).collect()

@@ -21,7 +21,7 @@ use crate::querylog::{
     AnswerSource, AskingClient, DurationSketch, FoundQueries, GapCause, KeptQuery, KeptSpan, NodeFigures, QueryGap,
     QuerySearch, WantedAnswers, WantedNames,
 };
-use crate::text::asked_name;
+use crate::text::{QueryNameError, asked_name};
 use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
@@ -378,24 +378,33 @@ fn together_by_device(all: impl Iterator<Item = ClientCount>) -> Vec<ClientCount
     clients
 }
 
-fn wanted_answers(text: Option<&str>) -> Result<WantedAnswers, String> {
+fn wanted_answers(text: Option<&str>) -> Result<WantedAnswers, FilterError> {
     match text {
         None | Some("all") => Ok(WantedAnswers::All),
         Some("blocked") => Ok(WantedAnswers::Blocked),
         Some("errors") => Ok(WantedAnswers::Errors),
         Some("slow") => Ok(WantedAnswers::Slow),
-        Some(other) => Err(format!("{other:?} is not all, blocked, errors or slow")),
+        Some(other) => Err(FilterError::Answers(other.to_owned())),
     }
 }
 
+/// Why a filter for the query log is invalid.
+#[derive(Debug, thiserror::Error)]
+enum FilterError {
+    #[error("{0:?} is not all, blocked, errors or slow")]
+    Answers(String),
+    #[error(transparent)]
+    Name(QueryNameError),
+}
+
 /// Parses a name filter: a single word matches as a substring.
-fn wanted_names(text: &str) -> Result<WantedNames, String> {
+fn wanted_names(text: &str) -> Result<WantedNames, FilterError> {
     let text = text.trim();
     let is_word = !text.contains(['.', '/', ':', '\\']) && text.is_ascii();
     if is_word {
         return Ok(WantedNames::With(text.to_ascii_lowercase().into_bytes()));
     }
-    asked_name(text).map(WantedNames::Below).map_err(|error| error.to_string())
+    asked_name(text).map(WantedNames::Below).map_err(FilterError::Name)
 }
 
 /// The members whose query logs cannot be requested.
@@ -477,7 +486,7 @@ fn shown(name: &Name) -> String {
 impl QueryLogFeature {
     /// Converts a request's filter to a search.
     fn query_search(&self, query: &FiguresQuery) -> Result<QuerySearch, ApiError> {
-        let wrong = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
+        let wrong = |error: FilterError| ApiError::new(StatusCode::BAD_REQUEST, error.to_string());
         let name = query.name.as_deref().filter(|name| !name.trim().is_empty());
         Ok(QuerySearch {
             names: name.map(wanted_names).transpose().map_err(wrong)?,

@@ -51,7 +51,9 @@ impl Feature for ServiceAddressFeature {
         on.later(|it, StartDrain(drain)| async move {
             Some(it.service.drain(Some(drain)).await.map_err(|error| error.to_string()))
         });
-        on.later(|it, ValidateAddresses(addresses)| async move { Some(it.try_for_member(addresses).await) });
+        on.later(|it, ValidateAddresses(addresses)| async move {
+            Some(it.try_for_member(addresses).await.map_err(|error| error.to_string()))
+        });
     }
 
     fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {

@@ -10,8 +10,9 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use futures_util::future::join_all;
 
+use super::conflicts::about_conflicts;
 use super::state::{Ctx, ServiceAddressFeature};
-use crate::address_holder::refusal;
+use crate::address_holder::{UnusableAddress, refusal};
 use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::cluster::{ClusterFacts, MemberReply, Refresh, others};
@@ -139,7 +140,7 @@ impl ServiceAddressFeature {
     }
 
     /// Checks new service addresses. An error says why one of them cannot be used.
-    pub(crate) async fn try_service_addresses(&self, new: Vec<IpAddr>) -> Result<(), String> {
+    pub(crate) async fn try_service_addresses(&self, new: Vec<IpAddr>) -> Result<(), TrialError> {
         let node_status = self.cluster.node_status().await;
         let members = node_status.members.iter().map(|member| (member.name.clone(), member.gossip.ip()));
         let members: Vec<(String, IpAddr)> = members.collect();
@@ -154,7 +155,7 @@ impl ServiceAddressFeature {
             self.cluster.members.ask_each(&node_status, |_| ValidateAddresses(new.clone()), TRIAL_TIME).await
         {
             if let Ok(Err(reason)) = reply {
-                return Err(format!("on {node}: {reason}"));
+                return Err(TrialError::Member { node, reason });
             }
         }
         Ok(())
@@ -163,22 +164,36 @@ impl ServiceAddressFeature {
 
 impl ServiceAddressFeature {
     /// Checks the addresses that another member wants to add, as far as this node would hold them as virtual IPs.
-    pub(crate) async fn try_for_member(&self, mut addresses: Vec<IpAddr>) -> Result<(), String> {
+    pub(crate) async fn try_for_member(&self, mut addresses: Vec<IpAddr>) -> Result<(), TrialError> {
         let plan = self.service.plan.borrow().clone();
         addresses.retain(|address| !plan.addresses.contains(address) && plan.prefix(*address).is_none());
         try_here(addresses.into_iter().take(MAX_TRIED).map(|address| (address, true)), &[]).await
     }
 }
 
+/// Why new service addresses are refused.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TrialError {
+    #[error(transparent)]
+    Here(#[from] UnusableAddress),
+    /// Another member has refused one, and sent this reason.
+    #[error("on {node}: {reason}")]
+    Member { node: String, reason: String },
+    #[error(transparent)]
+    Task(#[from] tokio::task::JoinError),
+}
+
 /// Checks addresses on this machine, each with whether it may be outside the machine's LANs.
-async fn try_here(addresses: impl Iterator<Item = (IpAddr, bool)>, members: &[(String, IpAddr)]) -> Result<(), String> {
+async fn try_here(
+    addresses: impl Iterator<Item = (IpAddr, bool)>,
+    members: &[(String, IpAddr)],
+) -> Result<(), TrialError> {
     // Each check of a LAN address waits a second for another machine to answer.
     let checks = addresses.map(|(address, may_be_routed)| {
         let members = members.to_vec();
         tokio::task::spawn_blocking(move || refusal(address, &members, may_be_routed))
     });
-    let mut refusals = join_all(checks).await.into_iter();
-    refusals.find_map(|refused| refused.unwrap_or_else(|error| Some(error.to_string()))).map_or(Ok(()), Err)
+    join_all(checks).await.into_iter().try_for_each(|refused| refused?.map_or(Ok(()), |reason| Err(reason.into())))
 }
 
 /// One state for each address, from the reports of the nodes, and the other machines that they have noticed.
@@ -219,7 +234,7 @@ pub(crate) fn notices(addresses: &[ServiceAddress]) -> Vec<String> {
     for address in addresses.iter().filter(|address| address.holders.is_empty()) {
         notices.push(format!("no node holds the service address {}", address.address));
     }
-    notices.extend(addresses.iter().flat_map(ServiceAddress::about_others));
+    notices.extend(addresses.iter().flat_map(about_conflicts));
     for address in addresses.iter().filter(|address| address.is_virtual_ip) {
         notices.extend(address.routers.iter().filter(|it| it.is_announced).map(|NodeSession { node, .. }| {
             format!(

@@ -3,6 +3,7 @@
 //! `control` gathers the inputs for the decisions in [`crate::service_address`].
 
 pub(crate) mod commands;
+mod conflicts;
 pub(crate) mod control;
 mod feature;
 pub(crate) mod handlers;

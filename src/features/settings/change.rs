@@ -176,7 +176,7 @@ impl SettingsFeature {
             if words.is_empty() {
                 return Ok(Vec::new());
             }
-            let checked = self.settings.check(key, Some(words), None).map_err(refuse)?;
+            let checked = self.settings.check(key, Some(words), None).map_err(|error| refuse(error.to_string()))?;
             let single =
                 || refuse(format!("{key} has a single value: `grapevine settings set {key} VALUE` changes it"));
             elements(Some(&checked.value)).ok_or_else(single)
@@ -286,7 +286,8 @@ impl SettingsFeature {
         // A setting of a later release can only be taken away.
         if is_known || words.is_some() || last.is_none() {
             let checked = self.settings.check(key, words, used.as_deref());
-            let mut checked = checked.map_err(|reason| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, reason))?;
+            let mut checked =
+                checked.map_err(|error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
             checked.losses.extend(self.service_address.service_losses(key, &checked.value).await);
             if !accept_loss && !checked.losses.is_empty() {
                 let message = format!("nothing was changed, because {}", checked.losses.join("; "));
@@ -308,7 +309,7 @@ impl SettingsFeature {
             let old = addresses(change.before.as_deref());
             let new = addresses(change.value.as_deref()).into_iter().filter(|address| !old.contains(address)).collect();
             let tried = self.service_address.try_service_addresses(new).await;
-            tried.map_err(|reason| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, reason))?;
+            tried.map_err(|error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
         }
         let warning = self.urls.readable_secret(&change).await;
         let entry = Some(EntryChange::Set { change: change.clone(), default, seals: warning.is_none() });

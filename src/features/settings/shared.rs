@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
+use crate::config::SettingError;
 use crate::settings::{CheckedValue, NodeSetting};
 
 /// The settings that the cluster can have, on this node.
@@ -15,5 +16,5 @@ pub trait SharedSettings: std::fmt::Debug + Send + Sync {
     /// The same, to wait for a change.
     fn changes(&self) -> watch::Receiver<Arc<Vec<NodeSetting>>>;
     /// Checks a new value in place of the one before. `None` takes the setting away.
-    fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, String>;
+    fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, SettingError>;
 }

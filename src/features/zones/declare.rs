@@ -70,8 +70,7 @@ pub(crate) async fn declare(
     let origin = parse_origin(&origin)?;
     let zone = origin.clone();
     let (request, mut content, unfit) = blocking(move || read(&zone, &body)).await??;
-    let wait = parse_wait(request.wait, request.timeout.as_deref())
-        .map_err(|message| ApiError::new(StatusCode::BAD_REQUEST, message))?;
+    let wait = parse_wait(request.wait, request.timeout.as_deref())?;
     let source = EditSource {
         who: who(request.who.as_deref(), caller.who()),
         note: request.note.unwrap_or_default(),

@@ -152,7 +152,7 @@ pub(crate) async fn edit(
     let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
     let request: RecordsRequest =
         serde_json::from_slice(&body).map_err(|error| bad(format!("invalid request: {error}")))?;
-    let wait = parse_wait(request.wait, request.timeout.as_deref()).map_err(bad)?;
+    let wait = parse_wait(request.wait, request.timeout.as_deref())?;
     let (mut edit, whole) =
         request.edit(&origin, caller.who()).map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
     shared.catch_up(&origin, request.expect, wait).await?;
@@ -252,15 +252,30 @@ pub(crate) async fn apply_saves(
     settled.unwrap_or(Ok(None)).map_err(|Stopped| ApiError::stopping())
 }
 
+/// The `timeout` of a request is not a duration.
+#[derive(Debug, thiserror::Error)]
+#[error("timeout {text:?}: {error}; write it as 30s or 2m")]
+pub(crate) struct InvalidTimeout {
+    text: String,
+    error: humantime::DurationError,
+}
+
+impl From<InvalidTimeout> for ApiError {
+    fn from(error: InvalidTimeout) -> ApiError {
+        ApiError::new(StatusCode::BAD_REQUEST, error.to_string())
+    }
+}
+
 /// The members to wait for, and the time limit.
-pub(crate) fn parse_wait(level: WaitFor, timeout: Option<&str>) -> Result<Option<Wait>, String> {
+pub(crate) fn parse_wait(level: WaitFor, timeout: Option<&str>) -> Result<Option<Wait>, InvalidTimeout> {
     if level == WaitFor::Local {
         return Ok(None);
     }
     let timeout = match timeout {
         None => DEFAULT_WAIT,
-        Some(text) => humantime::parse_duration(text)
-            .map_err(|error| format!("timeout {text:?}: {error}; write it as 30s or 2m"))?,
+        Some(text) => {
+            humantime::parse_duration(text).map_err(|error| InvalidTimeout { text: text.to_owned(), error })?
+        }
     };
     Ok(Some(Wait { level, timeout: timeout.min(MAX_WAIT) }))
 }

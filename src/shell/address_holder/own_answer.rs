@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use domain::base::iana::{Rcode, Rtype};
+use domain::base::message::ShortMessage;
 use domain::base::{Message, MessageBuilder};
 use futures_util::future::join_all;
 use tokio::net::UdpSocket;
@@ -18,18 +19,41 @@ const ANSWER_TIME: Duration = Duration::from_secs(1);
 /// The longest answer. One about an SOA record is far shorter.
 const MAX_ANSWER: usize = 1500;
 
+/// The node does not answer its own query.
+#[derive(Debug, thiserror::Error)]
+#[error("it does not answer its own queries at {server}: {fault}")]
+pub struct SelfCheckError {
+    server: SocketAddr,
+    fault: Fault,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Fault {
+    #[error(transparent)]
+    Socket(#[from] io::Error),
+    #[error("no answer within a second")]
+    Timeout,
+    #[error("{0}")]
+    Malformed(ShortMessage),
+    #[error("it is no answer to the question")]
+    Unrelated,
+    #[error("{rcode} for its zone {zone}")]
+    Failed { rcode: Rcode, zone: Name },
+}
+
 /// Queries the server at each address over UDP for the SOA record of one of its zones, all at once. Without a zone, any answer
 /// passes. `come_from` receives the sources of the queries, and an empty list at the end.
 pub async fn ask_itself(
     servers: &BTreeSet<SocketAddr>,
     zone: Option<&Name>,
     come_from: impl Fn(Vec<SocketAddr>),
-) -> BTreeMap<SocketAddr, Result<(), String>> {
+) -> BTreeMap<SocketAddr, Result<(), SelfCheckError>> {
     let (mut sources, mut checks) = (Vec::new(), Vec::new());
     for &server in servers {
         let socket = connect(server, sources.first().map_or(0, SocketAddr::port)).await;
         sources.extend(socket.as_ref().ok().and_then(|socket| socket.local_addr().ok()));
-        checks.push(async move { (server, check(server, socket, zone).await) });
+        checks
+            .push(async move { (server, check(socket, zone).await.map_err(|fault| SelfCheckError { server, fault })) });
     }
     come_from(sources);
     let results = join_all(checks).await;
@@ -57,7 +81,7 @@ async fn connect(server: SocketAddr, port: u16) -> io::Result<UdpSocket> {
     socket.connect(own).await.map(|()| socket)
 }
 
-async fn check(server: SocketAddr, socket: io::Result<UdpSocket>, zone: Option<&Name>) -> Result<(), String> {
+async fn check(socket: io::Result<UdpSocket>, zone: Option<&Name>) -> Result<(), Fault> {
     let exchange = async {
         let (socket, query) = (socket?, query(zone).ok_or(io::ErrorKind::InvalidInput)?);
         socket.send(query.as_slice()).await?;
@@ -66,15 +90,11 @@ async fn check(server: SocketAddr, socket: io::Result<UdpSocket>, zone: Option<&
         answer.truncate(length);
         Ok::<_, io::Error>((query, answer))
     };
-    let problem = |reason: String| format!("it does not answer its own queries at {server}: {reason}");
-    let (query, answer) = match timeout(ANSWER_TIME, exchange).await {
-        Ok(exchanged) => exchanged.map_err(|error| problem(error.to_string()))?,
-        Err(_) => return Err(problem("no answer within a second".to_owned())),
-    };
-    let answer = Message::from_octets(answer).map_err(|error| problem(error.to_string()))?;
+    let (query, answer) = timeout(ANSWER_TIME, exchange).await.map_err(|_| Fault::Timeout)??;
+    let answer = Message::from_octets(answer).map_err(Fault::Malformed)?;
     match (zone, answer.header().rcode()) {
-        _ if !answer.is_answer(&query) => Err(problem("it is no answer to the question".to_owned())),
-        (Some(zone), rcode) if rcode != Rcode::NOERROR => Err(problem(format!("{rcode} for its zone {zone}"))),
+        _ if !answer.is_answer(&query) => Err(Fault::Unrelated),
+        (Some(zone), rcode) if rcode != Rcode::NOERROR => Err(Fault::Failed { rcode, zone: zone.clone() }),
         _ => Ok(()),
     }
 }

@@ -2,49 +2,77 @@
 
 use std::net::IpAddr;
 
+use ipnet::IpNet;
+
 use crate::netlink::{Link, gateways, links, machine_with};
+
+/// Why an address cannot be a service address.
+#[derive(Debug, thiserror::Error)]
+pub enum UnusableAddress {
+    /// It is link-local.
+    #[error("{0} only has a meaning on one cable; take an address of your network")]
+    LinkLocal(IpAddr),
+    /// It is an IPv4 address in IPv6 notation.
+    #[error("{0} is an IPv4-mapped address; write {ipv4}", ipv4 = .0.to_canonical())]
+    Mapped(IpAddr),
+    /// It belongs to this known machine.
+    #[error("{0} is {1}; a service address belongs to no machine")]
+    Owned(IpAddr, String),
+    /// It is outside these networks, which are all that this machine has.
+    #[error(
+        "{0} is in no network of this machine, which has {near}; run the command on a node in its network, \
+         or on one that announces addresses to routers", near = listed(.1)
+    )]
+    OffLink(IpAddr, Vec<IpNet>),
+    /// It is the network address or the broadcast address of this network.
+    #[error("{0} stands for the network {1} itself")]
+    Reserved(IpAddr, IpNet),
+    /// Another machine answers for it.
+    #[error("{address} is in use: the machine {machine} in the network of {link} has it, or had it a minute ago")]
+    InUse {
+        /// The address.
+        address: IpAddr,
+        /// The MAC address of that machine.
+        machine: String,
+        /// The interface that reaches it.
+        link: String,
+    },
+}
 
 /// Why an address cannot be a service address. `members` are the nodes of the cluster with their own addresses. A node that
 /// announces addresses to routers can have any. Blocks for a second if everything is right.
-pub fn refusal(address: IpAddr, members: &[(String, IpAddr)], announces: bool) -> Option<String> {
+pub fn refusal(address: IpAddr, members: &[(String, IpAddr)], announces: bool) -> Option<UnusableAddress> {
     if matches!(address, IpAddr::V6(ip) if ip.is_unicast_link_local()) {
-        return Some(format!("{address} only has a meaning on one cable; take an address of your network"));
+        return Some(UnusableAddress::LinkLocal(address));
     }
     if address.to_canonical() != address {
-        return Some(format!("{address} is an IPv4-mapped address; write {}", address.to_canonical()));
+        return Some(UnusableAddress::Mapped(address));
     }
     let links = links().unwrap_or_default();
     let owner = owner(address, &links, &gateways().unwrap_or_default(), members);
     if let Some(owner) = owner {
-        return Some(format!("{address} is {owner}; a service address belongs to no machine"));
+        return Some(UnusableAddress::Owned(address, owner));
     }
-    let link = links.iter().find(|link| link.reaches(address));
-    if link.is_none() && announces {
-        return None;
-    }
-    let Some(link) = link else {
-        let networks: Vec<String> =
-            links.iter().flat_map(|link| &link.networks).map(|it| it.trunc().to_string()).collect();
-        let near = if networks.is_empty() { "no network".to_owned() } else { networks.join(", ") };
-        return Some(format!(
-            "{address} is in no network of this machine, which has {near}; run the command on a node in its network, \
-             or on one that announces addresses to routers"
-        ));
+    let Some(link) = links.iter().find(|link| link.reaches(address)) else {
+        let networks = links.iter().flat_map(|link| &link.networks).map(IpNet::trunc);
+        return (!announces).then(|| UnusableAddress::OffLink(address, networks.collect()));
     };
-    let is_special = |network: &&ipnet::IpNet| match network {
-        ipnet::IpNet::V4(network) => {
+    let is_special = |network: &&IpNet| match network {
+        IpNet::V4(network) => {
             IpAddr::from(network.network()) == address || IpAddr::from(network.broadcast()) == address
         }
-        ipnet::IpNet::V6(network) => IpAddr::from(network.network()) == address,
+        IpNet::V6(network) => IpAddr::from(network.network()) == address,
     };
     if let Some(network) = link.networks.iter().filter(|network| network.contains(&address)).find(is_special) {
-        return Some(format!("{address} stands for the network {} itself", network.trunc()));
+        return Some(UnusableAddress::Reserved(address, network.trunc()));
     }
-    let other = machine_with(address).ok().flatten()?;
-    Some(format!(
-        "{address} is in use: the machine {other} in the network of {} has it, or had it a minute ago",
-        link.name
-    ))
+    let machine = machine_with(address).ok().flatten()?.to_string();
+    Some(UnusableAddress::InUse { address, machine, link: link.name.clone() })
+}
+
+fn listed(networks: &[IpNet]) -> String {
+    let networks = Vec::from_iter(networks.iter().map(IpNet::to_string));
+    if networks.is_empty() { "no network".to_owned() } else { networks.join(", ") }
 }
 
 /// The machine that an address belongs to, as far as this one knows without asking.

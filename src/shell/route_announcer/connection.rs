@@ -54,10 +54,33 @@ pub enum PasswordFileError {
     Length(PathBuf),
 }
 
+/// Why a connection to a router cannot be opened, or has ended.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ConnectError {
+    #[error(transparent)]
+    Password(#[from] PasswordFileError),
+    #[error("nothing answers at its port {PORT}; it may not run BGP, or not for this node")]
+    Refused,
+    #[error("the router has reset the connection; it may not know this node")]
+    Reset,
+    #[error("it does not answer at port {PORT}; the password may be another one there")]
+    TimeoutWithPassword,
+    #[error("it does not answer at port {PORT}; it may want a password, or a firewall is between")]
+    Timeout,
+    #[error("it is unreachable")]
+    Unreachable,
+    #[error("this machine does not have the source address {0}")]
+    MissingSource(IpAddr),
+    #[error("this machine has no source address for it")]
+    NoSource,
+    #[error(transparent)]
+    Socket(io::Error),
+}
+
 impl Connection {
     /// Begins to connect. An error says what a person can do.
-    pub(super) fn start(to: &Neighbour, target: Target) -> Result<Connection, String> {
-        let password = to.password.as_deref().map(read_password).transpose().map_err(|error| error.to_string())?;
+    pub(super) fn start(to: &Neighbour, target: Target) -> Result<Connection, ConnectError> {
+        let password = to.password.as_deref().map(read_password).transpose()?;
         let address = target.socket(target.ip, PORT);
         let open = || -> io::Result<Socket> {
             let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
@@ -82,7 +105,7 @@ impl Connection {
                 _ => Ok(socket),
             }
         };
-        let socket = open().map_err(|error| explained(&error, to))?;
+        let socket = open().map_err(|error| explained(error, to))?;
         let password = password.as_deref().map(blake3::hash);
         Ok(Connection { socket, is_open: false, password, unsent: Vec::new(), buffer: vec![0; CHUNK].into() })
     }
@@ -102,7 +125,7 @@ impl Connection {
     pub(super) fn look(&mut self, to: &Neighbour) -> News {
         if !self.is_open {
             return match self.socket.take_error() {
-                Ok(Some(error)) | Err(error) => News::Ended(explained(&error, to)),
+                Ok(Some(error)) | Err(error) => News::Ended(explained(error, to).to_string()),
                 Ok(None) if self.socket.peer_addr().is_ok() => {
                     self.is_open = true;
                     News::Opened
@@ -119,7 +142,7 @@ impl Connection {
             )),
             Ok(length) => News::Received(self.buffer[..length].to_vec()),
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => News::Nothing,
-            Err(error) => News::Ended(explained(&error, to)),
+            Err(error) => News::Ended(explained(error, to).to_string()),
         }
     }
 
@@ -153,25 +176,14 @@ pub fn read_password(file: &Path) -> Result<Vec<u8>, PasswordFileError> {
     Ok(password.to_owned())
 }
 
-/// A failure with its usual cause.
-fn explained(error: &io::Error, to: &Neighbour) -> String {
-    let port = PORT;
+fn explained(error: io::Error, to: &Neighbour) -> ConnectError {
     match error.kind() {
-        ErrorKind::ConnectionRefused => {
-            format!("nothing answers at its port {port}; it may not run BGP, or not for this node")
-        }
-        ErrorKind::ConnectionReset => "the router has reset the connection; it may not know this node".to_owned(),
-        ErrorKind::TimedOut if to.password.is_some() => {
-            format!("it does not answer at port {port}; the password may be another one there")
-        }
-        ErrorKind::TimedOut => {
-            format!("it does not answer at port {port}; it may want a password, or a firewall is between")
-        }
-        ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable => "it is unreachable".to_owned(),
-        ErrorKind::AddrNotAvailable => match to.source {
-            Some(source) => format!("this machine does not have the source address {source}"),
-            None => "this machine has no source address for it".to_owned(),
-        },
-        _ => error.to_string(),
+        ErrorKind::ConnectionRefused => ConnectError::Refused,
+        ErrorKind::ConnectionReset => ConnectError::Reset,
+        ErrorKind::TimedOut if to.password.is_some() => ConnectError::TimeoutWithPassword,
+        ErrorKind::TimedOut => ConnectError::Timeout,
+        ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable => ConnectError::Unreachable,
+        ErrorKind::AddrNotAvailable => to.source.map_or(ConnectError::NoSource, ConnectError::MissingSource),
+        _ => ConnectError::Socket(error),
     }
 }

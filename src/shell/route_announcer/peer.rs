@@ -214,12 +214,9 @@ impl Peer {
         for effect in self.session.handle(event, now_ms) {
             match effect {
                 SessionEffect::Connect => {
-                    match self
-                        .target
-                        .clone()
-                        .map_err(|error| error.to_string())
-                        .and_then(|target| Connection::start(&self.neighbour, target))
-                    {
+                    match self.target.clone().map_err(|error| error.to_string()).and_then(|target| {
+                        Connection::start(&self.neighbour, target).map_err(|error| error.to_string())
+                    }) {
                         Ok(connection) => self.connection = Some(connection),
                         Err(reason) => self.event(SessionEvent::Disconnected(reason), now_ms),
                     }

@@ -8,6 +8,7 @@ use super::queue::{QueuedEdit, QueuedMode};
 use super::{Edits, Expected, applied, refusal};
 use rand::RngExt;
 
+use crate::blocking::ChangeOutcome;
 use crate::codec;
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
@@ -73,7 +74,7 @@ impl Edits {
     }
 
     /// The same for an edit that is answered with these words.
-    pub(super) fn expect_said(&mut self, ticket: Option<Ticket>, wait: Option<Wait>, said: String) {
+    pub(super) fn expect_said(&mut self, ticket: Option<Ticket>, wait: Option<Wait>, said: Vec<ChangeOutcome>) {
         self.expected.extend(ticket.map(|ticket| (ticket, Expected { wait, said, ..Expected::default() })));
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::waiter::Waiter;
 use super::{Edits, Expected, applied, refusal};
-use crate::blocking::{BlockingChange, BlockingDraft, CheckedChange, policy_zone};
+use crate::blocking::{BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, policy_zone};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Together};
@@ -155,7 +155,10 @@ impl Draft<'_> {
                 Part::Delete(_) => {
                     entries.apply(&self.state.deletion(&zone)).map_err(CommandError::Decision)?;
                     let drafted = self.state.replica.draft_deletion(&mut catalog, &zone);
-                    let detail = Detail { said: format!("zone {zone} deleted\n"), ..Detail::default() };
+                    let detail = Detail {
+                        said: vec![ChangeOutcome::Done(format!("zone {zone} deleted\n"))],
+                        ..Detail::default()
+                    };
                     self.results.push(PartResult { zone: zone.clone(), changed: true, detail });
                     drafted.map_err(|error| refusal(error, &zone))
                 }
@@ -175,7 +178,7 @@ impl Draft<'_> {
             !edits.is_empty() && parts.iter().any(|part| matches!(part, Part::Decide(ClusterChange::Entry(_))));
         catalog.extend(edits);
         if is_requested {
-            let detail = Detail { said: format!("{note}\n"), ..Detail::default() };
+            let detail = Detail { said: vec![ChangeOutcome::Done(format!("{note}\n"))], ..Detail::default() };
             self.results.push(PartResult { zone: catalog_name(), changed: true, detail });
             catalog.note(note);
         } else {

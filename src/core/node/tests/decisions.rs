@@ -15,7 +15,7 @@ use crate::settings::strings;
 use crate::tables::RowChange;
 
 use crate::access::TsigKey;
-use crate::blocking::{GroupMember, Hours, POLICY_ZONE};
+use crate::blocking::{ChangeOutcome, GroupMember, Hours, POLICY_ZONE};
 use crate::net::HardwareAddress;
 use crate::settings::ClusterSetting;
 use crate::users::{Token, TokenScope, User};
@@ -299,8 +299,8 @@ fn changes_that_arrive_together_are_based_on_each_other() {
     assert_eq!(world.snapshot(0).state().blocking().groups[0].clients.len(), 5);
     let said = world.decide(0, &BlockingChange::RemoveGroup("KIDS".to_owned()).into()).expect("it is there");
     assert_eq!(
-        said.detail.and_then(|set| Some(set.parts[0].1.detail.as_ref()?.said.clone())).as_deref(),
-        Some("group kids removed\n")
+        said.detail.and_then(|set| Some(set.parts[0].1.detail.as_ref()?.said.clone())),
+        Some(vec![ChangeOutcome::Done("group kids removed\n".to_owned())])
     );
     let refused = world.decide(0, &BlockingChange::RemoveGroup("kids".to_owned()).into());
     assert!(matches!(refused, Err(CommandError::Decision(_))), "{refused:?}");

@@ -1,5 +1,6 @@
 //! `grapevine group`: groups of clients, each with blocklists and names of its own.
 
+use anyhow::anyhow;
 use ipnet::IpNet;
 
 use super::policy_zone::{change, read, told};
@@ -68,10 +69,10 @@ pub(crate) struct GroupListArgs {
     json: JsonArgs,
 }
 
-fn read_client(text: &str) -> Result<String, String> {
+fn read_client(text: &str) -> anyhow::Result<String> {
     let advice = if text.contains([',', ';']) { "; separate several with spaces" } else { "" };
     let problem = || {
-        format!("a client is a device, an address or a network, such as tablet, 192.0.2.17 or 198.51.100.0/24{advice}")
+        anyhow!("a client is a device, an address or a network, such as tablet, 192.0.2.17 or 198.51.100.0/24{advice}")
     };
     GroupMember::read(text).map(|_| text.to_owned()).ok_or_else(problem)
 }

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use anyhow::bail;
+
 use super::policy_zone::{GroupArg, change, read, show_change, zone_of_group};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
 use crate::features::blocking::change::{PAUSE, PauseRequest};
@@ -22,14 +24,14 @@ pub(crate) struct PauseArgs {
     json: JsonArgs,
 }
 
-fn read_time(text: &str) -> Result<Duration, String> {
+fn read_time(text: &str) -> anyhow::Result<Duration> {
     match humantime::parse_duration(text) {
         Ok(time) if time < Duration::from_secs(1) => {
-            Err("a pause lasts a second or longer; `grapevine pause --end` ends one".to_owned())
+            bail!("a pause lasts a second or longer; `grapevine pause --end` ends one")
         }
-        Ok(_) if text.ends_with('M') => Err(format!("M stands for months: write {} for minutes", text.to_lowercase())),
+        Ok(_) if text.ends_with('M') => bail!("M stands for months: write {} for minutes", text.to_lowercase()),
         Ok(time) => Ok(time),
-        Err(_) => Err(format!("a time has a unit, such as {}m", text.parse().unwrap_or(10_u32))),
+        Err(_) => bail!("a time has a unit, such as {}m", text.parse().unwrap_or(10_u32)),
     }
 }
 
@@ -62,9 +64,13 @@ mod tests {
 
     #[test]
     fn a_pause_has_a_unit_and_lasts() {
-        assert!(read_time("15").is_err_and(|advice| advice.ends_with("15m")));
-        assert!(read_time("5M").is_err_and(|advice| advice.contains("write 5m")));
-        assert!(["0s", "0", "0m", "10ms"].iter().all(|none| read_time(none).is_err_and(|why| why.contains("--end"))));
-        assert_eq!(read_time("2h"), Ok(Duration::from_secs(7200)));
+        assert!(read_time("15").is_err_and(|advice| advice.to_string().ends_with("15m")));
+        assert!(read_time("5M").is_err_and(|advice| advice.to_string().contains("write 5m")));
+        assert!(
+            ["0s", "0", "0m", "10ms"]
+                .iter()
+                .all(|none| read_time(none).is_err_and(|why| why.to_string().contains("--end")))
+        );
+        assert_eq!(read_time("2h").ok(), Some(Duration::from_secs(7200)));
     }
 }

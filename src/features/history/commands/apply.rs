@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anyhow::{Context, anyhow, bail};
 use serde::Serialize;
 
 use super::change_set;
@@ -203,11 +204,11 @@ impl ApplyReport {
 }
 
 /// Reads `ORIGIN=SERIAL`.
-fn expected(text: &str) -> Result<(Name, u32), String> {
+fn expected(text: &str) -> anyhow::Result<(Name, u32)> {
     let form = "write the zone and its serial, such as corp.example=2026122101";
-    let (origin, serial) = text.rsplit_once('=').ok_or(form)?;
-    let serial = serial.parse().map_err(|_| format!("{serial:?} is no serial; {form}"))?;
-    Ok((origin.parse().map_err(|error| format!("{origin:?}: {error}"))?, serial))
+    let (origin, serial) = text.rsplit_once('=').context(form)?;
+    let serial = serial.parse().map_err(|_| anyhow!("{serial:?} is no serial; {form}"))?;
+    Ok((origin.parse().map_err(|error| anyhow!("{origin:?}: {error}"))?, serial))
 }
 
 /// Reads all files and the files that they include. If one has errors, the errors of all files are reported.
@@ -221,7 +222,7 @@ fn read_all(files: &ZoneFileArgs) -> Result<Vec<Deployment>, CommandFailure> {
                 return Err(CommandFailure::say(Exit::Usage, message));
             }
             Ok((origin, file, _)) => deployments.push(Deployment { content: whole_text(&file), path, origin }),
-            Err(reason) => wrong.push(reason),
+            Err(reason) => wrong.push(reason.to_string()),
         }
     }
     if wrong.is_empty() {
@@ -232,7 +233,7 @@ fn read_all(files: &ZoneFileArgs) -> Result<Vec<Deployment>, CommandFailure> {
 
 /// The text of a zone's file, with its comments. A file that includes others, or that is not UTF-8, has a new text without
 /// them, and the second value says so.
-pub(crate) fn text_of(path: &Path, origin: &Name) -> Result<(String, Option<&'static str>), String> {
+pub(crate) fn text_of(path: &Path, origin: &Name) -> anyhow::Result<(String, Option<&'static str>)> {
     let (_, file, text) = read_file(path, Some(origin))?;
     let why = match (file.texts().count(), String::from_utf8(text)) {
         (1, Ok(text)) => return Ok((text, None)),
@@ -247,11 +248,11 @@ fn whole_text(file: &ZoneFile) -> String {
 }
 
 /// A zone file without errors, with its zone and its bytes.
-fn read_file(path: &Path, origin: Option<&Name>) -> Result<(Name, ZoneFile, Vec<u8>), String> {
+fn read_file(path: &Path, origin: Option<&Name>) -> anyhow::Result<(Name, ZoneFile, Vec<u8>)> {
     let shown = path.display();
     let origin = origin.map_or_else(|| origin_by_name(path), |origin| Ok(origin.clone()));
-    let origin = origin.map_err(|reason| format!("{shown}: {reason}"))?;
-    let text = read(path).map_err(|error| format!("{shown}: cannot read it: {error}"))?;
+    let origin = origin.map_err(|reason| anyhow!("{shown}: {reason}"))?;
+    let text = read(path).map_err(|error| anyhow!("{shown}: cannot read it: {error}"))?;
     let file = ZoneFile::parse(&path.to_string_lossy(), &text, &origin, &mut include);
     let found = match file {
         Ok(file) if file.warnings().iter().all(|found| found.level != Level::Fault) => return Ok((origin, file, text)),
@@ -259,5 +260,5 @@ fn read_file(path: &Path, origin: Option<&Name>) -> Result<(Name, ZoneFile, Vec<
         Err(found) => found,
     };
     let errors = found.iter().filter(|found| found.level != Level::Warning);
-    Err(errors.map(|found| found.with_source()).collect::<Vec<_>>().join("\n"))
+    bail!(errors.map(|found| found.with_source()).collect::<Vec<_>>().join("\n"))
 }

@@ -14,6 +14,7 @@ use crate::cluster::{is_dnssec_command, versions};
 use crate::admin::Remedy;
 use crate::blocking::{Group, Subscription, group_origin, list_of, list_origin, policy_zone};
 use crate::encryption::KeySealer;
+use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
 use crate::node::{Part, ZoneStatus};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry};
@@ -267,12 +268,14 @@ impl Planner<'_> {
         let reversals = self.rows.clone().of_policy().inverse(zones.state().tables()).map_err(refused)?;
         let rows = Vec::from_iter(reversals.into_iter().map(|reversal| reversal.change));
         let after = zones.state().blocking_after(&rows, revert).map_err(|error| refused(error.with_remedy()))?;
-        if let Some(problem) = after.broken_since(now).first().filter(|_| zone.soa().serial != serial) {
+        if let Some(problem) =
+            after.broken_since(now).next().map(broken_warning).filter(|_| zone.soa().serial != serial)
+        {
             return Err(refused(format_args!(
                 "a later change depends on it, so undo that one first; the result would be {problem}"
             )));
         }
-        self.plan.warnings.extend(after.stale_since(now));
+        self.plan.warnings.extend(after.stale_since(now).map(stale_warning));
         self.removed_groups.extend(now.groups.iter().filter(|group| after.group(&group.name).is_none()).cloned());
         let removed = now.lists.iter().filter(|list| after.list(&list.name).is_none());
         let downloaded = removed.filter(|list| zones.get(&list.zone).is_some_and(|zone| is_generated(zone)));

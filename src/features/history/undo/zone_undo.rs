@@ -10,6 +10,7 @@ use crate::blocking::{Blocking, BlockingUndo, Subscription, policy_zone, row_of}
 use crate::cluster::{change_id, set_id, source_of};
 use crate::cluster_state::EntryChange;
 use crate::encryption::KeySealer;
+use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
 use crate::node::{Applied, Command, DirectEdit, Edit, Part, Together};
 use crate::replica::{Cause, EditSource, EditTerms, HistoryEntry};
@@ -133,7 +134,8 @@ impl HistoryFeature {
         let now: &Blocking = zones.state().blocking();
         let after =
             zones.state().blocking_after(&undo.rows, &undo.records).map_err(|error| refused(error.with_remedy()))?;
-        undo.report.warnings.extend([after.broken_since(now), after.stale_since(now)].concat());
+        undo.report.warnings.extend(after.broken_since(now).map(broken_warning));
+        undo.report.warnings.extend(after.stale_since(now).map(stale_warning));
         for group in
             after.groups.iter().filter(|group| now.group(&group.name).is_none() && zones.get(&group.zone).is_none())
         {

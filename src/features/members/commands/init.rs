@@ -6,6 +6,7 @@ use std::os::unix::fs::{OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anyhow::{Context, anyhow, bail, ensure};
 use ipnet::IpNet;
 
 use super::local_network::{free_address, private_networks};
@@ -217,21 +218,19 @@ impl FirstNode {
         FirstNode::read(&lines).map_err(|problem| CommandFailure::say(Exit::Usage, problem))
     }
 
-    fn read(lines: &[Suggestion]) -> Result<FirstNode, String> {
+    fn read(lines: &[Suggestion]) -> anyhow::Result<FirstNode> {
         let value = |key: &str| lines.iter().find(|line| line.key == key).map_or("", |line| line.value.trim());
         let words = |key: &str| value(key).split([' ', ',']).filter(|word| !word.is_empty()).map(str::to_owned);
         let network = |text: String| {
             let network = text.parse::<IpNet>().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
-            network.map_err(|_| format!("{text:?} is not a network, such as 192.168.1.0/24"))
+            network.map_err(|_| anyhow!("{text:?} is not a network, such as 192.168.1.0/24"))
         };
         for key in ["name", "cluster"] {
-            if value(key).is_empty() {
-                return Err(format!("{key} must not be empty"));
-            }
+            ensure!(!value(key).is_empty(), "{key} must not be empty");
         }
         Ok(FirstNode {
             name: value("name").to_owned(),
-            address: address_of(value("address"))?.ok_or("address must not be empty")?,
+            address: address_of(value("address"))?.context("address must not be empty")?,
             cluster: value("cluster").to_owned(),
             service: address_of(value("clients"))?,
             upstreams: words("upstreams").collect(),
@@ -239,13 +238,13 @@ impl FirstNode {
             queries: match value("queries") {
                 "" | "no" | "off" => None,
                 time if query_age(time).is_some() => Some(time.to_owned()),
-                time => return Err(format!("{time:?} is not a time of at least 1h, such as 7d")),
+                time => bail!("{time:?} is not a time of at least 1h, such as 7d"),
             },
             has_page: !matches!(value("page"), "" | "no"),
             person: match value("person") {
                 "" | "no" => None,
                 name => match misnamed(name) {
-                    Some(problem) => return Err(problem.to_string()),
+                    Some(problem) => bail!(problem),
                     None => Some(name.to_owned()),
                 },
             },
@@ -254,10 +253,10 @@ impl FirstNode {
 }
 
 /// The address in a text, which can be empty.
-fn address_of(text: &str) -> Result<Option<IpAddr>, String> {
+fn address_of(text: &str) -> anyhow::Result<Option<IpAddr>> {
     let text = text.trim();
     let address =
-        (!text.is_empty()).then(|| text.parse::<IpAddr>().map_err(|_| format!("{text:?} is not an IP address")));
+        (!text.is_empty()).then(|| text.parse::<IpAddr>().map_err(|_| anyhow!("{text:?} is not an IP address")));
     address.transpose()
 }
 

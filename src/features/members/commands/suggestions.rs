@@ -2,6 +2,8 @@
 
 use std::io::{BufRead, Write};
 
+use anyhow::anyhow;
+
 /// A value that a user can change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Suggestion {
@@ -19,7 +21,7 @@ pub(super) fn confirm(
     suggestions: &mut [Suggestion],
     input: &mut impl BufRead,
     screen: &mut impl Write,
-    check: impl Fn(&[Suggestion]) -> Result<(), String>,
+    check: impl Fn(&[Suggestion]) -> anyhow::Result<()>,
 ) -> std::io::Result<()> {
     write!(screen, "{title}\n\n{}\n", render(suggestions))?;
     let first = suggestions.first().map_or("", |suggestion| suggestion.key);
@@ -47,10 +49,10 @@ fn render(suggestions: &[Suggestion]) -> String {
 }
 
 /// Carries out a line such as `name=ns2`.
-fn change(suggestions: &mut [Suggestion], line: &str) -> Result<(), String> {
+fn change(suggestions: &mut [Suggestion], line: &str) -> anyhow::Result<()> {
     let (key, value) = line.split_once('=').unwrap_or((line, ""));
     let found = suggestions.iter_mut().find(|suggestion| suggestion.key == key.trim() && line.contains('='));
-    found.ok_or_else(|| format!("{line:?} changes no line: write it as `name=VALUE`"))?.value = value.trim().to_owned();
+    found.ok_or_else(|| anyhow!("{line:?} changes no line: write it as `name=VALUE`"))?.value = value.trim().to_owned();
     Ok(())
 }
 
@@ -63,7 +65,7 @@ mod tests {
         let suggestion = |key, value: &str| Suggestion { key, value: value.to_owned(), about: "for the test" };
         let suggestions = [suggestion("name", "ns1"), suggestion("address", "192.0.2.1")];
         let check = |lines: &[Suggestion]| match &lines[1].value[..] {
-            "" => Err("an address is missing".to_owned()),
+            "" => Err(anyhow!("an address is missing")),
             _ => Ok(()),
         };
         for (typed, expected, said) in [

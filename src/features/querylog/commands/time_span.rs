@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::{anyhow, bail};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan, Zoned};
@@ -57,7 +58,7 @@ impl SpanArgs {
         }
     }
 
-    fn at(&self, now: &Zoned) -> Result<PastSpan, String> {
+    fn at(&self, now: &Zoned) -> anyhow::Result<PastSpan> {
         if let Some(last) = self.last {
             let now_ms = now.timestamp().as_millisecond().max(0) as u64;
             return Ok(PastSpan { from_ms: Some(now_ms.saturating_sub(last.as_millis() as u64)), until_ms: None });
@@ -92,14 +93,14 @@ impl SpanArgs {
         if let (Some(since), Some(until)) = (&since, &until)
             && since >= until
         {
-            return Err("--until is before --since".to_owned());
+            bail!("--until is before --since");
         }
         let ms = |time: Option<Zoned>| time.map(|time| time.timestamp().as_millisecond().max(0) as u64);
         Ok(PastSpan { from_ms: ms(since), until_ms: ms(until) })
     }
 }
 
-fn read_time(text: &str) -> Result<WrittenTime, String> {
+fn read_time(text: &str) -> anyhow::Result<WrittenTime> {
     let text = text.trim();
     // People write 8:30.
     let hour = text.split(':').next().unwrap_or_default();
@@ -111,11 +112,11 @@ fn read_time(text: &str) -> Result<WrittenTime, String> {
     }
     let midnight = |date: Date| date.to_datetime(Time::midnight());
     let exact = text.parse::<DateTime>().or_else(|_| text.parse::<Date>().map(midnight));
-    exact.map(WrittenTime::Exact).map_err(|_| format!("{text:?} is not a time, such as 21:00 or \"2026-12-24 21:00\""))
+    exact.map(WrittenTime::Exact).map_err(|_| anyhow!("{text:?} is not a time, such as 21:00 or \"2026-12-24 21:00\""))
 }
 
-fn on_clock(time: DateTime, zone: &TimeZone) -> Result<Zoned, String> {
-    time.to_zoned(zone.clone()).map_err(|error| error.to_string())
+fn on_clock(time: DateTime, zone: &TimeZone) -> anyhow::Result<Zoned> {
+    Ok(time.to_zoned(zone.clone())?)
 }
 
 /// Shows times of the past, each as short as it stays clear.
@@ -175,7 +176,7 @@ mod tests {
             // That night, 2:00 was followed by 3:00.
             ("2026-03-29T09:00", Some("02:30"), None, "29 03:30 -"),
         ] {
-            assert_eq!(span(now, since, until).as_deref(), Ok(expected), "{now} {since:?} {until:?}");
+            assert_eq!(span(now, since, until).ok().as_deref(), Some(expected), "{now} {since:?} {until:?}");
         }
         assert!(span("2026-12-22T09:00", Some("2026-12-20"), Some("2026-12-19")).is_err());
         for wrong in ["", "soon", "25:00", "2026-13-01", "7"] {

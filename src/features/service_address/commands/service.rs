@@ -11,6 +11,7 @@ use crate::cli::{
     print_json,
 };
 use crate::client::ControlClient;
+use crate::features::service_address::conflicts::about_conflicts;
 use crate::features::service_address::handlers::SERVICE_ADDRESSES;
 use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS, change_as};
 use crate::service_address::{NodeSession, ServiceAddress, ServicePlan, SiteLimit, absences};
@@ -204,7 +205,7 @@ fn render(addresses: &[ServiceAddress], now_ms: u64) -> String {
         };
         format!("{} {what}: {}\n", absence.node, absence.problem)
     });
-    let others = addresses.iter().flat_map(ServiceAddress::about_others);
+    let others = addresses.iter().flat_map(about_conflicts);
     let others = others.chain(sessions.iter().filter_map(NodeSession::trouble)).map(|line| line + "\n");
     let remarks: String = limits.chain(others).chain(absent).collect();
     if !remarks.is_empty() {

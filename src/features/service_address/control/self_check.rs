@@ -78,15 +78,16 @@ impl SelfChecks {
         let servers = here.iter().map(at).chain(own).collect();
         let results =
             ask_itself(&servers, self.zone().as_ref(), |from| self.metrics.own_questions.come_from(from)).await;
+        let result_at = |server| results[&server].as_ref().copied().map_err(ToString::to_string);
         let is_virtual_ip = |address: &IpAddr| states.iter().any(|state| state.address == *address);
         self.handle.condition.send_if_modified(|condition| {
             let before = (condition.own_check.clone(), condition.checks.clone());
-            condition.own_check.note(own.map_or(Ok(()), |own| results[&own].clone()));
+            condition.own_check.note(own.map_or(Ok(()), result_at));
             // A virtual IP that cannot be tried gets another chance.
             condition.checks.retain(|it, _| here.contains(it) || is_virtual_ip(it) != failures.contains_key(it));
             let unset =
                 failures.iter().filter(|(it, _)| !is_virtual_ip(it)).map(|(it, reason)| (it, Err(reason.clone())));
-            for (address, result) in here.iter().map(|it| (it, results[&at(it)].clone())).chain(unset) {
+            for (address, result) in here.iter().map(|it| (it, result_at(at(it)))).chain(unset) {
                 condition.checks.entry(*address).or_default().note(result);
             }
             (&condition.own_check, &condition.checks) != (&before.0, &before.1)

@@ -56,7 +56,7 @@ fn check(path: &Path, origin: Option<&Name>) -> Checked {
     };
     let origin = match origin.map_or_else(|| origin_by_name(path), |origin| Ok(origin.clone())) {
         Ok(origin) => origin,
-        Err(reason) => return Checked { unreadable: Some(reason), ..checked },
+        Err(reason) => return Checked { unreadable: Some(reason.to_string()), ..checked },
     };
     checked.origin = Some(origin.clone());
     let text = match read(path) {

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use anyhow::{anyhow, bail};
+
 use crate::cli::{CommandFailure, Exit};
 use crate::files::{MAX_FILE_BYTES, list, origin_of, read_text, stated_origin};
 use crate::named_file;
@@ -96,16 +98,16 @@ pub(crate) fn include(path: &str) -> Result<Vec<u8>, String> {
 }
 
 /// The zone of a file, according to the file's name.
-pub(crate) fn origin_by_name(path: &Path) -> Result<Name, String> {
+pub(crate) fn origin_by_name(path: &Path) -> anyhow::Result<Name> {
     let advice = "name it <origin>.zone, or give --origin NAME";
     if is_stdin(path) {
-        return Err("standard input has no name: give --origin NAME".to_owned());
+        bail!("standard input has no name: give --origin NAME");
     }
     match origin_of(path) {
         Some(Ok(origin)) => Ok(origin),
-        Some(Err(reason)) => Err(format!("{reason}, or give --origin NAME")),
+        Some(Err(reason)) => bail!("{reason}, or give --origin NAME"),
         None => {
-            stated_origin(path).ok_or_else(|| format!("neither its name nor its SOA record gives an origin: {advice}"))
+            stated_origin(path).ok_or_else(|| anyhow!("neither its name nor its SOA record gives an origin: {advice}"))
         }
     }
 }

@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::Context;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::wait::parse_timeout;
@@ -316,9 +317,9 @@ fn incomplete(edited: &Edited, waited: Duration) -> String {
     )
 }
 
-fn ttl(text: &str) -> Result<u32, String> {
+fn ttl(text: &str) -> anyhow::Result<u32> {
     let ttl = parse_ttl(text.as_bytes()).filter(|ttl| *ttl <= crate::master::MAX_TTL);
-    ttl.ok_or_else(|| "a TTL is a number of seconds, or like 1h30m".to_owned())
+    ttl.context("a TTL is a number of seconds, or like 1h30m")
 }
 
 pub(crate) fn level() -> impl TypedValueParser<Value = WaitFor> {

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use anyhow::{anyhow, ensure};
+
 use super::list::same_on;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
 use crate::features::status::save_is_held;
@@ -65,10 +67,8 @@ pub(crate) fn run(args: &ZoneWaitArgs) -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-pub(crate) fn parse_timeout(text: &str) -> Result<Duration, String> {
-    let timeout = humantime::parse_duration(text).map_err(|error| format!("{error}; write it as 30s or 2m"))?;
-    if timeout > MAX_WAIT {
-        return Err(format!("at most {}", humantime::format_duration(MAX_WAIT)));
-    }
+pub(crate) fn parse_timeout(text: &str) -> anyhow::Result<Duration> {
+    let timeout = humantime::parse_duration(text).map_err(|error| anyhow!("{error}; write it as 30s or 2m"))?;
+    ensure!(timeout <= MAX_WAIT, "at most {}", humantime::format_duration(MAX_WAIT));
     Ok(timeout)
 }

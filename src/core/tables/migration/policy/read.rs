@@ -57,6 +57,15 @@ pub struct IgnoredRecord {
     pub record: String,
     /// The reason.
     pub why: String,
+    /// Whether the reason is a reference to a device that does not exist.
+    #[serde(skip)]
+    pub lacks_device: bool,
+}
+
+impl IgnoredRecord {
+    pub(crate) fn new(record: String, why: String) -> IgnoredRecord {
+        IgnoredRecord { record, why, lacks_device: false }
+    }
 }
 
 impl PolicyRecords {
@@ -132,7 +141,7 @@ impl PolicyRecords {
                 PolicyRecord::Device(name) => rows.read_device(name, texts),
                 PolicyRecord::Pause(group) => rows.read_pause(group, texts),
             };
-            rows.ignored.extend(problems.into_iter().map(|why| IgnoredRecord { record: record.to_string(), why }));
+            rows.ignored.extend(problems.into_iter().map(|why| IgnoredRecord::new(record.to_string(), why)));
         }
         apply_late_cells(&mut rows.lists, tables);
         apply_late_cells(&mut rows.refreshes, tables);
@@ -160,7 +169,7 @@ impl PolicyRecords {
                 known.insert(record, texts);
                 continue;
             };
-            rows.ignored.push(IgnoredRecord { record: record.to_string(), why: why.to_owned() });
+            rows.ignored.push(IgnoredRecord::new(record.to_string(), why.to_owned()));
         }
         for (label, count) in unknown {
             let why = match label {
@@ -168,7 +177,7 @@ impl PolicyRecords {
                 _ => "this release does not know such records; a later one may",
             };
             let names = if count == 1 { String::new() } else { format!(" ({count} names)") };
-            rows.ignored.push(IgnoredRecord { record: format!("{label}{names}"), why: why.to_owned() });
+            rows.ignored.push(IgnoredRecord::new(format!("{label}{names}"), why.to_owned()));
         }
         known
     }
@@ -188,7 +197,7 @@ impl PolicyRows {
     /// Reports a part of a row that has no effect. `record` is its place if the row has records.
     pub fn ignore(&self, record: PolicyRecord<'_>, why: String) -> IgnoredRecord {
         let row = record.row();
-        IgnoredRecord { record: if self.recorded.contains(&row) { record.to_string() } else { row.to_string() }, why }
+        IgnoredRecord::new(if self.recorded.contains(&row) { record.to_string() } else { row.to_string() }, why)
     }
 
     fn read_source(&mut self, name: &str, texts: &Texts, tables: &Tables) -> Vec<String> {

@@ -1,0 +1,35 @@
+//! The messages about other machines that have a service address.
+
+use crate::service_address::ServiceAddress;
+
+/// A message with the remedy for each address conflict.
+pub(super) fn about_conflicts(address: &ServiceAddress) -> impl Iterator<Item = String> {
+    let ip = address.address;
+    address.others.iter().map(move |machine| match &machine.node {
+        _ if machine.is_copy => format!(
+            "a copy of the machine that holds {ip} is in the network, with the same hardware address: {machine}; stop the copy, \
+             or give it another one"
+        ),
+        // Another cluster can have the same names, and a node does not notice itself.
+        Some(node) if is_other_member(address, node) => format!(
+            "{machine} holds {ip} too, because heartbeats are lost: let UDP through between the nodes, at the port after \
+             that of gossip"
+        ),
+        Some(_) => format!(
+            "a node outside this cluster has the service address {ip} too: {machine}; stop it, or take the address from one \
+             of the clusters with `grapevine service remove {ip}`"
+        ),
+        None => format!(
+            "another machine has the service address {ip} too, and gets the queries of some clients: {machine}; give it \
+             another address"
+        ),
+    })
+}
+
+/// Whether a name is that of a member, other than the only holder.
+fn is_other_member(address: &ServiceAddress, node: &str) -> bool {
+    match address.holders.iter().any(|holder| holder.node == node) {
+        true => address.holders.len() > 1,
+        false => address.absent.iter().any(|absent| absent.node == node),
+    }
+}
