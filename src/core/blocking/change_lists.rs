@@ -38,14 +38,13 @@ impl BlockingDraft {
             // Most of the list can be replaced.
             self.request_refresh(&name);
         }
-        let said =
-            vec![known.map_or_else(
-                || ChangeOutcome::ListAdded(list.clone()),
-                |known| ChangeOutcome::Done(told(&known, &list)),
-            )];
+        let outcome = match known {
+            Some(known) => ChangeOutcome::Done(told(&known, &list)),
+            None => ChangeOutcome::ListAdded(list.clone()),
+        };
         self.new_zones.extend(list_origin(&name));
         self.lists.insert(name.clone(), Some(list));
-        Ok(ChangeTexts { note: format!("blocklist {name}"), said })
+        Ok(ChangeTexts { note: format!("blocklist {name}"), said: vec![outcome] })
     }
 
     pub(super) fn set_list_groups(&mut self, name: &str, groups: &[String]) -> DraftResult {

@@ -77,16 +77,13 @@ impl Membership {
         self.end_run(identity, since_ms, now, out);
         if was_known {
             let (kind, reason) = match since_ms {
-                FORGOTTEN => (
-                    MemberEventKind::Forgotten,
-                    "removed with `grapevine member remove`, or at another address now".to_owned(),
-                ),
+                FORGOTTEN => (MemberEventKind::Forgotten, "at another address now".to_owned()),
                 _ => (
                     MemberEventKind::Left,
                     format!("the node at {} was stopped, or has withdrawn as a duplicate", identity.addr),
                 ),
             };
-            self.log(identity.addr, kind, reason, &[], now);
+            self.log(identity.addr, kind, reason, &[], now).is_removal = since_ms == FORGOTTEN;
         }
     }
 

@@ -209,6 +209,7 @@ impl Membership {
             reason,
             witnesses,
             address: None,
+            is_removal: false,
         })
     }
 
