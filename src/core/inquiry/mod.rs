@@ -9,8 +9,5 @@ mod message;
 mod requests;
 
 pub use edits::{By, EditId, KnownEdit};
-pub use message::{
-    ALIASES, AskError, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, Reply, SEALED_URLS, SEVERAL_RECORDS,
-    SIGNING, ServedVersion, WHOLE_CHANGES,
-};
-pub use requests::*;
+pub use message::{ALIASES, AskError, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, Reply, SEALED_URLS, SEVERAL_RECORDS, SIGNING, ServedVersion, WHOLE_CHANGES};
+pub use requests::{*, NamedRequest};
