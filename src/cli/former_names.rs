@@ -72,6 +72,15 @@ fn strip_name<'a>(mut args: &'a [OsString], name: &str) -> Option<(bool, &'a [Os
     Some((is_help, args))
 }
 
+/// Adds a hidden copy of each renamed command, so that the words after a former name are completed.
+pub(super) fn add_hidden_copies(root: Command) -> Command {
+    FORMER_NAMES.iter().fold(root, |root, (former, current)| {
+        let command = current.split(' ').try_fold(&root, |noun, word| noun.find_subcommand(word)).cloned();
+        let (noun, name) = split_path(former);
+        edit_at(root, noun, |noun| noun.subcommands(command.map(|command| command.name(name).hide(true))))
+    })
+}
+
 /// The former names that these arguments list, with their descriptions. Only `[NOUN] --help` lists any.
 ///
 /// Tools that compare releases find all commands that way.

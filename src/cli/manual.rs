@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use super::args::command;
 use super::control::{ControlArgs, ask};
 use super::exit::{CommandFailure, Exit, OrExit};
+use super::former_names::add_hidden_copies;
 use crate::features::zones::ZONES;
 
 /// The environment variable by which a shell asks for completions.
@@ -56,7 +57,8 @@ pub(super) fn manual(args: &ManualArgs) -> Result<Exit, CommandFailure> {
 
 /// Answers a shell that asks for completions. Returns whether one did.
 pub(super) fn complete(args: &[OsString]) -> Result<bool, clap::Error> {
-    let complete = CompleteEnv::with_factory(|| offer_zones(command())).var(VARIABLE).bin("grapevine");
+    let complete =
+        CompleteEnv::with_factory(|| offer_zones(add_hidden_copies(command()))).var(VARIABLE).bin("grapevine");
     complete.try_complete(args.to_vec(), std::env::current_dir().ok().as_deref())
 }
 

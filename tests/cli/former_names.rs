@@ -65,3 +65,17 @@ fn manual_pages_exist_only_for_current_names() {
         assert!(has_page(&current) && !has_page(&former), "`{former}` is now `{current}`");
     }
 }
+
+#[test]
+fn the_words_after_a_former_name_are_completed() {
+    let bench = Bench::new();
+    for (line, expected) in
+        [("keys ro", "rotate"), ("members f", "forget"), ("zone create --n", "--ns"), ("zon", "zone")]
+    {
+        let words: Vec<&str> = ["--", "grapevine"].into_iter().chain(line.split(' ')).collect();
+        let output = bench.command(&words).env("GRAPEVINE_COMPLETE", "fish").output().expect("the program runs");
+        let offered = String::from_utf8_lossy(&output.stdout);
+        let names: Vec<&str> = offered.lines().filter_map(|line| line.split('\t').next()).collect();
+        assert!(names.contains(&expected) && !names.contains(&"zones"), "{line}: {offered}");
+    }
+}

@@ -38,7 +38,8 @@ pub(crate) trait Job: Send + Sync + 'static {
     /// Its name in messages.
     const NAME: &'static str;
     const LIMITS: Limits = Limits { total: 1, per_lane: 1 };
-    const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), longest: Duration::from_secs(60) };
+    /// The default suits failures on this node, such as a full disk. Jobs with remote servers wait longer.
+    const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), longest: Duration::from_secs(5) };
     /// The wait before the first run of a key.
     const DELAY: Duration = Duration::ZERO;
     /// Only members with this capability own keys.
@@ -75,6 +76,11 @@ pub(crate) trait Job: Send + Sync + 'static {
     /// Whether the input of a key has changed since its last run, so that it runs early. It is polled about once a second.
     fn has_changed(&self, _key: &Self::Key, _state: &Self::State, _zones: &ClusterSnapshot) -> bool {
         false
+    }
+
+    /// A problem that the last run has recorded in its result without failing, for `job list`.
+    fn problem(_state: &Self::State) -> Option<String> {
+        None
     }
 
     /// The pause after a failure, in place of the back-off.

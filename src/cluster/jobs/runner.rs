@@ -251,11 +251,13 @@ impl<J: Job> Runner<J> {
     }
 
     fn status(&self) -> JobStatus {
-        let errors = self.last.iter().filter_map(|(key, last)| Some((key, last.error.as_ref()?)));
-        let first = errors.clone().min_by_key(|(_, error)| *error);
-        let error =
-            first.map(|(key, error)| J::label(key).map_or_else(|| error.to_string(), |it| format!("{it}: {error}")));
-        let (name, items, failing) = (J::NAME.to_owned(), self.last.len(), errors.count());
+        let problem =
+            |last: &LastRun<J::State>| last.error.as_ref().map(Failure::to_string).or_else(|| J::problem(&last.state));
+        let errors: Vec<_> = self.last.iter().filter_map(|(key, last)| Some((problem(last)?, key))).collect();
+        let labelled =
+            |(error, key): &(String, &J::Key)| J::label(key).map_or(error.clone(), |it| format!("{it}: {error}"));
+        let error = errors.iter().min_by_key(|(error, _)| error).map(labelled);
+        let (name, items, failing) = (J::NAME.to_owned(), self.last.len(), errors.len());
         JobStatus { name, items, failing, last_run_ms: self.last_run_ms, error }
     }
 }

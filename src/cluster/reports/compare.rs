@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
-use serde::{Serialize, Deserialize};
 
 use super::lag::{Lag, cause};
 use super::state::Reports;
 use crate::cluster::served::served;
-use crate::inquiry::{ServedZone, NamedRequest};
+use crate::inquiry::{NamedRequest, ServedZone};
 use crate::node::{MemberStatus, NodeStatus};
+use crate::report::DiskFault;
 use crate::wall_clock::wall_ms;
 use crate::zone::{Name, serial_gt, served_serial};
-use crate::report::DiskFault;
 
 /// The maximum number of zones in which a member is compared. If more differ, the cause is the same.
 const MAX_COMPARED: usize = 8;

@@ -11,7 +11,7 @@ use super::own_report::LastReport;
 use super::state::Reports;
 use crate::inquiry::{ALIASES, SEALED_URLS, SEVERAL_RECORDS, SIGNING, WHOLE_CHANGES};
 use crate::node::{Inspection, InspectionResult};
-use crate::report::{NodeDetails, NodeReport, DiskFault};
+use crate::report::{DiskFault, NodeDetails, NodeReport};
 use crate::wall_clock::wall_ms;
 
 /// The features of this release that not every release has.

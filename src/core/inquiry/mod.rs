@@ -9,5 +9,8 @@ mod message;
 mod requests;
 
 pub use edits::{By, EditId, KnownEdit};
-pub use message::{ALIASES, AskError, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, Reply, SEALED_URLS, SEVERAL_RECORDS, SIGNING, ServedVersion, WHOLE_CHANGES};
-pub use requests::{*, NamedRequest};
+pub use message::{
+    ALIASES, AskError, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, Reply, SEALED_URLS, SEVERAL_RECORDS,
+    SIGNING, ServedVersion, WHOLE_CHANGES,
+};
+pub use requests::{NamedRequest, *};

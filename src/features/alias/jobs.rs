@@ -54,6 +54,8 @@ pub(crate) struct FollowedAlias {
     edited: Option<Instant>,
     /// The addresses that the name has after the last lookup.
     served: BTreeSet<IpAddr>,
+    /// Why the last lookup found no addresses.
+    problem: Option<&'static str>,
 }
 
 impl Job for AliasJob {
@@ -77,6 +79,10 @@ impl Job for AliasJob {
         Some(alias.owner.to_string())
     }
 
+    fn problem(state: &FollowedAlias) -> Option<String> {
+        state.problem.map(str::to_owned)
+    }
+
     /// Whether another edit has changed its addresses.
     fn has_changed(&self, (zone, alias): &ZoneAlias, state: &FollowedAlias, zones: &ClusterSnapshot) -> bool {
         zones.get(zone).is_some_and(|zone| addresses_of(zone, &alias.owner) != state.served)
@@ -85,11 +91,13 @@ impl Job for AliasJob {
     async fn run(&self, (zone, alias): &ZoneAlias, state: &mut FollowedAlias) -> Result<Duration, CommandFailed> {
         let zones = ClusterSnapshot::clone(&self.cluster.zones.load());
         let found = look(&zones, &self.resolver, alias).await;
-        let pause = match &found {
-            TargetLook::Addresses(_, ttl) => (*ttl).clamp(LEAST_PAUSE, MOST_PAUSE),
-            TargetLook::Silent => TRY_AGAIN,
-            TargetLook::Missing | TargetLook::Circular => EDIT_EVERY / 2,
+        let (pause, problem) = match &found {
+            TargetLook::Addresses(_, ttl) => ((*ttl).clamp(LEAST_PAUSE, MOST_PAUSE), None),
+            TargetLook::Silent => (TRY_AGAIN, Some("the lookup of its target fails")),
+            TargetLook::Missing => (EDIT_EVERY / 2, Some("its target has no addresses")),
+            TargetLook::Circular => (EDIT_EVERY / 2, Some("its target leads into a loop")),
         };
+        state.problem = problem;
         Ok(self.apply(zone, alias, &found, state).await?.unwrap_or(pause).min(pause))
     }
 }

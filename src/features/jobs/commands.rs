@@ -1,7 +1,8 @@
 //! `grapevine job list`.
 
 use super::handlers::{JOBS, JobsReport};
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, now_ms, print, print_json, span};
+use crate::cli::{ask, Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, now_ms, print, print_json, span};
+use crate::client::ClientError;
 
 /// Lists the background jobs that have run on each node, with their last results
 #[derive(clap::Args, Debug)]
@@ -13,7 +14,15 @@ pub(super) struct JobListArgs {
 }
 
 pub(super) fn list(args: &JobListArgs) -> Result<Exit, CommandFailure> {
-    let report = args.control.ask(JOBS)?;
+    let report = match ask(async { Ok::<_, CommandFailure>(args.control.client()?.send(JOBS).await) })? {
+        Err(ClientError::Refused { status: 404, .. }) => {
+            return Err(CommandFailure::say(
+                Exit::Refused,
+                "the node runs an earlier release, which cannot list its jobs",
+            ));
+        }
+        report => report?,
+    };
     if args.json.json {
         print_json(&report)?
     } else {
@@ -21,6 +30,9 @@ pub(super) fn list(args: &JobListArgs) -> Result<Exit, CommandFailure> {
     }
     for node in &report.silent {
         eprintln!("warning: {node} did not answer, or runs a release that cannot list its jobs");
+    }
+    for node in &report.down {
+        eprintln!("warning: {node} is down or stopped");
     }
     Ok(Exit::Ok)
 }

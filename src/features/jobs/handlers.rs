@@ -22,6 +22,8 @@ pub(crate) struct JobsReport {
     pub(super) nodes: BTreeMap<String, Vec<JobStatus>>,
     /// The live members that did not answer, or run a release without this request.
     pub(super) silent: Vec<String>,
+    /// The members that are down or stopped. Other members have taken over their items.
+    pub(super) down: Vec<String>,
 }
 
 /// Lists the jobs of a member.
@@ -37,5 +39,5 @@ pub(super) async fn list(State(shared): Ctx) -> Json<JobsReport> {
     let status = shared.cluster.node_status().await;
     let Answers { replies, silent } = shared.cluster.members.ask_all(&status, ListJobs {}).await;
     let nodes = replies.into_iter().chain([(status.name.clone(), shared.jobs.all())]).collect();
-    Json(JobsReport { nodes, silent })
+    Json(JobsReport { nodes, silent, down: status.missing().map(|member| member.name.clone()).collect() })
 }

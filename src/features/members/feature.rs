@@ -7,7 +7,7 @@ use super::{commands, handlers};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Parts, Responders, Tasks, health_of, publish_reports, watch_members, ReportDiskFault};
+use crate::cluster::{Parts, ReportDiskFault, Responders, Tasks, health_of, publish_reports, watch_members};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{Capabilities, CurrentVitals, FullReport, LegacyHealth, WallClock};

@@ -19,7 +19,7 @@ fn failing(report: &Value) -> Vec<(String, String)> {
 
 #[test]
 fn every_node_lists_a_failing_job_with_its_owner_and_its_error() {
-    let cluster = Cluster::start(3);
+    let mut cluster = Cluster::start(3);
     let (primary, _, _) = free_sockets();
     cluster.nodes[0].told(&["zone", "mirror", "absent.example", &primary.to_string()]);
     for node in &cluster.nodes {
@@ -37,4 +37,16 @@ fn every_node_lists_a_failing_job_with_its_owner_and_its_error() {
     let listed = cluster.nodes[0].ctl(&["job", "list"]);
     cluster.nodes[2].signal("CONT");
     assert!(listed.status.success() && said(&listed).contains("node3 did not answer"), "{}", said(&listed));
+    cluster.nodes[2].terminate();
+    until("the stopped member", || report(&cluster.nodes[0])["down"][0] == "node3");
+}
+
+#[test]
+fn an_alias_without_addresses_counts_as_failing() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    node.told(&["record", "add", ORIGIN, "shop ALIAS absent.example.test."]);
+    until("the problem", || {
+        node.told(&["job", "list"]).contains("ALIAS update: shop.example.test.: its target has no")
+    });
 }

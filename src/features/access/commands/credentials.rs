@@ -1,7 +1,7 @@
 //! The author and the last use of tokens, keys and rules, as the lists of these show them.
 
 use crate::access::CredentialKind;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, now_ms, print, print_json};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, now_ms, print_json};
 use crate::client::ClientError;
 use crate::features::access::credentials::{
     CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember,
@@ -52,13 +52,13 @@ impl LongArgs {
     }
 }
 
-/// Prints a table of entries with these columns, then who made each and when it was last used. The first column has the
+/// A table of entries with these columns, then the creation and the last use of each. The first column has the
 /// names.
-pub(crate) fn print_table<const N: usize>(
+pub(crate) fn table<const N: usize>(
     columns: [&str; N],
     rows: Vec<[String; N]>,
     report: Option<&CredentialsReport>,
-) -> Result<(), CommandFailure> {
+) -> String {
     let columns: Vec<(&str, Alignment)> =
         columns.into_iter().chain(["CREATED", "LAST USED"]).map(|title| (title, Alignment::Left)).collect();
     let (mut table, now_ms) = (TextTable::new(&columns), now_ms());
@@ -67,11 +67,11 @@ pub(crate) fn print_table<const N: usize>(
         let cells = entry.map_or_else(|| ["-", "-"].map(str::to_owned), |entry| cells(entry, now_ms));
         table.cells(row.into_iter().chain(cells).collect());
     }
-    print(&table.render())?;
-    match report {
-        Some(report) => print(&unknown("last uses", &report.unknown_on)),
-        None => print("\nthis node runs an earlier release, which does not record creators and last uses\n"),
-    }
+    let note = match report {
+        Some(report) => unknown("last uses", &report.unknown_on),
+        None => "\nthis node runs an earlier release, which does not record creators and last uses\n".to_owned(),
+    };
+    table.render() + &note
 }
 
 fn cells(CredentialReport { kind, made, last_use, .. }: &CredentialReport, now_ms: u64) -> [String; 2] {

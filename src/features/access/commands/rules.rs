@@ -87,7 +87,7 @@ fn list(args: &AccessListArgs) -> Result<(), CommandFailure> {
         return print("no rules; `grapevine access add --help` shows examples\n");
     }
     let known = credentials::find(&args.control, CredentialKind::Rule)?;
-    credentials::print_table(["RULE"], rules.into_iter().map(|rule| [rule]).collect(), known.as_ref())
+    print(&credentials::table(["RULE"], rules.into_iter().map(|rule| [rule]).collect(), known.as_ref()))
 }
 
 fn refused(args: &AccessRefusedArgs) -> Result<(), CommandFailure> {

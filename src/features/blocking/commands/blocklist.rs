@@ -42,7 +42,7 @@ pub(crate) struct AddArgs {
     /// A URL, or a file on this node, which is reloaded when it changes
     #[arg(value_name = "URL|FILE")]
     source: String,
-    /// Apply the list only to these client groups; see `grapevine group`
+    /// Apply the list only to these client groups; see `grapevine group list`
     #[arg(long, value_name = "GROUP", value_delimiter = ',')]
     group: Vec<String>,
     /// Use it as an allowlist, which overrides other lists

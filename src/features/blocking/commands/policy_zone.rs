@@ -22,7 +22,7 @@ const UNFITTING: u16 = 409;
 /// The group of clients that a command is about.
 #[derive(clap::Args, Debug, Default)]
 pub(super) struct GroupArg {
-    /// Only for the clients of this group; see `grapevine group`
+    /// Only for the clients of this group; see `grapevine group list`
     #[arg(long, value_name = "GROUP")]
     pub(super) group: Option<String>,
 }

@@ -26,7 +26,7 @@ pub(crate) struct MemberArgs {
 enum MemberCommand {
     /// Lists the members with their state, latency, version and site
     List(MemberListArgs),
-    /// Shows a member's state, latency, version and site
+    /// Shows one entry of the list of members
     Show(ShowArgs),
     /// Lists joins, suspicions, failures, recoveries and address moves since this node started, with reasons and
     /// witnesses

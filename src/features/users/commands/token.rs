@@ -22,7 +22,7 @@ pub(crate) enum TokenCommand {
 }
 
 const EXAMPLES: &str = "\
-SCOPE is `read`, `records:ZONE,ZONE:NAMES:TYPES`, `edit`, `edit:ZONE,ZONE` or `admin`.
+SCOPE is `read`, `queries`, `records:ZONE,ZONE:NAMES:TYPES`, `edit`, `edit:ZONE,ZONE` or `admin`.
 `edit` can also delete zones; `records` only changes records of existing zones. ZONE can be `all`.
 NAMES is a name, `*.NAME` for all names below it, `LABEL.*` for all names that begin with a label,
 `self` for the name of the token, or `all`.
@@ -84,12 +84,15 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
             } else {
                 let known = credentials::find(&args.control, CredentialKind::Token)?;
                 let rows = tokens.into_iter().map(|token| [token.name, token.scope.to_string()]).collect();
-                credentials::print_table(["TOKEN", "SCOPE"], rows, known.as_ref())?;
+                print(&credentials::table(["TOKEN", "SCOPE"], rows, known.as_ref()))?;
             }
         }
         TokenCommand::Show(args) => {
             let token = args.select(args.control.ask(TOKENS)?, |token| Some(&token.name));
-            return args.print("token", token, |token| format!("{}  {}\n", token.name, token.scope));
+            let known = credentials::find(&args.control, CredentialKind::Token)?;
+            return args.print("token", token, |token| {
+                credentials::table(["TOKEN", "SCOPE"], vec![[token.name, token.scope.to_string()]], known.as_ref())
+            });
         }
         TokenCommand::Remove(args) => {
             let done = |(), nodes: &str| format!("token {} removed on {nodes}", args.name);

@@ -19,7 +19,7 @@ pub(crate) enum UserCommand {
     /// Shows a user's scope and last login
     Show(ShowArgs),
     /// Adds a user. Prompts for the password, or reads it from standard input
-    #[command(after_help = RIGHTS)]
+    #[command(after_help = SCOPES)]
     Add(UserAddArgs),
     /// Changes a user's password or scope
     #[command(subcommand)]
@@ -33,12 +33,12 @@ pub(crate) enum UserSetCommand {
     /// Changes a user's password, and ends their sessions
     Password(UserArgs),
     /// Changes a user's scope
-    #[command(after_help = RIGHTS)]
+    #[command(after_help = SCOPES)]
     Scope(UserScopeArgs),
 }
 
-const RIGHTS: &str = "\
-RIGHTS are `admin`, `edit`, `edit:ZONE,ZONE`, `records:ZONE`, `queries` or `read`, as for tokens.
+const SCOPES: &str = "\
+SCOPE is `admin`, `edit`, `edit:ZONE,ZONE`, `records:ZONE`, `queries` or `read`, as for tokens.
 Append `+queries` to let the user read the query log too, such as `edit+queries`.";
 
 #[derive(clap::Args, Debug)]
@@ -46,7 +46,7 @@ pub(crate) struct UserAddArgs {
     /// The user name, which appears in the history
     name: String,
     /// The user's scope
-    #[arg(long, default_value = "admin")]
+    #[arg(long, visible_alias = "scope", value_name = "SCOPE", default_value = "admin")]
     rights: UserScope,
     #[command(flatten)]
     control: ControlArgs,
@@ -57,6 +57,7 @@ pub(crate) struct UserScopeArgs {
     /// The user name
     name: String,
     /// The new scope
+    #[arg(value_name = "SCOPE")]
     rights: UserScope,
     #[command(flatten)]
     control: ControlArgs,

@@ -58,8 +58,8 @@ pub(crate) struct RecordListArgs {
 pub(crate) struct RecordArgs {
     /// The zone
     origin: Name,
-    /// NAME [TTL] TYPE DATA, as one argument or several; names are relative to the zone. `-` reads lines from standard
-    /// input
+    /// NAME [TTL] TYPE DATA, as one argument or several; names are relative to the zone. `remove` needs only NAME, and
+    /// the lines of `batch` begin with a verb. `-` reads lines from standard input
     #[arg(value_name = "RECORD")]
     record: Vec<String>,
     /// Read the lines from a file
