@@ -1,4 +1,4 @@
-//! The background jobs of all nodes, and their last results. [`crate::cluster::jobs`] runs them.
+//! The background jobs of all nodes, and their last results. `cluster::jobs` runs them.
 
 mod commands;
 mod feature;

@@ -174,7 +174,7 @@ mod tests {
             "    to keep only this:  keep 2",
             "    to keep it so:  keep both",
             "  not served: incarnation bb (serial 9, 3 records)",
-            "    to resolve the conflict, drop it:  drop bb",
+            "    to resolve the conflict, remove it:  drop bb",
         ] {
             assert!(text.lines().any(|found| found == line), "{line} is not in\n{text}");
         }
