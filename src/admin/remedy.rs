@@ -1,7 +1,5 @@
 //! The commands that resolve the errors of the core. The core states the fact, and does not know the command line.
 
-use crate::blocking::BlockingRefusal;
-use crate::encryption::LockedUrl;
 use crate::node::CommandError;
 use crate::replica::DropRefused;
 use crate::tables::{ChangeRefused, TableError};
@@ -57,34 +55,10 @@ impl Remedy for TableError {
     }
 }
 
-impl Remedy for BlockingRefusal {
-    fn remedy(&self) -> Option<String> {
-        use BlockingRefusal as Refusal;
-        Some(match self {
-            Refusal::OtherDevice { before, .. } => format!("; first run `grapevine device remove {before}`"),
-            Refusal::NoDevice(_) | Refusal::NoDeviceToForget(_) => "; `grapevine device list` lists all".to_owned(),
-            Refusal::EmptyGroup(group) => format!("; `grapevine group remove {group}` removes it"),
-            Refusal::InOtherGroup { group, client } => format!("; first run `grapevine group remove {group} {client}`"),
-            Refusal::NoGroupToRemove(_) => "; `grapevine group list` shows all".to_owned(),
-            Refusal::NoGroup(group) => format!("; make it with `grapevine group set {group} ADDRESS...`"),
-            Refusal::GroupInUse { list, .. } => format!("; first run `grapevine blocklist remove {list}`"),
-            Refusal::PauseTooShort => "; `grapevine pause --end` ends one".to_owned(),
-            Refusal::NoList(_) => "; `grapevine blocklist list` shows all".to_owned(),
-            Refusal::LockedList(url) => url.remedy()?,
-            _ => return None,
-        })
-    }
-}
-
-impl Remedy for LockedUrl {
-    fn remedy(&self) -> Option<String> {
-        Some(format!(": `grapevine blocklist add {} URL` stores it again", self.list))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::blocking::BlockingRefusal;
 
     #[test]
     fn a_refused_part_of_a_change_set_keeps_its_remedy() {

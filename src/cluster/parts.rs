@@ -15,7 +15,7 @@ pub(crate) trait Component: Send + Sync + 'static {
 
 /// The parts while the node starts: at most one value of each type.
 ///
-/// A missing part is a programming error. It panics at every start of a node, before any request.
+/// A missing part is a programming error, and panics at every start. A handler may extract only components that a feature has created.
 #[derive(Debug, Default)]
 pub struct Parts(HashMap<TypeId, Box<dyn Any + Send + Sync>>);
 

@@ -1,4 +1,4 @@
-//! Opens all sockets and files of a node, so that a failure ends it before any task runs.
+//! Opens the store and the sockets of a node, so that a failure ends it before any task runs.
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;

@@ -38,7 +38,7 @@ pub(crate) trait Job: Send + Sync + 'static {
     /// Its name in messages.
     const NAME: &'static str;
     const LIMITS: Limits = Limits { total: 1, per_lane: 1 };
-    /// The default suits failures on this node, such as a full disk. Jobs with remote servers wait longer.
+    /// The default suits failures on this node, such as a full disk.
     const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), longest: Duration::from_secs(5) };
     /// The wait before the first run of a key.
     const DELAY: Duration = Duration::ZERO;

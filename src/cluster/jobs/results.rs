@@ -12,7 +12,7 @@ pub(crate) struct JobStatus {
     pub(crate) name: String,
     /// The number of items, such as zones, that this node owns and has processed.
     pub(crate) items: usize,
-    /// The number of those whose last run failed.
+    /// The number of those whose last run failed or found a problem.
     pub(crate) failing: usize,
     /// The end of the last run on this node, in milliseconds since 1970.
     pub(crate) last_run_ms: Option<u64>,

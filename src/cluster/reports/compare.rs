@@ -32,22 +32,21 @@ impl NamedRequest for ReportDiskFault {
 impl Reports {
     /// Compares the zones that not all members serve with a member's. Either side can be behind.
     pub(super) async fn lags_of(&self, node_status: &NodeStatus, member: &MemberStatus) -> Vec<Lag> {
-        let fault = match member.report.as_ref().is_some_and(|report| !report.is_healthy) {
-            true => self.ask_member(member, ReportDiskFault {}).await.ok().flatten(),
-            false => None,
+        let fault = async {
+            member.report.as_ref().filter(|report| !report.is_healthy)?;
+            self.ask_member(member, ReportDiskFault {}).await.ok()?
         };
         let differing = node_status.zones.iter().filter(|zone| zone.same_on < zone.live && !zone.provisional);
-        let compared = differing.take(MAX_COMPARED).map(|zone| self.lag(node_status, member, &zone.origin, fault));
-        join_all(compared).await.into_iter().flatten().collect()
+        let compared = differing.take(MAX_COMPARED).map(|zone| self.lag(node_status, member, &zone.origin));
+        let (fault, lags) = tokio::join!(fault, join_all(compared));
+        let with_cause = |lag: Lag| {
+            let fault = if lag.node == member.name { fault } else { node_status.disk_fault };
+            Lag { cause: fault.map(cause), ..lag }
+        };
+        lags.into_iter().flatten().map(with_cause).collect()
     }
 
-    async fn lag(
-        &self,
-        node_status: &NodeStatus,
-        member: &MemberStatus,
-        zone: &Name,
-        fault_there: Option<DiskFault>,
-    ) -> Option<Lag> {
+    async fn lag(&self, node_status: &NodeStatus, member: &MemberStatus, zone: &Name) -> Option<Lag> {
         let there = self.ask_member(member, ServedZone(zone.clone())).await.ok()?;
         let here = served(&self.cluster.zones, zone).filter(|here| Some(*here) != there)?;
         let is_newer_there = there.is_some_and(|there| serial_gt(there.serial, here.serial));
@@ -62,14 +61,6 @@ impl Reports {
             let missing = page.entries.iter().take_while(|(_, entry)| entry.after.is_some_and(is_missing));
             age = missing.last().map(|(_, entry)| Duration::from_millis(wall_ms().saturating_sub(entry.at_ms)));
         }
-        let fault = if is_newer_there { node_status.disk_fault } else { fault_there };
-        Some(Lag {
-            node: node.clone(),
-            zone: zone.clone(),
-            edits,
-            age,
-            measured: Instant::now(),
-            cause: fault.map(cause),
-        })
+        Some(Lag { node: node.clone(), zone: zone.clone(), edits, age, measured: Instant::now(), cause: None })
     }
 }

@@ -13,4 +13,4 @@ pub use message::{
     ALIASES, AskError, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, Reply, SEALED_URLS, SEVERAL_RECORDS,
     SIGNING, ServedVersion, WHOLE_CHANGES,
 };
-pub use requests::{NamedRequest, *};
+pub use requests::*;

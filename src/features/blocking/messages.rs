@@ -1,6 +1,9 @@
 //! The messages for the facts that the core reports about blocking, with the commands that users need next.
 
+use crate::admin::Remedy;
+use crate::blocking::BlockingRefusal;
 use crate::blocking::{Blocklist, ChangeOutcome, Subscription, pause_text};
+use crate::encryption::LockedUrl;
 use crate::node::Applied;
 use crate::tables::IgnoredRecord;
 use crate::text::plural;
@@ -63,6 +66,31 @@ pub(crate) fn broken_warning(ignored: &IgnoredRecord) -> String {
 /// The warning for a list whose rules an undo does not restore.
 pub(crate) fn stale_warning(Blocklist { name, .. }: &Blocklist) -> String {
     format!("the list {name} keeps its present rules until its next download; `grapevine blocklist list` shows that")
+}
+
+impl Remedy for BlockingRefusal {
+    fn remedy(&self) -> Option<String> {
+        use BlockingRefusal as Refusal;
+        Some(match self {
+            Refusal::OtherDevice { before, .. } => format!("; first run `grapevine device remove {before}`"),
+            Refusal::NoDevice(_) | Refusal::NoDeviceToForget(_) => "; `grapevine device list` lists all".to_owned(),
+            Refusal::EmptyGroup(group) => format!("; `grapevine group remove {group}` removes it"),
+            Refusal::InOtherGroup { group, client } => format!("; first run `grapevine group remove {group} {client}`"),
+            Refusal::NoGroupToRemove(_) => "; `grapevine group list` shows all".to_owned(),
+            Refusal::NoGroup(group) => format!("; make it with `grapevine group set {group} ADDRESS...`"),
+            Refusal::GroupInUse { list, .. } => format!("; first run `grapevine blocklist remove {list}`"),
+            Refusal::PauseTooShort => "; `grapevine pause --end` ends one".to_owned(),
+            Refusal::NoList(_) => "; `grapevine blocklist list` shows all".to_owned(),
+            Refusal::LockedList(url) => url.remedy()?,
+            _ => return None,
+        })
+    }
+}
+
+impl Remedy for LockedUrl {
+    fn remedy(&self) -> Option<String> {
+        Some(format!(": `grapevine blocklist add {} URL` stores it again", self.list))
+    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,9 @@
 //! `grapevine job list`.
 
 use super::handlers::{JOBS, JobsReport};
-use crate::cli::{ask, Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, now_ms, print, print_json, span};
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, now_ms, print, print_json, span,
+};
 use crate::client::ClientError;
 
 /// Lists the background jobs that have run on each node, with their last results

@@ -22,7 +22,7 @@ pub(crate) struct JobsReport {
     pub(super) nodes: BTreeMap<String, Vec<JobStatus>>,
     /// The live members that did not answer, or run a release without this request.
     pub(super) silent: Vec<String>,
-    /// The members that are down or stopped. Other members have taken over their items.
+    /// The members that are down or stopped.
     pub(super) down: Vec<String>,
 }
 

@@ -125,7 +125,7 @@ fn remove(args: &GroupRemoveArgs) -> Result<Exit, CommandFailure> {
     let undo = match own.is_none_or(|own| own.capabilities.iter().any(|it| it == WHOLE_CHANGES)) {
         true => "`grapevine undo` restores it",
         false => {
-            "this node runs an earlier release, so undo each of the entries in `grapevine change list` to restore it"
+            "this node runs an earlier release: its own `grapevine undo` restores the rules, if any, and then the group"
         }
     };
     print(&format!("no client was given, so the whole group was removed; {undo}\n"))?;
