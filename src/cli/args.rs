@@ -5,6 +5,7 @@ use std::io::Write;
 use std::panic::{self, UnwindSafe};
 
 use clap::Command;
+use clap::error::ErrorKind;
 
 use super::exit::Exit;
 use super::help::grouped;
@@ -41,7 +42,14 @@ fn parse_and_run(args: &[OsString]) -> Result<Exit, clap::Error> {
     let (program, typed) = args.split_at(args.len().min(1));
     let commands = commands();
     // The definitions are dropped here, because `serve` runs for a long time.
-    let matches = root(&commands, typed).try_get_matches_from([program, &former_names::translate(typed)].concat())?;
+    let args = [program, &former_names::translate(typed)].concat();
+    let matches = root(&commands, typed).try_get_matches_from(&args).map_err(|error| match error.kind() {
+        // A mistyped former name gets its tip too.
+        ErrorKind::InvalidSubcommand => {
+            former_names::add_hidden_copies(command()).try_get_matches_from(&args).err().unwrap_or(error)
+        }
+        _ => error,
+    })?;
     let outcome = commands.run(&matches).map_err(|error| error.format(&mut command()))?;
     Ok(outcome.unwrap_or_else(|failure| failure.report()))
 }

@@ -72,7 +72,7 @@ fn strip_name<'a>(mut args: &'a [OsString], name: &str) -> Option<(bool, &'a [Os
     Some((is_help, args))
 }
 
-/// Adds a hidden copy of each renamed command, so that the words after a former name are completed.
+/// Adds a hidden copy of each renamed command, for completions and for the tips after a typing error.
 pub(super) fn add_hidden_copies(root: Command) -> Command {
     FORMER_NAMES.iter().fold(root, |root, (former, current)| {
         let command = current.split(' ').try_fold(&root, |noun, word| noun.find_subcommand(word)).cloned();

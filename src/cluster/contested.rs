@@ -76,10 +76,16 @@ pub(crate) fn contested_report(
     })
 }
 
+/// The zone in a `record` command. After `--`, a name that begins with a hyphen is not read as an option.
+pub(crate) fn zone_argument(origin: &Name, owner: &Name) -> String {
+    let has_hyphen = [origin, owner].iter().any(|name| name.to_string().starts_with('-'));
+    format!("{}{}", if has_hyphen { "-- " } else { "" }, shell_word(&origin.to_string()))
+}
+
 /// The command that sets an RRset to these records.
 fn settle(origin: &Name, owner: &Name, rtype: RecordType, records: &[Record]) -> String {
     let data: Vec<String> = records.iter().map(|record| rdata_to_text(rtype, record.rdata.as_wire())).collect();
-    let (zone, owner) = (shell_word(&origin.to_string()), owner.to_string());
+    let (zone, owner) = (zone_argument(origin, owner), owner.to_string());
     let Some(ttl) = records.first().map(|record| record.ttl) else {
         return format!("grapevine record delete {zone} {}", shell_word(&format!("{owner} {rtype}")));
     };
@@ -106,6 +112,7 @@ mod tests {
         };
         let (a, txt) = (RecordType::A, RecordType::TXT);
         for (made, expected) in [
+            (command("-x.corp.example.", a, &[]), "delete -- corp.example. '-x.corp.example. A'"),
             (command("www.corp.example.", a, &[]), "delete corp.example. 'www.corp.example. A'"),
             (
                 command("www.corp.example.", a, &[&[192, 0, 2, 1]]),

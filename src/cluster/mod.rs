@@ -32,7 +32,7 @@ pub(crate) use authorship::{
 };
 pub(crate) use clocks::differing;
 pub use contested::ContestedEdit;
-pub(crate) use contested::{contested_report, standing};
+pub(crate) use contested::{contested_report, standing, zone_argument};
 pub(crate) use edit_index::{EditIndex, edits_of, id_of};
 pub use handle::Cluster;
 pub(crate) use handle::CommandFailed;

@@ -79,3 +79,9 @@ fn the_words_after_a_former_name_are_completed() {
         assert!(names.contains(&expected) && !names.contains(&"zones"), "{line}: {offered}");
     }
 }
+
+#[test]
+fn a_mistyped_former_name_gets_a_tip() {
+    let run = Bench::new().run(&["zone", "delet", "example.org"]);
+    assert!(run.code == 2 && run.stderr.contains("'delete'"), "{}", run.stderr);
+}

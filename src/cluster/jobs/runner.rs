@@ -253,11 +253,11 @@ impl<J: Job> Runner<J> {
     fn status(&self) -> JobStatus {
         let problem =
             |last: &LastRun<J::State>| last.error.as_ref().map(Failure::to_string).or_else(|| J::problem(&last.state));
-        let errors: Vec<_> = self.last.iter().filter_map(|(key, last)| Some((problem(last)?, key))).collect();
-        let labelled =
-            |(error, key): &(String, &J::Key)| J::label(key).map_or(error.clone(), |it| format!("{it}: {error}"));
-        let error = errors.iter().min_by_key(|(error, _)| error).map(labelled);
-        let (name, items, failing) = (J::NAME.to_owned(), self.last.len(), errors.len());
+        let problems: Vec<_> = self.last.iter().filter_map(|(key, last)| Some((key, last, problem(last)?))).collect();
+        // A failed run comes before a problem that a run has found.
+        let first = problems.iter().min_by_key(|(_, last, text)| (last.error.is_none(), text));
+        let error = first.map(|(key, _, text)| J::label(key).map_or(text.clone(), |it| format!("{it}: {text}")));
+        let (name, items, failing) = (J::NAME.to_owned(), self.last.len(), problems.len());
         JobStatus { name, items, failing, last_run_ms: self.last_run_ms, error }
     }
 }

@@ -11,6 +11,7 @@ use super::reports::{ConflictsReport, Dropped, IncarnationReport, ShadowedReport
 use super::state::{Ctx, HistoryFeature};
 use crate::admin::api_request::{ApiRequest, get, post};
 use crate::admin::{ApiError, Caller, parse_origin};
+use crate::cluster::zone_argument;
 use crate::cluster::{EditIndex, contested_report, edits_of, standing};
 use crate::master::rdata_to_text;
 use crate::node::{Command, Incarnation, Inspection, InspectionResult, ZoneConflicts};
@@ -74,7 +75,7 @@ fn shadow_report(origin: &Name, shadowed: &Shadowed, edits: &EditIndex) -> Shado
 fn delete(origin: &Name, standing: &Standing) -> String {
     let record = &standing.record;
     let text = format!("{} {} {}", record.owner, record.rtype, rdata_to_text(record.rtype, record.rdata.as_wire()));
-    format!("grapevine record delete {origin} {}", shell_word(&text))
+    format!("grapevine record delete {} {}", zone_argument(origin, &record.owner), shell_word(&text))
 }
 
 fn incarnation_report(origin: &Name, incarnation: &Incarnation, served: bool) -> IncarnationReport {

@@ -118,9 +118,17 @@ impl UserChanges {
     }
 }
 
-fn not_found() -> ApiError {
-    let message = "there is no such change in the history of this node; `grapevine change list` lists what it has";
-    ApiError::new(StatusCode::NOT_FOUND, message.to_owned())
+fn not_found(selector: &Selector) -> ApiError {
+    let message = match selector {
+        Selector::Deletion(zone) => {
+            format!("this node has not seen the deletion of a zone {zone}; another node may have")
+        }
+        Selector::Set(id) => format!("there is no such change set in the history of this node: {id:?}"),
+        _ => {
+            "there is no such change in the history of this node; `grapevine change list` lists what it has".to_owned()
+        }
+    };
+    ApiError::new(StatusCode::NOT_FOUND, message)
 }
 
 pub(crate) fn refused(message: impl std::fmt::Display) -> ApiError {
@@ -148,7 +156,7 @@ impl HistoryFeature {
             }
             Selector::Deletion(_) => Some(matches!(entry.cause, Cause::Deleted(_)).then_some(entry)),
         });
-        found.await?.flatten().ok_or_else(not_found)
+        found.await?.flatten().ok_or_else(|| not_found(selector))
     }
 
     /// The selected change with all its entries.

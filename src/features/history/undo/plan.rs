@@ -188,7 +188,7 @@ impl Planner<'_> {
                 let is_other = |it: &ZoneStatus| it.conflicts > 0 || Some(&it.incarnation) != incarnation.as_ref();
                 if node_status.zones.iter().any(|it| it.origin == *zone && is_other(it)) {
                     return Err(refused(format_args!(
-                        "zone {zone} has also been created by another change; see `grapevine conflict list`, or use `grapevine zone remove`"
+                        "zone {zone} has also been created by another change; `grapevine zone remove {zone}` removes the zone"
                     )));
                 }
                 if serial_now.is_some() {

@@ -66,7 +66,7 @@ pub(crate) struct JoinArgs {
 /// Earlier invitations stay valid until they expire.
 #[derive(clap::Args, Debug)]
 pub(crate) struct InviteArgs {
-    /// The invitation's lifetime, at most a day; 0s revokes all invitations of this node
+    /// The invitation's lifetime, at most 1h; 0s revokes all invitations of this node
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_timeout)]
     valid: Duration,
     #[command(flatten)]
