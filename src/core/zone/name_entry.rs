@@ -247,6 +247,8 @@ impl<'z> NameEntry<'z> {
     }
 
     /// The RRset of a type.
+    // Otherwise the split into codegen units decides whether lookups inline it.
+    #[inline]
     pub fn get(self, rtype: RecordType) -> Option<Rrset<'z>> {
         self.rrsets().find(|rrset| rrset.rtype >= rtype).filter(|rrset| rrset.rtype == rtype)
     }
