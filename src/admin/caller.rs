@@ -38,11 +38,11 @@ pub(crate) struct Caller {
     records: Option<Arc<RecordRights>>,
     /// The scope of its token or user, if it has one.
     scope: Option<Arc<TokenScope>>,
-    /// Whether it may read the query log, regardless of its scope.
+    /// Whether the caller may read the query log, regardless of its scope.
     sees_queries: bool,
     /// Whether others could eavesdrop: the connection is neither encrypted nor local.
     is_exposed: bool,
-    /// Whether it has public read access.
+    /// Whether the caller has public read access.
     reads: bool,
     /// Whether its session should be renewed.
     has_old_session: bool,
@@ -157,12 +157,12 @@ impl Caller {
         !self.is_exposed
     }
 
-    /// Whether it has public read access.
+    /// Whether the caller has public read access.
     pub(crate) fn reads(&self) -> bool {
         self.reads
     }
 
-    /// Whether it is authenticated.
+    /// Whether the caller is authenticated.
     pub(crate) fn has_scope(&self) -> bool {
         self.scope.is_some()
     }

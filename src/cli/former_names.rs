@@ -1,6 +1,6 @@
 //! The command names of earlier releases, which keep working.
 //!
-//! The arguments are translated before clap parses them, so man pages, completions and `-h` know only the current names.
+//! The arguments are translated before clap parses them, so man pages and `-h` know only the current names.
 //! No option can stand between a noun and its verb, so only the leading words are compared.
 
 use std::ffi::OsString;

@@ -235,8 +235,8 @@ impl Gate {
     }
 
     /// Refuses cross-site requests. A browser sends the site's name in `Host` if an attacker has pointed that name at
-    /// this address (DNS rebinding), and the name of the page in `Origin`. Such a page knows no token, so a client with
-    /// one can use any name for the node.
+    /// this address (DNS rebinding), and the requesting site in `Origin`. Such a site has no token, so a client with
+    /// a token can use any name for the node.
     fn check_origin(&self, request: &Request, has_token: bool) -> Result<(), Refused> {
         let refuse = |status, message| Err(Refused { reason: RefusalReason::OtherSite, status, message, least: None });
         let text = |name| request.headers().get(name).and_then(|value| value.to_str().ok());

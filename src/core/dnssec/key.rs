@@ -139,7 +139,7 @@ impl ZoneKey {
         format!("{flags}:{}:{}", self.algorithm.number(), BASE64.encode(&self.bytes))
     }
 
-    /// Whether it is a KSK or CSK, which a DS record can refer to.
+    /// Whether the key is a KSK or CSK, which a DS record can refer to.
     pub fn is_named(&self) -> bool {
         self.dnskey.starts_with(&NAMED.to_be_bytes())
     }

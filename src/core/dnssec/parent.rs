@@ -32,7 +32,7 @@ pub struct ParentNote {
     pub settled_s: u32,
     /// The last TTL that was seen.
     pub ttl: Option<u32>,
-    /// Since when the zone has been unsigned here, in seconds since 1970.
+    /// The time at which the zone became unsigned here, in seconds since 1970.
     pub unsigned_s: Option<u32>,
 }
 

@@ -71,7 +71,7 @@ pub struct SigningPlan {
     pub keys: Vec<PlannedKey>,
     /// The fingerprints of removed keys. A plan from the other side of a partition does not bring them back.
     pub gone: Vec<String>,
-    /// Whether it merges the keys of plans that partitioned members created.
+    /// Whether the plan merges the keys of plans that members created during a network partition.
     pub is_joined: bool,
 }
 

@@ -28,7 +28,7 @@ use crate::zone::{Name, RecordType};
 pub trait MemberRequest: Clone + Send + Sync + 'static {
     /// Its unique name, see [`Inquiry::name`].
     const NAME: &'static str;
-    /// Whether it is a [`NamedRequest`], which members of protocol 5 would count as malformed.
+    /// Whether the request is a [`NamedRequest`], which members of protocol 5 would count as malformed.
     const IS_NAMED: bool = false;
     /// The member's response.
     type Response: Send;

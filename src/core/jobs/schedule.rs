@@ -43,7 +43,7 @@ struct Entry {
     next: Duration,
     is_owned: bool,
     is_running: bool,
-    /// Whether it was requested after its last run began.
+    /// Whether the key was requested after its last run began.
     is_requested: bool,
 }
 
@@ -67,7 +67,7 @@ impl<K: Clone + Eq + Hash> Schedule<K> {
         self.entries.retain(|_, entry| entry.is_owned || entry.is_running || entry.is_requested);
     }
 
-    /// Runs a key as soon as possible, whoever owns it. If it is running, it runs again afterwards.
+    /// Runs a key as soon as possible, regardless of its owner. A key that is running runs again afterwards.
     pub fn request(&mut self, key: &K, now: Duration) {
         let entry = self.entry(key, now);
         (entry.is_requested, entry.next) = (true, entry.next.min(now));

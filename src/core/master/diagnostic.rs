@@ -44,7 +44,7 @@ pub struct Diagnostic {
     pub source_line: String,
     /// The number of characters in `source_line` before the position.
     pub caret: u32,
-    /// Whether it reports a record that is skipped because its owner is not in the zone.
+    /// Whether the diagnostic is about an out-of-zone record, which is skipped.
     #[serde(skip)]
     pub is_out_of_zone: bool,
 }

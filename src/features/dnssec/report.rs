@@ -55,7 +55,7 @@ pub struct ZoneKeyReport {
     pub tag: u16,
     /// Its algorithm, such as ECDSAP256SHA256.
     pub algorithm: String,
-    /// Whether it is a KSK or CSK, which a DS record can refer to.
+    /// Whether the key is a KSK or CSK, which a DS record can refer to.
     pub named: bool,
     /// `current`, `next` or `past`.
     pub state: String,
