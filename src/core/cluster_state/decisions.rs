@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::access::{Access, EndedSessions, Revocations, Rule, TsigKey};
 use crate::blocking::ListFile;
 use crate::encryption::KeySealer;
-use crate::replica::{Observation, observations};
+use crate::replica::{NoteKind, catalog_notes};
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::SettingLog;
 use crate::tables::{RowId, Tables};
@@ -36,13 +36,13 @@ impl Decisions {
         let mut next = self.clone();
         let changed = next.tables.advance(zones.get(&catalog_name()));
         next.silent.clear();
-        for text in observations(zones, Observation::Silent) {
+        for text in catalog_notes(zones, NoteKind::Silent) {
             let read = |(zone, since): (&str, &str)| Some((zone.parse().ok()?, since.parse().ok()?));
             if let Some((zone, since)) = text.split_once(' ').and_then(read) {
                 next.silent.entry(zone).or_default().insert(since);
             }
         }
-        next.expired = observations(zones, Observation::Expired).iter().filter_map(|text| text.parse().ok()).collect();
+        next.expired = catalog_notes(zones, NoteKind::Expired).iter().filter_map(|text| text.parse().ok()).collect();
         let differs = !changed.is_empty() || (&next.silent, &next.expired) != (&self.silent, &self.expired);
         next.revoke(self.revoked.pending(&next.tables), changed);
         (next, differs)

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
-use crate::replica::{EntryEdit, Observation, observations_of};
+use crate::replica::{EntryEdit, NoteKind, catalog_notes_of};
 use crate::secondary::MirroredZone;
 use crate::settings::ClusterSetting;
 use crate::tables::{
@@ -193,8 +193,8 @@ impl EntryDraft<'_> {
             }
             EntryChange::StopFollowing(origin) => {
                 self.change(&RowChange::discard::<MirroredZone>(&origin.to_string()))?;
-                for kind in [Observation::Silent, Observation::Expired] {
-                    let remove = observations_of(self.zones, kind, origin);
+                for kind in [NoteKind::Silent, NoteKind::Expired] {
+                    let remove = catalog_notes_of(self.zones, kind, origin);
                     self.observed.extend(EntryEdit { kind, remove, add: Vec::new() }.changes());
                 }
             }

@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use super::catalog::{Observation, observations_of};
+use super::catalog::{NoteKind, catalog_notes_of};
 use super::spared_addresses::{FOLLOWING, SparedAddresses, address_in};
 use super::{EditOrigin, EditSource, Replica};
 use crate::zone::{Name, NameEntry, RecordType, RrsetBuf, Zone, ZoneSet};
@@ -81,8 +81,7 @@ impl FromStr for AliasNote {
 /// The notes about the aliases of a zone. If separated members have written several about one, they are joined.
 pub fn alias_notes(zones: &ZoneSet, zone: &Name) -> BTreeMap<Name, AliasNote> {
     let mut notes = BTreeMap::<Name, AliasNote>::new();
-    for note in
-        observations_of(zones, Observation::Alias, zone).iter().filter_map(|text| text.parse::<AliasNote>().ok())
+    for note in catalog_notes_of(zones, NoteKind::Alias, zone).iter().filter_map(|text| text.parse::<AliasNote>().ok())
     {
         match notes.get_mut(&note.owner) {
             Some(known) => {

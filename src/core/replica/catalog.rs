@@ -48,7 +48,7 @@ pub struct Stub {
 /// A kind of facts that nodes observe and share. Each is a TXT record below `ext` (RFC 9432 §4.4), which no client can read:
 /// see [`Zone::is_internal`]. Configuration is in [`crate::tables`] instead.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Observation {
+pub enum NoteKind {
     /// Secondary zones whose primaries do not answer, each with the time of the last answer.
     Silent,
     /// Secondary zones that have expired.
@@ -61,30 +61,30 @@ pub enum Observation {
     Alias,
 }
 
-impl Observation {
+impl NoteKind {
     pub(super) fn owner(self) -> Name {
         let label = match self {
-            Observation::Silent => "silent",
-            Observation::Expired => "expired",
-            Observation::Member => "member",
-            Observation::Parent => "parent",
-            Observation::Alias => "alias",
+            NoteKind::Silent => "silent",
+            NoteKind::Expired => "expired",
+            NoteKind::Member => "member",
+            NoteKind::Parent => "parent",
+            NoteKind::Alias => "alias",
         };
         below("ext").child(label.as_bytes()).expect("constant names")
     }
 }
 
-/// The observations of one kind in the published zones, in a fixed order.
-pub fn observations(zones: &ZoneSet, kind: Observation) -> Vec<String> {
+/// The notes of one kind in the published zones, in a fixed order.
+pub fn catalog_notes(zones: &ZoneSet, kind: NoteKind) -> Vec<String> {
     let texts =
         zones.get(&catalog_name()).and_then(|catalog| catalog.get(kind.owner().as_wire())?.get(RecordType::TXT));
     texts.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(rdata::joined_strings).collect()
 }
 
 /// Those that concern this zone: they begin with its name.
-pub fn observations_of(zones: &ZoneSet, kind: Observation, origin: &Name) -> Vec<String> {
+pub fn catalog_notes_of(zones: &ZoneSet, kind: NoteKind, origin: &Name) -> Vec<String> {
     let concerns = |text: &String| text.split(' ').next().and_then(|name| name.parse().ok()).as_ref() == Some(origin);
-    observations(zones, kind).into_iter().filter(concerns).collect()
+    catalog_notes(zones, kind).into_iter().filter(concerns).collect()
 }
 
 /// The zones whose content comes from a primary.
@@ -98,8 +98,8 @@ pub fn following_zones(zones: &ZoneSet) -> BTreeSet<Name> {
     catalog.iter().filter_map(|entry| follows(&entry)).collect()
 }
 
-/// The changes that remove and add observations of one kind.
-pub(super) fn change_observations(kind: Observation, remove: &[String], add: &[String]) -> Vec<Change> {
+/// The changes that remove and add notes of one kind.
+pub(super) fn change_catalog_notes(kind: NoteKind, remove: &[String], add: &[String]) -> Vec<Change> {
     let key = |text: &String| RecordKey { owner: kind.owner(), rtype: RecordType::TXT, rdata: txt(&[text]) };
     let removed = remove.iter().filter(|text| !add.contains(text)).map(|text| Change::Remove(key(text)));
     let added = add.iter().map(|text| {

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use super::catalog::change_observations;
+use super::catalog::change_catalog_notes;
 use super::notes::remove_notes;
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
 use super::{
-    ActorId, Catalog, EditMode, EditRequest, EditSource, ListedZone, Observation, Replica, StageError, Staged, Stub,
+    ActorId, Catalog, EditMode, EditRequest, EditSource, ListedZone, NoteKind, Replica, StageError, Staged, Stub,
 };
 use crate::zone::{Change, Name, Zone};
 
@@ -16,7 +16,7 @@ use crate::zone::{Change, Name, Zone};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EntryEdit {
     /// The kind.
-    pub kind: Observation,
+    pub kind: NoteKind,
     /// The entries that go.
     pub remove: Vec<String>,
     /// The entries that are added.
@@ -26,7 +26,7 @@ pub struct EntryEdit {
 impl EntryEdit {
     /// The changes of the catalog.
     pub fn changes(&self) -> Vec<Change> {
-        change_observations(self.kind, &self.remove, &self.add)
+        change_catalog_notes(self.kind, &self.remove, &self.add)
     }
 }
 

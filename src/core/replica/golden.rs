@@ -1,6 +1,6 @@
 //! The bytes of batches, states and histories, and the values by which nodes compare their zones.
 
-use super::catalog::change_observations;
+use super::catalog::change_catalog_notes;
 use super::notes::change_notes;
 use super::owner_state::{LiveRecord, OwnerState, RrsetState};
 use super::transfer::unpack;
@@ -226,10 +226,8 @@ fn the_golden_records_of_the_catalog() {
     add("a zone that follows a primary", &[Catalog::list_as_mirrored(&member)]);
     let last = Stub { generation: 3, serial: 2_026_010_100 };
     add("a deleted zone", &Catalog::default().delist(&member.origin, last));
-    for kind in
-        [Observation::Silent, Observation::Expired, Observation::Member, Observation::Parent, Observation::Alias]
-    {
-        add(&format!("a setting, {kind:?}"), &change_observations(kind, &[], &["a text".to_owned()]));
+    for kind in [NoteKind::Silent, NoteKind::Expired, NoteKind::Member, NoteKind::Parent, NoteKind::Alias] {
+        add(&format!("a setting, {kind:?}"), &change_catalog_notes(kind, &[], &["a text".to_owned()]));
     }
     let note = |rrset| [ZoneNote { rrset, text: "a text".to_owned() }];
     add("a note about a zone", &change_notes(&member.origin, &[], &note(None)));

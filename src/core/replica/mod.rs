@@ -71,7 +71,7 @@ pub use batch::{
 #[cfg(test)]
 pub(crate) use catalog::stub_owner;
 pub use catalog::{
-    Catalog, ListedZone, Observation, Stub, catalog_genesis, following_zones, is_deleted, observations, observations_of,
+    Catalog, ListedZone, NoteKind, Stub, catalog_genesis, catalog_notes, catalog_notes_of, following_zones, is_deleted,
 };
 pub use catalog_draft::{CatalogDraft, EntryEdit};
 pub use declare::{Declaration, Declared};

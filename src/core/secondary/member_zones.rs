@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::zone::MirroredZone;
 use crate::cluster_state::ClusterSnapshot;
-use crate::replica::{Observation, following_zones, observations};
+use crate::replica::{NoteKind, catalog_notes, following_zones};
 use crate::zone::{Name, NameEntry, RecordType, Zone, rdata};
 
 /// The label of the property that names the next catalog of a zone (RFC 9432 §4.3.1).
@@ -42,7 +42,7 @@ pub struct CatalogUpdate {
     pub awaited: Vec<(Name, Name)>,
     /// The zones whose content is reset, regardless of its serial (RFC 9432 §5.6).
     pub renewed: Vec<Name>,
-    /// The zones that belong to another consumed catalog, as observations of [`Observation::Member`].
+    /// The zones that belong to another consumed catalog, as observations of [`NoteKind::Member`].
     pub taken: Vec<String>,
     /// Such observations that do not matter any more.
     pub outdated: Vec<String>,
@@ -55,7 +55,7 @@ impl FollowedCatalogs {
             (mirror, members)
         };
         let catalogs = mirrored_zones(zones).into_iter().filter(|mirror| mirror.is_catalog).map(listing).collect();
-        let first = observations(zones, Observation::Member);
+        let first = catalog_notes(zones, NoteKind::Member);
         let first = first.iter().filter_map(|text| text.split_once(' '));
         let first = first.filter_map(|(zone, catalog)| Some((zone.parse().ok()?, catalog.parse().ok()?)));
         FollowedCatalogs { catalogs, first: first.collect() }

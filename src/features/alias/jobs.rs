@@ -17,8 +17,8 @@ use crate::inquiry::ALIASES;
 use crate::jobs::Limits;
 use crate::node::{Command, Configure, Edit};
 use crate::replica::{
-    AliasNote, EditOrigin, EditSource, EntryEdit, Observation, addresses_at, alias_notes, following_edit,
-    following_zones, observations, observations_of,
+    AliasNote, EditOrigin, EditSource, EntryEdit, NoteKind, addresses_at, alias_notes, catalog_notes, catalog_notes_of,
+    following_edit, following_zones,
 };
 use crate::resolver::ResolverSlot;
 use crate::zone::{Alias, Change, Name, Rdata, Record, RecordKey, RecordType, Zone, ZoneSet};
@@ -202,7 +202,7 @@ impl Job for AliasCleanupJob {
 }
 
 async fn replace_notes(cluster: &Cluster, remove: Vec<String>, add: Vec<String>) -> Result<(), CommandFailed> {
-    let (edit, source) = (EntryEdit { kind: Observation::Alias, remove, add }, EditSource::new(EditOrigin::System));
+    let (edit, source) = (EntryEdit { kind: NoteKind::Alias, remove, add }, EditSource::new(EditOrigin::System));
     cluster.execute(Command::Configure(Configure { edit, source })).await.map(drop)
 }
 
@@ -224,7 +224,7 @@ fn aliases_in(zones: &ZoneSet) -> HashSet<ZoneAlias> {
 
 /// The notes about names that have no alias any more.
 fn without_alias(zones: &ZoneSet) -> Vec<AliasNote> {
-    let notes = observations(zones, Observation::Alias).into_iter().filter_map(|text| text.parse::<AliasNote>().ok());
+    let notes = catalog_notes(zones, NoteKind::Alias).into_iter().filter_map(|text| text.parse::<AliasNote>().ok());
     let has_alias = |note: &AliasNote| {
         let node = zones.get(&note.zone).and_then(|zone| zone.get(note.owner.as_wire()));
         node.is_some_and(|node| node.alias().is_some())
@@ -235,7 +235,7 @@ fn without_alias(zones: &ZoneSet) -> Vec<AliasNote> {
 /// The catalog's strings for one alias.
 fn texts_about(zones: &ZoneSet, zone: &Name, owner: &Name) -> Vec<String> {
     let is_about = |text: &String| text.parse().is_ok_and(|note: AliasNote| note.owner == *owner);
-    observations_of(zones, Observation::Alias, zone).into_iter().filter(is_about).collect()
+    catalog_notes_of(zones, NoteKind::Alias, zone).into_iter().filter(is_about).collect()
 }
 
 fn addresses_of(zone: &Zone, owner: &Name) -> BTreeSet<IpAddr> {

@@ -8,7 +8,7 @@ use super::handlers::now_s;
 use super::state::DnssecFeature;
 use crate::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
 use crate::node::{Command, Configure};
-use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation, observations};
+use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, catalog_notes};
 use crate::text::span;
 use crate::zone::{Name, RecordType, Zone, is_wire_occluded};
 
@@ -16,7 +16,7 @@ impl DnssecFeature {
     /// The last known DS records of all zones that are or were signed.
     pub(super) fn parent_notes(&self) -> HashMap<Name, ParentNote> {
         let mut notes = HashMap::<Name, ParentNote>::new();
-        for text in observations(&self.cluster.zones.load(), Observation::Parent) {
+        for text in catalog_notes(&self.cluster.zones.load(), NoteKind::Parent) {
             let Ok(note) = text.parse::<ParentNote>() else { continue };
             let known = notes.remove(&note.origin);
             let joined = ParentNote::joined(known.into_iter().chain([note]));
@@ -94,13 +94,13 @@ impl DnssecFeature {
             return;
         }
         let notes: HashMap<Name, Option<ParentNote>> = notes.into_iter().collect();
-        let mut remove = observations(&self.cluster.zones.load(), Observation::Parent);
+        let mut remove = catalog_notes(&self.cluster.zones.load(), NoteKind::Parent);
         // Entries of a later release stay.
         remove.retain(|text| text.parse().is_ok_and(|note: ParentNote| notes.contains_key(&note.origin)));
         let add = notes.into_values().flatten().map(|note| note.to_string()).collect();
         let source = EditSource::new(EditOrigin::System);
         let configure =
-            Command::Configure(Configure { edit: EntryEdit { kind: Observation::Parent, remove, add }, source });
+            Command::Configure(Configure { edit: EntryEdit { kind: NoteKind::Parent, remove, add }, source });
         if let Err(error) = self.cluster.carry_out(configure, Duration::ZERO).await {
             tracing::warn!(error = error.message(), "the DS records of parent zones are not noted");
         }

@@ -11,7 +11,7 @@ use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
 use crate::node::{Command, Configure};
-use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation, WholeSource};
+use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, WholeSource};
 use crate::secondary::{CatalogUpdate, MirroredZone, is_catalog, lists};
 use crate::zone::{Name, Zone};
 
@@ -121,7 +121,7 @@ impl Refresher {
         if !(update.taken.is_empty() && update.outdated.is_empty()) {
             let source = EditSource::new(EditOrigin::System);
             let configure = Configure {
-                edit: EntryEdit { kind: Observation::Member, remove: update.outdated, add: update.taken },
+                edit: EntryEdit { kind: NoteKind::Member, remove: update.outdated, add: update.taken },
                 source,
             };
             if let Err(error) = self.cluster.execute(Command::Configure(configure)).await {

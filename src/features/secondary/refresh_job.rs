@@ -26,7 +26,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::jobs::{Backoff, Limits};
 use crate::metrics::Metrics;
 use crate::node::{Command, CommandError, Configure};
-use crate::replica::{EditOrigin, EditSource, EntryEdit, Observation};
+use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind};
 use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones};
 use crate::zone::Name;
 
@@ -130,21 +130,21 @@ impl RefreshJob {
         match silence {
             Some(silence) if noted.is_empty() => {
                 let since = unix_time().saturating_sub(silence).as_secs();
-                self.configure(Observation::Silent, Vec::new(), vec![format!("{zone} {since}")]);
+                self.configure(NoteKind::Silent, Vec::new(), vec![format!("{zone} {since}")]);
             }
-            None if !noted.is_empty() => self.configure(Observation::Silent, noted, Vec::new()),
+            None if !noted.is_empty() => self.configure(NoteKind::Silent, noted, Vec::new()),
             _ => {}
         }
         let was_expired = decisions.expired().contains(zone);
         if is_expired && !was_expired {
             tracing::error!(%zone, "no primary of a mirrored zone has answered until it expired; queries get SERVFAIL");
-            self.configure(Observation::Expired, Vec::new(), vec![zone.to_string()]);
+            self.configure(NoteKind::Expired, Vec::new(), vec![zone.to_string()]);
         } else if !is_expired && was_expired {
-            self.configure(Observation::Expired, vec![zone.to_string()], Vec::new());
+            self.configure(NoteKind::Expired, vec![zone.to_string()], Vec::new());
         }
     }
 
-    fn configure(&self, kind: Observation, remove: Vec<String>, add: Vec<String>) {
+    fn configure(&self, kind: NoteKind, remove: Vec<String>, add: Vec<String>) {
         let source = EditSource::new(EditOrigin::System);
         let command = Command::Configure(Configure { edit: EntryEdit { kind, remove, add }, source });
         // If the node is busy, the next look at the primary repeats it.

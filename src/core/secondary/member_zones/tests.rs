@@ -45,7 +45,7 @@ fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
     }
     let member = ListedZone { origin: name(ZONE), generation: 1, incarnation: IncarnationId([7; 16]) };
     let mut changes = draft.finish();
-    changes.extend(EntryEdit { kind: Observation::Member, remove: Vec::new(), add: taken.to_vec() }.changes());
+    changes.extend(EntryEdit { kind: NoteKind::Member, remove: Vec::new(), add: taken.to_vec() }.changes());
     changes.extend(Catalog::list(&member).into_iter().chain([Catalog::list_as_mirrored(&member)]));
     let mut own = catalog_genesis().served().to_content();
     for change in changes {
