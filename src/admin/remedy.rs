@@ -23,6 +23,9 @@ impl Remedy for CommandError {
                  silent one counts as down after some seconds"
                     .to_owned()
             }
+            CommandError::OldMember(member) => {
+                format!("; upgrade and start it, or if it is gone for good: `grapevine member remove {member}`")
+            }
             CommandError::HasCluster => "; see `grapevine status`".to_owned(),
             CommandError::Outdated { zone, expected, .. } => format!(
                 ": `grapevine zone log {zone}` shows who changed it, and `grapevine zone diff {zone} {expected}` what; check \

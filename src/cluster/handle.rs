@@ -14,19 +14,21 @@ use crate::admin::{ApiError, Caller, Remedy};
 use crate::cluster_state::{Decisions, EntryChange};
 use crate::inquiry::{Capabilities, SIGNING, ServedZone, ServiceStates};
 use crate::membership::MemberState;
-use crate::node::{Applied, Command, CommandError, Decide, Inspection, InspectionResult, MemberStatus, NodeStatus};
+use crate::node::{
+    Applied, Command, CommandError, Decide, Edit, Inspection, InspectionResult, MemberStatus, NodeStatus,
+};
 use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle};
-use crate::replica::{HistoryEntry, HistoryPage, HistoryQuery};
+use crate::replica::{EditSource, HistoryEntry, HistoryPage, HistoryQuery};
 use crate::tables::{Irreversible, RowChange};
 use crate::wall_clock::wall_ms;
-use crate::zone::Name;
+use crate::zone::{Change, Name};
 
 /// This node's access to the cluster.
 #[derive(Clone, Debug)]
 pub struct Cluster {
     /// The node's status.
     pub status_handle: StatusHandle,
-    /// The served zones and the configuration.
+    /// The written zones in their served versions, and the configuration.
     pub zones: Arc<Published>,
     /// Receives commands for the node.
     pub commands: mpsc::Sender<CommandRequest>,
@@ -102,17 +104,40 @@ impl Cluster {
         Ok(ask(self.questions.send((question, reply)), answer).await??)
     }
 
-    /// Reads entries of the history from the store.
+    /// Reads entries of the history from the store, without those of observations.
     pub(crate) async fn read_history(
         &self,
         zone: Option<&Name>,
-        older_than: Option<u64>,
+        mut older_than: Option<u64>,
         limit: usize,
     ) -> Result<HistoryPage, ApiError> {
-        let (reply, answer) = oneshot::channel();
-        let query = HistoryQuery { zone: zone.cloned(), older_than, limit };
-        let page = ask(self.history.send((query, reply)), answer).await?;
-        page.map_err(|message| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message))
+        let (limit, mut stride, mut entries) = (limit.max(1), limit, Vec::new());
+        loop {
+            let (reply, answer) = oneshot::channel();
+            let query = HistoryQuery { zone: zone.cloned(), older_than, limit: stride };
+            let page = ask(self.history.send((query, reply)), answer).await?;
+            let page = page.map_err(|message| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message))?;
+            older_than = page.entries.last().map(|(number, _)| *number);
+            let has_observations = page.entries.iter().any(|(_, entry)| entry.is_derived());
+            entries.extend(page.entries.into_iter().filter(|(_, entry)| !entry.is_derived()));
+            // One entry beyond the limit shows that there are more.
+            if !has_observations && !entries.is_empty() || entries.len() > limit || !page.more {
+                let more = page.more || entries.len() > limit;
+                entries.truncate(limit);
+                return Ok(HistoryPage { entries, more });
+            }
+            stride = stride.max(STRIDE);
+        }
+    }
+
+    /// Writes changes of a zone's observations.
+    pub(crate) async fn observe(&self, zone: &Name, changes: Vec<Change>) -> Result<(), CommandFailed> {
+        for changes in changes.chunks(OBSERVATIONS_PER_EDIT) {
+            let edit =
+                Edit { zone: zone.clone(), changes: changes.to_vec(), serial: None, source: EditSource::observation() };
+            self.execute(Command::Edit(edit)).await?;
+        }
+        Ok(())
     }
 
     /// Visits the entries of the history, the newest first, until `visit` returns a result.
@@ -196,3 +221,6 @@ async fn ask_within<T, A>(
 
 /// How many entries of the history are read at once in a search.
 pub(super) const STRIDE: usize = 200;
+
+/// The most changes of observations in one edit, so that the history keeps its delta for IXFR.
+const OBSERVATIONS_PER_EDIT: usize = 500;

@@ -52,6 +52,7 @@ pub use reports::own_report::OwnReport;
 pub(crate) use reports::publish::publish_reports;
 pub(crate) use reports::state::{Notices, ReportSource, Reports};
 pub(crate) use reports::watch::watch_members;
+pub use served::ServedZones;
 pub(crate) use served::served;
 pub use status::{
     DecisionReport, Deleted, HealthReport, LagReport, Overview, Process, SoaReport, Status, WaitReport, ZoneReport,

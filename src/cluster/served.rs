@@ -1,8 +1,14 @@
-//! The version of a zone that this node serves, as it reports it to members.
+//! The zones that this node serves, and their versions as it reports them to members.
+
+use std::sync::Arc;
 
 use crate::inquiry::ServedVersion;
 use crate::ports::Published;
 use crate::zone::Name;
+
+/// The zones as DNS clients get them: derived from observations, and signed. [`super::Cluster::zones`] has the written ones.
+#[derive(Clone, Debug)]
+pub struct ServedZones(pub Arc<Published>);
 
 /// The served version of a zone. A zone that is not replicated yet has none.
 pub(crate) fn served(zones: &Published, zone: &Name) -> Option<ServedVersion> {

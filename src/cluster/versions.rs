@@ -1,6 +1,7 @@
 //! Reconstructs older versions of a zone by walking the history back from the served one, and diffs versions.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use axum::http::StatusCode;
 use tokio::sync::{mpsc, oneshot};
@@ -10,16 +11,20 @@ use crate::admin::ApiError;
 use crate::master::record_to_text;
 use crate::node::CommandError;
 use crate::ports::HistoryRequest;
-use crate::replica::{HistoryPage, HistoryQuery, HistoryWalk, Unreachable};
+use crate::replica::{
+    HistoryEntry, HistoryPage, HistoryQuery, HistoryWalk, Unreachable, remove_former_alias_addresses,
+    without_alias_addresses,
+};
 use crate::zone::{Name, Record, RecordType, Soa, Zone, ZoneDelta, catalog_name, served_serial};
 
 /// How many entries are read at once while walking back.
 const STRIDE: usize = 100;
 
-/// The versions with these serials, in the same order. `None` stands for the served one. Those of the catalog lack its
-/// internal records.
+/// The versions with these serials, in the same order. `None` stands for the served one. They have only written records,
+/// and those of the catalog lack its internal ones.
 pub(crate) async fn versions(cluster: &Cluster, origin: &Name, wanted: &[Option<u32>]) -> Result<Vec<Zone>, ApiError> {
-    let served = cluster.zones.load().get(origin).cloned();
+    let zones = cluster.zones.load().zones().clone();
+    let served = zones.get(origin).cloned();
     let current = served.as_ref().map(|zone| zone.soa().serial);
     let wanted: Vec<u32> = match wanted.iter().map(|serial| serial.or(current)).collect::<Option<_>>() {
         Some(wanted) => wanted,
@@ -29,6 +34,12 @@ pub(crate) async fn versions(cluster: &Cluster, origin: &Name, wanted: &[Option<
     blocking(move || {
         let back = Back { walk: HistoryWalk::new(served.as_deref()), found: BTreeMap::new(), seen: Vec::new() };
         let mut found = back.find(&origin, &wanted, |older_than| page(&history, &origin, older_than))?;
+        for zone in found.iter_mut().filter(|zone| zone.has_aliases()) {
+            *zone = Arc::unwrap_or_clone(without_alias_addresses(&zones, &Arc::new(zone.clone())));
+            if current != Some(zone.soa().serial) {
+                remove_former_alias_addresses(zone, |older_than| page(&history, &origin, older_than).ok());
+            }
+        }
         for zone in found.iter_mut().filter(|_| origin == catalog_name()) {
             zone.set_hidden(true);
             *zone = zone.disclosed();
@@ -68,6 +79,7 @@ impl Back {
         while end.is_none() && !self.has(wanted) {
             let page = history(older_than)?;
             for (_, entry) in &page.entries {
+                self.look_within(entry, wanted);
                 end = self.walk.back(entry).err();
                 if end.is_some() {
                     break;
@@ -90,6 +102,18 @@ impl Back {
 
     fn has(&self, wanted: &[u32]) -> bool {
         wanted.iter().all(|serial| self.found.contains_key(serial))
+    }
+
+    /// Successive observations are joined into one entry. All versions that they made have the same written records.
+    fn look_within(&mut self, entry: &HistoryEntry, wanted: &[u32]) {
+        let is_next = entry.is_observation() && entry.after == self.walk.serial();
+        let (Some(zone), Some(before)) = (self.walk.zone().filter(|_| is_next), entry.before) else { return };
+        for wanted in wanted {
+            let serial = zone.serial().saturating_sub(zone.soa().serial.wrapping_sub(*wanted).into());
+            if serial > before && !self.found.contains_key(wanted) {
+                self.found.entry(*wanted).or_insert(zone.clone()).set_soa(zone.soa().clone(), serial);
+            }
+        }
     }
 
     fn look(&mut self, wanted: &[u32]) {

@@ -82,6 +82,8 @@ pub struct Config {
     pub blocked: BlockedReply,
     /// Which queries of clients are kept.
     pub queries: QuerySettings,
+    /// The networks in which health checks may probe addresses that are not public.
+    pub probe_networks: Vec<IpNet>,
     /// The members that must have a dynamic update before it is answered. `None` for this node alone.
     pub update_wait: Option<Wait>,
     /// The settings for the HTTP interface.
@@ -327,6 +329,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let leases = layers.list(DEVICES_LEASES, USUAL_LEASE_FILES.map(PathBuf::from).to_vec());
     let forwarders = layers.list(DEVICES_FORWARDERS, Vec::new());
     let queries = read_queries(layers, &data);
+    let probe_networks = layers.list(CHECKS_NETWORKS, Vec::new());
     let (level, timeout) = (layers.one(UPDATE_WAIT, WaitFor::All), layers.one(UPDATE_TIMEOUT, Duration::from_secs(2)));
     let update_wait = (level != WaitFor::Local).then_some(Wait { level, timeout });
     let http = read_http(layers, &name, &dns);
@@ -354,6 +357,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
         forwarders,
         blocked,
         queries,
+        probe_networks,
         update_wait,
         http,
         counts_answers,

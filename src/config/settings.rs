@@ -114,6 +114,7 @@ settings! {
     QUERIES_SIZE "queries.size" live []: "The maximum size of the query log on each node. At the limit, the oldest queries are deleted.";
     QUERIES_DISK "queries.disk" live []: "Store the query log on disk, so that it survives a restart.";
     QUERIES_ADDRESSES "queries.addresses" live []: "How the query log records clients: whole for addresses and devices, networks for anonymized addresses, or none.";
+    CHECKS_NETWORKS "checks.networks" live []: "Private and loopback networks in which health checks may probe addresses, such as 10.0.0.0/8. Public addresses are always probed.";
     UPDATE_WAIT "update.wait" live []: "Which live members must have a dynamic update (RFC 2136) before the response is sent: all, quorum or local.";
     UPDATE_TIMEOUT "update.timeout" live []: "How long a dynamic update waits for those members. After that, the response is sent anyway.";
     HTTP_LISTEN "http.listen" ("--http" "ADDR:PORT" list) ["it is an address of this machine"]: "Addresses of the HTTP interface: the web console, metrics and the API. Without any, the API is only on the control socket.";

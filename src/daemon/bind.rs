@@ -16,10 +16,11 @@ use super::settings::{SettingsInUse, ValuesToUse};
 use super::store::{self, Storage};
 use super::supervisor::Signals;
 use crate::admin::{self, ControlSocket, Logins, WebCertificates};
-use crate::cluster::{Parts, Process};
+use crate::cluster::{Parts, Process, ServedZones};
 use crate::config::{Config, Overrides};
 use crate::dnssec::Signer;
 use crate::encryption::KeySealer;
+use crate::features::checks::ProbeSockets;
 use crate::features::devices::KnownDevices;
 use crate::features::dnssec::signed_zones;
 use crate::features::encryption::{ClusterKeys, NodeKeys, load_keys};
@@ -98,6 +99,7 @@ impl Daemon {
             queries.configure(config.queries.clone());
         }
         let shares = descriptors::share_out(&config);
+        parts.provide(ProbeSockets(shares.probes)).provide(ServedZones(served.clone()));
         let serve =
             ServeConfig { queries: Some(queries.clone()), ..dns::serve_config(&config, &shares, &server_parts) };
         let servers = Servers::bind(serve, served, dns::server(&config.name, &config), metrics)?;

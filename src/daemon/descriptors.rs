@@ -19,6 +19,10 @@ const MEMBERS: usize = 512;
 const CONTROL: usize = 512;
 /// Connections to the HTTP interface.
 const HTTP: usize = 512;
+/// Connections of health checks: their ordinary share, and the most that they get of the descriptors that remain. That suffices for
+/// 10,000 addresses whose probes all time out.
+const PROBES: usize = 64;
+const SPARE_PROBES: usize = 10_240;
 
 /// The most descriptors for each purpose.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -31,6 +35,8 @@ pub(super) struct DescriptorShares {
     pub(super) http: usize,
     /// UDP sockets for each upstream resolver.
     pub(super) upstream: usize,
+    /// Connections of health checks.
+    pub(super) probes: usize,
 }
 
 /// The purposes that a configuration has.
@@ -61,7 +67,7 @@ impl Demand {
     /// All descriptors that clients, members and upstreams can use.
     fn shared(&self) -> usize {
         let http = if self.has_http { HTTP } else { 0 };
-        self.dns + CONTROL + http + 3 * MAX_CLOSING + MEMBERS + self.upstreams * UPSTREAM_SOCKETS
+        self.dns + CONTROL + http + 3 * MAX_CLOSING + MEMBERS + PROBES + self.upstreams * UPSTREAM_SOCKETS
     }
 
     /// Shares out the allowed descriptors. If there are too few, every purpose has less in the same proportion.
@@ -73,6 +79,7 @@ impl Demand {
             control: share(CONTROL),
             http: share(HTTP),
             upstream: share(UPSTREAM_SOCKETS),
+            probes: share(PROBES) + allowed.saturating_sub(OWN + self.sockets + free).min(SPARE_PROBES),
         }
     }
 }
@@ -80,7 +87,7 @@ impl Demand {
 /// Raises the limit on open files as far as needed, and shares it out.
 pub(super) fn share_out(config: &Config) -> DescriptorShares {
     let demand = Demand::new(config);
-    let needed = (demand.shared() + OWN + demand.sockets) as u64;
+    let needed = (demand.shared() + OWN + demand.sockets + SPARE_PROBES) as u64;
     let limit = getrlimit(Resource::Nofile);
     // `None` means no limit.
     let most = limit.maximum.unwrap_or(u64::MAX);
@@ -111,12 +118,13 @@ mod tests {
     #[test]
     fn every_purpose_has_a_share_that_others_cannot_take() {
         let demand = Demand { dns: 1024, has_http: true, upstreams: 2, sockets: 5 };
-        let all = DescriptorShares { dns: 1024, control: CONTROL, http: HTTP, upstream: UPSTREAM_SOCKETS };
+        let probes = PROBES + SPARE_PROBES;
+        let all = DescriptorShares { dns: 1024, control: CONTROL, http: HTTP, upstream: UPSTREAM_SOCKETS, probes };
         assert_eq!(demand.share_out(usize::MAX), all);
         let few = demand.share_out(1024);
         assert!(few.dns > 300 && few.control > 150 && few.upstream > 60, "{few:?}");
-        assert!(few.dns + few.control + few.http + 2 * few.upstream < 1024 - OWN, "{few:?}");
-        let none = DescriptorShares { dns: 1, control: 1, http: 1, upstream: 1 };
+        assert!(few.dns + few.control + few.http + 2 * few.upstream + few.probes < 1024 - OWN, "{few:?}");
+        let none = DescriptorShares { dns: 1, control: 1, http: 1, upstream: 1, probes: 1 };
         assert_eq!(demand.share_out(10), none);
     }
 }

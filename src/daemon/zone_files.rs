@@ -1,7 +1,6 @@
 //! The directories of zone files: the one that people edit, and the declared ones. For the rest of the daemon they are
 //! one.
 
-use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::sync::Arc;
@@ -53,39 +52,30 @@ pub(super) struct FilesTask {
     offered: oneshot::Sender<bool>,
 }
 
-/// The zones as people write them, without the addresses of aliases. New ones do not make a new version of a file.
-#[derive(Default)]
-struct WrittenZones(HashMap<Name, Arc<Zone>>);
-
-impl WrittenZones {
-    /// Passes on the published zones.
-    fn follow(mut published: watch::Receiver<Arc<ZoneSet>>, stop: CancellationToken) -> watch::Receiver<Arc<ZoneSet>> {
-        let mut written = WrittenZones::default();
-        let (passed_on, zones) = watch::channel(written.of(&published.borrow_and_update().clone()));
-        tokio::spawn(stop.run_until_cancelled_owned(async move {
-            while published.changed().await.is_ok() {
-                let newest = published.borrow_and_update().clone();
-                passed_on.send_replace(written.of(&newest));
-            }
-        }));
-        zones
-    }
-
-    fn of(&mut self, zones: &Arc<ZoneSet>) -> Arc<ZoneSet> {
-        let mut written = HashMap::new();
-        for zone in zones.iter().filter(|zone| zone.has_aliases()) {
-            let new = without_alias_addresses(zones, zone);
-            let known = self.0.remove(zone.origin()).filter(|known| known.has_same_content(&new));
-            written.insert(zone.origin().clone(), known.unwrap_or(new));
+/// Passes on the published zones without the address records of aliases in their legacy form.
+fn follow_written(
+    mut published: watch::Receiver<Arc<ZoneSet>>,
+    stop: CancellationToken,
+) -> watch::Receiver<Arc<ZoneSet>> {
+    let (passed_on, zones) = watch::channel(written(&published.borrow_and_update().clone()));
+    tokio::spawn(stop.run_until_cancelled_owned(async move {
+        while published.changed().await.is_ok() {
+            let newest = published.borrow_and_update().clone();
+            passed_on.send_replace(written(&newest));
         }
-        self.0 = written;
-        if self.0.is_empty() {
-            return Arc::clone(zones);
+    }));
+    zones
+}
+
+fn written(zones: &Arc<ZoneSet>) -> Arc<ZoneSet> {
+    let mut all = Arc::clone(zones);
+    for zone in zones.iter().filter(|zone| zone.has_aliases()) {
+        let written = without_alias_addresses(zones, zone);
+        if !Arc::ptr_eq(zone, &written) {
+            Arc::make_mut(&mut all).insert(written);
         }
-        let mut all = ZoneSet::clone(zones);
-        self.0.values().for_each(|zone| all.insert(Arc::clone(zone)));
-        Arc::new(all)
     }
+    all
 }
 
 /// The name of the cache for the directory that people edit.
@@ -127,7 +117,7 @@ pub(super) struct ToNode {
 impl FilesTask {
     /// The task, the channels to it, and the one that tells whether the files contained zones, once these are served.
     pub(super) fn new(mut start: FilesStart) -> (FilesTask, FilesHandle, oneshot::Receiver<bool>) {
-        start.stored = WrittenZones::default().of(&start.stored);
+        start.stored = written(&start.stored);
         let (held, held_out) = watch::channel(Arc::default());
         let (remarks, remarks_out) = watch::channel(Arc::default());
         let (requests, decisions) = mpsc::channel(1);
@@ -139,7 +129,7 @@ impl FilesTask {
     }
 
     pub(super) async fn run(mut self, node: ToNode, stop: CancellationToken) -> Ended {
-        let written = WrittenZones::follow(node.published.clone(), stop.clone());
+        let written = follow_written(node.published.clone(), stop.clone());
         let listed = Arc::default();
         let mut opening = self.open(&listed);
         let (mut opened, offer) = told(open_all(&mut opening, self.start.is_offer_wanted, &listed)).await?;

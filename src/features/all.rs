@@ -15,6 +15,7 @@ const ALL: &[Registration] = &[
     register::<super::alias::AliasFeature>(),
     register::<super::backup::BackupFeature>(),
     register::<super::blocking::BlockingFeature>(),
+    register::<super::checks::ChecksFeature>(),
     register::<super::console::ConsoleFeature>(),
     register::<super::devices::DevicesFeature>(),
     register::<super::dnssec::DnssecFeature>(),

@@ -7,6 +7,7 @@ pub mod access;
 pub mod alias;
 pub mod backup;
 pub mod blocking;
+pub mod checks;
 pub mod console;
 pub mod devices;
 pub mod dnssec;

@@ -286,6 +286,7 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>, stop: CancellationToken) -> (Registr
     let (sealer, remarks) = (Arc::new(KeySealer::new(Vec::new())), watch::channel(Arc::default()).1);
     let mut parts = Parts::default();
     parts
+        .provide(grapevine::cluster::ServedZones(cluster.zones.clone()))
         .provide(cluster)
         .provide(servers.expect("it listens on nothing").client_answers())
         .provide(SecretFiles::default())
@@ -373,6 +374,7 @@ pub(crate) fn node_status(zones: Vec<ZoneStatus>) -> Arc<NodeStatus> {
         problems: Vec::new(),
         warnings: Vec::new(),
         disk_fault: None,
+        without_observations: None,
         health_score: 0,
         at_ms: 1_000,
         members: vec![member(1), member(2)],

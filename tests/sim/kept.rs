@@ -92,6 +92,10 @@ impl Kept {
             journal: zone.journal.iter().map(|(position, batch)| (*position, batch.clone())).collect(),
         });
         let histories = self.histories.iter().map(|(zone, history)| (zone.clone(), history.head.clone()));
+        let last_edits = self.histories.iter().filter_map(|(zone, history)| {
+            let edit = history.entries.iter().rev().map(|(_, entry)| entry).find(|entry| !entry.is_observation())?;
+            Some((zone.clone(), (edit.after?, edit.version)))
+        });
         let notes = self.file_notes.iter();
         let file_notes = notes.map(|(zone, note)| FileNote { zone: zone.clone(), note: Some(note.clone()) });
         StoredState {
@@ -99,6 +103,7 @@ impl Kept {
             facts: self.facts.clone(),
             zones: zones.collect(),
             histories: histories.collect(),
+            last_edits: last_edits.collect(),
             file_notes: file_notes.collect(),
         }
     }

@@ -122,6 +122,8 @@ impl RecordLimits {
 
     fn covers_type(&self, zone: &Name, owner: &Name, rtype: RecordType) -> bool {
         match &self.types {
+            // A check makes the nodes open connections.
+            _ if rtype == RecordType::CHECK => false,
             TypeLimit::All => true,
             TypeLimit::Ordinary => !speaks_for_zone(zone, owner, rtype),
             TypeLimit::Only(types) => types.contains(&rtype),
@@ -165,6 +167,7 @@ pub fn within(
         let types: Vec<RecordType> = match (change.rtype(), &change) {
             (Some(rtype), _) => vec![rtype],
             (None, Change::SignBy(_)) => vec![RecordType::DNSKEY],
+            (None, Change::Observe(_)) => vec![RecordType::CHECK],
             (None, _) => {
                 let entry = served.get(owner.as_wire());
                 let there = entry.into_iter().flat_map(|entry| entry.rrsets()).map(|rrset| rrset.rtype);

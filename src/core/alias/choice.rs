@@ -5,20 +5,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::replica::AliasTarget;
+use crate::observation::AliasTarget;
 
 /// How long an address is kept after the target last returned it.
 const KEPT: Duration = Duration::from_secs(300);
 /// How long the last addresses stay after the target has disappeared, in seconds.
 const MISSED_S: u64 = 24 * 3600;
 /// The maximum number of addresses per type.
-pub(super) const MOST: usize = 200;
+const MOST: usize = 200;
 
 /// The result of a lookup of the target.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TargetLook {
     /// Its IPv4 and IPv6 addresses, where known, and their TTL.
     Addresses([Option<BTreeSet<IpAddr>>; 2], Duration),
+    /// It is in the cluster's own zones, with exactly these addresses or none.
+    Own(BTreeSet<IpAddr>),
     /// It does not exist, or has no address at all.
     Missing,
     /// The lookup was inconclusive.
@@ -29,16 +31,17 @@ pub enum TargetLook {
 
 /// When the target last returned each address.
 #[derive(Clone, Debug, Default)]
-pub struct AnsweredAddresses(BTreeMap<IpAddr, Duration>);
+pub(super) struct AnsweredAddresses(BTreeMap<IpAddr, Duration>);
 
 impl TargetLook {
     /// The target's state after this lookup. `now_s` is in seconds since 1970.
-    pub fn target(&self, before: Option<AliasTarget>, now_s: u64) -> AliasTarget {
+    pub(super) fn target(&self, before: Option<AliasTarget>, now_s: u64) -> AliasTarget {
         match (self, before) {
             (TargetLook::Addresses(..), _) => AliasTarget::Answers,
+            (TargetLook::Own(addresses), _) if !addresses.is_empty() => AliasTarget::Answers,
             (TargetLook::Circular, _) => AliasTarget::Circular,
-            (TargetLook::Missing, Some(missing @ AliasTarget::Missing(_))) => missing,
-            (TargetLook::Missing, _) => AliasTarget::Missing(now_s),
+            (TargetLook::Missing | TargetLook::Own(_), Some(missing @ AliasTarget::Missing(_))) => missing,
+            (TargetLook::Missing | TargetLook::Own(_), _) => AliasTarget::Missing(now_s),
             (TargetLook::Silent, Some(silent @ AliasTarget::Silent(_))) => silent,
             (TargetLook::Silent, _) => AliasTarget::Silent(now_s),
         }
@@ -47,7 +50,7 @@ impl TargetLook {
 
 impl AnsweredAddresses {
     /// The addresses that the name should have now. `served` are its current ALIAS addresses.
-    pub fn wanted(
+    pub(super) fn wanted(
         &mut self,
         served: &BTreeSet<IpAddr>,
         look: &TargetLook,
@@ -56,6 +59,10 @@ impl AnsweredAddresses {
     ) -> BTreeSet<IpAddr> {
         let found = match (look, target) {
             (TargetLook::Addresses(found, _), _) => found,
+            (TargetLook::Own(found), _) => {
+                let of_family = |is_v4| found.iter().filter(move |it| it.is_ipv4() == is_v4).take(MOST);
+                return of_family(true).chain(of_family(false)).copied().collect();
+            }
             (TargetLook::Circular, _) => return BTreeSet::new(),
             (TargetLook::Missing, AliasTarget::Missing(since_s)) if now_s >= since_s + MISSED_S => {
                 return BTreeSet::new();

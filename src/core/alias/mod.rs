@@ -1,5 +1,9 @@
-//! ALIAS records: derives a name's addresses from the answers for its target.
+//! ALIAS records: decides which addresses to observe for an alias. [`crate::observation`] derives the answers from them.
 
 mod choice;
+mod follower;
+mod target;
 
-pub use choice::{AnsweredAddresses, TargetLook};
+pub use choice::TargetLook;
+pub use follower::{AliasFollower, AliasStep, stale_alias_observations};
+pub use target::{AliasEnd, alias_end};

@@ -164,6 +164,8 @@ pub const SEALED_URLS: &str = "sealed-urls";
 pub const SEVERAL_RECORDS: &str = "several-records";
 /// The ability to follow the targets of ALIAS records.
 pub const ALIASES: &str = "aliases";
+/// The ability to derive zones from observations, and to run health checks.
+pub const OBSERVATIONS: &str = "observations";
 /// The ability to sign zones.
 pub const SIGNING: &str = "signing";
 /// The member records all edits of a command as one change.

@@ -10,6 +10,8 @@ pub const MAX_NAME: usize = 63;
 /// The upper half of the id of a process with protocol 6. Later protocols count up from it. Nodes of protocol 5 forward ids
 /// unchanged, so every node knows the protocol of a member before it sends anything to it.
 const PROTOCOL_MARK: u32 = 0x6776_0a06;
+/// The first protocol whose nodes derive zones from observations. It adds no message.
+pub const OBSERVATIONS_PROTOCOL: u8 = 7;
 /// The number of marks. One in 2^28 random ids of protocol 5 looks like one of them.
 const MARKS: u32 = 16;
 
@@ -83,6 +85,11 @@ impl Identity {
         self.protocol() >= 6
     }
 
+    /// Whether the node derives zones from observations and CHECK records.
+    pub fn supports_observations(&self) -> bool {
+        self.protocol() >= OBSERVATIONS_PROTOCOL
+    }
+
     /// Whether this is a later run than `other`. The order is total, so all nodes agree on it.
     pub fn is_later_than(&self, other: &Identity) -> bool {
         (self.generation, self.id) > (other.generation, other.id)
@@ -128,7 +135,7 @@ impl foca::Identity for Identity {
 
 /// The id of a process: the mark of its protocol, and a random number.
 pub fn process_id(random: u64) -> u64 {
-    u64::from(PROTOCOL_MARK) << 32 | u64::from((random ^ random >> 32) as u32)
+    u64::from(PROTOCOL_MARK + 1) << 32 | u64::from((random ^ random >> 32) as u32)
 }
 
 /// The generation of a node that starts now. It is higher than all earlier ones even if the store or the clock went

@@ -44,7 +44,7 @@ mod versioned_report;
 pub use codec::{CodecError, Malformed, PacketCodec};
 pub use exchange::{MemberEntry, MemberRecord};
 pub use health::Health;
-pub use identity::{Identity, IdentityError, MAX_NAME, next_generation, process_id};
+pub use identity::{Identity, IdentityError, MAX_NAME, OBSERVATIONS_PROTOCOL, next_generation, process_id};
 pub use member_event::{MemberEvent, MemberEventKind};
 pub use member_state::MemberState;
 pub use paths::StreamDemand;

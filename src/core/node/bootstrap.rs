@@ -165,7 +165,11 @@ impl NodeState {
             let message = format!("zone {origin} was deleted in this cluster, so its file here is not imported");
             self.out.report(Severity::Warn, message);
         }
-        !exists && !is_deleted
+        let refused = self.refuses_new_zone(content).filter(|_| !exists && !is_deleted);
+        if let Some(refused) = &refused {
+            self.out.report(Severity::Warn, format!("the file of zone {origin} is not imported: {refused}"));
+        }
+        !exists && !is_deleted && refused.is_none()
     }
 
     /// Decides, once a second, whether this node has to start the cluster that it was told to join: only nodes without

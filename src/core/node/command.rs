@@ -230,7 +230,7 @@ pub struct Declare {
     pub dry_run: bool,
     /// Which members to wait for before the answer.
     pub wait: Option<Wait>,
-    /// The version of the zone that the content was compared with. If the zone has changed since, the deployment is
+    /// The [`Zone::edited_version`] that the content was compared with. If the zone has changed since, the deployment is
     /// refused.
     pub compared_with: Option<VersionHash>,
     /// The serial that the client has seen. If another one is served, the deployment is refused.
@@ -444,6 +444,9 @@ pub enum CommandError {
         /// Why it is refused.
         reason: Box<CommandError>,
     },
+    /// The change has a CHECK record or an observation, which this member may not support.
+    #[error("health checks need a release that supports them on every member, and {0} is not known to run one")]
+    OldMember(String),
     /// Too many edits are waiting.
     #[error("too many edits are waiting to be stored; try again")]
     Busy,

@@ -44,6 +44,7 @@ impl Node {
             rejoining: self.state.is_rejoining(),
             problems: self.problems(),
             disk_fault: self.state.durability.disk_fault(),
+            without_observations: self.state.member_without_observations(),
             warnings,
             health_score: health.score(),
             at_ms: now.wall_ms,

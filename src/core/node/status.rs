@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::membership::MemberState;
+use crate::membership::{MemberState, OBSERVATIONS_PROTOCOL};
 use crate::report::{DEFAULT_SITE, DiskFault, NodeReport};
 use crate::zone::Name;
 
@@ -37,6 +37,9 @@ pub struct NodeStatus {
     /// Why its disk refuses writes, if it does. The JSON has this in `problems`.
     #[serde(skip)]
     pub disk_fault: Option<DiskFault>,
+    /// A member that is not known to support observations. While there is one, aliases keep their legacy form.
+    #[serde(skip)]
+    pub without_observations: Option<String>,
     /// Faults that the node works around, each with the remedy.
     #[serde(default)]
     pub warnings: Vec<String>,
@@ -123,6 +126,11 @@ impl MemberStatus {
     /// The same member with its report.
     pub fn with_report(self, report: Option<Arc<NodeReport>>) -> MemberStatus {
         MemberStatus { site: report.as_ref().map_or(self.site, |report| report.site.clone()), report, ..self }
+    }
+
+    /// Whether its release supports observations and health checks.
+    pub fn supports_observations(&self) -> bool {
+        self.protocol >= OBSERVATIONS_PROTOCOL
     }
 
     /// Whether a person told the cluster to forget the member.

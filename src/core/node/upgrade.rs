@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::state::NodeState;
-use super::{Command, Decide, Part, Together};
+use super::{Command, CommandError, Decide, Part, Together};
 use crate::blocking::{BlockingChange, policy_zone};
 use crate::cluster_state::{EntryChange, EntryDraft};
-use crate::membership::{Member, MemberState};
+use crate::membership::{Identity, Member, MemberState};
 use crate::rendezvous::choose_member;
 use crate::replica::{ClientRequest, EditOrigin, EditSource};
 use crate::tables::{Author, Tables, Trouble};
-use crate::zone::ZoneSet;
+use crate::zone::{Change, RecordType, Zone, ZoneSet};
 
 /// How long tombstones are kept. After that, a removal no longer wins over a concurrent undo or addition of the same row.
 const TOMBSTONE_MS: u64 = 400 * 24 * 3600 * 1000;
@@ -42,15 +42,44 @@ impl NodeState {
         EntryDraft::new(zones, self.tables.clone(), author, are_all_upgraded)
     }
 
-    /// A member that is down counts with the release that it last ran, unless it is active at another address.
     fn are_all_upgraded(&self) -> bool {
+        !self.is_rejoining() && self.unreached().is_empty() && self.member_lacking(Identity::is_extended).is_none()
+    }
+
+    /// A member that would misread observations and CHECK records. Members that this node has not reached since its start count
+    /// as such, unless the cluster uses them already.
+    pub(super) fn member_without_observations(&self) -> Option<String> {
+        let is_in_use = || self.replica.served().iter().any(|zone| zone.has_observations() || zone.has_checks());
+        let is_unsure = self.is_rejoining() || !self.unreached().is_empty();
+        let unknown = || self.facts.peers.first().filter(|_| is_unsure && !is_in_use()).map(ToString::to_string);
+        self.member_lacking(Identity::supports_observations).map(str::to_owned).or_else(unknown)
+    }
+
+    /// A member that is down counts with the release that it last ran, unless it is active at another address.
+    fn member_lacking(&self, supports: fn(&Identity) -> bool) -> Option<&str> {
         let roster = self.membership.roster();
         let is_back = |name: &str| roster.iter().any(|other| other.state.is_active() && other.identity.name == name);
-        let holds_up = |member: &Member| {
-            !member.identity.is_extended()
+        let holds_up = |member: &&Member| {
+            !supports(&member.identity)
                 && (member.state.is_active() || !member.is_forgotten() && !is_back(&member.identity.name))
         };
-        !self.is_rejoining() && self.unreached().is_empty() && !roster.iter().any(holds_up)
+        roster.iter().find(holds_up).map(|member| member.identity.name.as_str())
+    }
+
+    /// Refuses changes that add CHECK records or observations while a member would misread them.
+    pub(super) fn refuses_new_forms(&self, changes: &[Change]) -> Option<CommandError> {
+        let is_new = |change: &Change| match change {
+            Change::Add(record) => record.rtype == RecordType::CHECK,
+            Change::AddDefault(key) => key.rtype == RecordType::CHECK,
+            Change::Observe(change) => !change.add.is_empty(),
+            _ => false,
+        };
+        changes.iter().any(is_new).then(|| self.member_without_observations()).flatten().map(CommandError::OldMember)
+    }
+
+    /// The same for the content of a new zone.
+    pub(super) fn refuses_new_zone(&self, content: &Zone) -> Option<CommandError> {
+        content.has_checks().then(|| self.member_without_observations()).flatten().map(CommandError::OldMember)
     }
 }
 

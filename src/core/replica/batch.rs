@@ -15,6 +15,11 @@ const MAX_FLOOR: u64 = 1 << 56;
 /// The most bytes of each text in an [`EditSource`], so that a small edit still fits a datagram.
 pub const MAX_SOURCE_TEXT: usize = 128;
 
+/// The note of an edit that only changes observations. It is stored.
+const OBSERVATION: &str = "observation";
+/// The beginning of the note of an edit that changes the address records of an alias. It is stored.
+const LEGACY_ALIAS: &str = "addresses of ";
+
 /// The estimated memory for a record besides its name and data.
 const KEY_OVERHEAD: usize = 48;
 
@@ -127,6 +132,31 @@ impl EditSource {
     /// An edit without further information.
     pub fn new(origin: EditOrigin) -> EditSource {
         EditSource { origin, who: String::new(), node: String::new(), note: String::new(), request: None }
+    }
+
+    /// The source of an edit that only changes observations.
+    pub fn observation() -> EditSource {
+        EditSource { note: OBSERVATION.to_owned(), ..EditSource::new(EditOrigin::System) }
+    }
+
+    /// The source of an edit that changes the A and AAAA records in which earlier releases keep the addresses of an alias.
+    pub fn legacy_alias(target: &Name) -> EditSource {
+        EditSource { note: format!("{LEGACY_ALIAS}{target}"), ..EditSource::new(EditOrigin::System) }
+    }
+
+    /// Whether it is [`EditSource::observation`].
+    pub fn is_observation(&self) -> bool {
+        self.origin == EditOrigin::System && self.note == OBSERVATION
+    }
+
+    /// Whether it is [`EditSource::legacy_alias`].
+    pub fn is_legacy_alias(&self) -> bool {
+        self.origin == EditOrigin::System && self.note.starts_with(LEGACY_ALIAS)
+    }
+
+    /// Whether the edit changes no written record, in either of these ways. Users do not see it.
+    pub fn is_derived(&self) -> bool {
+        self.is_observation() || self.is_legacy_alias()
     }
 
     /// The same with this note, if the person has given none.

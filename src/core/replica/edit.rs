@@ -71,8 +71,10 @@ impl ZoneState {
             self.prepare_change(change, &owners, &mut batch, &mut requested);
         }
         for change in edit.changes {
-            if let Change::SignBy(plan) = change {
-                self.sign_by(plan, &mut batch);
+            match change {
+                Change::SignBy(plan) => self.sign_by(plan, &mut batch),
+                Change::Observe(change) => self.observe(change, &owners, &mut batch),
+                _ => {}
             }
         }
         self.retire_placeholder(&mut batch, &mut requested);
@@ -179,7 +181,11 @@ impl ZoneState {
             }
             Change::Soa(soa) => batch.soa = self.soa.difference(soa),
             // [`ZoneState::resolve`] has replaced these changes.
-            Change::AddDefault(_) | Change::RemoveRrset { .. } | Change::RemoveOwner { .. } | Change::SignBy(_) => {}
+            Change::AddDefault(_)
+            | Change::RemoveRrset { .. }
+            | Change::RemoveOwner { .. }
+            | Change::SignBy(_)
+            | Change::Observe(_) => {}
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Cause, HistoryEntry, HistoryPage, HistoryWalk, Unreachable, VersionHash};
+use super::{Cause, HistoryEntry, HistoryPage, HistoryWalk, Unreachable, VersionHash, remove_former_alias_addresses};
 use crate::zone::{Rdata, RecordKey, RecordType, Zone, ZoneDelta, served_serial};
 
 /// The number of versions that a search remembers. One of them is probably a version that another member has served
@@ -51,9 +51,11 @@ pub struct MissingVersion {
 pub fn find_version(
     served: Option<&Zone>,
     wanted: VersionName,
-    history: impl FnMut(Option<u64>) -> Result<HistoryPage, String>,
+    mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, String>,
 ) -> Result<FoundVersion, MissingVersion> {
-    find_latest(served, |name| name.hash == wanted.hash, history)
+    let mut found = find_latest(served, |name| name.hash == wanted.hash, &mut history)?;
+    remove_former_alias_addresses(&mut found.zone, |older_than| history(older_than).ok());
+    Ok(found)
 }
 
 /// Like [`find_version`], for the newest version whose name matches.
@@ -109,7 +111,9 @@ impl<F: Fn(VersionName) -> bool> Search<F> {
             }
             match (&entry.cause, &entry.delta) {
                 (Cause::Created(_), _) => records_of(zone).for_each(|key| note(&mut self.added, key, serial)),
-                (_, Some(delta)) => added_by(delta).for_each(|key| note(&mut self.added, key, serial)),
+                (_, Some(delta)) if !entry.is_derived() => {
+                    added_by(delta).for_each(|key| note(&mut self.added, key, serial))
+                }
                 _ => {}
             }
         }

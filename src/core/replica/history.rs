@@ -178,6 +178,16 @@ impl SnapshotChange {
 }
 
 impl HistoryEntry {
+    /// Whether it changed only observations. Such entries serve IXFR, and the store joins old ones without their delta.
+    pub fn is_observation(&self) -> bool {
+        matches!(&self.cause, Cause::Edit(made) if made.source.is_observation())
+    }
+
+    /// Whether it changed no written record, so that users do not see it.
+    pub fn is_derived(&self) -> bool {
+        matches!(&self.cause, Cause::Edit(made) if made.source.is_derived())
+    }
+
     /// The entry for a zone that is created, deleted or replaced by another incarnation, with up to `limit` bytes of
     /// records.
     pub(super) fn transition(
@@ -308,6 +318,11 @@ impl HistoryWalk {
                 let empty = || Zone::new(entry.zone.clone(), delta.before.clone(), serial);
                 let undone = delta.undo(self.zone.get_or_insert_with(empty), serial);
                 undone.map_err(|_| Unreachable::Broken(entry.after.unwrap_or(serial)))?;
+            }
+            (_, None) if entry.is_observation() => {
+                if let (Some(zone), Some(serial)) = (&mut self.zone, entry.before) {
+                    zone.set_soa(zone.soa().clone(), serial);
+                }
             }
             (_, None) => {
                 let serial = entry.after.or(entry.before).unwrap_or_default();

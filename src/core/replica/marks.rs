@@ -8,11 +8,14 @@
 //!
 //! A zone that the cluster signs has its plan in a mark at the apex. So each version is signed alike on all nodes, whatever
 //! else they know. If members without contact have changed the plan, the merged zone has the plans of both.
+//!
+//! Observations ([`crate::observation`]) are marks at the name that they concern. Only [`crate::zone::Change::Observe`] changes them.
 
+use super::owner_cache::OwnerCache;
 use super::owner_state::{LiveRecord, OwnerState};
 use super::state::ZoneState;
 use super::{Batch, Replica, packed};
-use crate::zone::{Name, Rdata, RecordKey, RecordType, Zone};
+use crate::zone::{Name, ObservationChange, Rdata, RecordKey, RecordType, Zone, is_observation_mark};
 
 /// The longest rdata of any record.
 const MAX_RDATA: usize = u16::MAX as usize;
@@ -44,7 +47,14 @@ pub fn signing_plans(zone: &Zone) -> Vec<Vec<u8>> {
 impl OwnerState {
     /// The marks of removed records, each with the type and the rdata of its record.
     pub(super) fn marks(&self) -> impl Iterator<Item = (&LiveRecord, RecordType, &[u8])> {
-        self.all_marks().filter(|(_, rtype, _)| *rtype != RecordType::RESERVED)
+        let is_observation = |mark: &LiveRecord| is_observation_mark(RecordType::RESERVED, &mark.rdata);
+        self.all_marks().filter(move |(mark, rtype, _)| *rtype != RecordType::RESERVED && !is_observation(mark))
+    }
+
+    /// The marks with observations.
+    pub(super) fn observations(&self) -> Vec<Rdata> {
+        let marks = self.all_marks().map(|(mark, ..)| &mark.rdata);
+        marks.filter(|mark| is_observation_mark(RecordType::RESERVED, mark)).cloned().collect()
     }
 
     /// The marks with the plans of a signed zone.
@@ -109,6 +119,19 @@ impl ZoneState {
         if self.stamps(&new).is_empty() {
             batch.adds.push(new);
         }
+    }
+
+    /// Adds a change of observations to a batch.
+    pub(super) fn observe(&self, change: &ObservationChange, owners: &OwnerCache<'_>, batch: &mut Batch) {
+        let key =
+            |mark: &Rdata| RecordKey { owner: change.owner.clone(), rtype: RecordType::RESERVED, rdata: mark.clone() };
+        let is_valid = |mark: &&Rdata| is_observation_mark(RecordType::RESERVED, mark);
+        let repeated = change.add.iter().filter(|mark| !change.remove.contains(mark));
+        for key in change.remove.iter().chain(repeated).filter(is_valid).map(key) {
+            let dots: Vec<_> = owners.stamps(&key).iter().map(|stamp| stamp.dot).collect();
+            batch.removes.extend((!dots.is_empty()).then_some((key, dots)));
+        }
+        batch.adds.extend(change.add.iter().filter(is_valid).map(key));
     }
 
     /// The mark that removing a record leaves; `None` if the record was never declared or is marked already. The

@@ -6,10 +6,9 @@
 //! - Conflicts between concurrent edits: `statements`; for zones that are signed elsewhere, `whole`.
 //! - The additions and removals of a deployment: `declare` and `marks`.
 //! - Configuration changes in the history: `decided`.
-//! - The edits that skip the addresses of aliases: `spared_addresses`.
+//! - Aliases in a cluster with members of earlier releases: `legacy_aliases` and `spared_addresses`.
 //! - The migration from earlier store formats: `format_3`.
 
-mod aliases;
 mod batch;
 mod catalog;
 mod catalog_draft;
@@ -28,6 +27,7 @@ mod history;
 mod id;
 mod incarnations;
 mod inspect;
+mod legacy_aliases;
 mod listing;
 mod log;
 mod marks;
@@ -64,7 +64,6 @@ mod wanted;
 mod whole;
 mod zone_replica;
 
-pub use aliases::{AliasNote, AliasTarget, addresses_at, alias_notes, following_edit, without_alias_addresses};
 pub use batch::{
     Batch, BatchError, ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT, MAX_TTL, SoaChange, TtlWrite,
 };
@@ -84,10 +83,11 @@ pub use found_version::{FoundVersion, MissingVersion, VersionName, find_version}
 pub use history::{Authorship, Cause, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, HistoryWalk, Unreachable};
 pub use id::{ActorId, Dot, Hlc, IncarnationId, Stamp};
 pub use inspect::{ShadowRule, Shadowed, Standing};
+pub use legacy_aliases::{AliasNote, alias_notes, remove_former_alias_addresses, without_alias_addresses};
 pub use marks::signing_plans;
 pub use notes::{ZoneNote, rrset_notes, zone_notes};
 pub use packed::{is_added_since, is_bound_to_declaration, is_declared};
-pub use persist::{Facts, FileNote, STORE_FORMAT, SavedZone, StoredState, Write, WriteSet};
+pub use persist::{Facts, FileNote, LastEdits, STORE_FORMAT, SavedZone, StoredState, Write, WriteSet};
 pub use placeholder::{NO_SERVER, no_server};
 pub use points::VersionHash;
 pub use replica::{Changed, Replica, Summary, check_content, check_receivable};
@@ -95,7 +95,6 @@ pub use rivals::{Rival, Stated};
 pub use root::ChangeNumber;
 pub use serial_search::{UnusableSerial, find_serial};
 pub use short_deps::DepsBase;
-pub use spared_addresses::is_following;
 pub use stage::{DropRefused, StageError, Staged, StagedGroup};
 pub use state::{ApplyError, ZoneState};
 pub use statements::{LiveStatement, StatedRrset};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ActorId, Batch, HistoryEntry, HistoryHead, IncarnationId, StateChunks};
+use super::{ActorId, Batch, HistoryEntry, HistoryHead, IncarnationId, StateChunks, VersionHash};
 use crate::zone::{Name, ZoneDelta};
 
 /// The format of the rows that this version writes. It rises when an older version could misread them.
@@ -126,6 +126,9 @@ pub struct Facts {
     pub peers: Vec<SocketAddr>,
 }
 
+/// For each history that ends with observations: the serial and the version before them.
+pub type LastEdits = Vec<(Name, (u64, VersionHash))>;
+
 /// The contents of a store at the start.
 #[derive(Clone, Debug, Default)]
 pub struct StoredState {
@@ -135,6 +138,8 @@ pub struct StoredState {
     pub zones: Vec<SavedZone>,
     /// The end of the history of each name.
     pub histories: Vec<(Name, HistoryHead)>,
+    /// The versions before the latest observations.
+    pub last_edits: LastEdits,
     /// The notes about zone files.
     pub file_notes: Vec<FileNote>,
     /// For a store without a cluster's zones: the members that the node had before it lost its previous store. They are

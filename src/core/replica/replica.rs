@@ -132,6 +132,7 @@ impl Replica {
         let catalog_id = genesis.incarnation();
         let (mut catalog, mut zones, mut alarms) = (ZoneReplica::new(genesis.clone(), true), BTreeMap::new(), vec![]);
         let heads: BTreeMap<Name, HistoryHead> = saved.histories.into_iter().collect();
+        let last_edits: BTreeMap<Name, _> = saved.last_edits.into_iter().collect();
         let mut unreadable = BTreeMap::new();
         for zone in saved.zones {
             let incarnation = zone.incarnation;
@@ -144,8 +145,8 @@ impl Replica {
                 let state = state.map_err(|error| error.to_string())?;
                 let is_told = |head: &&HistoryHead| head.incarnation == Some(incarnation) && incarnation != catalog_id;
                 let head = heads.get(state.zone()).filter(is_told);
-                let told = head.map(|head| &head.version);
-                Ok(Some(ZoneReplica::load(zone, state, incarnation == catalog_id, told)))
+                let (told, last_edit) = (head.map(|head| &head.version), last_edits.get(state.zone()).copied());
+                Ok(Some(ZoneReplica::load(zone, state, incarnation == catalog_id, told, last_edit)))
             };
             // A panic over one zone costs no other, but without the catalog there is none.
             let restored = if incarnation == catalog_id { restore() } else { catch(restore).and_then(|result| result) };

@@ -178,7 +178,7 @@ impl<'s> EditDraft<'s> {
             }
             Change::Soa(_) => self.soa = Some(step.clone()),
             // The batch gets it from the edit.
-            Change::SignBy(_) => {}
+            Change::SignBy(_) | Change::Observe(_) => {}
         }
         Ok(())
     }

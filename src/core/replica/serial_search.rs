@@ -91,6 +91,8 @@ impl SerialSearch {
         let was_whole = self.is_at_whole_zone();
         self.walk.back(entry)?;
         let is_safe = match &entry.cause {
+            // The observations of that time are not kept.
+            Cause::Edit(_) if entry.delta.is_none() => false,
             Cause::Edit(made) => made.serial > self.wanted,
             // A new version of a whole zone has nothing in common with the one before.
             Cause::Switched(_) => was_whole && self.is_at_whole_zone(),

@@ -1,18 +1,11 @@
-//! The addresses that only the cluster changes, because they follow an alias.
+//! Keeps edits from changing the address records of aliases in their legacy form ([`super::legacy_aliases`]). Without notes
+//! about such aliases it does nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::{Batch, EditOrigin, EditSource, SoaChange};
-use crate::zone::{Change, Name, RecordKey, RecordType};
-
-/// The beginning of an edit's note, if the edit only follows the target of an alias.
-pub(super) const FOLLOWING: &str = "addresses of ";
-
-/// Whether an edit only follows the target of an alias. People do not count it as a change.
-pub fn is_following(source: &EditSource) -> bool {
-    source.origin == EditOrigin::System && source.note.starts_with(FOLLOWING)
-}
+use super::{Batch, SoaChange};
+use crate::zone::{Change, Name, RecordKey, RecordType, address_in};
 
 /// The addresses that only their aliases change, by the names that have them.
 #[derive(Debug, Default)]
@@ -26,7 +19,7 @@ impl SparedAddresses {
 
     /// The batch of an edit without changes of these addresses, unless it removes their alias. `None` if nothing is left.
     pub(super) fn spare(&self, mut batch: Batch) -> Option<Batch> {
-        if self.0.is_empty() || is_following(&batch.source) {
+        if self.0.is_empty() || batch.source.is_derived() {
             return Some(batch);
         }
         let is_alias = |key: &&RecordKey| key.rtype == RecordType::ALIAS;
@@ -62,14 +55,5 @@ impl SparedAddresses {
             Change::Remove(key) => !self.has(key),
             _ => true,
         });
-    }
-}
-
-/// The address in a record. `None` for other types.
-pub(super) fn address_in(rtype: RecordType, rdata: &[u8]) -> Option<IpAddr> {
-    match rtype {
-        RecordType::A => Some(IpAddr::from(<[u8; 4]>::try_from(rdata).ok()?)),
-        RecordType::AAAA => Some(IpAddr::from(<[u8; 16]>::try_from(rdata).ok()?)),
-        _ => None,
     }
 }

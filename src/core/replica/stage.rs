@@ -117,7 +117,7 @@ impl Replica {
     /// Creates the batch of an edit without staging it.
     pub fn preview(&self, origin: &Name, request: &EditRequest<'_>) -> Result<Option<Batch>, StageError> {
         let zone = self.serving(origin).ok_or(StageError::NoSuchZone)?;
-        let terms = terms_as_seen(zone, request.mode);
+        let terms = terms_as_seen(zone, request.mode, 0);
         let request = EditRequest { mode: terms.as_ref().map_or(request.mode, EditMode::OnTerms), ..request.clone() };
         let batch = zone.state().prepare(&request, zone.next_dot(ActorId([0; 16])), self.hlc)?;
         Ok(batch.and_then(|batch| self.spared_addresses(zone.snapshot()).spare(batch)))
@@ -250,7 +250,8 @@ impl Replica {
         let mut scratch = (requests.len() > 1).then(|| Scratch::new(zone.state()));
         for request in requests {
             let time = hlc.next(wall_ms);
-            let terms = terms_as_seen(zone, request.mode);
+            let observed = made.iter().all(|batch: &Arc<Batch>| batch.source.is_derived()).then_some(made.len());
+            let terms = observed.and_then(|observed| terms_as_seen(zone, request.mode, observed as u32));
             let mode = terms.as_ref().map_or(request.mode, EditMode::OnTerms);
             let request = &EditRequest { mode, ..request.clone() };
             let batch = match &mut scratch {
@@ -345,11 +346,13 @@ impl Replica {
     }
 }
 
-/// The terms of a client that has seen everything but new addresses of aliases. `None` if they are as it wrote them.
-fn terms_as_seen(zone: &ZoneReplica, mode: EditMode<'_>) -> Option<EditTerms> {
+/// The terms of a client that has seen everything but later observations, of which `staged` precede its edit in the same write.
+/// `None` if they are as it wrote them.
+fn terms_as_seen(zone: &ZoneReplica, mode: EditMode<'_>, staged: u32) -> Option<EditTerms> {
     let EditMode::OnTerms(terms) = mode else { return None };
-    let expect = terms.expect.filter(|_| zone.snapshot().has_aliases())?;
-    Some(EditTerms { expect: Some(zone.as_seen(expect)), ..terms.clone() })
+    let expected = terms.expect.filter(|expected| zone.snapshot().is_unedited_since(*expected))?;
+    let served = zone.as_seen(expected).wrapping_add(staged);
+    (served != expected).then(|| EditTerms { expect: Some(served), ..terms.clone() })
 }
 
 /// A 64-bit serial above `last`. It is served as `wanted` if that is newer; otherwise it is the next one.

@@ -383,6 +383,7 @@ impl ZoneState {
     }
 
     fn count_in(&mut self, owner: &Name, live: &OwnerState, shadowed: usize) {
+        self.served.set_observation_marks(owner, live.observations());
         self.records += live.record_count();
         self.drift.lost += live.lost().count();
         if let Some(block) = self.served.block(owner.as_wire()).filter(|block| self.is_live(block)) {

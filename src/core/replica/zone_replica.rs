@@ -8,7 +8,6 @@ use super::log::Log;
 use super::points::{Points, VersionHash};
 use super::quarantine::Quarantine;
 use super::scratch::try_batch;
-use super::spared_addresses::is_following;
 use super::state::{ApplyError, ZoneState};
 use super::{Authorship, Batch, Cause, Digest, Dot, SavedZone, StateChunks, VersionVector, Write};
 use crate::zone::{DeltaRecorder, Name, Zone, served_serial};
@@ -62,6 +61,8 @@ pub struct ZoneReplica {
     steps: Vec<SnapshotChange>,
     /// The most bytes of records in one of them.
     step_bytes: usize,
+    /// The serial and the version after the last edit of written records, if observations have followed it.
+    last_edit: Option<(u64, VersionHash)>,
 }
 
 impl ZoneReplica {
@@ -81,19 +82,23 @@ impl ZoneReplica {
             hidden,
             steps: Vec::new(),
             step_bytes: DEFAULT_ENTRY_BYTES,
+            last_edit: None,
         }
     }
 
     /// Restores an incarnation from the store: the checkpoint, then the journal. `told` is the last version in the
-    /// history; later batches are recorded.
+    /// history; later batches are recorded. `last_edit` is the last one in it that no observation made.
     pub fn load(
         saved: SavedZone,
         state: ZoneState,
         hidden: bool,
         told: Option<&VersionVector>,
+        last_edit: Option<(u64, VersionHash)>,
     ) -> (ZoneReplica, Vec<String>) {
         let mut replica = ZoneReplica::new(state, hidden);
         let contained = saved.checkpoint.as_ref().map_or(0, |(position, _)| *position);
+        // A checkpoint can contain edits that a crash kept from the history.
+        replica.last_edit = last_edit.filter(|_| told.is_some_and(|told| told.includes(replica.state.version())));
         replica.checkpointed = contained;
         replica.next_position = contained;
         // This node may have served any stored version, and a member may have served another content under the same
@@ -131,6 +136,7 @@ impl ZoneReplica {
             }
             kept.push((position, batch));
         }
+        replica.last_edit.take_if(|_| told.is_none_or(|told| !replica.state.version().includes(told)));
         replica.publish();
         kept.sort_by_key(|(position, _)| *position);
         kept.into_iter().for_each(|(position, batch)| replica.log.push(position, batch));
@@ -344,13 +350,9 @@ impl ZoneReplica {
         Some((batch, batch.serial))
     }
 
-    /// The serial that a client expects, or the one served if only the addresses of aliases have changed since.
+    /// The serial that a client expects, or the one served if only observations have followed it.
     pub(super) fn as_seen(&self, expected: u32) -> u32 {
-        let served = served_serial(self.state.serial());
-        let since = served.wrapping_sub(expected) as usize;
-        let newest = self.log.newest().take(since);
-        let has_only_followed = newest.filter(|batch| is_following(&batch.source)).count() == since;
-        if has_only_followed { served } else { expected }
+        if self.snapshot.is_unedited_since(expected) { served_serial(self.state.serial()) } else { expected }
     }
 
     /// Pairs of recent batches that two nodes made for the same request.
@@ -392,6 +394,9 @@ impl ZoneReplica {
     /// Publishes after the whole state was replaced, and records the difference.
     fn publish_and_record(&mut self) {
         let before = self.snapshot.clone();
+        if before.version() != self.state.served().version() || !before.has_same_content(self.state.served()) {
+            self.last_edit = None;
+        }
         self.publish();
         let mut recorder = DeltaRecorder::new(self.step_bytes);
         recorder.zones(Some(&before), Some(&self.snapshot));
@@ -409,17 +414,22 @@ impl ZoneReplica {
             return;
         }
         let after = self.state.served();
+        self.last_edit =
+            batch.source.is_derived().then(|| self.last_edit.unwrap_or((before.serial(), before.version())));
         if touched.binary_search(self.state.zone()).is_err() {
             touched.push(self.state.zone().clone());
         }
         let mut recorder = DeltaRecorder::new(self.step_bytes);
         touched.iter().for_each(|owner| recorder.node(before.get(owner.as_wire()), after.get(owner.as_wire())));
+        touched.iter().for_each(|owner| recorder.observations(owner, before, after));
         self.steps.push(SnapshotChange::new(Cause::Edit(Authorship::by(batch)), before, after, recorder));
     }
 
     /// Makes the present state the snapshot. Returns the serial if it is known to have another content elsewhere.
     fn publish(&mut self) -> Option<u64> {
-        self.snapshot = Arc::new(self.state.served().clone());
+        let mut snapshot = self.state.served().clone();
+        snapshot.set_last_edit(self.last_edit);
+        self.snapshot = Arc::new(snapshot);
         self.quarantine.remove_arrived(self.state.version());
         self.note_own_point()
     }

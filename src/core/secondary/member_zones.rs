@@ -42,7 +42,7 @@ pub struct CatalogUpdate {
     pub awaited: Vec<(Name, Name)>,
     /// The zones whose content is reset, regardless of its serial (RFC 9432 §5.6).
     pub renewed: Vec<Name>,
-    /// The zones that belong to another consumed catalog, as observations of [`NoteKind::Member`].
+    /// The zones that belong to another consumed catalog, as notes of [`NoteKind::Member`].
     pub taken: Vec<String>,
     /// Such observations that do not matter any more.
     pub outdated: Vec<String>,

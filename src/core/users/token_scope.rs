@@ -84,6 +84,9 @@ pub enum ScopeError {
 impl TokenScope {
     /// The scope that permits the change of one RRset.
     pub fn for_record(zone: &Name, owner: &Name, rtype: RecordType) -> TokenScope {
+        if rtype == RecordType::CHECK {
+            return TokenScope::Edit(vec![zone.clone()]);
+        }
         let limits = RecordLimits::of_rrset(owner.clone(), rtype);
         TokenScope::Records(RecordsScope { zones: vec![zone.clone()], limits })
     }

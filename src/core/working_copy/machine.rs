@@ -426,7 +426,7 @@ impl WorkingCopy {
         // a later one.
         let is_late = saved.arrival == Arrival::Found && !may_shrink;
         let served = self.served(saved.origin());
-        let compared_with = served.as_ref().filter(|_| is_late).map(|served| served.version());
+        let compared_with = served.as_ref().filter(|_| is_late).map(|served| served.edited_version());
         let expect = None;
         let command =
             Command::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with, expect, source });

@@ -2,7 +2,7 @@
 
 use super::Text;
 use crate::master::Marker;
-use crate::zone::{Change, RecordKey, RecordType, Zone, is_cut_short, records_lost, serial_gt};
+use crate::zone::{Change, RecordKey, RecordType, Zone, is_cut_short, records_lost, serial_gt, served_serial};
 
 /// The changes in a text.
 #[derive(Debug)]
@@ -51,5 +51,5 @@ pub(super) fn soa_signature(zone: &Zone) -> Option<&[u8]> {
 
 /// The marker in the file of a zone.
 pub fn marker_of(zone: &Zone) -> Marker {
-    Marker { serial: zone.soa().serial, version: zone.version() }
+    Marker { serial: served_serial(zone.edited_serial()), version: zone.edited_version() }
 }

@@ -29,7 +29,13 @@ impl WorkingCopy {
             (origin.clone(), FileEvent::Served { before })
         };
         let gone = before.iter().filter(|zone| is_replicated(zone) && self.served(zone.origin()).is_none());
-        let is_news = |zone: &&Arc<Zone>| !before.get(zone.origin()).is_some_and(|old| Arc::ptr_eq(old, zone));
+        // Observations do not concern the file.
+        let is_observed = |old: &Zone, new: &Zone| {
+            new.edited_version() != new.version() && new.edited_version() == old.edited_version()
+        };
+        let is_news = |zone: &&Arc<Zone>| {
+            !before.get(zone.origin()).is_some_and(|old| Arc::ptr_eq(old, zone) || is_observed(old, zone))
+        };
         let news = self.zones.iter().filter(|zone| is_replicated(zone)).filter(is_news);
         let has_new_settings = self.zones.get(&catalog_name()).is_some_and(|catalog| is_news(&catalog));
         let is_concerned =

@@ -1,7 +1,10 @@
 //! ALIAS records (TYPE65401, also named ANAME): a name has the addresses of another one, where a CNAME may not stand. Only servers
 //! that know them answer with these addresses, so a zone from elsewhere lacks them.
 
-use super::{Name, NameEntry, RecordType, Zone};
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use super::{Name, NameEntry, Rdata, RecordKey, RecordType, Zone};
 
 /// A name that has the addresses of another one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -21,13 +24,41 @@ impl NameEntry<'_> {
         let target = rrset.rdatas().find_map(|rdata| Name::from_wire(rdata).ok())?;
         Some(Alias { owner: self.name(), target, ttl: rrset.ttl })
     }
+
+    /// The addresses in its A and AAAA records.
+    pub fn addresses(self) -> BTreeSet<IpAddr> {
+        let rrsets = [RecordType::A, RecordType::AAAA].into_iter().filter_map(|rtype| self.get(rtype));
+        rrsets.flat_map(|rrset| rrset.rdatas().filter_map(move |rdata| address_in(rrset.rtype, rdata))).collect()
+    }
+}
+
+/// The address in a record. `None` for other types than A and AAAA.
+pub fn address_in(rtype: RecordType, rdata: &[u8]) -> Option<IpAddr> {
+    match rtype {
+        RecordType::A => Some(IpAddr::from(<[u8; 4]>::try_from(rdata).ok()?)),
+        RecordType::AAAA => Some(IpAddr::from(<[u8; 16]>::try_from(rdata).ok()?)),
+        _ => None,
+    }
+}
+
+/// The A or AAAA record with an address.
+pub fn address_record(owner: &Name, address: IpAddr) -> RecordKey {
+    let (rtype, rdata) = match address {
+        IpAddr::V4(address) => (RecordType::A, Rdata::new(address.octets().as_slice())),
+        IpAddr::V6(address) => (RecordType::AAAA, Rdata::new(address.octets().as_slice())),
+    };
+    RecordKey { owner: owner.clone(), rtype, rdata }
 }
 
 impl Zone {
-    /// All aliases in the zone.
+    /// Whether some name has an ALIAS record.
+    pub fn has_aliases(&self) -> bool {
+        !self.aliases.is_empty()
+    }
+
+    /// All aliases in the zone, in canonical order.
     pub fn aliases(&self) -> impl Iterator<Item = Alias> {
-        let nodes = self.has_aliases().then(|| self.iter()).into_iter().flatten();
-        nodes.filter_map(NameEntry::alias)
+        self.aliases.iter().filter_map(|owner| self.get(owner.as_wire())?.alias())
     }
 
     /// The aliases without any address.
@@ -45,7 +76,7 @@ impl Zone {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::zone::{Rdata, Record, Soa};
+    use crate::zone::{Record, Soa};
 
     #[test]
     fn aliases_and_those_without_an_address_are_found() {

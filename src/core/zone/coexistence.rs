@@ -17,12 +17,12 @@ pub fn beside_cname(owner: &Name, types: impl IntoIterator<Item = RecordType>) -
     let mut others: Vec<String> = types.into_iter().filter(apart).map(|rtype| rtype.to_string()).collect();
     others.sort();
     let stand = others.join(", ");
-    (!others.is_empty()).then(|| {
-        format!(
-            "{owner} has a CNAME and other data ({stand}); a CNAME must be the only \
-        record"
-        )
-    })
+    let advice = match others.iter().any(|rtype| rtype == "SOA") {
+        true => ", so at the zone apex use an ALIAS record instead",
+        false => "",
+    };
+    (!others.is_empty())
+        .then(|| format!("{owner} has a CNAME and other data ({stand}); a CNAME must be the only record{advice}"))
 }
 
 /// The error for an owner that has a DNAME and is delegated to name servers (RFC 6672 §2.3). That may be at the apex only.

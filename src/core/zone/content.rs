@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Name, Rdata, Record, RecordKey, RecordType};
+use super::{Name, ObservationChange, Rdata, Record, RecordKey, RecordType};
 
 /// The start of authority of a zone (RFC 1035 §3.3.13).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -115,6 +115,8 @@ pub enum Change {
     },
     /// Let the cluster sign the zone by this plan, and no longer by those that the zone has now.
     SignBy(Vec<u8>),
+    /// Replace observations. Only nodes request it.
+    Observe(Box<ObservationChange>),
 }
 
 impl Change {
@@ -126,6 +128,7 @@ impl Change {
             Change::Ttl { owner, .. } | Change::RemoveRrset { owner, .. } | Change::RemoveOwner { owner } => {
                 Some(owner)
             }
+            Change::Observe(change) => Some(&change.owner),
             Change::Soa(_) | Change::SignBy(_) => None,
         }
     }
@@ -136,7 +139,7 @@ impl Change {
             Change::Add(record) => Some(record.rtype),
             Change::Remove(key) | Change::AddDefault(key) => Some(key.rtype),
             Change::Ttl { rtype, .. } | Change::RemoveRrset { rtype, .. } => Some(*rtype),
-            Change::RemoveOwner { .. } | Change::SignBy(_) => None,
+            Change::RemoveOwner { .. } | Change::SignBy(_) | Change::Observe(_) => None,
             Change::Soa(_) => Some(RecordType::SOA),
         }
     }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Block, Name, NameEntry, Rdata, Record, RecordType, Rrset, RrsetBuf, Soa, Zone};
+use super::{Block, Name, NameEntry, Rdata, Record, RecordType, Rrset, RrsetBuf, Soa, Zone, is_observation_mark};
 
 /// The estimated memory for a record besides its name and data: type, TTL, lengths, pointers.
 const RECORD_OVERHEAD: usize = 48;
@@ -46,6 +46,11 @@ impl ZoneDelta {
         let mut records: Vec<(&Record, bool)> = gone.chain(self.removed.iter().map(|record| (record, true))).collect();
         // The sort is stable: at each owner, newer records are removed before older ones are restored.
         records.sort_by(|(a, _), (b, _)| a.owner.as_wire().cmp(b.owner.as_wire()));
+        let (marks, records): (Vec<_>, Vec<_>) =
+            records.into_iter().partition(|(record, _)| is_observation_mark(record.rtype, &record.rdata));
+        for of_owner in marks.chunk_by(|(a, _), (b, _)| a.owner == b.owner) {
+            undo_observations(zone, &of_owner[0].0.owner, of_owner);
+        }
         for of_owner in records.chunk_by(|(a, _), (b, _)| a.owner == b.owner) {
             let owner = &of_owner[0].0.owner;
             if !undo_owner(zone, owner, of_owner) {
@@ -65,6 +70,19 @@ impl ZoneDelta {
     pub fn changes_soa(&self) -> bool {
         !self.before.is_same_but_serial(&self.after)
     }
+}
+
+/// Only deltas of observations have their marks. So those of the zone need not match, and are exact only between such deltas.
+fn undo_observations(zone: &mut Zone, owner: &Name, records: &[(&Record, bool)]) {
+    let mut marks: BTreeSet<Rdata> = zone.observation_marks(owner).iter().cloned().collect();
+    for (record, returns) in records {
+        if *returns {
+            marks.insert(record.rdata.clone());
+        } else {
+            marks.remove(&record.rdata);
+        }
+    }
+    zone.set_observation_marks(owner, marks.into_iter().collect());
 }
 
 /// Undoes the changes at one owner. Returns `false` if they do not match the zone.
@@ -129,6 +147,12 @@ impl DeltaRecorder {
                 self.rrset(owner, None, Some(new));
             }
         }
+    }
+
+    /// Records the differences of a name's observation marks.
+    pub fn observations(&mut self, owner: &Name, before: &Zone, after: &Zone) {
+        let marks = |zone: &Zone| RrsetBuf::new(RecordType::RESERVED, 0, zone.observation_marks(owner));
+        self.rrset(owner.as_wire(), Some(marks(before).as_rrset()), Some(marks(after).as_rrset()));
     }
 
     /// Records all differences between two versions.

@@ -42,6 +42,7 @@ fn the_golden_records() {
         RemoveRrset { owner: owner.clone(), rtype: RecordType::A },
         RemoveOwner { owner },
         SignBy(b"a plan".to_vec()),
+        Observe(Box::new(super::ObservationChange { owner: Name::root(), remove: Vec::new(), add: vec![Rdata::new([0, 0, 2, 0].as_slice())] })),
     });
     golden.check();
 }

@@ -29,6 +29,10 @@ impl OrderedNames {
         self.chunks.is_empty()
     }
 
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Name> {
+        self.chunks.iter().flat_map(|chunk| chunk.iter())
+    }
+
     /// Adds or removes a name.
     pub(super) fn set(&mut self, name: &Name, present: bool) {
         if self.is_empty() && !present {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::canonical_order::canonical_key;
 use super::name_entry::{Block, BlockWriter, NameEntry, in_order};
+use super::observations::ObservationMarks;
 use super::ordered_names::OrderedNames;
 use super::rrset::RrsetBuf;
 use super::table::{NameSlot, NameTable};
@@ -33,8 +34,15 @@ pub struct Zone {
     /// The number of names below the apex with NS, and of names with DNAME. While it is zero, no name is occluded.
     cuts: usize,
     wildcards: usize,
-    /// The number of names with ALIAS records.
-    aliases: usize,
+    /// The owners of ALIAS records.
+    pub(super) aliases: OrderedNames,
+    /// The owners of CHECK records.
+    pub(super) checks: OrderedNames,
+    pub(super) observations: ObservationMarks,
+    /// The serial and the version after the last edit, if observations have followed it.
+    pub(super) last_edit: Option<(u64, [u8; 8])>,
+    /// The zone that this one is derived from.
+    pub(super) written: Option<Arc<Zone>>,
     /// Owners of NSEC records, in order; empty in an unsigned zone.
     nsec: OrderedNames,
     /// The NSEC3PARAM record that names the NSEC3 chain in use, if any.
@@ -131,11 +139,6 @@ impl Zone {
     /// Whether some name in the zone is a zone cut or has a DNAME, so that names below may be occluded.
     pub fn has_cuts(&self) -> bool {
         self.cuts > 0
-    }
-
-    /// Whether some name has an ALIAS record.
-    pub fn has_aliases(&self) -> bool {
-        self.aliases > 0
     }
 
     /// Whether some owner starts with `*`.
@@ -289,7 +292,7 @@ impl Zone {
 
     /// Sets the version; see [`Zone::version`].
     pub fn set_version(&mut self, version: [u8; 8]) {
-        self.version = version;
+        (self.version, self.last_edit) = (version, None);
     }
 
     /// Replaces the SOA. `serial` replaces the serial in it.
@@ -314,6 +317,7 @@ impl Zone {
     pub(crate) fn as_written(&self) -> Zone {
         let mut zone = self.clone();
         zone.set_version([0; 8]);
+        zone.observations = ObservationMarks::default();
         for block in self.blocks().filter(|block| !block.extra().is_empty()) {
             let rrsets: Vec<Rrset<'_>> = block.rrsets().collect();
             let bare = (!rrsets.is_empty()).then(|| Block::new(block.owner(), &rrsets, b""));
@@ -360,7 +364,12 @@ impl Zone {
         self.record_count = self.record_count - old.records + new.records;
         self.cuts = self.cuts - old.cuts + new.cuts;
         self.wildcards = self.wildcards - old.wildcards + new.wildcards;
-        self.aliases = self.aliases - old.aliases + new.aliases;
+        if old.alias != new.alias {
+            self.aliases.set(&Name::from_valid_wire(owner), new.alias);
+        }
+        if old.check != new.check {
+            self.checks.set(&Name::from_valid_wire(owner), new.check);
+        }
         if old.nsec != new.nsec {
             self.nsec.set(&Name::from_valid_wire(owner), new.nsec);
         }
@@ -437,7 +446,8 @@ impl Zone {
             match rrset.rtype {
                 RecordType::NS if below_apex => tally.cuts = 1,
                 RecordType::DNAME => tally.cuts = 1,
-                RecordType::ALIAS => tally.aliases = 1,
+                RecordType::ALIAS => tally.alias = true,
+                RecordType::CHECK => tally.check = true,
                 RecordType::NSEC => tally.nsec = true,
                 RecordType::NSEC3 => tally.nsec3 = self.is_in_nsec3_chain(Some(rrset)),
                 _ => {}
@@ -473,7 +483,11 @@ impl ZoneNodes {
             record_count: 0,
             cuts: 0,
             wildcards: 0,
-            aliases: 0,
+            aliases: OrderedNames::default(),
+            checks: OrderedNames::default(),
+            observations: ObservationMarks::default(),
+            last_edit: None,
+            written: None,
             nsec: OrderedNames::default(),
             nsec3_param: None,
             nsec3: OrderedNames::default(),
@@ -502,7 +516,12 @@ impl ZoneNodes {
         zone.record_count += tally.records;
         zone.cuts += tally.cuts;
         zone.wildcards += tally.wildcards;
-        zone.aliases += tally.aliases;
+        if tally.alias {
+            zone.aliases.set(&Name::from_valid_wire(owner), true);
+        }
+        if tally.check {
+            zone.checks.set(&Name::from_valid_wire(owner), true);
+        }
         if tally.nsec {
             self.nsec.push(Name::from_valid_wire(owner));
         }
@@ -531,7 +550,8 @@ struct ZoneTally {
     records: usize,
     cuts: usize,
     wildcards: usize,
-    aliases: usize,
+    alias: bool,
+    check: bool,
     nsec: bool,
     nsec3: bool,
 }

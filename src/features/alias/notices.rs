@@ -1,12 +1,14 @@
 //! Notices about ALIAS records.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::{Duration, UNIX_EPOCH};
 
 use tokio::time::{Instant, sleep};
 
 use super::state::AliasFeature;
-use crate::replica::{AliasNote, AliasTarget, addresses_at, alias_notes, following_zones};
+use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
+use crate::replica::{AliasNote, alias_notes, following_zones};
 use crate::text::span;
 use crate::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet};
 
@@ -35,20 +37,42 @@ pub(crate) fn all_foreign_aliases(zones: &ZoneSet) -> Vec<String> {
 }
 
 fn has_address(zone: &Zone, owner: &Name) -> bool {
-    let node = zone.get(owner.as_wire());
-    [RecordType::A, RecordType::AAAA].into_iter().any(|rtype| node.is_some_and(|node| node.get(rtype).is_some()))
+    zone.get(owner.as_wire()).is_some_and(|entry| !NameAddresses::of(zone, entry).primary.is_empty())
+}
+
+/// The observation of an alias, or the equivalent of its legacy form. `notes` are those of its zone.
+fn observed(zone: &Zone, alias: &Alias, notes: &BTreeMap<Name, AliasNote>) -> Option<AliasObservation> {
+    let Some(note) = notes.get(&alias.owner) else { return zone.alias_observation(alias) };
+    let mut addresses = zone.get(alias.owner.as_wire())?.addresses();
+    addresses.retain(|address| note.addresses.contains(address));
+    Some(AliasObservation { target: note.target.clone(), state: note.state, addresses })
+}
+
+/// The addresses that a name has by its alias.
+pub(crate) fn alias_addresses(zones: &ZoneSet, zone: &Zone, alias: &Alias) -> BTreeSet<IpAddr> {
+    addresses_by(zone, alias, &alias_notes(zones, zone.origin()))
+}
+
+fn addresses_by(zone: &Zone, alias: &Alias, notes: &BTreeMap<Name, AliasNote>) -> BTreeSet<IpAddr> {
+    let primary = zone.get(alias.owner.as_wire()).map(|entry| NameAddresses::of(zone, entry));
+    match primary.filter(|_| !notes.contains_key(&alias.owner)) {
+        Some(addresses) => addresses.from_alias,
+        None => observed(zone, alias, notes).map(|it| it.addresses).unwrap_or_default(),
+    }
 }
 
 /// The problem with the target of an alias, if there is one. `now` is the time since 1970.
-fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasNote, now: Duration) -> Option<String> {
+fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasObservation, now: Duration) -> Option<String> {
     // An alias that has just been made is told to its author, to whom "for 0s" says nothing.
     let lasting = |since_s: u64| {
         let time = now.saturating_sub(Duration::from_secs(since_s));
         (time >= Duration::from_secs(10)).then(|| span(time))
     };
     let is_served = has_address(zone, owner);
-    let last = |until: &str| {
-        if is_served { format!("its last addresses are served{until}") } else { "it has no address".to_owned() }
+    let last = |until: &str| match (is_served, note.addresses.is_empty()) {
+        (true, false) => format!("its last addresses are served{until}"),
+        (true, true) => "only its own address records are served".to_owned(),
+        (false, _) => "it has no address".to_owned(),
     };
     if note.target != *target {
         return None; // It was about a former target, and the new one is being looked up.
@@ -69,13 +93,10 @@ fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasNote, n
 
 /// The addresses of the aliases in a version of a zone, as comments below its text.
 pub(crate) fn alias_comments(zones: &ZoneSet, zone: &Zone) -> String {
-    let notes = alias_notes(zones, zone.origin()).into_values();
-    let comments = notes.filter_map(|note| {
-        let node = zone.get(note.owner.as_wire())?;
-        let target = node.alias()?.target;
-        let own = addresses_at(node).into_iter().filter(|address| note.addresses.contains(address));
-        let own: Vec<String> = own.map(|address| address.to_string()).collect();
-        let owner = &note.owner;
+    let notes = alias_notes(zones, zone.origin());
+    let comments = zone.aliases().filter_map(|alias| {
+        let own: Vec<String> = addresses_by(zone, &alias, &notes).iter().map(IpAddr::to_string).collect();
+        let Alias { owner, target, .. } = alias;
         (!own.is_empty()).then(|| format!("; {owner} has the addresses of {target} now: {}\n", own.join(", ")))
     });
     comments.collect()
@@ -88,14 +109,14 @@ impl AliasFeature {
         let with = zones.iter().filter(|zone| zone.has_aliases() && !zone.is_hidden());
         with.flat_map(|zone| {
             let notes = alias_notes(&zones, zone.origin());
-            let of = |alias: Alias| self.alias_problem(&zones, zone, &alias, notes.get(&alias.owner)?);
+            let of = |alias: Alias| self.alias_problem(&zones, zone, &alias, &observed(zone, &alias, &notes)?);
             zone.aliases().filter_map(of).take(MAX_TOLD).collect::<Vec<_>>()
         })
         .collect()
     }
 
     /// The problem with an alias's target, and the reason if it is not resolved externally.
-    fn alias_problem(&self, zones: &ZoneSet, zone: &Zone, alias: &Alias, note: &AliasNote) -> Option<String> {
+    fn alias_problem(&self, zones: &ZoneSet, zone: &Zone, alias: &Alias, note: &AliasObservation) -> Option<String> {
         let problem = problem(zone, alias, note, UNIX_EPOCH.elapsed().unwrap_or_default())?;
         let resolver = self.resolver.get().filter(|_| zones.find(alias.target.as_wire()).is_none());
         let why = resolver.and_then(|resolver| resolver.reason_for_own_answer(&alias.target, RecordType::A));
@@ -117,19 +138,19 @@ impl AliasFeature {
             let zones = self.cluster.zones.load().zones().clone();
             let Some(zone) = zones.get(origin).filter(|_| !added.is_empty()) else { return Vec::new() };
             let notes = alias_notes(&zones, origin);
+            let alias_at = |owner: &Name| zone.get(owner.as_wire()).and_then(|node| node.alias());
             let is_open = |owner: &&Name| {
-                let target = zone.get(owner.as_wire()).and_then(|node| node.alias()).map(|alias| alias.target);
-                let is_known =
-                    |note: &AliasNote| Some(&note.target) == target.as_ref() && note.state != AliasTarget::Answers;
-                !has_address(zone, owner) && !notes.get(*owner).is_some_and(is_known)
+                let Some(alias) = alias_at(owner) else { return false };
+                let observation = observed(zone, &alias, &notes).filter(|it| it.target == alias.target);
+                observation.is_none_or(|it| it.state == AliasTarget::Answers && !has_address(zone, owner))
             };
             if began.elapsed() < LOOK_TIME && added.iter().any(|owner| is_open(&owner)) {
                 sleep(LOOK_AGAIN).await;
                 continue;
             }
             let told = added.iter().filter(|owner| !has_address(zone, owner)).map(|owner| {
-                let alias = zone.get(owner.as_wire()).and_then(|node| node.alias());
-                let problem = alias.and_then(|alias| self.alias_problem(&zones, zone, &alias, notes.get(owner)?));
+                let problem =
+                    alias_at(owner).and_then(|it| self.alias_problem(&zones, zone, &it, &observed(zone, &it, &notes)?));
                 problem.unwrap_or_else(|| format!("{owner} has no address yet; `grapevine status` warns if that lasts"))
             });
             return told.collect();

@@ -1,4 +1,4 @@
-//! Maps zones to their signed versions, which are served to clients.
+//! Maps the written zones to their derived and signed versions, which are served to clients.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -8,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::dnssec::{PlanSource, Signer, SigningKeys};
 use crate::encryption::KeySealer;
+use crate::observation::DerivedZones;
 use crate::ports::Published;
 use crate::replica::signing_plans;
 
@@ -25,17 +26,17 @@ pub(crate) fn source(sealer: &Arc<KeySealer>) -> PlanSource {
 /// The zones as served to clients. They follow `zones` from now on.
 pub(crate) fn served(zones: &Published, signing: Arc<Signer>) -> Arc<Published> {
     let served = Arc::new(Published::default());
-    let (signed_zones, known) = (Arc::clone(&served), Mutex::new(None));
+    let (signed_zones, state) = (Arc::clone(&served), Mutex::new((None, DerivedZones::default())));
     zones.follow(move |snapshot| {
         let decisions = snapshot.state().decisions();
-        let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
+        let (known, derived) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
         if !known.as_ref().is_some_and(|known| Arc::ptr_eq(known, decisions)) {
             let texts: Vec<String> = decisions.tables().all::<SigningKeys>().map(|keys| keys.plan.clone()).collect();
             signing.set_plans(signing.read(&texts).into_iter().flatten().collect());
             *known = Some(Arc::clone(decisions));
         }
         let before = signing.failed();
-        signed_zones.publish_snapshot(snapshot.with_zones(signing.signed_zones(snapshot.zones())));
+        signed_zones.publish_snapshot(snapshot.with_zones(signing.signed_zones(&derived.of(snapshot.zones()))));
         for zone in signing.failed().iter().filter(|zone| !before.contains(zone)) {
             tracing::error!(%zone, "the program fails to sign this zone, which is a bug; all others are served as usual");
         }

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use axum::extract::State;
 
-use crate::cluster::{Cluster, Component, Parts, Permissions};
+use crate::cluster::{Cluster, Component, Parts, Permissions, ServedZones};
 use crate::features::devices::DevicesFeature;
 use crate::resolver::ResolverSlot;
 use crate::serve::ClientAnswers;
 
 pub(crate) struct ExplainFeature {
     pub(super) cluster: Cluster,
+    pub(super) served: ServedZones,
     pub(super) answers: ClientAnswers,
     pub(super) resolver: Arc<ResolverSlot>,
     pub(super) permissions: Arc<Permissions>,
@@ -23,6 +24,7 @@ impl Component for ExplainFeature {
     fn new(parts: &mut Parts) -> ExplainFeature {
         ExplainFeature {
             cluster: parts.get(),
+            served: parts.get(),
             answers: parts.get(),
             resolver: parts.get(),
             permissions: parts.component(),

@@ -14,9 +14,9 @@ use crate::admin::{ApiError, Caller, parse_question};
 use crate::answer::{Deferred, Match, PolicyEffect, PolicyRule, TraceStep, trace};
 use crate::blocking::{POLICY_ZONE, group_of, list_of};
 use crate::cluster::{EditIndex, edits_of};
+use crate::features::alias::alias_addresses;
 use crate::features::history::BlamedRecord;
 use crate::node::{Inspection, InspectionResult};
-use crate::replica::alias_notes;
 use crate::resolution::CachedAnswer;
 use crate::zone::{MAX_NAME, Name, RecordType};
 
@@ -93,7 +93,7 @@ pub(crate) async fn explain(
         if steps.len() >= MAX_STEPS || steps.iter().any(|step| step.name == name) {
             break;
         }
-        let traced = trace(&shared.cluster.zones.load(), &name, rtype);
+        let traced = trace(&shared.served.0.load(), &name, rtype);
         for step in traced {
             // An alias, even one in a zone that the caller may read, can lead to any name.
             let is_withheld = match &step.zone {
@@ -199,7 +199,7 @@ impl ExplainFeature {
         rtype: RecordType,
         client: Option<IpAddr>,
     ) -> (String, Option<PolicyRule>) {
-        match trace(&self.cluster.zones.load(), name, rtype).first() {
+        match trace(&self.served.0.load(), name, rtype).first() {
             Some(step) if step.zone.is_some() => (describe(step, rtype).2, None),
             _ => {
                 let step = self.outside_step(name.clone(), rtype, client, (true, true));
@@ -257,9 +257,9 @@ impl ExplainFeature {
     /// The ALIAS target that a name's addresses come from.
     fn followed(&self, zone: &Name, owner: &Name) -> Option<Name> {
         let zones = self.cluster.zones.load();
-        let note = alias_notes(&zones, zone).remove(owner)?;
-        let alias = zones.get(zone)?.get(owner.as_wire())?.alias()?;
-        (!note.addresses.is_empty()).then_some(alias.target)
+        let zone = zones.get(zone)?;
+        let alias = zone.get(owner.as_wire())?.alias()?;
+        (!alias_addresses(&zones, zone, &alias).is_empty()).then_some(alias.target)
     }
 
     /// A step outside the cluster's zones. All but the first are CNAME targets from upstreams. `is_subject` says

@@ -1,7 +1,5 @@
 //! Handlers for a zone's history: log, older versions, rollback and blame.
 
-use std::sync::Arc;
-
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
@@ -16,7 +14,7 @@ use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::{blocking, delta_lines, difference, versions};
 use crate::master::{record_to_text, render};
 use crate::node::{CommandError, Inspection, InspectionResult};
-use crate::replica::{HistoryEntry, HistoryPage, is_following, without_alias_addresses};
+use crate::replica::{HistoryEntry, HistoryPage};
 use crate::zone::catalog_name;
 
 use super::state::{Ctx, HistoryFeature};
@@ -163,8 +161,8 @@ pub(crate) async fn show(
     };
     let zones = shared.cluster.zones.load().zones().clone();
     blocking(move || {
-        let comments = alias_comments(&zones, &zone);
-        let zone = without_alias_addresses(&zones, &Arc::new(zone));
+        let current = zones.get(&origin).filter(|current| current.serial() == zone.serial());
+        let comments = current.map(|current| alias_comments(&zones, current)).unwrap_or_default();
         let text = String::from_utf8_lossy(&render(&zone, None)).into_owned() + &comments;
         Json(VersionReport { origin, serial: zone.soa().serial, records: zone.record_count(), text })
     })
@@ -259,7 +257,7 @@ pub(crate) async fn blame(
 }
 
 impl HistoryFeature {
-    /// Reads the entries that users count as changes. Address updates of an alias are skipped.
+    /// Reads the entries that users count as changes.
     pub(crate) async fn read_changes(
         &self,
         zone: Option<&Name>,
@@ -271,9 +269,7 @@ impl HistoryFeature {
             let page = self.cluster.read_history(zone, older_than, limit.max(1)).await?;
             older_than = page.entries.last().map(|(number, _)| *number);
             let listed = self.listed_for_policy_zone(&page.entries).await?;
-            let is_change = |(number, entry): &(u64, HistoryEntry)| {
-                !listed.contains(number) && !entry.cause.made().is_some_and(|made| is_following(&made.source))
-            };
+            let is_change = |(number, _): &(u64, HistoryEntry)| !listed.contains(number);
             let (count, before) = (page.entries.len(), found.entries.len());
             found.entries.extend(page.entries.into_iter().filter(is_change));
             found.more = page.more || found.entries.len() > limit;

@@ -234,6 +234,7 @@ mod tests {
             problems: Vec::new(),
             warnings: Vec::new(),
             disk_fault: None,
+            without_observations: None,
             health_score: 0,
             at_ms: 65_000,
             members: states.iter().enumerate().map(member).collect(),

@@ -44,7 +44,7 @@ impl ZonesFeature {
             let Some(served) = self.cluster.zones.load().get(&origin).cloned() else {
                 return Err(self.permissions.needs_editor(caller, &origin, "the creation"));
             };
-            let (compared_with, of, text) = (Some(served.version()), rights.clone(), declare.content.clone());
+            let (compared_with, of, text) = (Some(served.edited_version()), rights.clone(), declare.content.clone());
             let content = blocking(move || Box::new(of.own_part(&served, &text))).await?;
             let trial = Declare { content, compared_with, dry_run: true, wait: None, ..declare.clone() };
             let worked_out = match self.guard.submit(caller, Command::Declare(trial.clone()), patience).await? {

@@ -31,13 +31,13 @@ impl ZonesFeature {
         Err(ApiError::new(StatusCode::CONFLICT, message))
     }
 
-    /// Refuses an edit whose expected serial is not the served one.
+    /// Refuses an edit if the zone was edited after the expected serial.
     pub(super) fn check_serial(&self, zone: &Name, expect: Option<u32>) -> Result<(), CommandError> {
         let Some(expected) = expect else { return Ok(()) };
-        match self.cluster.zones.load().get(zone).map(|zone| zone.soa().serial) {
+        match self.cluster.zones.load().get(zone) {
             None => Err(CommandError::NoSuchZone(zone.clone())),
-            Some(served) if served != expected => Err(CommandError::Outdated { zone: zone.clone(), expected, served }),
-            Some(_) => Ok(()),
+            Some(served) if served.is_unedited_since(expected) => Ok(()),
+            Some(served) => Err(CommandError::Outdated { zone: zone.clone(), expected, served: served.soa().serial }),
         }
     }
 }

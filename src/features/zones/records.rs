@@ -370,5 +370,6 @@ fn change(change: &Change) -> String {
         Change::RemoveRrset { owner, rtype } => format!("- {owner} IN {rtype}"),
         Change::RemoveOwner { owner } => format!("- {owner}"),
         Change::SignBy(_) => "~ signatures".to_owned(),
+        Change::Observe(_) => "~ observations".to_owned(),
     }
 }

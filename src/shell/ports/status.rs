@@ -99,6 +99,7 @@ mod tests {
             problems: Vec::new(),
             warnings: Vec::new(),
             disk_fault: None,
+            without_observations: None,
             health_score: 0,
             at_ms,
             members,

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::dnssec::Signer;
+use crate::observation::derive;
 use crate::ports::HistoryRequest;
 use crate::replica::{HistoryPage, HistoryQuery, Unreachable, UnusableSerial, find_serial};
 use crate::zone::{Name, Zone};
@@ -36,8 +37,10 @@ impl ServedVersions {
     pub fn with_serial(&self, served: &Zone, serial: u32) -> Option<Zone> {
         // The history has no signatures of ours. They are made again.
         let plain = if served.signer().is_some() { Some(self.signed.plain(served)?) } else { None };
-        let earlier = self.find(plain.as_deref().unwrap_or(served), serial)?;
-        self.signed.earlier(served, earlier)
+        let derived = plain.unwrap_or_else(|| Arc::new(served.clone()));
+        // It has written records and observations, from which the earlier version is derived again.
+        let earlier = self.find(derived.derived_from().unwrap_or(&derived), serial)?;
+        self.signed.earlier(served, Arc::unwrap_or_clone(derive(&Arc::new(earlier), Some(&derived))))
     }
 
     fn find(&self, served: &Zone, serial: u32) -> Option<Zone> {

@@ -2,6 +2,9 @@
 //!
 //! The log is limited by age, by bytes in all, and by entries of each zone. New entries push out the oldest ones, a few
 //! at a time, so that no write takes long.
+//!
+//! Entries of observations do not count against these limits, so they never push out an edit. The newest ones of each zone are
+//! kept for IXFR. Older ones lose their deltas, and successive ones are joined into one.
 
 use redb::{
     Database, ReadTransaction, ReadableDatabase, ReadableTable, ReadableTableMetadata, StorageError, Table, TableError,
@@ -12,11 +15,18 @@ use serde::{Deserialize, Serialize};
 use super::commit::{CommitError, Rows};
 use super::rows::{HISTORY, HISTORY_HEADS, HISTORY_OF, META, META_HISTORY, RowError, RowKey};
 use crate::codec;
-use crate::replica::{Converted, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery};
+use crate::replica::{Converted, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, LastEdits};
 use crate::zone::Name;
 
 /// The number of old entries that one new entry can remove. The log shrinks faster than it grows.
 const TRIM_AT_ONCE: usize = 8;
+/// The number of a zone's observations that keep their deltas. A secondary that lacks more gets the whole zone.
+const KEPT_OBSERVATIONS: usize = 256;
+/// The most bytes of an observation's entry with its delta, as stored.
+const OBSERVATION_BYTES: usize = 64 << 10;
+/// The values in the index for an observation with its delta, and for older ones that are joined. No row is that short.
+const OBSERVATION: u64 = 1;
+const JOINED: u64 = 0;
 /// The most bytes of entries, as stored, in one answer. The client asks again for more.
 const PAGE_BYTES: usize = 4 << 20;
 
@@ -87,20 +97,61 @@ impl<'t> HistoryTables<'t> {
         let mut totals = totals(meta, &self.log)?;
         let number = totals.next;
         let mut row = encode(number, entry);
-        if row.len() as u64 > self.retention.bytes && entry.delta.is_some() {
-            // The entry is larger than the whole log may be.
+        let is_observation = entry.is_observation();
+        let most = if is_observation { OBSERVATION_BYTES as u64 } else { self.retention.bytes };
+        if row.len() as u64 > most && entry.delta.is_some() {
             let (zone, cause) = (entry.zone.clone(), entry.cause.clone());
             row = encode(number, &HistoryEntry { zone, cause, delta: None, ..*entry });
         }
         self.log.insert(number, row.as_slice())?;
-        self.index.insert((zone, number), row.len() as u64)?;
         totals.next += 1;
-        totals.bytes += row.len() as u64;
-        let entries = before.map_or(0, |row| row.entries) + 1;
+        let mut entries = before.map_or(0, |row| row.entries);
+        if is_observation {
+            self.index.insert((zone, number), OBSERVATION)?;
+            self.join_oldest_observation(zone)?;
+        } else {
+            self.index.insert((zone, number), row.len() as u64)?;
+            totals.bytes += row.len() as u64;
+            entries += 1;
+        }
         self.set_head(zone, &HeadRow { head: head.clone(), entries })?;
         self.trim(&mut totals, zone, entry.at_ms)?;
         set_totals(meta, &totals)?;
         Ok(())
+    }
+
+    /// Drops the delta of the observation that is no longer among the newest, and joins it with the one before.
+    fn join_oldest_observation(&mut self, zone: &[u8]) -> Result<(), CommitError> {
+        let (mut found, mut previous) = (None, None);
+        let (mut older, mut kept) = (self.index.range((zone, 0)..=(zone, u64::MAX))?.rev(), 0);
+        while let Some((key, kind)) = older.next().transpose()?.filter(|(_, kind)| kind.value() != JOINED) {
+            kept += usize::from(kind.value() == OBSERVATION);
+            if kept > KEPT_OBSERVATIONS {
+                found = Some(key.value().1);
+                previous =
+                    older.next().transpose()?.filter(|(_, kind)| kind.value() == JOINED).map(|(key, _)| key.value().1);
+                break;
+            }
+        }
+        drop(older);
+        let Some(number) = found else { return Ok(()) };
+        self.index.insert((zone, number), JOINED)?;
+        // A damaged entry stays until it is too old.
+        let Some(entry) = self.entry(number)? else { return Ok(()) };
+        let mut joined = HistoryEntry { delta: None, removed: 0, added: 0, ..entry };
+        if let Some(previous) = previous
+            && let Some(first) = self.entry(previous)?.filter(|first| first.after == joined.before)
+        {
+            joined.before = first.before;
+            self.log.remove(previous)?;
+            self.index.remove((zone, previous))?;
+        }
+        self.log.insert(number, encode(number, &joined).as_slice())?;
+        Ok(())
+    }
+
+    fn entry(&self, number: u64) -> Result<Option<HistoryEntry>, CommitError> {
+        Ok(self.log.get(number)?.and_then(|row| decode(number, row.value()).ok()))
     }
 
     fn trim(&mut self, totals: &mut Totals, zone: &[u8], now_ms: u64) -> Result<(), CommitError> {
@@ -135,7 +186,6 @@ impl<'t> HistoryTables<'t> {
 
     fn remove(&mut self, totals: &mut Totals, number: u64) -> Result<(), CommitError> {
         let Some(row) = self.log.remove(number)?.map(|row| row.value().to_vec()) else { return Ok(()) };
-        totals.bytes = totals.bytes.saturating_sub(row.len() as u64);
         let zone = match decode(number, &row) {
             Ok(entry) => entry.zone.as_wire().to_vec(),
             Err(error) => {
@@ -144,7 +194,10 @@ impl<'t> HistoryTables<'t> {
                 zone
             }
         };
-        self.index.remove((zone.as_slice(), number))?;
+        if self.index.remove((zone.as_slice(), number))?.is_some_and(|kind| kind.value() <= OBSERVATION) {
+            return Ok(());
+        }
+        totals.bytes = totals.bytes.saturating_sub(row.len() as u64);
         if let Some(row) = self.head(&zone)? {
             let row = HeadRow { entries: row.entries.saturating_sub(1), ..row };
             if row.entries == 0 && row.head.incarnation.is_none() {
@@ -204,7 +257,9 @@ fn count(log: &Rows<'_, u64>) -> Result<Totals, StorageError> {
     let mut totals = Totals::default();
     for row in log.iter()? {
         let (number, row) = row?;
-        totals = Totals { next: number.value() + 1, bytes: totals.bytes + row.value().len() as u64 };
+        let (number, row) = (number.value(), row.value());
+        let is_counted = !decode(number, row).is_ok_and(|entry| entry.is_observation());
+        totals = Totals { next: number + 1, bytes: totals.bytes + if is_counted { row.len() as u64 } else { 0 } };
     }
     Ok(totals)
 }
@@ -253,6 +308,31 @@ pub(super) fn heads(transaction: &ReadTransaction) -> Result<Vec<(Name, HistoryH
         }
     }
     Ok(heads)
+}
+
+/// For each of these histories that ends with observations: the serial and the version before them, if they are still known.
+pub(super) fn last_edits(
+    transaction: &ReadTransaction,
+    heads: &[(Name, HistoryHead)],
+) -> Result<LastEdits, redb::Error> {
+    if heads.is_empty() {
+        return Ok(Vec::new());
+    }
+    let (log, index, mut found) = (transaction.open_table(HISTORY)?, transaction.open_table(HISTORY_OF)?, Vec::new());
+    for (name, _) in heads {
+        let zone = name.as_wire();
+        for (age, row) in index.range((zone, 0)..=(zone, u64::MAX))?.rev().enumerate() {
+            let (key, kind) = row?;
+            if kind.value() > OBSERVATION {
+                let (number, is_followed) = (key.value().1, age > 0);
+                let edit =
+                    if is_followed { log.get(number)?.and_then(|row| decode(number, row.value()).ok()) } else { None };
+                found.extend(edit.and_then(|edit| Some((name.clone(), (edit.after?, edit.version)))));
+                break;
+            }
+        }
+    }
+    Ok(found)
 }
 
 /// Replaces all entries of an earlier format by converted ones, and returns their number. A damaged entry stays as it

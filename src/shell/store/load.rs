@@ -40,7 +40,15 @@ fn read(database: &Database) -> Result<StoredState, Damage> {
     read_journal(&transaction, &mut zones)?;
     let histories = super::history::heads(&transaction)?;
     let (facts, file_notes) = (read_facts(&transaction)?, read_file_notes(&transaction)?);
-    Ok(StoredState { facts, zones: zones.into_values().collect(), histories, file_notes, former_peers: Vec::new() })
+    let last_edits = super::history::last_edits(&transaction, &histories)?;
+    Ok(StoredState {
+        facts,
+        zones: zones.into_values().collect(),
+        histories,
+        last_edits,
+        file_notes,
+        former_peers: Vec::new(),
+    })
 }
 
 fn read_facts(transaction: &ReadTransaction) -> Result<Facts, Damage> {

@@ -73,7 +73,7 @@ pub(super) fn for_each_table<D: ForEachTable>(done: &mut D) -> Result<(), D::Err
 pub(super) const META_HISTORY: &str = "history";
 /// [`crate::replica::HistoryEntry`]s of all zones by number, compressed.
 pub(super) const HISTORY: TableDefinition<'static, u64, &'static [u8]> = TableDefinition::new("history");
-/// The numbers of a zone's entries, by its name in wire form, each with its row's length.
+/// The numbers of a zone's entries, by its name in wire form, each with its row's length, or with 0 or 1 for an observation.
 pub(super) const HISTORY_OF: TableDefinition<'static, (&'static [u8], u64), u64> =
     TableDefinition::new("history of zones");
 /// The first entry of a zone's history, by its name in wire form.

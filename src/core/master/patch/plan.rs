@@ -66,7 +66,8 @@ impl Plan {
                 | Change::AddDefault(_)
                 | Change::RemoveRrset { .. }
                 | Change::RemoveOwner { .. }
-                | Change::SignBy(_) => continue,
+                | Change::SignBy(_)
+                | Change::Observe(_) => continue,
             };
             let key = (owner, rtype);
             let ttl_in = |zone: &Zone| Some(zone.get(key.0.as_wire())?.get(key.1)?.ttl);

@@ -9,7 +9,7 @@ use crate::master::char_string::write_quoted;
 use crate::master::lexer::Lexer;
 use crate::master::name_text::write_name;
 use crate::zone::rdata::{Field, fields};
-use crate::zone::{Name, RecordType, receivable};
+use crate::zone::{CheckRecord, Name, RecordType, receivable};
 
 /// Appends rdata in presentation form. Names in `origin` are written relative to it.
 pub(in crate::master) fn write(rtype: RecordType, rdata: &[u8], origin: Option<&Name>, out: &mut String) {
@@ -60,6 +60,9 @@ fn write_known(rtype: RecordType, rdata: &[u8], origin: Option<&Name>, out: &mut
     let parts: Vec<(Field, Range<usize>)> = fields(rtype, rdata).ok()?;
     if rtype == RecordType::NXT {
         return historic::write_nxt(rdata, origin, out);
+    }
+    if rtype == RecordType::CHECK {
+        return write!(out, "{}", CheckRecord::from_rdata(rdata)?).ok();
     }
     for (index, (field, range)) in parts.into_iter().enumerate() {
         let bytes = &rdata[range];

@@ -5,7 +5,7 @@ use super::{TextError, address_prefix, bitmap, gateway, hip, historic, location,
 use crate::master::lexer::Token;
 use crate::master::ttl::parse_ttl;
 use crate::zone::rdata::{Field, check, shape};
-use crate::zone::{Name, Rdata, RecordType, receivable};
+use crate::zone::{CheckRecord, Name, Rdata, RecordType, receivable};
 
 /// Reads the tokens after a record's type.
 pub(in crate::master) fn read(rtype: RecordType, tokens: &[Token<'_>], origin: &Name) -> Result<Rdata, TextError> {
@@ -31,6 +31,8 @@ pub(in crate::master) fn read_into(
         generic(&mut reader, wire)?;
     } else if rtype == RecordType::NXT {
         historic::read_nxt(&mut reader, wire)?;
+    } else if rtype == RecordType::CHECK {
+        health_check(&mut reader, wire)?;
     } else {
         for &field in shape(rtype) {
             let result = read_field(field, rtype, &mut reader, wire);
@@ -63,6 +65,16 @@ fn with_example(rtype: RecordType, error: TextError) -> TextError {
         _ => return error,
     };
     TextError { message: format!("{}, as in {rtype} {example}", error.message).into(), ..error }
+}
+
+/// The words of a CHECK record. They may be quoted, as tools do that treat it like TXT.
+fn health_check(reader: &mut RdataReader<'_, '_>, wire: &mut Vec<u8>) -> Result<(), TextError> {
+    let at = reader.peek().map(|token| token.at);
+    let words: Vec<&[u8]> = std::iter::from_fn(|| reader.token_if(|_| true)).map(|token| token.text).collect();
+    let record = String::from_utf8_lossy(&words.join(&b' ')).parse::<CheckRecord>();
+    let record = record.map_err(|error| TextError { at, message: error.to_string().into() })?;
+    wire.extend_from_slice(record.to_rdata().as_wire());
+    Ok(())
 }
 
 /// `\# length hex` (RFC 3597 §5).

@@ -8,7 +8,7 @@ use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
 use crate::replica::{ActorId, Declaration, Declared, Stated};
-use crate::zone::{Name, catalog_name, is_cut_short, records_lost};
+use crate::zone::{Name, Zone, catalog_name, is_cut_short, records_lost};
 
 impl Edits {
     /// Answers a declaration that is refused or a dry run. Gives back any other, to be carried out.
@@ -71,6 +71,12 @@ impl NodeState {
         self.replica.catalog().of(zone).next().is_none()
     }
 
+    /// Checks that a zone could be created with this content.
+    pub(super) fn may_create(&self, content: &Zone) -> Result<(), CommandError> {
+        self.replica.may_create(content).map_err(|error| refusal(error, content.origin()))?;
+        self.refuses_new_zone(content).map_or(Ok(()), Err)
+    }
+
     /// What a declaration states, if its client waits for members.
     fn stated_by(&self, declare: &Declare) -> Stated {
         let zone = self.replica.serving(declare.content.origin()).filter(|_| declare.wait.is_some());
@@ -84,7 +90,7 @@ impl NodeState {
     fn try_declaration(&self, declare: &Declare) -> Result<Applied, CommandError> {
         let zone = declare.content.origin();
         let (changed, detail) = if self.is_new(zone) {
-            self.replica.may_create(&declare.content).map_err(|error| refusal(error, zone))?;
+            self.may_create(&declare.content)?;
             (true, created())
         } else {
             let declared = self.declare(declare, ActorId([0; 16]), 0)?;
@@ -96,13 +102,14 @@ impl NodeState {
     /// Works out a declaration of a zone that exists.
     pub(super) fn declare(&self, declare: &Declare, actor: ActorId, wall_ms: u64) -> Result<Declared, CommandError> {
         let (content, source) = (&declare.content, self.signed(&declare.source));
-        let version = self.replica.serving(content.origin()).map(|zone| zone.state().version().hash());
+        let version = self.replica.serving(content.origin()).map(|zone| zone.snapshot().edited_version());
         if declare.compared_with.is_some() && declare.compared_with != version {
             return Err(CommandError::HasChanged(content.origin().clone()));
         }
         let declaration = Declaration { content, prune: declare.prune, expect: declare.expect, source: &source };
         let declared = self.replica.declare(&declaration, actor, wall_ms);
         let declared = declared.map_err(|error| refusal(error, content.origin()))?;
+        self.refuses_new_forms(&declared.changes).map_or(Ok(()), Err)?;
         let lost = records_lost(&declared.changes);
         let records = self.replica.serving(content.origin()).map_or(0, |zone| zone.snapshot().record_count());
         if is_cut_short(lost, records) && !declare.may_shrink {

@@ -49,13 +49,13 @@ impl Edits {
         let actor = state.actor();
         let (mut waiters, mut contents, mut common) = (Vec::new(), Vec::new(), None);
         for (zone, Creation { ticket, content, source }) in creations {
-            match state.replica.may_create(&content) {
+            match state.may_create(&content) {
                 Ok(()) => {
                     common.get_or_insert(source);
                     contents.push(*content);
                     waiters.push(Waiter { ticket, zone, changed: true });
                 }
-                Err(error) => self.done(state, ticket, Err(refusal(error, &zone))),
+                Err(error) => self.done(state, ticket, Err(error)),
             }
         }
         let Some(source) = common.map(|source| state.signed(&source)) else { return };

@@ -232,6 +232,7 @@ impl Draft<'_> {
         deployed: &BTreeSet<Name>,
     ) -> Result<(), CommandError> {
         let zone = content.origin().clone();
+        self.state.refuses_new_zone(content).map_or(Ok(()), Err)?;
         let drafted = self.state.replica.draft_creation(catalog, std::slice::from_ref(content), deployed);
         drafted.map_err(|error| refusal(error, &zone))?;
         let detail = Detail { created: true, ..Detail::default() };

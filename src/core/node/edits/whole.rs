@@ -37,6 +37,9 @@ impl NodeState {
         if self.replica.serving(&zone).is_none() && self.replica.current(&zone).is_some() {
             return Some(CommandError::Replaced(zone));
         }
+        if let Some(refused) = self.refuses_new_forms(changes) {
+            return Some(refused);
+        }
         changes.iter().any(|change| signs_zone(change, &zone)).then(|| {
             CommandError::Invalid(format!(
                 "a signature over the SOA cannot be added to zone {zone} by an edit: sign the whole zone, and save the \

@@ -192,7 +192,7 @@ impl Planner<'_> {
                     )));
                 }
                 if serial_now.is_some() {
-                    let version = self.shared.cluster.zones.load().get(zone).map(|zone| zone.version());
+                    let version = self.shared.cluster.zones.load().get(zone).map(|zone| zone.edited_version());
                     self.plan.deleted.push((zone.clone(), version != Some(entry.version)));
                     if self.shared.dnssec.has_signatures(zone) {
                         self.plan.still_signed.extend(self.shared.dnssec.reason_to_stay_signed(zone).await);

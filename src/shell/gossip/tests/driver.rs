@@ -35,6 +35,7 @@ fn node_status(name: &str, members: Vec<MemberStatus>) -> NodeStatus {
         problems: Vec::new(),
         warnings: Vec::new(),
         disk_fault: None,
+        without_observations: None,
         health_score: 0,
         at_ms: 0,
         members,

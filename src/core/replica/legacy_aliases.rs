@@ -1,6 +1,7 @@
-//! The addresses that names have by their ALIAS records. One member keeps them in the zone as ordinary A and AAAA records, so that
-//! every server answers with them. Before that it notes in the catalog which ones they are: edits by people and programs pass over
-//! them, so no deployment removes them or brings former ones back.
+//! The legacy form of aliases, which a cluster uses until all its members support observations.
+//!
+//! One member keeps the addresses in the zone as A and AAAA records, and first lists them in a note in the catalog. They are
+//! not written records, so edits skip them, and they are removed from each version that users see.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -9,22 +10,10 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use super::catalog::{NoteKind, catalog_notes_of};
-use super::spared_addresses::{FOLLOWING, SparedAddresses, address_in};
-use super::{EditOrigin, EditSource, Replica};
-use crate::zone::{Name, NameEntry, RecordType, RrsetBuf, Zone, ZoneSet};
-
-/// What is known about the target of an alias. Times are in seconds since 1970.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum AliasTarget {
-    /// It has answered.
-    Answers,
-    /// Nobody has answered about it since then.
-    Silent(u64),
-    /// It has not existed since then.
-    Missing(u64),
-    /// The alias leads back to itself.
-    Circular,
-}
+use super::spared_addresses::SparedAddresses;
+use super::{Cause, HistoryEntry, HistoryPage, Replica};
+use crate::observation::AliasTarget;
+use crate::zone::{Name, Record, RecordKey, RecordType, RrsetBuf, Zone, ZoneSet, address_in, address_record};
 
 /// The addresses of one alias: `ZONE OWNER TARGET STATE ADDRESS…`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,17 +28,6 @@ pub struct AliasNote {
     pub state: AliasTarget,
     /// The addresses that are or were the alias's, the latest first.
     pub addresses: Vec<IpAddr>,
-}
-
-impl fmt::Display for AliasTarget {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            AliasTarget::Answers => f.write_str("answers"),
-            AliasTarget::Silent(since_s) => write!(f, "silent={since_s}"),
-            AliasTarget::Missing(since_s) => write!(f, "missing={since_s}"),
-            AliasTarget::Circular => f.write_str("circular"),
-        }
-    }
 }
 
 impl fmt::Display for AliasNote {
@@ -96,38 +74,79 @@ pub fn alias_notes(zones: &ZoneSet, zone: &Name) -> BTreeMap<Name, AliasNote> {
     notes
 }
 
-/// The source of an edit that follows the target of an alias.
-pub fn following_edit(target: &Name) -> EditSource {
-    EditSource { note: format!("{FOLLOWING}{target}"), ..EditSource::new(EditOrigin::System) }
-}
-
-/// All addresses of a name: those that people wrote, and those of an alias.
-pub fn addresses_at(node: NameEntry<'_>) -> BTreeSet<IpAddr> {
-    let all = node.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.rtype, rdata)));
-    all.filter_map(|(rtype, rdata)| address_in(rtype, rdata)).collect()
-}
-
-/// A zone as people write it: without the addresses that its aliases have.
+/// A zone without the address records that the notes list.
 pub fn without_alias_addresses(zones: &ZoneSet, zone: &Arc<Zone>) -> Arc<Zone> {
-    if !zone.has_aliases() {
+    let notes = if zone.has_aliases() { alias_notes(zones, zone.origin()) } else { BTreeMap::new() };
+    let noted = notes.values().flat_map(|note| note.addresses.iter().map(|it| address_record(&note.owner, *it)));
+    let records: BTreeSet<RecordKey> = noted.filter(|record| zone.has(record)).collect();
+    if records.is_empty() {
         return Arc::clone(zone);
     }
-    let mut written = None::<Zone>;
-    for (owner, note) in alias_notes(zones, zone.origin()) {
-        let Some(block) = zone.block(owner.as_wire()) else { continue };
-        let is_own = |rtype, rdata: &[u8]| address_in(rtype, rdata).is_some_and(|it| note.addresses.contains(&it));
-        if !block.rrsets().any(|rrset| rrset.rdatas().any(|rdata| is_own(rrset.rtype, rdata))) {
-            continue;
+    let mut written = Zone::clone(zone);
+    remove_records(&mut written, &records);
+    Arc::new(written)
+}
+
+/// Removes the address records of aliases from an older version of a zone. Their notes may be gone, so the history decides:
+/// by the edit that added a record, or if that is unknown, by a later one that removed it. `history` returns the entries
+/// before the one with a number, the newest first.
+pub fn remove_former_alias_addresses(zone: &mut Zone, mut history: impl FnMut(Option<u64>) -> Option<HistoryPage>) {
+    let beside_alias = zone.aliases().filter_map(|alias| Some((zone.get(alias.owner.as_wire())?.addresses(), alias)));
+    let records =
+        beside_alias.flat_map(|(addresses, it)| addresses.into_iter().map(move |a| address_record(&it.owner, a)));
+    let (mut open, mut legacy) = (records.collect::<BTreeSet<RecordKey>>(), BTreeSet::new());
+    let mut older_than = None;
+    while !open.is_empty()
+        && let Some(page) = history(older_than)
+    {
+        page.entries.iter().for_each(|(_, entry)| classify(entry, zone.serial(), &mut open, &mut legacy));
+        older_than = page.entries.last().map(|(number, _)| *number);
+        if !page.more || older_than.is_none() {
+            break;
         }
+    }
+    remove_records(zone, &legacy);
+}
+
+/// Applies the next older entry to the `open` records of the version with this serial.
+fn classify(entry: &HistoryEntry, serial: u64, open: &mut BTreeSet<RecordKey>, legacy: &mut BTreeSet<RecordKey>) {
+    let is_later = entry.before.is_some_and(|before| before >= serial) || entry.after > Some(serial);
+    let (Cause::Edit(made), Some(delta)) = (&entry.cause, &entry.delta) else {
+        if !is_later && matches!(entry.cause, Cause::Created(_) | Cause::Switched(_)) {
+            open.clear();
+        }
+        return;
+    };
+    let (is_legacy, removed) = (made.source.is_legacy_alias(), delta.removed.iter().map(Record::key));
+    if is_later {
+        legacy.extend(removed.filter(|record| is_legacy && open.contains(record)));
+        return;
+    }
+    // A record with a new TTL is removed and added.
+    let removed: BTreeSet<RecordKey> = removed.collect();
+    for record in delta.added.iter().map(Record::key).filter(|record| !removed.contains(record)) {
+        match (open.remove(&record), is_legacy) {
+            (true, true) => drop(legacy.insert(record)),
+            (true, false) => drop(legacy.remove(&record)),
+            (false, _) => {}
+        }
+    }
+}
+
+fn remove_records(zone: &mut Zone, records: &BTreeSet<RecordKey>) {
+    for owner in records.iter().map(|record| &record.owner).collect::<BTreeSet<_>>() {
+        let Some(block) = zone.block(owner.as_wire()).cloned() else { continue };
+        let is_removed = |rtype, rdata: &[u8]| {
+            address_in(rtype, rdata).is_some_and(|address| records.contains(&address_record(owner, address)))
+        };
         let mut left = Vec::new();
         for rrset in block.rrsets().filter(|rrset| rrset.rtype != RecordType::SOA) {
             let mut kept = RrsetBuf::new(rrset.rtype, rrset.ttl, []);
-            rrset.rdatas().filter(|rdata| !is_own(rrset.rtype, rdata)).for_each(|rdata| kept.push(rdata));
-            left.extend((kept.as_rrset().count() > 0).then_some(kept));
+            rrset.rdatas().filter(|rdata| !is_removed(rrset.rtype, rdata)).for_each(|rdata| kept.push(rdata));
+            left.push(kept);
         }
-        written.get_or_insert_with(|| Zone::clone(zone)).set_with(&owner, &left, block.extra());
+        zone.set_with(owner, &left, block.extra());
     }
-    written.map_or_else(|| Arc::clone(zone), Arc::new)
 }
 
 impl Replica {

@@ -1,0 +1,98 @@
+//! Follows an alias through the cluster's own zones.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::TargetLook;
+use crate::cluster_state::ClusterSnapshot;
+use crate::observation::{NameAddresses, OwnName};
+use crate::zone::{Alias, Name, NameEntry, RecordType, Zone};
+
+/// The most CNAME, DNAME and ALIAS records that are followed. DNAMEs can form a loop that never repeats a name.
+const MAX_HOPS: usize = 32;
+
+/// The end of an alias chain.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum AliasEnd {
+    /// The cluster's zones have the result.
+    Inside(TargetLook),
+    /// Other servers are authoritative for this name.
+    Outside(Name),
+}
+
+/// Follows an alias of a zone through the written zones.
+///
+/// An alias on the way only has copies of its target's addresses, so it is passed. If it also has a health check or address
+/// records, its answer counts, unless it leads into a loop.
+pub fn alias_end(zones: &ClusterSnapshot, origin: &Name, alias: &Alias) -> AliasEnd {
+    let (mut seen, mut name, mut first) = (BTreeSet::from([alias.owner.clone()]), alias.target.clone(), None);
+    let own = |addresses| AliasEnd::Inside(TargetLook::Own(addresses));
+    // Editors of other zones may not read the policy zones.
+    let is_readable = |zone: &Arc<Zone>| zone.origin() == origin || !zones.state().is_restricted(zone);
+    while seen.len() <= MAX_HOPS && seen.insert(name.clone()) {
+        name = match OwnName::find(zones, &name) {
+            OwnName::Outside => return first.map_or(AliasEnd::Outside(name), own),
+            OwnName::Redirected(zone, next) if is_readable(zone) => next,
+            OwnName::Found(zone, entry) if is_readable(zone) => {
+                let Some(next) = next_name(entry) else {
+                    return own(first.unwrap_or_else(|| NameAddresses::of(zone, entry).answered()));
+                };
+                if first.is_none() && (entry.check().is_some() || !entry.addresses().is_empty()) {
+                    first = Some(NameAddresses::of(zone, entry).answered());
+                }
+                next
+            }
+            _ => return own(first.unwrap_or_default()),
+        };
+    }
+    AliasEnd::Inside(TargetLook::Circular)
+}
+
+fn next_name(entry: NameEntry<'_>) -> Option<Name> {
+    let cname = || Name::from_wire(entry.get(RecordType::CNAME)?.rdatas().next()?).ok();
+    entry.alias().map(|alias| alias.target).or_else(cname)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::master::ZoneFile;
+
+    #[test]
+    fn an_alias_is_followed_through_the_own_zones() {
+        let text = "$TTL 60\n@ SOA a. b. 1 2 3 4 5\n NS a.\n@ ALIAS www\nwww CNAME host\nhost A 192.0.2.1\n AAAA 2001:db8::1\n\
+            *.wild A 192.0.2.2\nself ALIAS self\none ALIAS two\ntwo ALIAS one\ntwo A 192.0.2.9\nsub NS ns.elsewhere.\n\
+            old DNAME wild\naway DNAME provider.example.\ngrow DNAME x.grow\nfixed ALIAS host\n A 192.0.2.3\n\
+            pool A 192.0.2.4\n A 192.0.2.5\n CHECK maintenance=192.0.2.4\n";
+        let origin: Name = "shop.example.".parse().expect("a name");
+        let file = ZoneFile::parse("shop", text.as_bytes(), &origin, &mut |_| Err(String::new())).expect("a zone");
+        let zones = crate::zone::ZoneSet::new([Arc::new(file.zone().clone())]).into();
+        let end = |target: &str| {
+            let target = Name::parse(target.as_bytes(), Some(&origin)).expect("a name");
+            alias_end(&zones, &origin, &Alias { owner: origin.clone(), target, ttl: 60 })
+        };
+        for (target, addresses) in [
+            ("www", &["192.0.2.1", "2001:db8::1"][..]),
+            ("x.wild", &["192.0.2.2"]),
+            ("x.old", &["192.0.2.2"]),
+            ("fixed", &["192.0.2.3"]),
+            ("pool", &["192.0.2.5"]),
+            ("missing", &[]),
+            ("old", &[]),
+        ] {
+            let addresses = addresses.iter().map(|address| address.parse().expect("an address")).collect();
+            assert_eq!(end(target), AliasEnd::Inside(TargetLook::Own(addresses)), "{target}");
+        }
+        for circular in ["shop.example.", "self", "one", "a.grow"] {
+            assert_eq!(end(circular), AliasEnd::Inside(TargetLook::Circular), "{circular}");
+        }
+        for (target, outside) in [
+            ("www.provider.example.", "www.provider.example."),
+            ("www.away", "www.provider.example."),
+            ("sub", "sub.shop.example."),
+            ("x.sub", "x.sub.shop.example."),
+        ] {
+            assert_eq!(end(target), AliasEnd::Outside(outside.parse().expect("a name")));
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Chooses the members that probe an address.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use crate::membership::MemberState;
+use crate::node::NodeStatus;
+use crate::rendezvous::weight;
+
+/// The most members that probe one address, so that the load on a server does not grow with the cluster.
+const MAX_PROBERS: usize = 3;
+/// The number of members that must find an address dead, so that one member's bad route removes nothing.
+const QUORUM: usize = 2;
+
+/// The members, as far as health checks depend on them.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Probers {
+    /// This node's name.
+    pub me: String,
+    /// The names and the sites of the members that can probe, this node included.
+    pub live: Vec<(String, String)>,
+    /// The members that are down, and so may be on the other side of a network partition.
+    pub unreachable: BTreeSet<String>,
+    /// The number of all members, also of those that are down or stopped.
+    pub cluster_size: usize,
+}
+
+impl Probers {
+    /// Reads a node's status. No member probes until the node knows its cluster: it would mistake itself for the only one.
+    pub fn of(status: &NodeStatus) -> Probers {
+        let knows_cluster = status.initialised && !status.rejoining;
+        let active = || status.members.iter().filter(|member| member.state.is_active());
+        let live = active()
+            .filter(|member| knows_cluster && member.state == MemberState::Alive && member.supports_observations());
+        let down = status.missing().filter(|member| member.state == MemberState::Down);
+        Probers {
+            me: status.name.clone(),
+            live: live.map(|member| (member.name.clone(), member.site.clone())).collect(),
+            unreachable: down.map(|member| member.name.clone()).collect(),
+            cluster_size: active().count() + status.missing().count(),
+        }
+    }
+
+    /// The number of members that must find an address dead.
+    pub fn quorum(&self) -> usize {
+        self.cluster_size.clamp(1, QUORUM)
+    }
+
+    /// The members that probe an address: by rendezvous hashing, and at different sites as far as possible.
+    pub fn of_address(&self, address: IpAddr) -> Vec<&str> {
+        // The hash of an `IpAddr` may differ between builds.
+        let task = address.to_string();
+        let mut ranked: Vec<_> =
+            self.live.iter().map(|(name, site)| (Reverse(weight(&task, name)), name, site)).collect();
+        ranked.sort_unstable();
+        let mut sites = BTreeSet::new();
+        let (first_of_site, others): (Vec<_>, Vec<_>) = ranked.into_iter().partition(|(.., site)| sites.insert(*site));
+        first_of_site.into_iter().chain(others).take(MAX_PROBERS).map(|(_, name, _)| name.as_str()).collect()
+    }
+}

@@ -1,0 +1,97 @@
+//! The observations that follow from the zones themselves: dead targets of MX and SRV records, and verdicts that no longer apply.
+//!
+//! A target can be in another zone than its record. So its death is recorded beside the record, whose zone gets a new version.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use super::{Conclusions, ProbeNetworks};
+use crate::observation::{NameAddresses, Observation, OwnName, replace_observations};
+use crate::replica::following_zones;
+use crate::zone::{Change, Name, NameEntry, RecordType, Zone, ZoneSet, service_target};
+
+/// Computes the changes that are due. It remembers the MX and SRV records of each zone, so an edit costs no scan of its zone.
+#[derive(Debug, Default)]
+pub struct CheckUpkeep(HashMap<Name, ServiceRecords>);
+
+/// The owners of a zone's MX and SRV records, with their targets.
+#[derive(Debug)]
+struct ServiceRecords {
+    zone: Arc<Zone>,
+    targets: HashMap<Name, BTreeSet<Name>>,
+}
+
+impl CheckUpkeep {
+    /// The changes for all written zones that can record observations.
+    pub fn changes(&mut self, zones: &ZoneSet, networks: &ProbeNetworks) -> Conclusions {
+        let (mut known, mut all) = (std::mem::take(&mut self.0), Conclusions::new());
+        let has_checks = zones.iter().any(|zone| zone.has_checks());
+        if !has_checks && !zones.iter().any(|zone| zone.has_observations()) {
+            return all;
+        }
+        let (secondary, mut dead) = (following_zones(zones), HashMap::<Name, bool>::new());
+        for zone in zones.iter().filter(|it| !it.is_hidden() && !it.is_signed() && !secondary.contains(it.origin())) {
+            let mut dead_targets = HashMap::new();
+            if has_checks {
+                let records = ServiceRecords::of(zone, known.remove(zone.origin()));
+                for (owner, targets) in &records.targets {
+                    let is_dead =
+                        |target: &&Name| *dead.entry((*target).clone()).or_insert_with(|| is_dead(zones, target));
+                    let targets: BTreeSet<Name> = targets.iter().filter(is_dead).cloned().collect();
+                    dead_targets.extend((!targets.is_empty()).then(|| (owner.clone(), targets)));
+                }
+                self.0.insert(zone.origin().clone(), records);
+            }
+            let owners: BTreeSet<&Name> = zone.observed_names().chain(dead_targets.keys()).collect();
+            let change = |owner| change_at(zone, owner, dead_targets.get(owner), networks);
+            let changes: Vec<Change> = owners.into_iter().filter_map(change).collect();
+            all.extend((!changes.is_empty()).then(|| (zone.origin().clone(), changes)));
+        }
+        all
+    }
+}
+
+impl ServiceRecords {
+    fn of(zone: &Arc<Zone>, earlier: Option<ServiceRecords>) -> ServiceRecords {
+        let with_targets = |entry: NameEntry<'_>| {
+            let rrsets = [RecordType::MX, RecordType::SRV].into_iter().filter_map(|rtype| entry.get(rtype));
+            let targets = rrsets.flat_map(|rrset| rrset.rdatas().filter_map(move |it| service_target(rrset.rtype, it)));
+            Some(targets.collect::<BTreeSet<Name>>()).filter(|it| !it.is_empty()).map(|targets| (entry.name(), targets))
+        };
+        let Some(ServiceRecords { zone: before, mut targets }) = earlier else {
+            return ServiceRecords { zone: Arc::clone(zone), targets: zone.iter().filter_map(with_targets).collect() };
+        };
+        if !Arc::ptr_eq(&before, zone) {
+            for (old, new) in before.differing(zone) {
+                old.map(|old| targets.remove(&old.name()));
+                targets.extend(new.and_then(with_targets));
+            }
+        }
+        ServiceRecords { zone: Arc::clone(zone), targets }
+    }
+}
+
+/// Whether a name in the cluster's zones has no working address.
+fn is_dead(zones: &ZoneSet, name: &Name) -> bool {
+    if !zones.find(name.as_wire()).is_some_and(|zone| zone.has_checks()) {
+        return false;
+    }
+    matches!(OwnName::find(zones, name), OwnName::Found(zone, entry) if NameAddresses::of(zone, entry).is_dead())
+}
+
+/// The change that gives a name these dead targets, and removes its verdicts on addresses that are no longer probed that way.
+fn change_at(zone: &Zone, owner: &Name, dead: Option<&BTreeSet<Name>>, networks: &ProbeNetworks) -> Option<Change> {
+    let addresses = zone.get(owner.as_wire()).map(|entry| NameAddresses::of(zone, entry));
+    let probe = addresses.as_ref().and_then(|it| Some(it.check.as_ref()?.probe.as_ref()?.fingerprint()));
+    let (probed, mut missing) = (addresses.map(|it| it.all()).unwrap_or_default(), dead.cloned().unwrap_or_default());
+    let is_stale = |observation: &Observation| match observation {
+        Observation::Alias(_) => false,
+        Observation::Verdict(it) => {
+            Some(it.probe) != probe || !probed.contains(&it.address) || networks.permit(it.address).is_err()
+        }
+        Observation::DeadTarget(target) => !missing.remove(target),
+    };
+    let stale: Vec<Observation> = zone.observations(owner).filter(is_stale).collect();
+    (!stale.is_empty() || !missing.is_empty())
+        .then(|| replace_observations(owner, stale, missing.into_iter().map(Observation::DeadTarget)))
+}

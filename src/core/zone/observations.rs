@@ -1,0 +1,135 @@
+//! The observation marks of a zone, beside its written records. [`crate::observation`] gives them their meaning.
+
+use std::sync::Arc;
+
+use rpds::RedBlackTreeMapSync;
+use serde::{Deserialize, Serialize};
+
+use super::{Name, Rdata, RecordType, Zone, served_serial};
+
+/// The first bytes of an observation mark. Other marks begin with a record type, and no record has type 0.
+pub const OBSERVATION_PREFIX: [u8; 2] = [0, 0];
+
+/// Whether a replicated entry is an observation mark.
+pub fn is_observation_mark(rtype: RecordType, rdata: &Rdata) -> bool {
+    rtype == RecordType::RESERVED && rdata.as_wire().starts_with(&OBSERVATION_PREFIX)
+}
+
+/// Replaces observation marks at one name.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ObservationChange {
+    /// The name.
+    pub owner: Name,
+    /// The marks to remove.
+    pub remove: Vec<Rdata>,
+    /// The marks to add. One that exists already is added again, so that it survives a concurrent removal.
+    pub add: Vec<Rdata>,
+}
+
+impl Zone {
+    /// Whether any name has observations.
+    pub fn has_observations(&self) -> bool {
+        !self.observations.is_empty()
+    }
+
+    /// The observation marks of a name, sorted.
+    pub fn observation_marks(&self, owner: &Name) -> &[Rdata] {
+        self.observations.at(owner)
+    }
+
+    /// The names with observations, in canonical order.
+    pub fn observed_names(&self) -> impl Iterator<Item = &Name> {
+        self.observations.0.keys()
+    }
+
+    /// Replaces the observation marks of a name.
+    pub fn set_observation_marks(&mut self, owner: &Name, marks: Vec<Rdata>) {
+        self.observations.set(owner, marks);
+    }
+
+    /// Applies a change to this copy of the zone.
+    pub fn change_observations(&mut self, ObservationChange { owner, remove, add }: &ObservationChange) {
+        let kept = self.observation_marks(owner).iter().filter(|mark| !remove.contains(mark));
+        self.set_observation_marks(owner, kept.chain(add).cloned().collect());
+    }
+
+    /// The names whose observations differ in another version.
+    pub fn differing_observations(&self, other: &Zone) -> Vec<Name> {
+        self.observations.differing(&other.observations)
+    }
+
+    /// The serial after the last edit that this node has applied. Only observations have followed it.
+    pub fn edited_serial(&self) -> u64 {
+        self.last_edit.map_or(self.serial(), |(serial, _)| serial)
+    }
+
+    /// The version after that edit.
+    pub fn edited_version(&self) -> [u8; 8] {
+        self.last_edit.map_or(self.version(), |(_, version)| version)
+    }
+
+    /// Notes the serial and the version after the last edit, or `None` if they are the zone's own.
+    pub fn set_last_edit(&mut self, last_edit: Option<(u64, [u8; 8])>) {
+        self.last_edit = last_edit;
+    }
+
+    /// Whether this is the served serial, or only observations have followed it.
+    pub fn is_unedited_since(&self, serial: u32) -> bool {
+        u64::from(served_serial(self.serial()).wrapping_sub(serial)) <= self.serial() - self.edited_serial()
+    }
+
+    /// The zone that this one is derived from. `None` if it is not derived.
+    pub fn derived_from(&self) -> Option<&Arc<Zone>> {
+        self.written.as_ref()
+    }
+
+    /// Marks the zone as derived from another one.
+    pub(crate) fn set_derived_from(&mut self, written: Arc<Zone>) {
+        (self.observations, self.written) = (written.observations.clone(), Some(written));
+    }
+}
+
+/// The sorted marks of each name that has any. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ObservationMarks(RedBlackTreeMapSync<Name, Arc<[Rdata]>>);
+
+impl ObservationMarks {
+    fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    fn at(&self, owner: &Name) -> &[Rdata] {
+        self.0.get(owner).map_or(&[], |marks| marks)
+    }
+
+    fn set(&mut self, owner: &Name, mut marks: Vec<Rdata>) {
+        marks.sort_unstable();
+        marks.dedup();
+        if self.at(owner) == marks {
+            return;
+        }
+        if marks.is_empty() {
+            self.0.remove_mut(owner);
+        } else {
+            self.0.insert_mut(owner.clone(), marks.into());
+        }
+    }
+
+    /// The names whose marks differ in another version.
+    fn differing(&self, other: &ObservationMarks) -> Vec<Name> {
+        if self.0.ptr_eq(&other.0) {
+            return Vec::new();
+        }
+        let (mut names, mut theirs) = (Vec::new(), other.0.iter().peekable());
+        for (owner, marks) in &self.0 {
+            while let Some((only_there, _)) = theirs.next_if(|(name, _)| *name != owner && *name < owner) {
+                names.push(only_there.clone());
+            }
+            if theirs.next_if(|(name, _)| *name == owner).is_none_or(|(_, there)| there != marks) {
+                names.push(owner.clone());
+            }
+        }
+        names.extend(theirs.map(|(name, _)| name.clone()));
+        names
+    }
+}

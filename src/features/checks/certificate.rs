@@ -1,0 +1,114 @@
+//! The TLS clients of HTTPS probes, one for each value of `verify=`.
+
+use std::io;
+use std::sync::{Arc, LazyLock};
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
+use rustls::crypto::ring::default_provider;
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+
+use crate::observation::ProbeFailure;
+use crate::resolver::client_config;
+use crate::zone::CertificateCheck;
+
+const ALPN: &[u8] = b"http/1.1";
+
+/// The client for one kind of check.
+pub(super) fn tls_config(check: CertificateCheck) -> Arc<ClientConfig> {
+    static NONE: LazyLock<Arc<ClientConfig>> = LazyLock::new(|| finish(unauthenticated(false)));
+    static EXPIRY: LazyLock<Arc<ClientConfig>> = LazyLock::new(|| finish(unauthenticated(true)));
+    static FULL: LazyLock<Arc<ClientConfig>> = LazyLock::new(|| finish(Arc::unwrap_or_clone(client_config(ALPN))));
+    Arc::clone(match check {
+        CertificateCheck::None => &NONE,
+        CertificateCheck::Expiry => &EXPIRY,
+        CertificateCheck::Full => &FULL,
+    })
+}
+
+fn unauthenticated(checks_expiry: bool) -> ClientConfig {
+    let builder =
+        ClientConfig::builder_with_provider(Arc::new(default_provider())).with_safe_default_protocol_versions();
+    let builder = builder.expect("the provider has cipher suites for every version").dangerous();
+    builder.with_custom_certificate_verifier(Arc::new(AnyIssuer { checks_expiry })).with_no_client_auth()
+}
+
+fn finish(mut config: ClientConfig) -> Arc<ClientConfig> {
+    // A resumed session would hide a certificate that has expired since.
+    (config.alpn_protocols, config.resumption) = (vec![ALPN.to_vec()], Resumption::disabled());
+    Arc::new(config)
+}
+
+/// The reason for a failed handshake.
+pub(super) fn handshake_failure(error: &io::Error) -> ProbeFailure {
+    error.get_ref().and_then(|inner| inner.downcast_ref()).map_or(ProbeFailure::Closed, failure_of)
+}
+
+fn failure_of(error: &rustls::Error) -> ProbeFailure {
+    let rustls::Error::InvalidCertificate(error) = error else { return ProbeFailure::Tls };
+    match error {
+        CertificateError::Expired | CertificateError::ExpiredContext { .. } => ProbeFailure::CertificateExpired,
+        CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
+            ProbeFailure::CertificateNotYetValid
+        }
+        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+            ProbeFailure::CertificateName
+        }
+        _ => ProbeFailure::CertificateUntrusted,
+    }
+}
+
+/// Does not authenticate the server. A probe sends nothing secret, and uses only the status code of the response.
+#[derive(Debug)]
+struct AnyIssuer {
+    checks_expiry: bool,
+}
+
+impl ServerCertVerifier for AnyIssuer {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        // Path building checks the validity period first, and then fails for lack of a trust anchor.
+        let parsed = ParsedCertificate::try_from(certificate).ok().filter(|_| self.checks_expiry);
+        match parsed.map(|it| verify_server_cert_signed_by_trust_anchor(&it, &RootCertStore::empty(), &[], now, &[])) {
+            Some(Err(error))
+                if matches!(
+                    failure_of(&error),
+                    ProbeFailure::CertificateExpired | ProbeFailure::CertificateNotYetValid
+                ) =>
+            {
+                Err(error)
+            }
+            _ => Ok(ServerCertVerified::assertion()),
+        }
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        default_provider().signature_verification_algorithms.supported_schemes()
+    }
+}
