@@ -1,1 +1,143 @@
+//! Monitors that share one zone, with a virtual clock. The simulator runs them with real replication.
 
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::*;
+use crate::clock::Now;
+use crate::master::ZoneFile;
+use crate::observation::{NameAddresses, ProbeFailure};
+use crate::zone::{Change, Name, Zone, ZoneSet};
+
+const STEP: Duration = Duration::from_millis(100);
+
+struct Bench {
+    zone: Zone,
+    members: Vec<(Probers, CheckMonitor)>,
+    now: Duration,
+    probes: usize,
+    edits: usize,
+}
+
+fn probers(me: usize, sites: &[&str]) -> Probers {
+    let live = sites.iter().enumerate().map(|(index, site)| (format!("ns{index}"), (*site).to_owned())).collect();
+    Probers { me: format!("ns{me}"), live, unreachable: Default::default(), cluster_size: sites.len() }
+}
+
+impl Bench {
+    fn new(members: usize, lines: &str) -> Bench {
+        let text = format!("$TTL 30\n@ SOA a. b. 1 2 3 4 5\n NS a.\nwww A 192.0.2.1\n A 192.0.2.2\n{lines}\n");
+        let origin: Name = "shop.example.".parse().expect("a name");
+        let file = ZoneFile::parse("shop", text.as_bytes(), &origin, &mut |_| Err(String::new())).expect("a zone");
+        let members = (0..members).map(|me| (probers(me, &vec!["a"; members]), CheckMonitor::default())).collect();
+        Bench { zone: file.zone().clone(), members, now: Duration::ZERO, probes: 0, edits: 0 }
+    }
+
+    /// Runs for some seconds. `fails` decides by the member and the time whether its probe of 192.0.2.1 fails.
+    fn run(&mut self, seconds: u64, fails: impl Fn(&str, Duration) -> bool) {
+        let end = self.now + Duration::from_secs(seconds);
+        while self.now < end {
+            (0..self.members.len()).for_each(|member| self.step(member, &fails));
+            self.now += STEP;
+        }
+    }
+
+    fn step(&mut self, member: usize, fails: impl Fn(&str, Duration) -> bool) {
+        let zones = ZoneSet::new([Arc::new(self.zone.clone())]);
+        let now = Now { mono: self.now, wall_ms: self.now.as_millis() as u64 };
+        let (probers, monitor) = &mut self.members[member];
+        monitor.update(&zones, probers.clone(), ProbeNetworks::default(), now.mono);
+        while let Some((id, target)) = monitor.start_probe(now.mono) {
+            let is_failure = target.address == IpAddr::from([192, 0, 2, 1]) && fails(&probers.me, now.mono);
+            monitor.on_result(id, is_failure.then_some(ProbeFailure::Refused), &zones, now);
+            self.probes += 1;
+        }
+        for (asked, targets) in monitor.take_questions() {
+            let other = self.members.iter().find(|(probers, _)| probers.me == asked).map(|(_, monitor)| monitor);
+            let votes: Vec<_> = targets.iter().filter_map(|id| Some((*id, other?.vote(*id)?))).collect();
+            votes.into_iter().for_each(|(id, vote)| self.members[member].1.on_vote(id, &asked, vote, &zones, now));
+        }
+        for change in self.members[member].1.take_conclusions().into_values().flatten() {
+            let Change::Observe(change) = change else { panic!("{change:?} is no observation") };
+            self.zone.change_observations(&change);
+            self.edits += 1;
+        }
+    }
+
+    fn answered(&self) -> usize {
+        let www = self.zone.get(b"\x03www\x04shop\x07example\0").expect("the name");
+        NameAddresses::of(&self.zone, www).answered().len()
+    }
+}
+
+#[test]
+fn a_dead_address_leaves_within_two_intervals_and_returns_with_one_edit_each() {
+    for members in [1, 2, 3, 7] {
+        let mut bench = Bench::new(members, " CHECK tcp:80");
+        bench.run(22, |_, _| false);
+        assert_eq!((bench.answered(), bench.edits), (2, 0));
+        bench.run(11, |_, _| true);
+        assert_eq!(bench.answered(), 1, "{members} members");
+        bench.run(30, |_, _| true);
+        bench.run(11, |_, _| false);
+        assert_eq!((bench.answered(), bench.edits), (2, 2), "{members} members");
+    }
+}
+
+#[test]
+fn neither_one_members_failures_nor_single_failures_remove_an_address() {
+    for members in [2, 3] {
+        let mut bench = Bench::new(members, " CHECK tcp:80 interval=1s");
+        bench.run(20, |member, _| member == "ns0");
+        bench.run(20, |member, now| member == "ns0" || now.as_secs() % 2 == 0 && now.as_secs() > 22);
+        assert_eq!(bench.edits, 0);
+    }
+}
+
+#[test]
+fn the_last_live_member_of_a_larger_cluster_finds_nothing_dead_but_revives() {
+    let mut bench = Bench::new(2, " CHECK tcp:80 interval=1s");
+    bench.run(5, |_, _| true);
+    bench.members.truncate(1);
+    bench.members[0].0.live.truncate(1);
+    bench.run(5, |_, _| false);
+    assert_eq!(bench.answered(), 2);
+    bench.run(20, |_, _| true);
+    assert_eq!(bench.answered(), 2);
+}
+
+#[test]
+fn a_flapping_address_stays_out_until_it_is_stable() {
+    let mut bench = Bench::new(3, " CHECK tcp:80 interval=1s");
+    bench.run(600, |_, now| now.as_secs() / 5 % 2 == 0);
+    assert!(bench.answered() == 1 && bench.edits <= 7, "{} edits", bench.edits);
+    bench.run(61, |_, _| false);
+    assert_eq!(bench.answered(), 2);
+}
+
+#[test]
+fn the_number_of_probes_depends_neither_on_the_members_nor_on_names_that_share_an_address() {
+    let probes = |members, lines| {
+        let mut bench = Bench::new(members, lines);
+        bench.run(10, |_, _| false);
+        bench.probes = 0;
+        bench.run(20, |_, _| false);
+        bench.probes
+    };
+    assert_eq!([probes(3, " CHECK tcp:80"), probes(20, " CHECK tcp:80")], [2 * 3 * 4; 2]);
+    assert_eq!(probes(3, " CHECK tcp:80\nshop A 192.0.2.1\n A 10.0.0.1\n CHECK tcp:80 interval=9s"), 2 * 3 * 4);
+}
+
+#[test]
+fn probers_are_at_different_sites_as_far_as_possible() {
+    let sites = ["a", "a", "a", "a", "a", "a", "b", "c", "d"];
+    for last in 0..=255 {
+        for (members, expected) in [(6, 1), (7, 2), (9, 3)] {
+            let probers = probers(0, &sites[..members]);
+            let chosen = probers.of_address(IpAddr::from([192, 0, 2, last]));
+            let at = probers.live.iter().filter(|(name, _)| chosen.contains(&name.as_str())).map(|(_, site)| site);
+            assert_eq!((chosen.len(), at.collect::<std::collections::BTreeSet<_>>().len()), (3, expected));
+        }
+    }
+}

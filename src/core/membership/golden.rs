@@ -34,7 +34,10 @@ fn the_golden_messages_of_membership() {
             .toggle(&super::Member { report: Some(report.clone()), ..super::Member::new(member(last), 0, state, now) });
     }
     golden.value("RosterDigest", &digest);
-    golden.value("the id of a process", &process_id(7));
+    let of_protocol_6 = 0x6776_0a06_0000_0007_u64;
+    assert_eq!(Identity { id: of_protocol_6, ..member(1) }.protocol(), 6);
+    golden.value("the id of a process", &of_protocol_6);
+    golden.value("the id of a process with protocol 7", &process_id(7));
     variants!(golden, StreamDemand { Path, Host });
     variants!(golden, EchoKind { Small, Large, Stream });
     let testimony = Testimony { suspect: member(1), incarnation: 300, witness: member(2).addr };

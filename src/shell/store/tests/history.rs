@@ -1,7 +1,7 @@
 //! The history on disk: in order, by zone, and within its limits.
 
 use super::*;
-use crate::replica::{Cause, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery};
+use crate::replica::{Authorship, Cause, Dot, EditSource, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, Hlc};
 use crate::zone::Name;
 
 fn entry(zone: &str, serial: u64, at_ms: u64) -> Write {
@@ -144,4 +144,31 @@ fn a_damaged_entry_does_not_keep_the_ones_after_it() {
     store.retain(Retention { edits: 3, ..Retention::default() });
     store.commit(&[&[entry("a.", 4, 1000)]]).expect("a commit");
     assert_eq!(serials(&store.history(&query("a.", 100)).expect("a page")), [4, 3, 2]);
+}
+
+#[test]
+fn observations_push_out_no_edit_and_old_ones_are_joined() {
+    let observation = |serial| {
+        let Write::History { entry: edit, head } = entry("a.", serial, 1000) else { panic!("an entry") };
+        let dot = Dot { actor: crate::replica::ActorId([1; 16]), seq: serial };
+        let made = Authorship { dot, hlc: Hlc::default(), serial, source: EditSource::observation() };
+        let entry = HistoryEntry { cause: Cause::Edit(made), version: [8; 8], ..HistoryEntry::clone(&edit) };
+        Write::History { entry: Arc::new(entry), head }
+    };
+    let directory = directory();
+    let (mut store, _) = Store::open(directory.path()).expect("a new store");
+    store.retain(Retention { edits: 3, bytes: 1000, ..Retention::default() });
+    let edits = [1, 2, 500];
+    let write = |serial| if edits.contains(&serial) { entry("a.", serial, 1000) } else { observation(serial) };
+    store.commit(&[&(1..=1000).map(write).collect::<Vec<_>>()]).expect("a commit");
+    let (mut store, saved) = reopen(store, &directory);
+    let page = store.history(&query("a.", 1000)).expect("a page");
+    assert_eq!(serials(&page), (744..=1000).rev().chain([500, 499, 2, 1]).collect::<Vec<_>>());
+    assert!(page.entries.windows(2).all(|pair| pair[0].1.before == pair[1].1.after), "the history has no gaps");
+    assert_eq!(saved.last_edits, [("a.".parse().expect("a name"), (500, [7; 8]))]);
+
+    store.retain(Retention { edits: 1, ..Retention::default() });
+    store.commit(&[&[observation(1001)]]).expect("a commit");
+    let kept = serials(&store.history(&query("a.", 1000)).expect("a page"));
+    assert_eq!(kept[kept.len() - 3..], [745, 500, 499]);
 }
