@@ -96,10 +96,11 @@ impl Job for AliasJob {
 
     async fn run(&self, key: &ZoneAlias, state: &mut FollowedAlias) -> Result<Duration, CommandFailed> {
         state.seen = None;
-        let end = alias_end(&self.cluster.zones.load(), &key.0, &key.1);
+        let zones = Arc::clone(&self.cluster.zones.load());
+        let end = alias_end(&zones, &key.0, &key.1);
         let found = match &end {
             AliasEnd::Inside(found) => found.clone(),
-            AliasEnd::Outside(name) => look(&self.resolver, name).await,
+            AliasEnd::Outside(name) => look(&self.resolver, &zones, key, name.clone()).await,
         };
         let pause;
         (pause, state.problem) = match &found {

@@ -10,6 +10,7 @@ use domain::rdata::{A, Aaaa};
 use tokio::time::timeout;
 
 use super::resolver::Resolver;
+use super::response::Answer;
 use crate::answer::Deferred;
 use crate::zone::{Name, RecordType};
 
@@ -23,17 +24,43 @@ const MAX_ANSWER: usize = 16 << 10;
 pub struct FoundAddresses {
     /// The addresses in the answer.
     pub addresses: Vec<IpAddr>,
-    /// The least TTL on the way to them, in seconds. `None` without addresses.
+    /// The least TTL on the way to them, in seconds. `None` without any record.
     pub ttl: Option<u32>,
+    /// The CNAME target for which another source is responsible. Its addresses need a lookup of their own.
+    pub next: Option<Name>,
 }
 
 /// The addresses of one type, by the node's own resolver. `None` if nobody can tell.
 pub async fn resolved(resolver: &Arc<Resolver>, name: &Name, rtype: RecordType) -> Option<FoundAddresses> {
+    let answer = resolver.resolve(&deferred(name, rtype)).await;
+    addresses_in(&answer, name, rtype)
+}
+
+/// The same without DNS64 and address filters. The lookup ends at a CNAME target that has another route, or that `is_own`.
+pub async fn real_addresses(
+    resolver: &Arc<Resolver>,
+    name: &Name,
+    rtype: RecordType,
+    is_own: &(dyn Fn(&Name) -> bool + Sync),
+) -> Option<FoundAddresses> {
+    let answer = resolver.resolve_unfiltered(&deferred(name, rtype)).await;
+    let found = addresses_in(&answer, name, rtype)?;
+    let mut targets = answer.targets().filter_map(|target| Name::from_wire(target).ok()).enumerate();
+    Some(match targets.find(|(index, target)| answer.next() == Some(*index) || is_own(target)) {
+        Some((_, next)) => FoundAddresses { addresses: Vec::new(), ttl: found.ttl, next: Some(next) },
+        None => found,
+    })
+}
+
+fn deferred(name: &Name, rtype: RecordType) -> Deferred {
+    Deferred { is_allowed: true, ..Deferred::local(name.as_wire(), rtype, MAX_ANSWER) }
+}
+
+fn addresses_in(answer: &Answer, name: &Name, rtype: RecordType) -> Option<FoundAddresses> {
     let mut question = MessageBuilder::new_vec().question();
     question.push((WireName::from_octets(name.as_wire()).ok()?, domain::base::iana::Rtype::from_int(rtype.0))).ok()?;
     let mut response = question.finish();
-    let question = Deferred { is_allowed: true, ..Deferred::local(name.as_wire(), rtype, MAX_ANSWER) };
-    resolver.resolve(&question).await.complete(&mut response, &question);
+    answer.complete(&mut response, &deferred(name, rtype));
     let response = Message::from_octets(response).ok()?;
     if !matches!(response.header().rcode(), Rcode::NOERROR | Rcode::NXDOMAIN) {
         return None;
@@ -42,8 +69,8 @@ pub async fn resolved(resolver: &Arc<Resolver>, name: &Name, rtype: RecordType) 
     let v4 = answers.limit_to::<A>().flatten().map(|record| record.data().addr().into());
     let v6 = answers.limit_to::<Aaaa>().flatten().map(|record| record.data().addr().into());
     let addresses: Vec<IpAddr> = v4.chain(v6).collect();
-    let ttl = answers.flatten().map(|record| record.ttl().as_secs()).min().filter(|_| !addresses.is_empty());
-    Some(FoundAddresses { addresses, ttl })
+    let ttl = answers.flatten().map(|record| record.ttl().as_secs()).min();
+    Some(FoundAddresses { addresses, ttl, next: None })
 }
 
 /// All addresses of a name, by the system's resolver. `None` if nobody can tell.

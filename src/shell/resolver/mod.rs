@@ -69,7 +69,7 @@ mod validator;
 mod wire_answer;
 mod without_ipv6;
 
-pub use address_lookup::{FoundAddresses, by_system, resolved};
+pub use address_lookup::{FoundAddresses, by_system, real_addresses, resolved};
 pub use anchors::Anchors;
 pub use owner::{OwnerRequest, QuestionOwners, SharingMembers};
 pub use reason::{blocked_by, explained};

@@ -1,6 +1,7 @@
 //! The resolver: a cache in front of the upstreams.
 
 mod members;
+mod unfiltered;
 
 use std::pin::Pin;
 use std::sync::atomic::AtomicBool;
@@ -218,18 +219,11 @@ impl Resolver {
         self.metrics.resolved_by_upstream.inc();
         let old = old.filter(|old| !old.is_failure() && old.is_within(STALE));
         let end = Instant::now() + if old.is_some() { STALE_AFTER } else { BUDGET };
-        let mut reply = self.ask_within(upstreams, key, end).await;
-        let has_target = old.as_ref().is_some_and(|old| old.next().is_none());
-        if key.rtype != RecordType::CNAME.0
-            && !has_target
-            && reply.as_ref().is_some_and(|reply| reply.message.header().rcode() == Rcode::SERVFAIL)
-        {
-            // A public server cannot resolve an alias of a name that only the node's zones or a route have. But it knows
-            // the alias. An old answer with the target's data is better.
-            let question = OutsideQuestion { rtype: RecordType::CNAME.0, ..key.clone() };
-            let alias = Box::pin(self.ask_within(upstreams, &question, end)).await;
-            reply = alias.filter(|alias| alias.is_usable() && message_records::has_alias(&alias.message)).or(reply);
-        }
+        // An old answer with the target's data is better than only the alias.
+        let reply = match old.as_ref().is_some_and(|old| old.next().is_none()) {
+            true => self.ask_within(upstreams, key, end).await,
+            false => self.ask_for_answer_or_alias(upstreams, key, end).await,
+        };
         let answer = match (reply.and_then(|reply| Answer::new(&reply, &key.name)), old) {
             (Some(answer), _) if !answer.is_failure() => {
                 let answer = self.translated(key, answer).await;
@@ -246,6 +240,22 @@ impl Resolver {
             }
         };
         self.keep(key, answer)
+    }
+
+    /// A public server cannot resolve an alias of a name that only the node's zones or a route have. But it knows the alias.
+    async fn ask_for_answer_or_alias(
+        &self,
+        upstreams: &Upstreams,
+        key: &OutsideQuestion,
+        end: Instant,
+    ) -> Option<UpstreamReply> {
+        let reply = self.ask_within(upstreams, key, end).await?;
+        if key.rtype == RecordType::CNAME.0 || reply.message.header().rcode() != Rcode::SERVFAIL {
+            return Some(reply);
+        }
+        let question = OutsideQuestion { rtype: RecordType::CNAME.0, ..key.clone() };
+        let alias = Box::pin(self.ask_within(upstreams, &question, end)).await;
+        alias.filter(|alias| alias.is_usable() && message_records::has_alias(&alias.message)).or(Some(reply))
     }
 
     async fn ask_within(&self, upstreams: &Upstreams, key: &OutsideQuestion, end: Instant) -> Option<UpstreamReply> {
