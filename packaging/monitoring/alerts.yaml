@@ -32,6 +32,21 @@ groups:
         for: 1h
         labels: { severity: critical }
         annotations: { summary: "The signatures of {{ $labels.zone }} expire in {{ $value | humanizeDuration }}, and no node renews them." }
+      - alert: GrapevineCheckedAddressDown
+        expr: >-
+          time() - min by (name, address, reason, nodes) (grapevine_check_address_down_timestamp_seconds)
+          unless on (name, address) grapevine_check_address_maintenance
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.address }} of {{ $labels.name }} has been down for {{ $value | humanizeDuration }}:
+            {{ $labels.reason }}, seen by {{ $labels.nodes }}.
+      - alert: GrapevineCheckedNameDown
+        expr: min by (name) (grapevine_check_name_up) == 0
+        for: 15s
+        labels: { severity: critical }
+        annotations: { summary: "No address of {{ $labels.name }} works." }
       - alert: GrapevineEditsRefused
         expr: increase(grapevine_edits_refused_total[5m]) > 0
         labels: { severity: critical }

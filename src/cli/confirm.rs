@@ -24,9 +24,14 @@ impl ConfirmArgs {
 
     /// Asks on the terminal. If the answer is no, the command ends with the message `no`.
     pub(crate) fn ask(&self, question: &str, no: &str) -> Result<(), CommandFailure> {
+        if self.is_accepted(question)? { Ok(()) } else { Err(CommandFailure::say(Exit::No, no)) }
+    }
+
+    /// Asks on the terminal, and returns whether the answer is yes.
+    pub(crate) fn is_accepted(&self, question: &str) -> Result<bool, CommandFailure> {
         write!(io::stderr(), "{question} [y/N] ").or_exit(Exit::Internal)?;
         let mut answer = String::new();
         io::stdin().lock().read_line(&mut answer).or_exit(Exit::Internal)?;
-        if matches!(answer.trim(), "y" | "Y" | "yes") { Ok(()) } else { Err(CommandFailure::say(Exit::No, no)) }
+        Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
     }
 }

@@ -47,6 +47,7 @@ pub(crate) use readiness::{CATCH_UP_TIME, has_zones};
 pub(crate) use reports::cluster_facts::{ClusterFacts, health_of};
 pub(crate) use reports::compare::ReportDiskFault;
 pub(crate) use reports::facts::Refresh;
+pub(crate) use reports::gauge::{Gauge, label};
 pub(crate) use reports::lag::Lag;
 pub use reports::own_report::OwnReport;
 pub(crate) use reports::publish::publish_reports;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::admin::ApiRoute;
 use crate::cli::CommandSpec;
-use crate::cluster::{ClusterFacts, Component, Notices, Parts, ReportSource, Responders, Status, Tasks};
+use crate::cluster::{ClusterFacts, Component, Gauge, Notices, Parts, ReportSource, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::console::ConsoleFile;
 use crate::report::{NodeDetails, NodeReport};
@@ -53,6 +53,11 @@ pub(crate) trait Feature: Component {
 
     /// Adds its problems to `status`.
     fn notices(&self, _status: &Status, _facts: &ClusterFacts, _notices: &mut Notices) {}
+
+    /// Its gauges for the metrics, which anonymous clients can read.
+    fn gauges(&self) -> Vec<Gauge> {
+        Vec::new()
+    }
 }
 
 impl<F: Feature> ReportSource for F {
@@ -62,5 +67,9 @@ impl<F: Feature> ReportSource for F {
 
     fn notices(&self, status: &Status, facts: &ClusterFacts, notices: &mut Notices) {
         Feature::notices(self, status, facts, notices);
+    }
+
+    fn gauges(&self) -> Vec<Gauge> {
+        Feature::gauges(self)
     }
 }

@@ -6,6 +6,7 @@
 pub(crate) mod cluster_facts;
 pub(crate) mod compare;
 pub(crate) mod facts;
+pub(super) mod gauge;
 pub(crate) mod lag;
 pub(crate) mod observation;
 mod observe;

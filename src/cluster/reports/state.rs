@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use tokio::sync::{Notify, watch};
 
 use super::cluster_facts::ClusterFacts;
+use super::gauge::Gauge;
 use super::observation::Observations;
 use super::own_report::OwnReport;
 use crate::cluster::handle::Cluster;
@@ -18,6 +19,7 @@ use crate::report::{NodeDetails, NodeReport};
 pub(crate) trait ReportSource: Send + Sync {
     fn report(&self, report: &mut NodeReport, details: &mut NodeDetails);
     fn notices(&self, status: &Status, facts: &ClusterFacts, notices: &mut Notices);
+    fn gauges(&self) -> Vec<Gauge>;
 }
 
 /// The problems that `status` shows, each with its remedy.
@@ -67,6 +69,11 @@ impl Reports {
             }
             std::future::pending().await
         });
+    }
+
+    /// The gauges of all features.
+    pub(crate) fn gauges(&self) -> Vec<Gauge> {
+        self.sources().flat_map(|source| source.gauges()).collect()
     }
 
     /// The notices of all features.

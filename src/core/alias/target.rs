@@ -5,11 +5,8 @@ use std::sync::Arc;
 
 use super::TargetLook;
 use crate::cluster_state::ClusterSnapshot;
-use crate::observation::{NameAddresses, OwnName};
-use crate::zone::{Alias, Name, NameEntry, RecordType, Zone};
-
-/// The most CNAME, DNAME and ALIAS records that are followed. DNAMEs can form a loop that never repeats a name.
-const MAX_HOPS: usize = 32;
+use crate::observation::{MAX_HOPS, NameAddresses, OwnName, next_name};
+use crate::zone::{Alias, Name, Zone};
 
 /// The end of an alias chain.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,11 +43,6 @@ pub fn alias_end(zones: &ClusterSnapshot, origin: &Name, alias: &Alias) -> Alias
         };
     }
     AliasEnd::Inside(TargetLook::Circular)
-}
-
-fn next_name(entry: NameEntry<'_>) -> Option<Name> {
-    let cname = || Name::from_wire(entry.get(RecordType::CNAME)?.rdatas().next()?).ok();
-    entry.alias().map(|alias| alias.target).or_else(cname)
 }
 
 #[cfg(test)]

@@ -38,7 +38,9 @@ impl ReverseNames {
     pub fn update(&mut self, zones: &ClusterSnapshot, policies: &Policies) {
         let is_policy = |origin: &Name| policies.has(zones.state(), origin);
         let is_served = |zone: &&Arc<Zone>| !zone.is_hidden() && !is_policy(zone.origin());
-        let new = ZoneSet::new(zones.iter().filter(is_served).cloned());
+        // Only written addresses count: a server keeps its name while it fails a health check.
+        let written = zones.iter().filter(is_served).map(|zone| zone.derived_from().unwrap_or(zone));
+        let new = ZoneSet::new(written.cloned());
         let (mut touched, mut whole) = (Touched::new(), Vec::new());
         for zone in new.iter() {
             match self.zones.get(zone.origin()) {

@@ -44,6 +44,8 @@ struct Watched {
     names: Vec<Arc<CheckedName>>,
     /// All its probers, in the order of their rank.
     probers: Vec<String>,
+    /// Otherwise this member sends no probe, and votes for "works". Members with different settings thus reach a stable verdict.
+    is_permitted: bool,
     progress: Progress,
 }
 
@@ -81,7 +83,8 @@ impl CheckMonitor {
         for (id, watched) in &mut targets {
             let rank = watched.probers.iter().position(|name| *name == self.probers.me).unwrap_or_default();
             let first = || Progress { next: Some(now + STAGGER * rank as u32), ..Progress::default() };
-            watched.progress = self.targets.remove(id).map_or_else(first, |known| known.progress);
+            let known = self.targets.remove(id).filter(|known| known.is_permitted == watched.is_permitted);
+            watched.progress = known.map_or_else(first, |known| known.progress);
             // The interval may have become shorter.
             watched.progress.next = watched.progress.next.map(|next| next.min(now + watched.target.probe.interval));
             self.due.extend(watched.progress.next.map(|next| (next, *id)));
@@ -97,7 +100,7 @@ impl CheckMonitor {
             };
             let Some(probe) = addresses.check.as_ref().and_then(|check| check.probe.as_ref()) else { continue };
             let name = Arc::new(CheckedName::new(zone.origin(), owner, probe));
-            for address in addresses.all().into_iter().filter(|address| self.networks.permit(*address).is_ok()) {
+            for address in addresses.all() {
                 let probers = self.probers.of_address(address);
                 if !probers.contains(&self.probers.me.as_str()) {
                     continue;
@@ -107,6 +110,7 @@ impl CheckMonitor {
                     target: target.clone(),
                     names: Vec::new(),
                     probers: probers.into_iter().map(str::to_owned).collect(),
+                    is_permitted: self.networks.permit(address).is_ok(),
                     progress: Progress::default(),
                 });
                 if target.probe.interval < watched.target.probe.interval {
@@ -129,12 +133,18 @@ impl CheckMonitor {
     }
 
     /// The probe that has been due for longest. [`CheckMonitor::on_result`] or [`CheckMonitor::on_inconclusive`] must follow.
-    pub fn start_probe(&mut self, now: Duration) -> Option<(TargetId, ProbeTarget)> {
-        self.next_due().filter(|at| *at <= now)?;
-        let (_, id) = self.due.pop_first()?;
-        let watched = self.targets.get_mut(&id)?;
-        (watched.progress.next, watched.progress.started) = (None, now);
-        Some((id, watched.target.clone()))
+    pub fn start_probe(&mut self, zones: &ZoneSet, now: Now) -> Option<(TargetId, ProbeTarget)> {
+        loop {
+            self.next_due().filter(|at| *at <= now.mono)?;
+            let (_, id) = self.due.pop_first()?;
+            let watched = self.targets.get_mut(&id)?;
+            (watched.progress.next, watched.progress.started) = (None, now.mono);
+            if watched.is_permitted {
+                return Some((id, watched.target.clone()));
+            }
+            watched.progress.vote = Some(Vote::UNPROBED);
+            self.on_result(id, None, zones, now);
+        }
     }
 
     /// Takes the result of a probe. `zones` are the current written zones.
@@ -233,7 +243,7 @@ impl CheckMonitor {
     /// Records once in each network partition that an address works. That wins over the other side's concurrent "dead".
     fn confirm(&mut self, id: TargetId, zones: &ZoneSet) {
         let is_partitioned = self.probers.unreachable.len() >= self.probers.quorum();
-        let Some(watched) = self.targets.get_mut(&id).filter(|_| is_partitioned) else { return };
+        let Some(watched) = self.targets.get_mut(&id).filter(|it| is_partitioned && it.is_permitted) else { return };
         let is_passing = watched.progress.vote.is_some_and(|vote| vote.failure.is_none());
         if !is_passing
             || watched.progress.confirmed == self.partitions

@@ -13,7 +13,7 @@ pub struct ProbeNetworks(pub Vec<IpNet>);
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum NotProbed {
     /// It is private, loopback or link-local, and in no listed network.
-    #[error("it is not a public address, and not in a network of the setting checks.networks")]
+    #[error("it is a private address outside checks.networks")]
     Unlisted,
     /// It is unspecified, multicast or broadcast.
     #[error("it is not a unicast address")]
@@ -21,6 +21,12 @@ pub enum NotProbed {
     /// A connection to a link-local IPv6 address needs an interface, which a record cannot name.
     #[error("it is a link-local IPv6 address")]
     NeedsInterface,
+    /// The name's CHECK records are only for maintenance.
+    #[error("the name has no probe")]
+    NoProbe,
+    /// Its zone cannot record verdicts.
+    #[error("its zone is a secondary or pre-signed zone")]
+    ReadOnlyZone,
 }
 
 impl ProbeNetworks {

@@ -48,7 +48,7 @@ impl Bench {
         let now = Now { mono: self.now, wall_ms: self.now.as_millis() as u64 };
         let (probers, monitor) = &mut self.members[member];
         monitor.update(&zones, probers.clone(), ProbeNetworks::default(), now.mono);
-        while let Some((id, target)) = monitor.start_probe(now.mono) {
+        while let Some((id, target)) = monitor.start_probe(&zones, now) {
             let is_failure = target.address == IpAddr::from([192, 0, 2, 1]) && fails(&probers.me, now.mono);
             monitor.on_result(id, is_failure.then_some(ProbeFailure::Refused), &zones, now);
             self.probes += 1;

@@ -5,8 +5,8 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use super::{Conclusions, ProbeNetworks};
-use crate::observation::{NameAddresses, Observation, OwnName, replace_observations};
+use super::Conclusions;
+use crate::observation::{NameAddresses, Observation, checked_end, replace_observations};
 use crate::replica::following_zones;
 use crate::zone::{Change, Name, NameEntry, RecordType, Zone, ZoneSet, service_target};
 
@@ -23,7 +23,7 @@ struct ServiceRecords {
 
 impl CheckUpkeep {
     /// The changes for all written zones that can record observations.
-    pub fn changes(&mut self, zones: &ZoneSet, networks: &ProbeNetworks) -> Conclusions {
+    pub fn changes(&mut self, zones: &ZoneSet) -> Conclusions {
         let (mut known, mut all) = (std::mem::take(&mut self.0), Conclusions::new());
         let has_checks = zones.iter().any(|zone| zone.has_checks());
         if !has_checks && !zones.iter().any(|zone| zone.has_observations()) {
@@ -43,7 +43,7 @@ impl CheckUpkeep {
                 self.0.insert(zone.origin().clone(), records);
             }
             let owners: BTreeSet<&Name> = zone.observed_names().chain(dead_targets.keys()).collect();
-            let change = |owner| change_at(zone, owner, dead_targets.get(owner), networks);
+            let change = |owner| change_at(zone, owner, dead_targets.get(owner));
             let changes: Vec<Change> = owners.into_iter().filter_map(change).collect();
             all.extend((!changes.is_empty()).then(|| (zone.origin().clone(), changes)));
         }
@@ -73,22 +73,17 @@ impl ServiceRecords {
 
 /// Whether a name in the cluster's zones has no working address.
 fn is_dead(zones: &ZoneSet, name: &Name) -> bool {
-    if !zones.find(name.as_wire()).is_some_and(|zone| zone.has_checks()) {
-        return false;
-    }
-    matches!(OwnName::find(zones, name), OwnName::Found(zone, entry) if NameAddresses::of(zone, entry).is_dead())
+    checked_end(zones, name).is_some_and(|(zone, entry)| NameAddresses::of(zone, entry).is_dead())
 }
 
 /// The change that gives a name these dead targets, and removes its verdicts on addresses that are no longer probed that way.
-fn change_at(zone: &Zone, owner: &Name, dead: Option<&BTreeSet<Name>>, networks: &ProbeNetworks) -> Option<Change> {
+fn change_at(zone: &Zone, owner: &Name, dead: Option<&BTreeSet<Name>>) -> Option<Change> {
     let addresses = zone.get(owner.as_wire()).map(|entry| NameAddresses::of(zone, entry));
     let probe = addresses.as_ref().and_then(|it| Some(it.check.as_ref()?.probe.as_ref()?.fingerprint()));
     let (probed, mut missing) = (addresses.map(|it| it.all()).unwrap_or_default(), dead.cloned().unwrap_or_default());
     let is_stale = |observation: &Observation| match observation {
         Observation::Alias(_) => false,
-        Observation::Verdict(it) => {
-            Some(it.probe) != probe || !probed.contains(&it.address) || networks.permit(it.address).is_err()
-        }
+        Observation::Verdict(it) => Some(it.probe) != probe || !probed.contains(&it.address),
         Observation::DeadTarget(target) => !missing.remove(target),
     };
     let stale: Vec<Observation> = zone.observations(owner).filter(is_stale).collect();

@@ -30,6 +30,9 @@ pub struct Vote {
 }
 
 impl Vote {
+    /// The vote of a member that may not probe the address: it counts as working.
+    pub const UNPROBED: Vote = Vote { failure: None, streak: u32::MAX, since_s: 0 };
+
     /// The vote after another probe.
     pub(super) fn after(before: Option<Vote>, failure: Option<ProbeFailure>, now_s: u64) -> Vote {
         match before.filter(|before| before.failure.is_some() == failure.is_some()) {

@@ -11,7 +11,10 @@ use super::signatures::{self, Unfit};
 use super::splice::RecordLine;
 use super::{Diagnostic, Level};
 use crate::zone::rdata::{Field, fields, may_spell_differently, strings};
-use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, coexistence, receivable};
+use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, coexistence, lua_warning, receivable};
+
+/// The types that give a name addresses.
+const ADDRESS_TYPES: [RecordType; 3] = [RecordType::A, RecordType::AAAA, RecordType::ALIAS];
 
 /// A problem with an RRset or one of its records.
 struct Finding {
@@ -91,7 +94,7 @@ pub fn signature_doubts(zone: &Zone) -> Vec<String> {
 /// Whether a zone without findings still has none after changes at these owners alone.
 pub(super) fn is_still_sound(before: &Zone, zone: &Zone, owners: &[Name]) -> bool {
     let has = |node: Option<NameEntry<'_>>, rtype| node.is_some_and(|node| node.get(rtype).is_some());
-    let has_address = |node| has(node, RecordType::A) || has(node, RecordType::AAAA);
+    let has_address = |node| ADDRESS_TYPES.into_iter().any(|rtype| has(node, rtype));
     // The checks of other names depend on these types alone. Having addresses is never a problem.
     let leaves_others_alone = |owner: &Name| {
         let (old, new) = (before.get(owner.as_wire()), zone.get(owner.as_wire()));
@@ -209,7 +212,18 @@ impl Checks<'_> {
                 RecordType::PTR if complete && self.is_reverse() => self.reverse_target(node, rrset),
                 RecordType::PTR | RecordType::AFSDB | RecordType::KX if complete => self.references(node, rrset),
                 RecordType::SRV if complete => self.targets(node, rrset, 6),
-                RecordType::ALIAS if complete => self.address_alias(node),
+                RecordType::ALIAS if complete => {
+                    self.address_alias(node);
+                    self.alias(node, rrset);
+                }
+                RecordType::CHECK if complete => {
+                    for flaw in node.check_flaws() {
+                        self.find(node.name(), rrset.rtype, None, Level::Warning, flaw.to_string());
+                    }
+                }
+                RecordType::LUA if complete => {
+                    self.find(node.name(), rrset.rtype, None, Level::Warning, lua_warning(&node.name()))
+                }
                 _ if complete => self.receivable(node, rrset),
                 _ => {}
             }
@@ -433,11 +447,12 @@ impl Checks<'_> {
     /// An alias of a name that does not exist. Other targets without an address may have the type that is asked for.
     fn alias(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>) {
         for rdata in rrset.rdatas() {
-            let target = Name::from_valid_wire(rdata);
+            let Ok(target) = Name::from_wire(rdata) else { continue };
             if self.target(&target) == TargetStatus::NoAddress && self.zone.get(target.as_wire()).is_none() {
                 let (owner, dot) = (node.name(), self.missing_dot(&target));
-                let message = format!("{target}, the target of CNAME at {owner}, does not exist in this zone");
-                self.find_target(owner, RecordType::CNAME, Some(rdata), Level::Warning, message, dot);
+                let message =
+                    format!("{target}, the target of {} at {owner}, does not exist in this zone", rrset.rtype);
+                self.find_target(owner, rrset.rtype, Some(rdata), Level::Warning, message, dot);
             }
         }
     }
@@ -555,7 +570,7 @@ impl Checks<'_> {
             return TargetStatus::Fine;
         }
         let has = |name: &Name, rtype| self.zone.get(name.as_wire()).is_some_and(|node| node.get(rtype).is_some());
-        let addresses = |name: &Name| has(name, RecordType::A) || has(name, RecordType::AAAA);
+        let addresses = |name: &Name| ADDRESS_TYPES.into_iter().any(|rtype| has(name, rtype));
         if addresses(target) {
             return TargetStatus::Fine;
         }

@@ -516,6 +516,9 @@ pub(super) fn header(rest: &[Token<'_>], all: &[Token<'_>]) -> Result<RecordHead
                     fail(format!("{rtype} is obsolete (RFC 973); write an MX"))
                 }
                 Ok(rtype) => Ok(RecordHeader { ttl, rtype, used: index + 1 }),
+                Err(_) if text.eq_ignore_ascii_case("LUA") => fail(
+                    "PowerDNS's LUA records are not supported; a CHECK record replaces ifurlup and ifportup".to_owned(),
+                ),
                 Err(error) => fail(missing_type(token).unwrap_or_else(|| error.to_string())),
             };
         }

@@ -86,6 +86,9 @@ impl NameAddresses {
 
     /// The addresses in answers: the working ones, or else the backups, or else all. Maintenance excludes an address unless no
     /// other is left.
+    ///
+    /// Working IPv6 addresses never leave a name without IPv4 addresses. Many clients have no IPv6, and on nodes without it
+    /// these addresses only count as working.
     pub fn answered(&self) -> BTreeSet<IpAddr> {
         let Some(Check { backups, .. }) = &self.check else { return self.primary.clone() };
         let (works, is_in_service) = (|it: &IpAddr| self.works(it), |it: &IpAddr| !self.is_in_maintenance(it));
@@ -97,8 +100,14 @@ impl NameAddresses {
             (&self.primary, &|_| true),
             (backups, &|_| true),
         ];
-        let mut choices = choices.into_iter().map(|(all, is_chosen)| all.iter().copied().filter(is_chosen).collect());
-        choices.find(|chosen: &BTreeSet<IpAddr>| !chosen.is_empty()).unwrap_or_default()
+        let choices = choices.map(|(all, is_chosen)| all.iter().copied().filter(is_chosen).collect::<BTreeSet<_>>());
+        let has_ipv4 = |addresses: &BTreeSet<IpAddr>| addresses.iter().any(IpAddr::is_ipv4);
+        let mut answered = choices.iter().find(|chosen| !chosen.is_empty()).cloned().unwrap_or_default();
+        if has_ipv4(&self.primary) {
+            let ipv4 = choices.into_iter().find(has_ipv4).into_iter().flatten().filter(IpAddr::is_ipv4);
+            answered.extend(ipv4.filter(is_in_service));
+        }
+        answered
     }
 
     /// The TTL of an address in answers. A backup has that of the addresses that it replaces.

@@ -20,7 +20,7 @@ mod own_name;
 pub use addresses::NameAddresses;
 pub use derive::{DerivedZones, derive};
 pub use mark::{AliasObservation, AliasTarget, Observation, ProbeFailure, Verdict, replace_observations};
-pub use own_name::OwnName;
+pub use own_name::{MAX_HOPS, OwnName, checked_end, next_name};
 
 #[cfg(test)]
 mod tests;

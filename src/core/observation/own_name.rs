@@ -4,6 +4,9 @@ use std::sync::Arc;
 
 use crate::zone::{Name, NameEntry, RecordType, Zone, ZoneSet};
 
+/// The most CNAME, DNAME and ALIAS records that are followed. DNAMEs can form a loop that never repeats a name.
+pub const MAX_HOPS: usize = 32;
+
 /// The place of a name in the cluster's zones.
 #[derive(Debug)]
 pub enum OwnName<'z> {
@@ -42,4 +45,24 @@ impl<'z> OwnName<'z> {
         let wildcard = encloser.name().child(b"*").ok().and_then(|wildcard| zone.get(wildcard.as_wire()));
         wildcard.map_or(OwnName::Missing(zone), |entry| OwnName::Found(zone, entry))
     }
+}
+
+/// The checked name that decides a name's addresses: the name itself, its wildcard, or one that its aliases lead to.
+pub fn checked_end<'z>(zones: &'z ZoneSet, name: &Name) -> Option<(&'z Arc<Zone>, NameEntry<'z>)> {
+    let mut name = name.clone();
+    for _ in 0..MAX_HOPS {
+        name = match OwnName::find(zones, &name) {
+            OwnName::Found(zone, entry) if entry.get(RecordType::CHECK).is_some() => return Some((zone, entry)),
+            OwnName::Found(_, entry) => next_name(entry).filter(|_| entry.addresses().is_empty())?,
+            OwnName::Redirected(_, next) => next,
+            OwnName::Missing(_) | OwnName::Outside => return None,
+        };
+    }
+    None
+}
+
+/// The target of a name's ALIAS or CNAME record.
+pub fn next_name(entry: NameEntry<'_>) -> Option<Name> {
+    let cname = || Name::from_wire(entry.get(RecordType::CNAME)?.rdatas().next()?).ok();
+    entry.alias().map(|alias| alias.target).or_else(cname)
 }

@@ -19,6 +19,8 @@ pub const MAX_SOURCE_TEXT: usize = 128;
 const OBSERVATION: &str = "observation";
 /// The beginning of the note of an edit that changes the address records of an alias. It is stored.
 const LEGACY_ALIAS: &str = "addresses of ";
+/// The note of the edit that removes the transferred addresses of aliases from an adopted zone. It is stored.
+const ADOPTED_ALIASES: &str = "aliases of the adopted zone follow their targets";
 
 /// The estimated memory for a record besides its name and data.
 const KEY_OVERHEAD: usize = 48;
@@ -142,6 +144,16 @@ impl EditSource {
     /// The source of an edit that changes the A and AAAA records in which earlier releases keep the addresses of an alias.
     pub fn legacy_alias(target: &Name) -> EditSource {
         EditSource { note: format!("{LEGACY_ALIAS}{target}"), ..EditSource::new(EditOrigin::System) }
+    }
+
+    /// The source of the edit that removes the transferred addresses of aliases from an adopted zone. The history shows it.
+    pub fn adopted_aliases() -> EditSource {
+        EditSource { note: ADOPTED_ALIASES.to_owned(), ..EditSource::new(EditOrigin::System) }
+    }
+
+    /// Whether the address records that the edit changes belong to aliases, and never counted as written.
+    pub fn changes_alias_addresses(&self) -> bool {
+        self.is_legacy_alias() || self.origin == EditOrigin::System && self.note == ADOPTED_ALIASES
     }
 
     /// Whether it is [`EditSource::observation`].

@@ -117,7 +117,7 @@ fn classify(entry: &HistoryEntry, serial: u64, open: &mut BTreeSet<RecordKey>, l
         }
         return;
     };
-    let (is_legacy, removed) = (made.source.is_legacy_alias(), delta.removed.iter().map(Record::key));
+    let (is_legacy, removed) = (made.source.changes_alias_addresses(), delta.removed.iter().map(Record::key));
     if is_later {
         legacy.extend(removed.filter(|record| is_legacy && open.contains(record)));
         return;

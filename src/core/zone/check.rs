@@ -42,6 +42,20 @@ pub struct Check {
     pub ttl: u32,
 }
 
+/// A reason why a name's CHECK records do not work as written.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum CheckFlaw {
+    /// The name has no addresses.
+    #[error("{0} has a health check, but no addresses; add A, AAAA or ALIAS records")]
+    NoAddresses(Name),
+    /// The name has other probes besides this one.
+    #[error("{0} has several health checks, and only {1} applies; remove the others")]
+    SeveralProbes(Name, Probe),
+    /// The name does not have the address that is in maintenance.
+    #[error("{1} is in maintenance, but is not an address of {0}; remove that CHECK record")]
+    ForeignMaintenance(Name, IpAddr),
+}
+
 impl CheckRecord {
     /// Decodes rdata. `None` if it is not in canonical form: the type number is for private use, so others can use it too.
     pub fn from_rdata(rdata: &[u8]) -> Option<CheckRecord> {
@@ -111,6 +125,20 @@ impl NameEntry<'_> {
             }
         }
         check
+    }
+
+    /// The flaws of this name's health check.
+    pub fn check_flaws(self) -> Vec<CheckFlaw> {
+        let Some(check) = self.check() else { return Vec::new() };
+        let probe = check.probe.filter(|_| check.ignored_probes > 0);
+        let mut flaws = Vec::from_iter(probe.map(|probe| CheckFlaw::SeveralProbes(self.name(), probe)));
+        if self.alias().is_none() {
+            let addresses = self.addresses();
+            let foreign = check.maintenance.difference(&addresses).filter(|it| !check.backups.contains(it));
+            flaws.extend(addresses.is_empty().then(|| CheckFlaw::NoAddresses(self.name())));
+            flaws.extend(foreign.map(|address| CheckFlaw::ForeignMaintenance(self.name(), *address)));
+        }
+        flaws
     }
 }
 

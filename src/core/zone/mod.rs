@@ -26,6 +26,7 @@ mod difference;
 #[cfg(test)]
 mod golden;
 mod labels;
+mod lua;
 mod name;
 mod name_entry;
 mod name_hash;
@@ -52,11 +53,12 @@ pub use alias::{Alias, address_in, address_record};
 pub use builder::{Added, ZoneBuilder};
 pub use case::copy_lower_case;
 pub use catalog_name::catalog_name;
-pub use check::{Check, CheckRecord, service_target};
+pub use check::{Check, CheckFlaw, CheckRecord, service_target};
 pub use content::{Change, RrsetContent, Soa, ZoneContent};
 pub use delta::{DeltaRecorder, Misfit, ZoneDelta};
 pub use difference::{is_cut_short, records_lost};
 pub use labels::{Labels, label_at};
+pub use lua::lua_warning;
 pub(crate) use name::unescape;
 pub use name::{
     MAX_LABEL, MAX_NAME, Name, NameError, NameHasher, NameMap, canonical_cmp, is_wire_at_or_below, wire_name_len,

@@ -38,6 +38,8 @@ pub struct Zone {
     pub(super) aliases: OrderedNames,
     /// The owners of CHECK records.
     pub(super) checks: OrderedNames,
+    /// The owners of LUA records.
+    pub(super) scripts: OrderedNames,
     pub(super) observations: ObservationMarks,
     /// The serial and the version after the last edit, if observations have followed it.
     pub(super) last_edit: Option<(u64, [u8; 8])>,
@@ -290,6 +292,19 @@ impl Zone {
         self.hidden = hidden;
     }
 
+    /// Updates the lists of the names with ALIAS, CHECK and LUA records.
+    fn index_types(&mut self, owner: &[u8], old: &ZoneTally, new: &ZoneTally) {
+        for (names, had, has) in [
+            (&mut self.aliases, old.alias, new.alias),
+            (&mut self.checks, old.check, new.check),
+            (&mut self.scripts, old.script, new.script),
+        ] {
+            if had != has {
+                names.set(&Name::from_valid_wire(owner), has);
+            }
+        }
+    }
+
     /// Sets the version; see [`Zone::version`].
     pub fn set_version(&mut self, version: [u8; 8]) {
         (self.version, self.last_edit) = (version, None);
@@ -364,12 +379,7 @@ impl Zone {
         self.record_count = self.record_count - old.records + new.records;
         self.cuts = self.cuts - old.cuts + new.cuts;
         self.wildcards = self.wildcards - old.wildcards + new.wildcards;
-        if old.alias != new.alias {
-            self.aliases.set(&Name::from_valid_wire(owner), new.alias);
-        }
-        if old.check != new.check {
-            self.checks.set(&Name::from_valid_wire(owner), new.check);
-        }
+        self.index_types(owner, &old, &new);
         if old.nsec != new.nsec {
             self.nsec.set(&Name::from_valid_wire(owner), new.nsec);
         }
@@ -448,6 +458,7 @@ impl Zone {
                 RecordType::DNAME => tally.cuts = 1,
                 RecordType::ALIAS => tally.alias = true,
                 RecordType::CHECK => tally.check = true,
+                RecordType::LUA => tally.script = true,
                 RecordType::NSEC => tally.nsec = true,
                 RecordType::NSEC3 => tally.nsec3 = self.is_in_nsec3_chain(Some(rrset)),
                 _ => {}
@@ -485,6 +496,7 @@ impl ZoneNodes {
             wildcards: 0,
             aliases: OrderedNames::default(),
             checks: OrderedNames::default(),
+            scripts: OrderedNames::default(),
             observations: ObservationMarks::default(),
             last_edit: None,
             written: None,
@@ -516,12 +528,7 @@ impl ZoneNodes {
         zone.record_count += tally.records;
         zone.cuts += tally.cuts;
         zone.wildcards += tally.wildcards;
-        if tally.alias {
-            zone.aliases.set(&Name::from_valid_wire(owner), true);
-        }
-        if tally.check {
-            zone.checks.set(&Name::from_valid_wire(owner), true);
-        }
+        zone.index_types(owner, &ZoneTally::default(), &tally);
         if tally.nsec {
             self.nsec.push(Name::from_valid_wire(owner));
         }
@@ -552,6 +559,7 @@ struct ZoneTally {
     wildcards: usize,
     alias: bool,
     check: bool,
+    script: bool,
     nsec: bool,
     nsec3: bool,
 }

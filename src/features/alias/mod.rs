@@ -1,5 +1,6 @@
 //! ALIAS records: one member resolves each target, and records its addresses as an observation.
 
+mod adoption;
 mod feature;
 mod jobs;
 mod legacy;
@@ -7,5 +8,6 @@ mod notices;
 mod state;
 mod target;
 
-pub(crate) use notices::{alias_addresses, alias_comments, all_foreign_aliases, foreign_aliases};
+pub(crate) use adoption::adopt_aliases;
+pub(crate) use notices::{alias_addresses, alias_comments, all_remarks, zone_remarks};
 pub(crate) use state::AliasFeature;

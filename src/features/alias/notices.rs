@@ -7,33 +7,50 @@ use std::time::{Duration, UNIX_EPOCH};
 use tokio::time::{Instant, sleep};
 
 use super::state::AliasFeature;
+use crate::admin::Caller;
+use crate::cluster_state::ClusterSnapshot;
 use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
 use crate::replica::{AliasNote, alias_notes, following_zones};
 use crate::text::span;
-use crate::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet};
+use crate::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet, lua_warning};
 
 /// The maximum number of names reported per zone.
-const MAX_TOLD: usize = 20;
+pub(super) const MAX_TOLD: usize = 20;
 /// How long a client waits for the addresses of a new alias.
 const LOOK_TIME: Duration = Duration::from_secs(4);
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
-/// The aliases without an address in a zone that is maintained externally.
-pub(crate) fn foreign_aliases(zone: &Zone) -> impl Iterator<Item = String> {
-    zone.aliases_without_address().take(MAX_TOLD).map(|Alias { owner, target, .. }| {
+/// The ALIAS and LUA records of a zone that have no effect here. `is_foreign` is set for a secondary or pre-signed zone.
+pub(crate) fn zone_remarks(zones: &ZoneSet, zone: &Zone, is_foreign: bool) -> Vec<String> {
+    let without_address = |Alias { owner, target, .. }| {
         format!(
-            "{owner} has no address here: it is an alias of {target} (TYPE65401), and its zone is a secondary or \
-             pre-signed zone. In PowerDNS, `outgoing-axfr-expand-alias=yes` sends the addresses too"
+            "{owner} has no address here: it is an alias of {target} (TYPE65401) in a secondary or pre-signed zone, and \
+             is resolved once the zone is adopted. With `outgoing-axfr-expand-alias=yes`, PowerDNS sends addresses \
+             instead of the alias; turn that off before you adopt the zone"
         )
-    })
+    };
+    let notes = if zone.has_aliases() { alias_notes(zones, zone.origin()) } else { BTreeMap::new() };
+    let overridden = |Alias { owner, target, .. }| {
+        let is_written = |address: &IpAddr| notes.get(&owner).is_none_or(|note| !note.addresses.contains(address));
+        let address = zone.get(owner.as_wire())?.addresses().into_iter().find(is_written)?;
+        let rtype = if address.is_ipv4() { RecordType::A } else { RecordType::AAAA };
+        Some(format!(
+            "{owner} is an alias of {target}, but its own {rtype} records override that; remove them to follow the target"
+        ))
+    };
+    let aliases: Vec<String> = match is_foreign {
+        true => zone.aliases_without_address().take(MAX_TOLD).map(without_address).collect(),
+        false => zone.aliases().filter_map(overridden).take(MAX_TOLD).collect(),
+    };
+    aliases.into_iter().chain(zone.lua_names().take(MAX_TOLD).map(lua_warning)).collect()
 }
 
-/// The aliases without an address in all externally maintained zones.
-pub(crate) fn all_foreign_aliases(zones: &ZoneSet) -> Vec<String> {
-    let with: Vec<_> = zones.iter().filter(|zone| zone.has_aliases() && !zone.is_hidden()).collect();
+/// The same for all zones that a caller may read.
+pub(crate) fn all_remarks(zones: &ClusterSnapshot, caller: &Caller) -> Vec<String> {
+    let with = zones.iter().filter(|zone| zone.has_aliases() || zone.lua_names().next().is_some());
+    let with: Vec<_> = with.filter(|zone| !zone.is_hidden() && caller.may_read(zones, zone.origin())).collect();
     let following = if with.is_empty() { BTreeSet::new() } else { following_zones(zones) };
-    let elsewhere = with.into_iter().filter(|zone| zone.is_signed() || following.contains(zone.origin()));
-    elsewhere.flat_map(|zone| foreign_aliases(zone)).collect()
+    with.into_iter().flat_map(|it| zone_remarks(zones, it, it.is_signed() || following.contains(it.origin()))).collect()
 }
 
 fn has_address(zone: &Zone, owner: &Name) -> bool {

@@ -2,16 +2,48 @@
 
 use std::sync::{Arc, Mutex};
 
-use super::probing::{AskVotes, run_probes};
+use super::commands::{edit, list};
+use super::handlers;
+use super::probing::run_probes;
 use super::state::ChecksFeature;
 use super::upkeep::CheckUpkeepJob;
+use super::votes::AskVotes;
+use crate::admin::Needs::Reader;
+use crate::admin::routes::{ApiRoute, on};
 use crate::checks::ProbeNetworks;
-use crate::cluster::{Parts, Responders, Tasks};
+use crate::cli::{CommandSpec, HelpGroup};
+use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
+use crate::features::console::{ConsoleFile, console_file};
 use crate::report::{NodeDetails, NodeReport};
 
 impl Feature for ChecksFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![
+            on(handlers::CHECKS, Reader, handlers::list).query::<handlers::ChecksQuery>(),
+            on(handlers::CHECK, Reader, handlers::show),
+        ]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![
+            CommandSpec::noun("check", "Manages health checks, which remove dead addresses from answers")
+                .group(HelpGroup::Zones),
+            CommandSpec::args("check list", list::list),
+            CommandSpec::args("check show", list::show),
+            CommandSpec::args("check add", edit::add),
+            CommandSpec::args("check set", edit::set).about("Replaces the probe of a name, with all its options"),
+            CommandSpec::args("check remove", edit::remove)
+                .about("Removes the health check of a name, and ends any maintenance"),
+            CommandSpec::args("check maintenance", edit::maintenance),
+        ]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![console_file!("checks.js").view(70, "Checks", None)]
+    }
+
     fn responders(on: &mut Responders<'_, Self>) {
         on.now(|it, AskVotes(targets)| it.votes(&targets));
     }
@@ -19,7 +51,7 @@ impl Feature for ChecksFeature {
     fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {
         self.reconfigure(config);
         tasks.spawn_until_stop("health checks", run_probes(Arc::clone(&self), parts.get()));
-        tasks.spawn_job(CheckUpkeepJob { checks: self, due: Mutex::default() });
+        tasks.spawn_job(CheckUpkeepJob { cluster: self.cluster.clone(), due: Mutex::default() });
     }
 
     fn reconfigure(&self, config: &Config) {
@@ -28,5 +60,13 @@ impl Feature for ChecksFeature {
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
         details.warnings.extend(self.faults().warnings());
+    }
+
+    fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
+        notices.public.extend(self.problems(&status.node_status));
+    }
+
+    fn gauges(&self) -> Vec<Gauge> {
+        self.check_gauges()
     }
 }

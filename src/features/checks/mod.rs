@@ -1,11 +1,18 @@
 //! Health checks: probes the addresses of names with CHECK records, and records which ones are dead. [`crate::checks`] decides.
 
 mod certificate;
+mod commands;
 mod feature;
+mod handlers;
+mod monitoring;
 mod probe;
 mod probing;
+mod report;
 mod state;
 mod upkeep;
+mod votes;
 
+pub(crate) use commands::list::render_check;
+pub use report::{AddressHealth, CheckReport, CheckedAddress, ProbeResult};
 pub(crate) use state::ChecksFeature;
 pub use state::ProbeSockets;

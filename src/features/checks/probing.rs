@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
@@ -13,8 +12,6 @@ use super::probe::{ProbeError, probe};
 use super::state::{ChecksFeature, ProbeSockets};
 use crate::checks::{Probers, TargetId, Vote};
 use crate::clock::Now;
-use crate::cluster::ANSWER_TIME;
-use crate::inquiry::NamedRequest;
 use crate::node::NodeStatus;
 use crate::pace::pause_after;
 use crate::ports::RecentStatus;
@@ -30,25 +27,6 @@ const STARTS_PER_TICK: usize = 500;
 const LATE: Duration = Duration::from_secs(5);
 /// How long a fault is reported after its last occurrence.
 const FAULT_TIME: Duration = Duration::from_secs(30);
-/// The most targets in one request to a member.
-pub(super) const VOTES_PER_REQUEST: usize = 2000;
-
-/// Asks a member for its votes on these targets.
-#[derive(Clone, Serialize, Deserialize)]
-pub(super) struct AskVotes(pub(super) Vec<TargetId>);
-
-impl NamedRequest for AskVotes {
-    const WIRE_NAME: &'static str = "checks.votes";
-    type Answer = Vec<(TargetId, Vote)>;
-}
-
-impl ChecksFeature {
-    /// This node's votes on those of the targets that it has probed.
-    pub(super) fn votes(&self, targets: &[TargetId]) -> Vec<(TargetId, Vote)> {
-        let monitor = self.monitor();
-        targets.iter().filter_map(|id| Some((*id, monitor.vote(*id)?))).collect()
-    }
-}
 
 struct Probing {
     checks: Arc<ChecksFeature>,
@@ -117,16 +95,16 @@ impl Probing {
 
     /// Starts the probes, requests and writes that are due. Returns whether this node has no targets.
     fn tick(&mut self) -> bool {
-        let (checks, now) = (Arc::clone(&self.checks), self.began.elapsed());
-        let mut monitor = checks.monitor();
+        let (checks, now) = (Arc::clone(&self.checks), self.now());
+        let (zones, mut monitor) = (checks.cluster.zones.load(), checks.monitor());
         let room = self.sockets.saturating_sub(self.probes.len());
-        for (id, target) in std::iter::from_fn(|| monitor.start_probe(now)).take(room.min(STARTS_PER_TICK)) {
+        for (id, target) in std::iter::from_fn(|| monitor.start_probe(&zones, now)).take(room.min(STARTS_PER_TICK)) {
             self.probes.spawn(async move { (id, probe(&target).await) });
         }
-        if self.probes.len() >= self.sockets && monitor.next_due().is_some_and(|due| due + LATE < now) {
+        if self.probes.len() >= self.sockets && monitor.next_due().is_some_and(|due| due + LATE < now.mono) {
             (checks.faults().late, self.faults_end) = (Some(self.sockets), Instant::now() + FAULT_TIME);
         }
-        monitor.take_questions().into_iter().for_each(|(member, targets)| self.ask(&member, &targets));
+        monitor.take_questions().into_iter().for_each(|(member, targets)| self.ask(member, targets));
         let conclusions = if self.writing.is_empty() { monitor.take_conclusions() } else { Default::default() };
         if !conclusions.is_empty() {
             let cluster = checks.cluster.clone();
@@ -138,19 +116,13 @@ impl Probing {
         monitor.target_count() == 0
     }
 
-    fn ask(&mut self, name: &str, targets: &BTreeSet<TargetId>) {
-        let Some(member) = self.status.members.iter().find(|it| it.name == name && it.state.is_active()) else {
-            return;
-        };
-        for targets in Vec::from_iter(targets.iter().copied()).chunks(VOTES_PER_REQUEST) {
-            let (members, member, request) =
-                (self.checks.cluster.members.clone(), member.clone(), AskVotes(targets.to_vec()));
-            // Without a response, the next probe asks again.
-            self.questions.spawn(async move {
-                let votes = members.ask_member(&member, request, ANSWER_TIME).await;
-                (member.name, votes.unwrap_or_default())
-            });
-        }
+    /// Without a response, the next probe asks again.
+    fn ask(&mut self, member: String, targets: BTreeSet<TargetId>) {
+        let (checks, status) = (Arc::clone(&self.checks), Arc::clone(&self.status));
+        self.questions.spawn(async move {
+            let votes = checks.votes_of(&status, &member, &targets).await;
+            (member, votes)
+        });
     }
 
     fn on_result(&mut self, id: TargetId, result: Result<(), ProbeError>) {

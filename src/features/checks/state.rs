@@ -1,6 +1,8 @@
 //! The state and the dependencies of health checks.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use axum::extract::State;
 
 use crate::checks::{CheckMonitor, ProbeNetworks};
 use crate::cluster::{Cluster, Component, Parts};
@@ -15,6 +17,8 @@ pub(crate) struct ChecksFeature {
     networks: Mutex<ProbeNetworks>,
     faults: Mutex<ProbingFaults>,
 }
+
+pub(super) type Ctx = State<Arc<ChecksFeature>>;
 
 /// The current reasons why this node cannot do its part of the checks.
 #[derive(Clone, Debug, Default)]

@@ -1,22 +1,21 @@
 //! The job that records the dead targets of MX and SRV records, and removes verdicts that no longer apply.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use super::state::ChecksFeature;
-use crate::checks::{CheckUpkeep, Conclusions, ProbeNetworks};
-use crate::cluster::CommandFailed;
+use crate::checks::{CheckUpkeep, Conclusions};
 use crate::cluster::jobs::{Job, Owner};
+use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
 use crate::inquiry::OBSERVATIONS;
-use crate::zone::{Name, ZoneSet};
+use crate::zone::Name;
 
 /// The pause after a run. A zone runs earlier as soon as it needs changes.
 const PAUSE: Duration = Duration::from_secs(3600);
 
 pub(super) struct CheckUpkeepJob {
-    pub(super) checks: Arc<ChecksFeature>,
+    pub(super) cluster: Cluster,
     pub(super) due: Mutex<DueChanges>,
 }
 
@@ -24,20 +23,12 @@ pub(super) struct CheckUpkeepJob {
 #[derive(Default)]
 pub(super) struct DueChanges {
     upkeep: CheckUpkeep,
-    /// The setting that they were computed with.
-    networks: ProbeNetworks,
     changes: Conclusions,
 }
 
 impl CheckUpkeepJob {
     fn due(&self) -> MutexGuard<'_, DueChanges> {
         self.due.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn update(&self, zones: &ZoneSet) {
-        let (networks, mut due) = (self.checks.networks().clone(), self.due());
-        due.changes = due.upkeep.changes(zones, &networks);
-        due.networks = networks;
     }
 }
 
@@ -50,9 +41,10 @@ impl Job for CheckUpkeepJob {
     const CAPABILITY: Option<&'static str> = Some(OBSERVATIONS);
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Name> {
-        self.update(zones);
+        let mut due = self.due();
+        due.changes = due.upkeep.changes(zones);
         let checked = zones.iter().filter(|zone| zone.has_checks()).map(|zone| zone.origin());
-        Vec::from_iter(checked.chain(self.due().changes.keys()).cloned().collect::<BTreeSet<Name>>())
+        Vec::from_iter(checked.chain(due.changes.keys()).cloned().collect::<BTreeSet<Name>>())
     }
 
     fn owner(&self, zone: &Name) -> Owner {
@@ -63,17 +55,13 @@ impl Job for CheckUpkeepJob {
         Some(zone.to_string())
     }
 
-    fn has_changed(&self, zone: &Name, (): &(), zones: &ClusterSnapshot) -> bool {
-        let networks = self.checks.networks().clone();
-        if self.due().networks != networks {
-            self.update(zones);
-        }
+    fn has_changed(&self, zone: &Name, (): &(), _: &ClusterSnapshot) -> bool {
         self.due().changes.contains_key(zone)
     }
 
     async fn run(&self, zone: &Name, (): &mut ()) -> Result<Duration, CommandFailed> {
         let Some(changes) = self.due().changes.get(zone).cloned() else { return Ok(PAUSE) };
-        self.checks.cluster.observe(zone, changes.clone()).await?;
+        self.cluster.observe(zone, changes.clone()).await?;
         let mut due = self.due();
         if due.changes.get(zone) == Some(&changes) {
             due.changes.remove(zone);

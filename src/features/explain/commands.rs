@@ -5,6 +5,7 @@ use super::steps::{EXPLAIN, ExplainReport};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, WIDTH, ask, print, print_json, wrap};
 use crate::client::ControlClient;
 use crate::features::blocking::client_of_group;
+use crate::features::checks::render_check;
 use crate::features::history::origin_of;
 use crate::resolution::CachedAnswer;
 use crate::text::asked_name;
@@ -165,6 +166,7 @@ fn render_steps(report: &ExplainReport, rtype: RecordType) -> String {
         for record in &step.records {
             text.push_str(&format!("  {}\n{}", record.record, wrap(&origin_of(record), "    ")));
         }
+        text.extend(step.checks.iter().map(|check| format!("\nhealth check of {}", render_check(check))));
     }
     for cached in &report.cached {
         let CachedAnswer { name, rtype, rcode, remaining_s, .. } = cached;

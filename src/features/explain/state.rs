@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 
 use crate::cluster::{Cluster, Component, Parts, Permissions, ServedZones};
+use crate::features::checks::ChecksFeature;
 use crate::features::devices::DevicesFeature;
 use crate::resolver::ResolverSlot;
 use crate::serve::ClientAnswers;
@@ -16,6 +17,7 @@ pub(crate) struct ExplainFeature {
     pub(super) resolver: Arc<ResolverSlot>,
     pub(super) permissions: Arc<Permissions>,
     pub(super) devices: Arc<DevicesFeature>,
+    pub(super) checks: Arc<ChecksFeature>,
 }
 
 pub(super) type Ctx = State<Arc<ExplainFeature>>;
@@ -29,6 +31,7 @@ impl Component for ExplainFeature {
             resolver: parts.get(),
             permissions: parts.component(),
             devices: parts.component(),
+            checks: parts.component(),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Explains, step by step, this node's answer to a client.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr};
 
 use axum::Json;
@@ -15,10 +15,12 @@ use crate::answer::{Deferred, Match, PolicyEffect, PolicyRule, TraceStep, trace}
 use crate::blocking::{POLICY_ZONE, group_of, list_of};
 use crate::cluster::{EditIndex, edits_of};
 use crate::features::alias::alias_addresses;
+use crate::features::checks::CheckReport;
 use crate::features::history::BlamedRecord;
 use crate::node::{Inspection, InspectionResult};
+use crate::observation::checked_end;
 use crate::resolution::CachedAnswer;
-use crate::zone::{MAX_NAME, Name, RecordType};
+use crate::zone::{MAX_NAME, Name, RecordType, service_target};
 
 /// The maximum number of steps reported.
 const MAX_STEPS: usize = 16;
@@ -55,6 +57,9 @@ pub struct ExplainStep {
     /// The rule of a policy zone that applies to the name for this client.
     #[serde(default)]
     pub rule: Option<StepRule>,
+    /// The health checks that decide which of the records are answered.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub checks: Vec<CheckReport>,
 }
 
 /// A rule of a policy zone.
@@ -107,7 +112,7 @@ pub(crate) async fn explain(
             if step.zone.is_some() {
                 // The cluster has this name itself, so aliases from upstream servers are not followed further.
                 names.clear();
-                steps.push(shared.own_step(step, rtype).await?);
+                steps.push(shared.own_step(&caller, step, rtype).await?);
                 continue;
             }
             let is_first = first_outside.is_none();
@@ -147,7 +152,7 @@ impl From<OutsideStep> for ExplainStep {
             };
             StepRule { zone, rule, effect: effect.to_owned() }
         });
-        ExplainStep { name, zone: None, serial: None, why, records: Vec::new(), rule }
+        ExplainStep { name, zone: None, serial: None, why, records: Vec::new(), rule, checks: Vec::new() }
     }
 }
 
@@ -239,19 +244,29 @@ fn describe(step: &TraceStep, rtype: RecordType) -> (Option<Name>, RecordType, S
 
 impl ExplainFeature {
     /// A step in one of the cluster's zones.
-    async fn own_step(&self, step: TraceStep, rtype: RecordType) -> Result<ExplainStep, ApiError> {
+    async fn own_step(&self, caller: &Caller, step: TraceStep, rtype: RecordType) -> Result<ExplainStep, ApiError> {
         let (owner, used, mut why) = describe(&step, rtype);
         if let Some(target) =
             step.zone.as_ref().zip(owner.as_ref()).and_then(|(zone, owner)| self.followed(zone, owner))
         {
             why.push_str(&format!(", and its ALIAS record gives it the addresses of {target}"));
         }
-        let records = match (&step.zone, owner) {
-            (Some(zone), Some(owner)) => self.written_by(zone, owner, used).await?,
-            _ => Vec::new(),
-        };
+        let (mut records, mut checks) = (Vec::new(), Vec::new());
+        if let Some((zone, owner)) = step.zone.as_ref().zip(owner) {
+            checks = self.checks.checks_of(caller, &self.checked_names(zone, &owner, used)).await;
+            records = self.written_by(zone, owner, used).await?;
+        }
         let serial = step.zone.as_ref().and_then(|zone| Some(self.cluster.zones.load().get(zone)?.soa().serial));
-        Ok(ExplainStep { name: step.name, zone: step.zone, serial, why, records, rule: None })
+        Ok(ExplainStep { name: step.name, zone: step.zone, serial, why, records, rule: None, checks })
+    }
+
+    /// The checked names that an RRset depends on: that of its addresses, or those of its targets.
+    fn checked_names(&self, zone: &Name, owner: &Name, rtype: RecordType) -> BTreeSet<Name> {
+        let zones = self.cluster.zones.load();
+        let rrset = zones.get(zone).and_then(|zone| zone.get(owner.as_wire())?.get(rtype));
+        let targets = rrset.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(|it| service_target(rtype, it));
+        let own = matches!(rtype, RecordType::A | RecordType::AAAA | RecordType::ANY).then(|| owner.clone());
+        targets.chain(own).filter_map(|name| Some(checked_end(&zones, &name)?.1.name())).collect()
     }
 
     /// The ALIAS target that a name's addresses come from.
@@ -310,7 +325,11 @@ impl ExplainFeature {
         let InspectionResult::Standings(mut standings) = self.cluster.inspect(question).await? else {
             return Err(ApiError::stopping());
         };
-        standings.retain(|standing| standing.served && (standing.record.rtype == rtype || rtype == RecordType::ANY));
+        let is_used = |other| match rtype {
+            RecordType::A | RecordType::AAAA => [rtype, RecordType::ALIAS, RecordType::CHECK].contains(&other),
+            _ => other == rtype || rtype == RecordType::ANY,
+        };
+        standings.retain(|standing| standing.served && is_used(standing.record.rtype));
         let edits = EditIndex::find(&self.cluster, zone, edits_of(&standings)).await?;
         Ok(standings.iter().map(|standing| edits.blame(standing)).collect())
     }

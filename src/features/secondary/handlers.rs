@@ -16,7 +16,7 @@ use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::Cluster;
 use crate::cluster_state::EntryChange;
 use crate::features::access::read;
-use crate::features::alias::foreign_aliases;
+use crate::features::alias::zone_remarks;
 use crate::inquiry::FailingSecondaries;
 use crate::node::NodeStatus;
 use crate::replica::following_zones;
@@ -111,7 +111,7 @@ pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
     let report = |mirror: MirroredZone| MirrorReport {
         serial: zones.get(&mirror.origin).map(|zone| zone.soa().serial),
         problem: states.iter().find(|state| state.origin == mirror.origin).and_then(|state| state.problem.clone()),
-        remark: zones.get(&mirror.origin).and_then(|zone| foreign_aliases(zone).next()),
+        remark: zones.get(&mirror.origin).and_then(|zone| zone_remarks(&zones, zone, true).into_iter().next()),
         primaries: mirror.primaries.iter().map(ToString::to_string).collect(),
         origin: mirror.origin,
     };

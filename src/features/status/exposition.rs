@@ -2,7 +2,7 @@
 
 use std::fmt::{Display, Write};
 
-use crate::cluster::{LagReport, Status};
+use crate::cluster::{Gauge, LagReport, Status, label};
 use crate::dnssec::SigningPlan;
 use crate::membership::MemberState;
 use crate::metrics::{AnswerCounts, Metrics};
@@ -34,6 +34,7 @@ pub(crate) fn render(
     status: &Status,
     signed: &[SigningPlan],
     resolver: Option<&ResolverReport>,
+    of_features: Vec<Gauge>,
 ) -> String {
     let mut page = String::new();
     counters(&mut page, metrics);
@@ -119,6 +120,7 @@ pub(crate) fn render(
     if let Some(resolver) = resolver {
         resolver_gauges(&mut page, resolver);
     }
+    of_features.into_iter().for_each(|it| gauge(&mut page, it.name, it.help, it.samples));
     page
 }
 
@@ -252,19 +254,4 @@ fn head(page: &mut String, name: &str, help: &str, kind: &str) {
 
 fn write(page: &mut String, line: std::fmt::Arguments<'_>) {
     page.write_fmt(line).expect("writing to a string does not fail");
-}
-
-/// A label's value in quotes.
-fn label(value: &str) -> String {
-    format!("\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn label_values_are_escaped() {
-        assert_eq!(label(r#"a\.b"c."#), r#""a\\.b\"c.""#);
-    }
 }

@@ -44,6 +44,7 @@ pub(crate) async fn metrics(State(shared): Ctx) -> Response {
         &shared.whole_status(Refresh::Nobody).await.0,
         &shared.dnssec.present_plans(),
         resolver.as_ref(),
+        shared.reports.gauges(),
     );
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], page).into_response()
 }

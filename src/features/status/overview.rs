@@ -7,7 +7,7 @@ use super::state::StatusFeature;
 use crate::admin::Caller;
 use crate::blocking::{group_of, list_of};
 use crate::cluster::{ClusterFacts, HealthReport, Lag, Overview, Status, differing, others};
-use crate::features::alias::all_foreign_aliases;
+use crate::features::alias::all_remarks;
 use crate::features::service_address::handlers;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus, ZoneStatus};
@@ -77,9 +77,9 @@ impl StatusFeature {
         let readable = files.iter().filter(|file| caller.may_read(&zones, &file.origin));
         let remarks = &mut overview.remarks;
         remarks.extend(readable.flat_map(|file| file.warnings.clone()));
-        let mut without_address = all_foreign_aliases(&zones);
-        without_address.retain(|what| !remarks.iter().any(|known| known.contains(what)));
-        remarks.append(&mut without_address);
+        let mut without_effect = all_remarks(&zones, caller);
+        without_effect.retain(|what| !remarks.iter().any(|known| known.contains(what)));
+        remarks.append(&mut without_effect);
         // The records have the addresses of clients, so only their number is shown.
         let ignored = zones.state().ignored().len();
         let have = if ignored == 1 { "has" } else { "have" };

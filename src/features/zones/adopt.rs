@@ -14,6 +14,7 @@ use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::Cluster;
 use crate::features::access::read;
+use crate::features::alias::adopt_aliases;
 use crate::features::secondary::stop_following;
 use crate::node::Command;
 use crate::replica::{EditOrigin, EditSource};
@@ -41,6 +42,9 @@ pub struct Adopted {
     /// Why validating resolvers may reject its answers now.
     #[serde(default)]
     pub warning: Option<String>,
+    /// The aliases that were converted, and the records that have no effect here.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub record_warnings: Vec<String>,
 }
 
 pub(crate) const ADOPT_ZONE: ApiRequest<Option<AdoptZone>, Adopted> =
@@ -89,9 +93,11 @@ pub(crate) async fn take_over(cluster: &Cluster, origin: Name, caller: &Caller) 
             *removed.entry(key.rtype.to_string()).or_default() += 1;
         }
     }
-    let serial = served_serial(applied.serial);
+    let changed = applied.changed || was_mirrored;
+    let record_warnings = if changed { adopt_aliases(cluster, &origin).await? } else { Vec::new() };
+    let serial = served_serial(cluster.zones.load().get(&origin).map_or(0, |zone| zone.serial()).max(applied.serial));
     if applied.changed {
         tracing::info!(zone = %origin, serial, "the zone is edited here from now on");
     }
-    Ok(Adopted { origin, serial, changed: applied.changed || was_mirrored, removed, warning: None })
+    Ok(Adopted { origin, serial, changed, removed, warning: None, record_warnings })
 }

@@ -13,7 +13,7 @@ use super::state::{Ctx, ZonesFeature};
 use super::wait::MAX_WAIT;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, parse_origin};
-use crate::cluster::{ContestedEdit, escaped_request_id};
+use crate::cluster::{ContestedEdit, escaped_request_id, source_of};
 use crate::dnssec::{SigningPlan, Unserved};
 use crate::master::{EditLines, Verb, doubts, rdata_to_text, record_to_text};
 use crate::node::{Applied, Command, CommandError, Detail, DirectEdit, Edit, Spread, Wait, WaitFor};
@@ -155,6 +155,7 @@ pub(crate) async fn edit(
     let wait = parse_wait(request.wait, request.timeout.as_deref())?;
     let (mut edit, whole) =
         request.edit(&origin, caller.who()).map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
+    edit.source.request = edit.source.request.or(source_of(&caller).request);
     shared.catch_up(&origin, request.expect, wait).await?;
     edit.changes = shared
         .permissions
@@ -207,6 +208,7 @@ impl ZonesFeature {
         let added = |change: &Change| if let Change::Add(record) = change { Some(record.clone()) } else { None };
         let added: Vec<Record> = detail.changes.iter().filter_map(added).collect();
         let mut found = doubts(zone, &added.iter().collect::<Vec<_>>());
+        found.extend(self.checks.unprobed(zone, &added));
         if let Ok(Some(plan)) = self.dnssec.present_plan(origin) {
             let mut of_signing = added.iter().filter(|record| record.rtype.belongs_to_signing());
             found.extend(of_signing.find_map(|record| unserved(&plan, zone, record)));

@@ -8,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 use crate::cluster::{Cluster, Component, Parts, Permissions, Reports};
 use crate::features::alias::AliasFeature;
 use crate::features::blocking::EditGuard;
+use crate::features::checks::ChecksFeature;
 use crate::features::dnssec::DnssecFeature;
 use crate::features::encryption::UrlSealer;
 use crate::ports::FilesHandle;
@@ -22,6 +23,7 @@ pub(crate) struct ZonesFeature {
     pub(super) reports: Arc<Reports>,
     pub(super) alias: Arc<AliasFeature>,
     pub(super) dnssec: Arc<DnssecFeature>,
+    pub(super) checks: Arc<ChecksFeature>,
 }
 
 pub(super) type Ctx = State<Arc<ZonesFeature>>;
@@ -38,6 +40,7 @@ impl Component for ZonesFeature {
             reports: parts.component(),
             alias: parts.component(),
             dnssec: parts.component(),
+            checks: parts.component(),
         }
     }
 }

@@ -27,13 +27,14 @@ pub(crate) fn run(args: &ZoneAdoptArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&adopted)?
     } else {
-        print(&render(&adopted))?
+        print(&render(&adopted))?;
+        adopted.record_warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
     }
     Ok(Exit::Ok)
 }
 
 fn render(adopted: &Adopted) -> String {
-    let Adopted { origin, serial, changed, removed, warning } = adopted;
+    let Adopted { origin, serial, changed, removed, warning, .. } = adopted;
     if !changed {
         return format!("no change needed: {origin} is edited here already\n");
     }
@@ -53,8 +54,14 @@ mod tests {
     #[test]
     fn the_answer_says_what_was_removed() {
         let removed = [("DNSKEY".to_owned(), 2), ("RRSIG".to_owned(), 9)].into();
-        let adopted =
-            Adopted { origin: "a.org.".parse().expect("a name"), serial: 8, changed: true, removed, warning: None };
+        let adopted = Adopted {
+            origin: "a.org.".parse().expect("a name"),
+            serial: 8,
+            changed: true,
+            removed,
+            warning: None,
+            record_warnings: Vec::new(),
+        };
         let expected = "a.org. can be edited on any node from serial 8 on; removed: 2 DNSKEY, 9 RRSIG\n";
         assert_eq!(render(&adopted), expected);
         let warned = Adopted { warning: Some("the parent zone has a DS record".to_owned()), ..adopted.clone() };

@@ -116,20 +116,29 @@ pub(crate) fn run(command: &RecordCommand) -> Result<Exit, CommandFailure> {
         note: args.note.clone(),
     };
     let edited = args.control.ask(EDIT_RECORDS.with(&request).of(&args.origin).longer_by(args.timeout))?;
-    if args.json.json {
-        print_json(&edited)?;
-        return Ok(exit_of(&edited));
+    let is_missing = verb == RecordVerb::Delete && !edited.changed && !edited.repeated && !edited.dry_run;
+    print_edit(&edited, &args.json, args.timeout, if is_missing { "; it has no such record" } else { "" })
+}
+
+/// Prints the result of an edit, and returns its exit code. `remark` ends the last line.
+pub(crate) fn print_edit(
+    edited: &Edited,
+    json: &JsonArgs,
+    waited: Duration,
+    remark: &str,
+) -> Result<Exit, CommandFailure> {
+    if json.json {
+        print_json(edited)?;
+        return Ok(exit_of(edited));
     }
     if !edited.repeated {
-        print(&render_changes(&edited))?;
+        print(&render_changes(edited))?;
     }
     edited.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-    if exit_of(&edited) != Exit::Ok {
-        return Err(CommandFailure::say(exit_of(&edited), unsettled(&edited, args.timeout)));
+    if exit_of(edited) != Exit::Ok {
+        return Err(CommandFailure::say(exit_of(edited), unsettled(edited, waited)));
     }
-    let is_missing = verb == RecordVerb::Delete && !edited.changed && !edited.repeated && !edited.dry_run;
-    let missing = if is_missing { "; it has no such record" } else { "" };
-    print(&format!("{}{missing}\n", outcome(&edited)))?;
+    print(&format!("{}{remark}\n", outcome(edited)))?;
     Ok(Exit::Ok)
 }
 
@@ -204,7 +213,7 @@ fn compose(words: &[String], verb: RecordVerb) -> String {
     let fields = shape(rtype);
     let strings = [Field::CharString, Field::CharStrings, Field::Text];
     let has_text = fields.iter().any(|field| strings.contains(field));
-    let is_one_word = fields.len() == 1 && !has_text;
+    let is_one_word = fields.len() == 1 && !has_text && rtype != RecordType::CHECK;
     let each_whole = !has_text && data.iter().all(|datum| datum.contains(' '));
     // Without quotes, the shell has divided a text that programs read as one, such as `v=spf1 mx -all`.
     if has_text && data.len() > 1 && data[0].starts_with("v=") && !data.concat().contains('"') {
@@ -357,6 +366,7 @@ mod tests {
         assert_eq!(composed(&["x", "TXT", "v=spf1 -all"]), "x TXT \"v=spf1 -all\"");
         assert_eq!(composed(&["x", "TXT", "say \"a\"", "b"]), "x TXT \"say \\\"a\\\"\" b");
         assert_eq!(composed(&["x", "TXT", "\"a b\""]), "x TXT \"a b\"");
+        assert_eq!(composed(&["www", "CHECK", "tcp:80", "interval=1s"]), "www CHECK tcp:80 interval=1s");
         assert_eq!(composed(&["www", "A"]), "www A ");
         assert_eq!(composed(&["www", "FROB", "x"]), "www FROB x");
     }

@@ -273,7 +273,7 @@ export function open(main, place) {
     if (await save(() => post(`${url}/delete`), () => words.deleted(plain(origin)))) location.hash = "#zones";
   };
   const adopt = async () => {
-    if (await confirm(words.adopt(plain(origin)), words.takeOver)) await save(() => removeSignatures("adopt"), () => words.adopted(plain(origin)));
+    if (await confirm(words.adopt(plain(origin)), words.takeOver)) await save(() => removeSignatures("adopt"), done => [words.adopted(plain(origin)), ...(done.record_warnings ?? []).map((/** @type {string} */ it) => ` Warning: ${it}.`)]);
   };
 
   function show() {

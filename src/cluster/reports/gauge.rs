@@ -1,0 +1,37 @@
+//! A gauge that a feature adds to the Prometheus metrics.
+
+/// A metric with its samples.
+pub(crate) struct Gauge {
+    /// Its name without the prefix `grapevine_`.
+    pub(crate) name: &'static str,
+    pub(crate) help: &'static str,
+    /// The labels of each sample in braces, and its value.
+    pub(crate) samples: Vec<(String, u64)>,
+}
+
+impl Gauge {
+    pub(crate) fn new(name: &'static str, help: &'static str) -> Gauge {
+        Gauge { name, help, samples: Vec::new() }
+    }
+
+    /// Adds a sample.
+    pub(crate) fn add(&mut self, labels: &[(&str, String)], value: u64) {
+        let labels: Vec<String> = labels.iter().map(|(name, value)| format!("{name}={}", label(value))).collect();
+        self.samples.push((format!("{{{}}}", labels.join(",")), value));
+    }
+}
+
+/// A label's value in quotes.
+pub(crate) fn label(value: &str) -> String {
+    format!("\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn label_values_are_escaped() {
+        assert_eq!(label(r#"a\.b"c."#), r#""a\\.b\"c.""#);
+    }
+}

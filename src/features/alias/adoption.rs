@@ -1,0 +1,71 @@
+//! The aliases of an adopted zone. Its former primary has transferred their addresses as A and AAAA records.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use super::notices::{MAX_TOLD, zone_remarks};
+use crate::admin::ApiError;
+use crate::cluster::Cluster;
+use crate::node::{Command, Edit};
+use crate::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
+use crate::replica::EditSource;
+use crate::zone::{Alias, Change, Name, RecordType, Zone, address_in, address_record};
+
+/// The number of a zone's latest versions in which flattened aliases are looked for.
+const VERSIONS_SEARCHED: usize = 200;
+
+/// Lets the aliases of a zone that was just adopted follow their targets. Reports that, and what cannot work here.
+pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Vec<String>, ApiError> {
+    let Some(zone) = cluster.zones.load().get(origin).cloned() else { return Ok(Vec::new()) };
+    let can_observe = cluster.node_status().await.without_observations.is_none();
+    let (mut changes, mut warnings) = (Vec::new(), Vec::new());
+    for (addresses, Alias { owner, target, .. }) in zone.aliases().map(|alias| (transferred(&zone, &alias), alias)) {
+        if addresses.is_empty() {
+            continue;
+        }
+        let listed = addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(", ");
+        warnings.push(format!("the alias {owner} follows {target} from now on, in place of the transferred {listed}"));
+        changes.extend(addresses.iter().map(|address| Change::Remove(address_record(&owner, *address))));
+        // The name keeps its addresses until the next lookup.
+        let observation = Observation::Alias(AliasObservation { target, state: AliasTarget::Answers, addresses });
+        changes.extend(can_observe.then(|| replace_observations(&owner, [], [observation])));
+    }
+    if warnings.len() > MAX_TOLD {
+        let more = warnings.split_off(MAX_TOLD).len();
+        warnings.push(format!("so do {more} more aliases; `grapevine zone log {origin}` has their addresses"));
+    }
+    if !changes.is_empty() {
+        let edit = Edit { zone: origin.clone(), changes, serial: None, source: EditSource::adopted_aliases() };
+        cluster.carry_out(Command::Edit(edit), Duration::ZERO).await?;
+    }
+    warnings.extend(flattened(cluster, &zone).await?);
+    let zones = cluster.zones.load();
+    warnings.extend(zones.get(origin).into_iter().flat_map(|zone| zone_remarks(&zones, zone, false)));
+    Ok(warnings)
+}
+
+/// The addresses beside an alias that have the TTL which an alias gives them. A user has written the others.
+fn transferred(zone: &Zone, alias: &Alias) -> BTreeSet<IpAddr> {
+    let rrsets = zone.get(alias.owner.as_wire()).into_iter().flat_map(|entry| entry.rrsets());
+    let rrsets = rrsets.filter(|rrset| rrset.ttl == alias.address_ttl());
+    rrsets.flat_map(|rrset| rrset.rdatas().filter_map(move |rdata| address_in(rrset.rtype, rdata))).collect()
+}
+
+/// Warnings about the names that had an ALIAS in an earlier transfer, and only have addresses now.
+async fn flattened(cluster: &Cluster, zone: &Zone) -> Result<Vec<String>, ApiError> {
+    let history = cluster.read_history(Some(zone.origin()), None, VERSIONS_SEARCHED).await?;
+    let removed = history.entries.iter().rev().filter_map(|(_, it)| it.delta.as_ref()).flat_map(|delta| &delta.removed);
+    let is_flat =
+        |owner: &Name| zone.get(owner.as_wire()).is_some_and(|it| it.alias().is_none() && !it.addresses().is_empty());
+    let former = removed.filter(|record| record.rtype == RecordType::ALIAS && is_flat(&record.owner));
+    let former: BTreeMap<&Name, Name> =
+        former.filter_map(|record| Some((&record.owner, Name::from_wire(record.rdata.as_wire()).ok()?))).collect();
+    let warning = |(owner, target)| {
+        format!(
+            "{owner} was an alias of {target}, and has fixed addresses now; if the primary has only flattened it, as \
+             with PowerDNS's outgoing-axfr-expand-alias, replace them with an ALIAS record"
+        )
+    };
+    Ok(former.into_iter().take(MAX_TOLD).map(warning).collect())
+}

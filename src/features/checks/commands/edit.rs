@@ -1,0 +1,197 @@
+//! The verbs of `grapevine check` that change a check. Each is an edit of the name's CHECK records.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, ask};
+use crate::client::ControlClient;
+use crate::features::checks::handlers::CHECK;
+use crate::features::checks::report::CheckReport;
+use crate::features::settings::{CHANGE_SETTING, ChangeSetting};
+use crate::features::zones::records::EDIT_RECORDS;
+use crate::features::zones::{Edited, RecordsRequest, level, parse_timeout, person, print_edit};
+use crate::node::WaitFor;
+use crate::zone::{CheckRecord, Name};
+
+/// With a higher TTL, in seconds, caches delay a failover far longer than the probes do.
+const SLOW_TTL: u32 = 300;
+
+const EXAMPLES: &str = "\
+Examples:
+  grapevine check add www.corp.example https:/healthz --backup 192.0.2.99
+  grapevine check add mail.corp.example tcp:25 --interval 30s
+  grapevine check set www.corp.example http:8080/ready --status 200,301";
+
+/// The name, and the options of every change.
+#[derive(clap::Args, Debug)]
+pub(crate) struct CheckEditArgs {
+    /// The full name, such as www.corp.example
+    name: Name,
+    /// Return when the edit is on disk on this node, on a majority of the live members, or on all
+    #[arg(long, value_name = "WHERE", default_value = "local", value_parser = level())]
+    wait: WaitFor,
+    /// How long to wait for other members, such as 30s or 2m
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_timeout)]
+    timeout: Duration,
+    /// A note for the zone's history
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// Adds a health check, so that a name is answered with the addresses that work
+#[derive(clap::Args, Debug)]
+#[command(after_help = EXAMPLES)]
+#[command(mut_arg("yes", |yes| yes.help("Add the name's private addresses to the setting checks.networks without asking")))]
+pub(crate) struct CheckProbeArgs {
+    #[command(flatten)]
+    edit: CheckEditArgs,
+    /// tcp:PORT, http:/PATH or https:/PATH; with a port, https:8443/PATH. The options of a CHECK record may follow
+    #[arg(required = true)]
+    probe: Vec<String>,
+    /// An address to answer with if no other works; repeat it for several
+    #[arg(long, value_name = "ADDRESS", value_delimiter = ',')]
+    backup: Vec<IpAddr>,
+    /// The time between two probes by one node, at least 1s [default: 5s]
+    #[arg(long, value_name = "TIME")]
+    interval: Option<String>,
+    /// The HTTP status codes of a working server, such as 200,300-399 [default: 200-299]
+    #[arg(long, value_name = "CODES")]
+    status: Option<String>,
+    /// The name for the Host header and SNI [default: the checked name]
+    #[arg(long, value_name = "NAME")]
+    host: Option<String>,
+    /// How much of the server's certificate is verified [default: expiry]
+    #[arg(long, value_name = "LEVEL", value_parser = ["none", "expiry", "full"])]
+    verify: Option<String>,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+}
+
+/// Takes an address out of a name's answers for maintenance, or puts it back
+#[derive(clap::Args, Debug)]
+pub(crate) struct CheckMaintenanceArgs {
+    #[command(flatten)]
+    edit: CheckEditArgs,
+    /// One of the name's addresses
+    address: IpAddr,
+    /// End the maintenance
+    #[arg(long)]
+    end: bool,
+}
+
+pub(crate) fn add(args: &CheckProbeArgs) -> Result<Exit, CommandFailure> {
+    args.write(false)
+}
+
+pub(crate) fn set(args: &CheckProbeArgs) -> Result<Exit, CommandFailure> {
+    args.write(true)
+}
+
+pub(crate) fn remove(args: &CheckEditArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    let check = args.read(&client)?;
+    let mut edited = args.send(&client, &check, format!("remove {} CHECK", check.name))?;
+    edited.warnings.extend((!edited.changed).then(|| format!("{} has no health check", check.name)));
+    args.finish(&edited)
+}
+
+pub(crate) fn maintenance(args: &CheckMaintenanceArgs) -> Result<Exit, CommandFailure> {
+    let CheckMaintenanceArgs { edit, address, end } = args;
+    let (client, name) = (edit.control.client()?, &edit.name);
+    let check = edit.read(&client)?;
+    if !check.maintenance.contains(address) && !check.addresses.iter().any(|it| it.address == *address) {
+        let message = format!("{address} is not an address of {name}; `grapevine explain {name}` shows its addresses");
+        return Err(CommandFailure::say(Exit::Refused, message));
+    }
+    let verb = if *end { "remove" } else { "add" };
+    let mut edited =
+        edit.send(&client, &check, format!("{verb} {name} CHECK {}", CheckRecord::Maintenance(*address)))?;
+    if !end && edit.read(&client)?.is_down {
+        edited.warnings.push(format!(
+            "{name} has no working address left, so it is answered with addresses that are down or in maintenance"
+        ));
+    }
+    edit.finish(&edited)
+}
+
+impl CheckProbeArgs {
+    fn write(&self, may_replace: bool) -> Result<Exit, CommandFailure> {
+        let (record, name) = (self.record()?.to_string(), &self.edit.name);
+        let client = self.edit.control.client()?.in_one_change();
+        let before = self.edit.read(&client)?;
+        let others: Vec<&String> = before.probes.iter().filter(|probe| **probe != record).collect();
+        if let Some(other) = others.first().filter(|_| !may_replace) {
+            let message = format!("{name} already has the health check {other}; `grapevine check set` replaces it");
+            return Err(CommandFailure::say(Exit::Refused, message));
+        }
+        let removals: String = others.iter().map(|other| format!("remove {name} CHECK {other}\n")).collect();
+        let edited = self.edit.send(&client, &before, format!("add {name} CHECK {record}\n{removals}"))?;
+        let mut check = self.edit.read(&client)?;
+        if self.offer_networks(&client, &check)? {
+            check = self.edit.read(&client)?;
+        }
+        let CheckReport { mut warnings, ttl, .. } = check;
+        warnings.extend((ttl > SLOW_TTL).then(|| {
+            format!("caches keep a dead address of {name} for up to {ttl} s; give its addresses a TTL such as 30")
+        }));
+        self.edit.finish(&Edited { warnings, ..edited })
+    }
+
+    fn record(&self) -> Result<CheckRecord, CommandFailure> {
+        let options =
+            [("interval", &self.interval), ("status", &self.status), ("host", &self.host), ("verify", &self.verify)];
+        let options = options.into_iter().filter_map(|(name, value)| Some(format!("{name}={}", value.as_ref()?)));
+        let backups = self.backup.iter().map(|address| format!("backup={address}"));
+        let words: Vec<String> = self.probe.iter().cloned().chain(options).chain(backups).collect();
+        match words.join(" ").parse::<CheckRecord>().or_exit(Exit::Usage)? {
+            CheckRecord::Maintenance(_) => {
+                Err(CommandFailure::say(Exit::Usage, "that is not a probe; use `grapevine check maintenance`"))
+            }
+            probe => Ok(probe),
+        }
+    }
+
+    /// Offers to permit the probes of the name's private addresses. Returns whether the setting has changed.
+    fn offer_networks(&self, client: &ControlClient, check: &CheckReport) -> Result<bool, CommandFailure> {
+        let add = check.unlisted_networks();
+        let networks = add.join(" ");
+        let question =
+            format!("Private addresses are probed only in listed networks. Add {networks} to checks.networks?");
+        if add.is_empty() || !(self.confirm.is_given() || self.confirm.asks() && self.confirm.is_accepted(&question)?) {
+            return Ok(false);
+        }
+        let request = CHANGE_SETTING.with(&ChangeSetting { add, ..ChangeSetting::of("checks.networks") });
+        ask(client.send(request)).inspect_err(|_| {
+            eprintln!("warning: the health check is stored, but {networks} could not be added to checks.networks");
+        })?;
+        eprintln!("added {networks} to the setting checks.networks");
+        Ok(true)
+    }
+}
+
+impl CheckEditArgs {
+    fn read(&self, client: &ControlClient) -> Result<CheckReport, CommandFailure> {
+        ask(client.send(CHECK.of(&self.name)))
+    }
+
+    fn send(&self, client: &ControlClient, check: &CheckReport, lines: String) -> Result<Edited, CommandFailure> {
+        let request = RecordsRequest {
+            lines,
+            source: Some("check".to_owned()),
+            wait: self.wait,
+            timeout: Some(format!("{}ms", self.timeout.as_millis())),
+            who: person(),
+            note: self.note.clone(),
+            ..RecordsRequest::default()
+        };
+        ask(client.send(EDIT_RECORDS.with(&request).of(&check.zone).longer_by(self.timeout)))
+    }
+
+    fn finish(&self, edited: &Edited) -> Result<Exit, CommandFailure> {
+        print_edit(edited, &self.json, self.timeout, "")
+    }
+}

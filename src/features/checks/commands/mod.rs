@@ -1,0 +1,4 @@
+//! `grapevine check`.
+
+pub(super) mod edit;
+pub(super) mod list;

@@ -1,0 +1,106 @@
+/** The health checks: the state of each address, maintenance, and the probe of each name. */
+
+import { get, now, post, query } from "./api.js";
+import { make, prose, renew, unseen } from "./dom.js";
+import { ago, path, plain } from "./format.js";
+import { ask, close } from "./login.js";
+import { save } from "./tray.js";
+import { waiting } from "./vine.js";
+import { words } from "./words.js";
+
+/** @typedef {import("./types").CheckReport} Check */
+/** @typedef {import("./types").CheckedAddress} Address */
+
+const TITLE = "Health checks";
+/** Probe results are not in the stream of events, so the view polls. */
+const POLL_MS = 2000;
+
+/** @param {Check} check @param {string[]} lines */
+const edit = (check, lines) => post(`/v1/zones/${path(check.zone)}/records`, { lines: lines.join("\n"), source: "check", wait: "all" });
+
+/** @param {string} label @param {string} subject @param {() => void} onclick */
+const button = (label, subject, onclick) => make("button", { type: "button", class: "small", onclick }, label, unseen(subject));
+
+/** Adds a check, or changes this one. @param {Check} [known] */
+function editProbe(known) {
+  const field = { class: "plain-input", required: true, autocapitalize: "none", spellcheck: "false" };
+  const name = make("input", { ...field, id: "check-name", placeholder: "www.corp.example", value: known && plain(known.name), disabled: Boolean(known) });
+  const probe = make("input", { ...field, id: "check-probe", placeholder: "https:/healthz backup=192.0.2.99", value: known?.probes[0] });
+  const write = async () => {
+    const check = known ?? /** @type {Check} */ (await get(`/v1/checks/${path(name.value.trim())}`));
+    if (!known && check.probes.length) throw new Error(`${plain(check.name)} already has a health check.`);
+    // In quotes, a semicolon does not begin a comment.
+    return edit(check, [...check.probes.map(old => `remove ${check.name} CHECK ${old}`), `add ${check.name} CHECK ${JSON.stringify(probe.value.trim())}`]);
+  };
+  const onsubmit = async (/** @type {Event} */ event) => {
+    event.preventDefault();
+    if (await save(write, () => `The check of ${name.value} is saved.`)) close();
+  };
+  ask("Health check", make("form", { onsubmit }, make("label", { class: "field more" }, words.name, name), make("label", { class: "field more" }, "Probe", probe),
+    make("p", { class: "soft small" }, prose("`tcp:PORT`, `http:/PATH` or `https:8443/PATH`, then any of `backup=`, `interval=`, `status=`, `host=` and `verify=`.")),
+    make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt))));
+  (known ? probe : name).focus();
+}
+
+/** @param {Check} check @param {Address} it */
+function row(check, it) {
+  const differing = it.results.filter(result => result.failure !== it.reason).map(result => `${result.node} now: ${result.failure ?? "passes"}`);
+  const [verb, label, done] = it.is_in_maintenance ? ["remove", "End maintenance", "has ended"] : ["add", "Start maintenance", "has started"];
+  const toggle = () => save(() => edit(check, [`${verb} ${check.name} CHECK maintenance=${it.address}`]), () => `The maintenance of ${it.address} ${done}.`);
+  const permit = () => save(() => post("/v1/settings", { key: "checks.networks", add: [`${it.address}/${it.address.includes(":") ? 128 : 32}`] }), () => `${it.address} is probed now.`);
+  const tags = [it.is_backup && "backup", it.is_in_maintenance && "maintenance", !it.is_answered && "not answered"].filter(Boolean);
+  return make("tr", { "data-key": it.address }, make("th", { scope: "row", class: "name" }, it.address),
+    make("td", {}, make("span", { class: it.state === "up" ? "tag" : "tag warn" }, it.state.replace("_", " ")), tags.map(tag => [" ", make("span", { class: "tag" }, tag)])),
+    make("td", { class: "soft keep" }, it.since_ms ? ago(it.since_ms, now()) : ""), make("td", {}, it.nodes.join(", ")),
+    make("td", {}, [it.reason, ...differing].filter(Boolean).join("; ")),
+    make("td", { class: "number" }, it.is_unlisted && [button("Permit probes", `of ${it.address}`, permit), " "], button(label, `of ${it.address}`, toggle)));
+}
+
+/** @param {Check} check */
+function section(check) {
+  const name = plain(check.name);
+  const remove = () => save(() => edit(check, [`remove ${check.name} CHECK`]), () => `The check of ${name} is removed.`);
+  return make("section", { "data-key": `${check.zone} ${name}` },
+    make("div", { class: "head" }, make("h2", {}, name),
+      make("div", { class: "actions" }, button("Change", `the check of ${name}`, () => editProbe(check)), button(words.remove, `the check of ${name}`, remove))),
+    make("p", {}, make("code", {}, check.probes[0] ?? "no probe")),
+    check.is_down && make("p", { class: "note bad" }, "No address works."),
+    check.warnings.map(warning => make("p", { class: "note" }, make("span", {}, prose(warning)))),
+    check.addresses.length > 0 && make("table", { class: "rows fold" },
+      make("thead", {}, make("tr", {}, ["Address", "State", "Since", "Seen by", "Details", unseen("Actions")].map(title => make("th", {}, title)))),
+      make("tbody", {}, check.addresses.map(it => row(check, it)))));
+}
+
+/** @param {HTMLElement} main */
+export function open(main) {
+  const wanted = { text: "", limit: 100 };
+  /** @type {import("./types").ChecksReport | null} */
+  let page = null;
+  let [turn, timer, failure] = [0, 0, ""];
+
+  async function load() {
+    const mine = ++turn;
+    clearTimeout(timer);
+    const next = await get(`/v1/checks${query(wanted)}`).catch(error => error);
+    if (mine !== turn) return;
+    [page, failure] = next instanceof Error ? [page, next.message] : [next, ""];
+    timer = setTimeout(load, POLL_MS);
+    show();
+  }
+  const oninput = (/** @type {Event} */ event) => {
+    wanted.text = /** @type {HTMLInputElement} */ (event.target).value.trim();
+    load();
+  };
+  const create = () => editProbe();
+  const show = () => renew(main,
+    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), make("button", { class: "main", type: "button", id: "new", onclick: create }, "New check ", make("kbd", {}, "n"))),
+    make("p", { class: "say" }, "Show checks with ", make("input", { "aria-label": words.textInName, placeholder: words.anyName, size: 18, oninput })),
+    failure && make("p", { class: "note bad" }, failure),
+    page ? page.checks.map(section) : waiting(3),
+    page?.total === 0 && make("p", { class: "empty lead" }, wanted.text ? "No checked name matches." : "No name has a health check. A checked name is answered with the addresses that work."),
+    page && page.checks.length < page.total && make("div", { class: "head more soft" }, make("span", {}, words.shownOf(page.checks.length, page.total)),
+      make("button", { type: "button", onclick: () => { wanted.limit += 100; load(); } }, words.more100)));
+  show();
+  load();
+  return { reload: load, close: () => { turn++; clearTimeout(timer); }, create, title: () => TITLE };
+}
