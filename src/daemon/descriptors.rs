@@ -21,7 +21,7 @@ const CONTROL: usize = 512;
 const HTTP: usize = 512;
 /// Connections of health checks: their ordinary share, and the most that they get of the descriptors that remain. That suffices for
 /// 10,000 addresses whose probes all time out.
-const PROBES: usize = 32;
+const PROBES: usize = 16;
 const SPARE_PROBES: usize = 10_240;
 
 /// The most descriptors for each purpose.

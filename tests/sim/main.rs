@@ -16,6 +16,7 @@ mod machine;
 mod membership;
 mod nemesis;
 mod network;
+mod observations;
 mod oracle;
 mod people;
 mod plot;
@@ -209,6 +210,11 @@ fn a_node_announces_an_address_only_while_it_can_serve_it() {
         "returns for lack of another route",
     ];
     run_small(anycast::run, &expected);
+}
+
+#[test]
+fn answers_follow_from_the_written_records_and_the_outside_world() {
+    run_small(observations::run, &["observations", "restarts", "incremental transfers"]);
 }
 
 /// Runs the seeds of a simulation that has a world of its own. All of these events must have happened.

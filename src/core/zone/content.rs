@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Name, ObservationChange, Rdata, Record, RecordKey, RecordType};
+use super::{Name, Rdata, Record, RecordKey, RecordType};
 
 /// The start of authority of a zone (RFC 1035 §3.3.13).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -117,6 +117,17 @@ pub enum Change {
     SignBy(Vec<u8>),
     /// Replace observations. Only nodes request it.
     Observe(Box<ObservationChange>),
+}
+
+/// Replaces observation marks at one name.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ObservationChange {
+    /// The name.
+    pub owner: Name,
+    /// The marks to remove.
+    pub remove: Vec<Rdata>,
+    /// The marks to add. One that exists already is added again, so that it survives a concurrent removal.
+    pub add: Vec<Rdata>,
 }
 
 impl Change {

@@ -33,6 +33,11 @@ fn the_golden_records() {
     golden.value("Record", &record);
     golden.value("Soa", &soa);
     golden.value("ZoneDelta", &delta);
+    let observation = super::ObservationChange {
+        owner: Name::root(),
+        remove: Vec::new(),
+        add: vec![Rdata::new([0, 0, 2, 0].as_slice())],
+    };
     variants!(golden, Change {
         Add(record.clone()),
         Remove(record.key()),
@@ -42,8 +47,9 @@ fn the_golden_records() {
         RemoveRrset { owner: owner.clone(), rtype: RecordType::A },
         RemoveOwner { owner },
         SignBy(b"a plan".to_vec()),
-        Observe(Box::new(super::ObservationChange { owner: Name::root(), remove: Vec::new(), add: vec![Rdata::new([0, 0, 2, 0].as_slice())] })),
+        Observe(Box::new(observation.clone())),
     });
+    golden.value("ObservationChange", &observation);
     golden.check();
 }
 

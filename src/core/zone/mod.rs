@@ -54,7 +54,7 @@ pub use builder::{Added, ZoneBuilder};
 pub use case::copy_lower_case;
 pub use catalog_name::catalog_name;
 pub use check::{Check, CheckFlaw, CheckRecord, service_target};
-pub use content::{Change, RrsetContent, Soa, ZoneContent};
+pub use content::{Change, ObservationChange, RrsetContent, Soa, ZoneContent};
 pub use delta::{DeltaRecorder, Misfit, ZoneDelta};
 pub use difference::{is_cut_short, records_lost};
 pub use labels::{Labels, label_at};
@@ -67,7 +67,7 @@ pub use name::{
 pub use name_entry::{Block, NameEntry, Rrsets};
 pub use name_hash::NameHash;
 pub use nsec3_chain::nsec3_hash;
-pub use observations::{OBSERVATION_PREFIX, ObservationChange, is_observation_mark};
+pub use observations::{OBSERVATION_PREFIX, is_observation_mark};
 pub use prerequisite::Prerequisite;
 pub use probe::{CertificateCheck, CheckSyntaxError, Probe, ProbeProtocol};
 pub use rdata::RdataError;

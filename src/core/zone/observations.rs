@@ -3,9 +3,8 @@
 use std::sync::Arc;
 
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 
-use super::{Name, Rdata, RecordType, Zone, served_serial};
+use super::{Name, ObservationChange, Rdata, RecordType, Zone, served_serial};
 
 /// The first bytes of an observation mark. Other marks begin with a record type, and no record has type 0.
 pub const OBSERVATION_PREFIX: [u8; 2] = [0, 0];
@@ -13,17 +12,6 @@ pub const OBSERVATION_PREFIX: [u8; 2] = [0, 0];
 /// Whether a replicated entry is an observation mark.
 pub fn is_observation_mark(rtype: RecordType, rdata: &Rdata) -> bool {
     rtype == RecordType::RESERVED && rdata.as_wire().starts_with(&OBSERVATION_PREFIX)
-}
-
-/// Replaces observation marks at one name.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct ObservationChange {
-    /// The name.
-    pub owner: Name,
-    /// The marks to remove.
-    pub remove: Vec<Rdata>,
-    /// The marks to add. One that exists already is added again, so that it survives a concurrent removal.
-    pub add: Vec<Rdata>,
 }
 
 impl Zone {

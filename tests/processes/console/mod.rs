@@ -2,6 +2,7 @@
 
 mod blocking;
 mod certificates;
+mod checks;
 mod controls;
 mod page;
 mod pictures;

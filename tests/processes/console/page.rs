@@ -13,8 +13,8 @@ use crate::support::harness::*;
 use super::{add_person, cluster_with_pages, page_of, type_password};
 
 /// The views.
-const VIEWS: [&str; 7] =
-    ["now", "zones", "zones/example.test.", "queries?client=127.0.0.17", "blocking", "changes", "cluster"];
+const VIEWS: [&str; 8] =
+    ["now", "zones", "zones/example.test.", "queries?client=127.0.0.17", "blocking", "changes", "cluster", "checks"];
 /// How soon the page is usable on a processor that is six times slower, in milliseconds. It takes a third of that if no other test runs
 /// beside this one.
 const USABLE_MS: f64 = 3000.0;
@@ -61,6 +61,7 @@ fn every_view_can_be_used_by_everybody() {
     add_person(&cluster.nodes[0], "ops", "admin");
     cluster.nodes[0].told(&["settings", "set", "queries.keep", "7d"]);
     cluster.nodes[0].told(&["block", "ads.example"]);
+    cluster.nodes[0].told(&["record", "add", ORIGIN, "pool A 127.0.68.1\npool CHECK tcp:80"]);
     until("the person on both", || cluster.nodes[1].told(&["person", "list"]).contains("ops"));
     dig(cluster.nodes[1].dns, &["+rec", "-b", "127.0.0.17", "ads.example"]);
     let axe = std::fs::read_to_string(tools().join("node_modules/axe-core/axe.min.js")).expect("npm installed it");

@@ -210,7 +210,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-fn setting(variable: &str, default: u32) -> u32 {
+pub(super) fn setting(variable: &str, default: u32) -> u32 {
     std::env::var(variable).map_or(default, |value| value.parse().expect("a number"))
 }
 

@@ -8,4 +8,5 @@ mod commands;
 mod examples;
 mod facts;
 mod laws;
+mod observations;
 mod world;

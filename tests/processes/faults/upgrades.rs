@@ -342,3 +342,28 @@ fn each_kind_is_changed_on_old_and_new_nodes_before_during_and_after_the_switch(
     let groups = cluster.nodes[0].told(&["group", "list"]);
     assert!(groups.contains("10.4.1.0/24") && !groups.contains("g6"), "{groups}");
 }
+
+#[test]
+fn aliases_become_observations_and_checks_are_accepted_once_the_last_node_is_upgraded() {
+    let mut cluster = Cluster::start_program(2, &previous(), &[]);
+    let await_alias = |cluster: &Cluster, address| cluster.await_answer("app.example.test.", RecordType::A, &[address]);
+    cluster.nodes[0].told(&["record", "add", ORIGIN, "app ALIAS www"]);
+    await_alias(&cluster, "192.0.2.80");
+    let legacy = cluster.nodes[0].zone(ORIGIN).expect("the zone")["serial"].to_string();
+    let check = ["check", "maintenance", "mail.example.test", "192.0.2.25"];
+    for index in 0..2 {
+        cluster.nodes[index].terminate();
+        cluster.nodes[index].wrapper = vec![PROGRAM.to_owned()];
+        cluster.nodes[index].start();
+        cluster.await_equal();
+        await_alias(&cluster, "192.0.2.80");
+        let checked = cluster.nodes[0].ctl(&check);
+        assert_eq!(checked.status.success(), index == 1, "{}", said(&checked));
+    }
+    let node = &cluster.nodes[0];
+    until("the conversion", || !node.told(&["record", "list", ORIGIN, "app"]).contains("192.0.2.80"));
+    node.told(&["record", "batch", ORIGIN, "remove app\nadd app CNAME mail"]);
+    node.told(&["zone", "rollback", ORIGIN, &legacy, "--yes"]);
+    node.told(&["record", "set", ORIGIN, "www A 192.0.2.81"]);
+    await_alias(&cluster, "192.0.2.81");
+}

@@ -11,3 +11,4 @@ pub(crate) mod network;
 pub(crate) mod sites;
 pub(crate) mod steady_client;
 pub(crate) mod stock;
+pub(crate) mod web_server;

@@ -143,3 +143,60 @@ fn clients_of_powerdns_make_and_keep_aliases() {
     assert_eq!(send("PATCH", &gone).0, "204");
     until("no address", || nodes.iter().all(|node| addresses(node, "A").is_empty()));
 }
+
+#[test]
+fn an_alias_has_the_real_addresses_whatever_clients_get() {
+    let scene = Scene::new();
+    let (outside, nodes, _) = shop(&scene);
+    let records = "inner A 10.1.2.3\nsix AAAA 2001:db8::1\nback CNAME lb.shop.test.\nloop CNAME shop.test.";
+    outside.told(&["record", "add", "corp.example", records]);
+    nodes[0].told(&["record", "add", SHOP, "lb A 192.0.2.7"]);
+    let alias = |label: &str| said(&nodes[0].ctl(&["record", "set", SHOP, &format!("@ ALIAS {label}.corp.example.")]));
+    nodes[0].told(&["settings", "set", "resolver.dns64", "2001:db8:64::/96"]);
+    nodes[0].told(&["settings", "set", "resolver.no-rebinding", "true"]);
+    for (label, address) in [("www", "192.0.2.80"), ("inner", "10.1.2.3"), ("back", "192.0.2.7")] {
+        alias(label);
+        await_address(&nodes, &[address]);
+        assert!(addresses(&nodes[0], "AAAA").is_empty(), "{label}");
+    }
+    assert!(nodes.iter().all(|node| !dig(node.dns, &["+rec", "+short", "inner.corp.example"]).contains("10.1.2.3")));
+    alias("loop");
+    until("the notice", || nodes[0].status()["overview"]["notices"].to_string().contains("forms a loop"));
+    nodes[0].told(&["settings", "reset", "resolver.dns64"]);
+    nodes[0].told(&["settings", "set", "resolver.no-ipv6", "true"]);
+    alias("six");
+    until("the IPv6 address", || addresses(&nodes[0], "AAAA") == ["2001:db8::1"]);
+    let without_dot = said(&nodes[0].ctl(&["record", "set", SHOP, "@ ALIAS www.corp.example"]));
+    assert!(without_dot.contains("if a final dot is missing, write www.corp.example."), "{without_dot}");
+}
+
+#[test]
+fn an_adopted_alias_follows_its_target_and_records_without_effect_are_reported() {
+    let scene = Scene::new();
+    let (primary, node) = (outsider(&scene), scene.serving_node("one"));
+    let records = "app ALIAS www\nflat ALIAS www\nfixed ALIAS www\nfixed 300 A 192.0.2.9\nlua TYPE65402 \\# 3 000100";
+    primary.told(&["record", "add", "corp.example", records]);
+    primary.told(&["settings", "set", "dns.also-notify", &node.dns.to_string()]);
+    node.told(&["zone", "mirror", "corp.example", &primary.dns.to_string()]);
+    let await_answer = |label: &str, address: &str| {
+        until(label, || lookup(node.dns, &format!("{label}.corp.example."), RecordType::A) == [address]);
+    };
+    await_answer("app", "192.0.2.80");
+    primary.told(&["record", "batch", "corp.example", "remove flat\nadd flat A 192.0.2.8"]);
+    await_answer("flat", "192.0.2.8");
+    let transferred = node.zone("corp.example").expect("the zone")["serial"].to_string();
+    let (adopted, status) = (said(&node.ctl(&["zone", "adopt", "corp.example"])), node.status().to_string());
+    assert!(
+        adopted.contains("app.corp.example. follows") && adopted.contains("flat.corp.example. was an alias"),
+        "{adopted}"
+    );
+    for shown in [adopted, status] {
+        assert!(shown.contains("LUA record") && shown.contains("its own A records override"), "{shown}");
+    }
+    for address in ["192.0.2.81", "192.0.2.82"] {
+        node.told(&["record", "set", "corp.example", "www", "A", address]);
+        await_answer("app", address);
+        await_answer("fixed", "192.0.2.9");
+        node.told(&["zone", "rollback", "corp.example", &transferred, "--yes"]);
+    }
+}

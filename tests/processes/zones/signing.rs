@@ -10,7 +10,7 @@ use crate::support::stock::StockProgram;
 use crate::zones::signed::{Resolver, Signer, all_serve, cluster};
 
 /// Records for each kind of answer.
-const RECORDS: [&str; 10] = [
+pub(super) const RECORDS: [&str; 10] = [
     "www 300 A 192.0.2.80",
     "alias 300 CNAME www",
     "*.wild 300 TXT any",
@@ -60,7 +60,7 @@ fn a_zone_whose_name_is_too_long_for_hashes_is_signed_with_nsec() {
 }
 
 /// Checks that each node gives valid answers of all kinds, and that all have the same signed zone. Returns its records.
-fn await_valid(nodes: &[&Node], scene: &Scene) -> BTreeSet<String> {
+pub(super) fn await_valid(nodes: &[&Node], scene: &Scene) -> BTreeSet<String> {
     let anchors = scene.path("anchors");
     let keys = dig(nodes[0].dns, &[ORIGIN, "DNSKEY", "+short"]);
     let words: Vec<&str> = keys.lines().find(|key| key.starts_with("257 ")).expect("a key").split(' ').collect();

@@ -1,0 +1,35 @@
+//! The controls of the view Checks do what they say, as DNS queries show.
+
+use hickory_server::proto::rr::RecordType;
+
+use super::{cluster_with_pages, logged_in};
+use crate::support::browser::ENTER;
+use crate::support::harness::*;
+use crate::support::web_server::{Behaviour, WebServer};
+
+#[test]
+fn a_check_can_be_added_permitted_changed_and_removed() {
+    let (cluster, port, [dead, alive]) = (cluster_with_pages(1), free_address().port(), ["127.0.68.1", "127.0.68.2"]);
+    let await_answer = |expected: &[&str]| cluster.await_answer("www.example.test.", RecordType::A, expected);
+    let _server = WebServer::start(dead, port, Behaviour::Status(503));
+    cluster.nodes[0].told(&["record", "set", ORIGIN, "www", "A", dead, alive]);
+    let browser = logged_in(&cluster.nodes[0], "admin", "checks");
+    browser.click("#new");
+    browser.fill("#check-name", "www.example.test");
+    browser.fill("#check-probe", &format!("http:{port} interval=1s{ENTER}"));
+    browser.click("main button >> Permit probes");
+    await_answer(&[alive]);
+    browser.await_text("main tbody", "HTTP status 503");
+    browser.await_text("main tbody", "node1");
+
+    browser.click("main button >> Change");
+    browser.fill("#check-probe", &format!("tcp:{port}{ENTER}"));
+    await_answer(&[dead, alive]);
+    browser.click("main button >> Start maintenance");
+    await_answer(&[alive]);
+    browser.click("main button >> End maintenance");
+    await_answer(&[dead, alive]);
+    browser.click("main button >> Remove");
+    browser.await_text("main", "No name has a health check");
+    assert!(!cluster.nodes[0].told(&["zone", "show", ORIGIN]).contains("CHECK"));
+}
