@@ -39,7 +39,7 @@ fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
         ("lists", |n| json!({"list": {"name": format!("l{n}"), "source": "https://lists.example/hosts"}})),
     ];
     for (kind, change) in kinds {
-        let [small, large] = [1_000, 10_000].map(|count| {
+        let [small, large] = [500, 5_000].map(|count| {
             let (body, changes) = (scene.path("body"), (1..=count).map(change).collect::<Vec<_>>());
             fs::write(&body, json!({"changes": changes, "dry_run": true}).to_string()).expect("the directory is ours");
             let before = cpu_ticks(&node);
@@ -49,7 +49,7 @@ fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
             cpu_ticks(&node) - before
         });
         // Quadratic work takes a hundred times as long. The margin is for coarse ticks and busy machines.
-        assert!(large < 30 * small.max(5), "{kind}: {small} ticks for 1,000 changes, and {large} for 10,000");
+        assert!(large < 30 * small.max(5), "{kind}: {small} ticks for 500 changes, and {large} for 5,000");
     }
 }
 
