@@ -7,7 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use super::remedy::Remedy;
 use crate::node::CommandError;
+use crate::replica::HistoryError;
 use crate::tables::{ChangeRefused, TableError};
+
+/// The error of every release for a route that it does not have. Clients recognise it, so it must not change.
+pub(crate) const UNKNOWN_ROUTE: &str = "no such request; the interface begins at /v1/status";
 
 /// The body of every error response.
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -52,6 +56,15 @@ impl ApiError {
     /// The daemon is stopping.
     pub(crate) fn stopping() -> ApiError {
         ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping")
+    }
+}
+
+impl From<HistoryError> for ApiError {
+    fn from(error: HistoryError) -> ApiError {
+        match error {
+            HistoryError::Store(_) => ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
+            HistoryError::Stopping => ApiError::stopping(),
+        }
     }
 }
 

@@ -22,7 +22,7 @@ pub(crate) use api_request::TIMEOUT;
 pub use api_request::{ApiCall, ApiRequest};
 pub(crate) use caller::{CHANGE_HEADER, Caller, RecordRights};
 pub(crate) use document::openapi_route;
-pub(crate) use error::{ApiError, ErrorBody};
+pub(crate) use error::{ApiError, ErrorBody, UNKNOWN_ROUTE};
 pub(crate) use login::sessions::Sessions;
 pub use login::{Logins, misnamed};
 pub(crate) use needs::Needs;

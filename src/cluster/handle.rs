@@ -115,8 +115,7 @@ impl Cluster {
         loop {
             let (reply, answer) = oneshot::channel();
             let query = HistoryQuery { zone: zone.cloned(), older_than, limit: stride };
-            let page = ask(self.history.send((query, reply)), answer).await?;
-            let page = page.map_err(|message| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message))?;
+            let page = ask(self.history.send((query, reply)), answer).await??;
             older_than = page.entries.last().map(|(number, _)| *number);
             let has_observations = page.entries.iter().any(|(_, entry)| entry.is_derived());
             entries.extend(page.entries.into_iter().filter(|(_, entry)| !entry.is_derived()));

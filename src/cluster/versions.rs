@@ -54,8 +54,7 @@ fn page(history: &mpsc::Sender<HistoryRequest>, zone: &Name, older_than: Option<
     let (reply, answer) = oneshot::channel();
     let query = HistoryQuery { zone: Some(zone.clone()), older_than, limit: STRIDE };
     history.blocking_send((query, reply)).map_err(|_| ApiError::stopping())?;
-    let page = answer.blocking_recv().map_err(|_| ApiError::stopping())?;
-    page.map_err(|message| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message))
+    Ok(answer.blocking_recv().map_err(|_| ApiError::stopping())??)
 }
 
 /// The state of the search.

@@ -115,5 +115,5 @@ async fn in_json(response: Response) -> Response {
 }
 
 async fn unknown() -> ApiError {
-    ApiError::new(StatusCode::NOT_FOUND, "no such request; the interface begins at /v1/status")
+    ApiError::new(StatusCode::NOT_FOUND, crate::admin::UNKNOWN_ROUTE)
 }

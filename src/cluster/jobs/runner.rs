@@ -108,7 +108,14 @@ impl<J: Job> Runner<J> {
         let (job, mut tick) = (Arc::clone(&self.job), Instant::now());
         loop {
             tokio::select! {
-                Some(Ok(finished)) = self.running.join_next() => self.finish(finished),
+                Some(Ok(finished)) = self.running.join_next() => {
+                    self.finish(finished);
+                    // Publishing and starting visit all keys, so runs that end together share that.
+                    while let Some(Ok(finished)) = self.running.try_join_next() {
+                        self.finish(finished);
+                    }
+                    self.publish();
+                }
                 requested = job.requested() => {
                     self.scan().await;
                     for key in requested.iter().filter(|key| self.keys.contains(key)) {
@@ -227,7 +234,6 @@ impl<J: Job> Runner<J> {
         if self.schedule.has(&key) {
             self.last.extend(last.map(|last| (key, last)));
         }
-        self.publish();
     }
 
     fn publish(&self) {

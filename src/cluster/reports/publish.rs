@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
-use tokio_util::sync::CancellationToken;
 
 use super::own_report::LastReport;
 use super::state::Reports;
@@ -23,18 +22,15 @@ const PAUSE_PER_MEMBER: Duration = Duration::from_millis(2);
 /// A change of the wall clock by more than this is a jump.
 const JUMP_MS: u64 = 1000;
 
-/// Publishes this node's report whenever it changes, until `stop` is cancelled.
-pub(crate) async fn publish_reports(reports: Arc<Reports>, stop: CancellationToken) {
-    let publish = async {
-        loop {
-            if let Some(InspectionResult::Condition { problems, warnings, members, .. }) = reports.condition().await {
-                reports.publish_report(problems, warnings).await;
-                sleep(PAUSE_PER_MEMBER * members as u32).await;
-            }
-            let _ = timeout(POLL, reports.changed.notified()).await;
+/// Publishes this node's report whenever it changes. It never ends.
+pub(crate) async fn publish_reports(reports: Arc<Reports>) {
+    loop {
+        if let Some(InspectionResult::Condition { problems, warnings, members, .. }) = reports.condition().await {
+            reports.publish_report(problems, warnings).await;
+            sleep(PAUSE_PER_MEMBER * members as u32).await;
         }
-    };
-    stop.run_until_cancelled(publish).await;
+        let _ = timeout(POLL, reports.changed.notified()).await;
+    }
 }
 
 impl Reports {

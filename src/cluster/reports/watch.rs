@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 
 use super::observation::Observation;
 use super::state::Reports;
@@ -22,33 +21,30 @@ const URGENT: usize = 4;
 /// Each pass over the members lasts one round more for this many of them, so that its cost for each second stays flat.
 const MEMBERS_PER_ROUND: usize = 100;
 
-/// Observes the members until `stop` is cancelled.
-pub(crate) async fn watch_members(reports: Arc<Reports>, stop: CancellationToken) {
-    let watch = async {
-        let (mut zones, mut differed) = (RecentStatus::new(reports.cluster.status_handle.clone()), HashSet::new());
-        loop {
-            let mut rounds = 1;
-            if let Some(InspectionResult::Members(node_status)) = reports.ask_node(Inspection::Members).await {
-                let differing: HashSet<SocketAddr> =
-                    others(&node_status).filter(|it| !it.in_sync).map(|it| it.gossip).collect();
-                // A member that differs for a moment is only waiting for an edit.
-                let is_behind = |member: &MemberStatus| !member.in_sync && differed.contains(&member.gossip);
-                rounds = node_status.members.len().div_ceil(MEMBERS_PER_ROUND);
-                let chosen = reports.choose(&node_status, rounds, is_behind);
-                let zones = match chosen.iter().any(|(member, _)| is_behind(member)) {
-                    true => Some(zones.get().await),
-                    false => None,
-                };
-                join_all(
-                    chosen.iter().map(|(member, with_report)| reports.observe(member, *with_report, zones.as_deref())),
-                )
-                .await;
-                differed = differing;
-            }
-            sleep(PAUSE * rounds as u32).await;
+/// Observes the members. It never ends.
+pub(crate) async fn watch_members(reports: Arc<Reports>) {
+    let (mut zones, mut differed) = (RecentStatus::new(reports.cluster.status_handle.clone()), HashSet::new());
+    loop {
+        let mut rounds = 1;
+        if let Some(InspectionResult::Members(node_status)) = reports.ask_node(Inspection::Members).await {
+            let differing: HashSet<SocketAddr> =
+                others(&node_status).filter(|it| !it.in_sync).map(|it| it.gossip).collect();
+            // A member that differs for a moment is only waiting for an edit.
+            let is_behind = |member: &MemberStatus| !member.in_sync && differed.contains(&member.gossip);
+            rounds = node_status.members.len().div_ceil(MEMBERS_PER_ROUND);
+            let chosen = reports.choose(&node_status, rounds, is_behind);
+            let zones = match chosen.iter().any(|(member, _)| is_behind(member)) {
+                true => Some(zones.get().await),
+                false => None,
+            };
+            join_all(
+                chosen.iter().map(|(member, with_report)| reports.observe(member, *with_report, zones.as_deref())),
+            )
+            .await;
+            differed = differing;
         }
-    };
-    stop.run_until_cancelled(watch).await;
+        sleep(PAUSE * rounds as u32).await;
+    }
 }
 
 impl Reports {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use super::wire::{self, Response};
 use crate::replica::{
-    FoundVersion, HistoryPage, HistoryQuery, MalformedPatch, MissingVersion, Unreachable, VersionHash, VersionName,
-    VersionPatch, find_version,
+    FoundVersion, HistoryError, HistoryPage, HistoryQuery, MalformedPatch, MissingVersion, Unreachable, VersionHash,
+    VersionName, VersionPatch, find_version,
 };
 use crate::zone::{Name, Zone};
 
@@ -51,7 +51,7 @@ pub(super) enum SearchOutcome {
 
 impl VersionSearch {
     /// Runs the search. `history` reads entries from the store, or says why they cannot be read.
-    pub fn run(self, mut history: impl FnMut(HistoryQuery) -> Result<HistoryPage, String>) -> SearchResult {
+    pub fn run(self, mut history: impl FnMut(HistoryQuery) -> Result<HistoryPage, HistoryError>) -> SearchResult {
         let VersionSearch { zone, served, wanted, task } = self;
         let served = served.as_deref();
         let pages = |older_than| history(HistoryQuery { zone: Some(zone.clone()), older_than, limit: PAGE });

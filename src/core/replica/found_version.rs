@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Cause, HistoryEntry, HistoryPage, HistoryWalk, Unreachable, VersionHash, remove_former_alias_addresses};
+use super::{
+    Cause, HistoryEntry, HistoryError, HistoryPage, HistoryWalk, Unreachable, VersionHash,
+    remove_former_alias_addresses,
+};
 use crate::zone::{Rdata, RecordKey, RecordType, Zone, ZoneDelta, served_serial};
 
 /// The number of versions that a search remembers. One of them is probably a version that another member has served
@@ -51,7 +54,7 @@ pub struct MissingVersion {
 pub fn find_version(
     served: Option<&Zone>,
     wanted: VersionName,
-    mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, String>,
+    mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, HistoryError>,
 ) -> Result<FoundVersion, MissingVersion> {
     let mut found = find_latest(served, |name| name.hash == wanted.hash, &mut history)?;
     remove_former_alias_addresses(&mut found.zone, |older_than| history(older_than).ok());
@@ -62,7 +65,7 @@ pub fn find_version(
 pub(super) fn find_latest(
     served: Option<&Zone>,
     matches: impl Fn(VersionName) -> bool,
-    mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, String>,
+    mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, HistoryError>,
 ) -> Result<FoundVersion, MissingVersion> {
     if let Some(zone) = served.filter(|zone| matches(VersionName::of(zone))) {
         return Ok(FoundVersion { zone: zone.clone(), added_since: BTreeMap::new() });
@@ -72,7 +75,7 @@ pub(super) fn find_latest(
     let end = loop {
         let page = match history(older_than) {
             Ok(page) => page,
-            Err(reason) => break Some(Unreachable::Unreadable(reason)),
+            Err(reason) => break Some(Unreachable::Unreadable(reason.to_string())),
         };
         for (_, entry) in &page.entries {
             match search.step(entry) {

@@ -177,6 +177,17 @@ impl SnapshotChange {
     }
 }
 
+/// Why a page of the history cannot be read. Nothing was changed.
+#[derive(Debug, thiserror::Error)]
+pub enum HistoryError {
+    /// The store has failed.
+    #[error("the history cannot be read: {0}")]
+    Store(Box<dyn std::error::Error + Send + Sync>),
+    /// The store's task has ended.
+    #[error("the node is stopping")]
+    Stopping,
+}
+
 impl HistoryEntry {
     /// Whether it changed only observations. Such entries serve IXFR, and the store joins old ones without their delta.
     pub fn is_observation(&self) -> bool {

@@ -80,7 +80,9 @@ pub use edit_error::EditError;
 
 pub use format_3::Converted;
 pub use found_version::{FoundVersion, MissingVersion, VersionName, find_version};
-pub use history::{Authorship, Cause, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, HistoryWalk, Unreachable};
+pub use history::{
+    Authorship, Cause, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, HistoryWalk, Unreachable,
+};
 pub use id::{ActorId, Dot, Hlc, IncarnationId, Stamp};
 pub use inspect::{ShadowRule, Shadowed, Standing};
 pub use legacy_aliases::{AliasNote, alias_notes, remove_former_alias_addresses, without_alias_addresses};

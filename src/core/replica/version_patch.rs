@@ -7,7 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::found_version::find_latest;
 use super::transfer::unpack;
-use super::{FoundVersion, HistoryPage, MAX_TTL, MissingVersion, Unreachable, VersionHash, VersionName, find_version};
+use super::{
+    FoundVersion, HistoryError, HistoryPage, MAX_TTL, MissingVersion, Unreachable, VersionHash, VersionName,
+    find_version,
+};
 use crate::codec;
 use crate::zone::{DeltaRecorder, Rdata, RecordKey, RecordType, Zone, ZoneDelta, rdata};
 
@@ -38,7 +41,7 @@ impl VersionPatch {
         served: Option<&Zone>,
         wanted: VersionName,
         known: &[VersionHash],
-        mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, String>,
+        mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, HistoryError>,
     ) -> Result<VersionPatch, MissingVersion> {
         let known: BTreeSet<&VersionHash> = known.iter().collect();
         let met = find_latest(served, |name| name == wanted || known.contains(&name.hash), &mut history)?;

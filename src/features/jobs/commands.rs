@@ -1,10 +1,7 @@
 //! `grapevine job list`.
 
 use super::handlers::{JOBS, JobsReport};
-use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, now_ms, print, print_json, span,
-};
-use crate::client::ClientError;
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, now_ms, print, print_json, span};
 
 /// Lists the background jobs that have run on each node, with their last results
 #[derive(clap::Args, Debug)]
@@ -16,15 +13,7 @@ pub(super) struct JobListArgs {
 }
 
 pub(super) fn list(args: &JobListArgs) -> Result<Exit, CommandFailure> {
-    let report = match ask(async { Ok::<_, CommandFailure>(args.control.client()?.send(JOBS).await) })? {
-        Err(ClientError::Refused { status: 404, .. }) => {
-            return Err(CommandFailure::say(
-                Exit::Refused,
-                "the node runs an earlier release, which cannot list its jobs",
-            ));
-        }
-        report => report?,
-    };
+    let report = args.control.ask(JOBS)?;
     if args.json.json {
         print_json(&report)?
     } else {

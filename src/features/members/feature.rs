@@ -48,7 +48,7 @@ impl Feature for MembersFeature {
     }
 
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
-        tasks.spawn_named("the node report", publish_reports(self.reports.clone(), tasks.stop()));
-        tasks.spawn_named("the observation of members", watch_members(self.reports.clone(), tasks.stop()));
+        tasks.spawn_until_stop("the node report", publish_reports(self.reports.clone()));
+        tasks.spawn_until_stop("the observation of members", watch_members(self.reports.clone()));
     }
 }

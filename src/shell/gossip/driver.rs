@@ -32,7 +32,7 @@ use crate::ports::{
     CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, Published, StatusHandle,
     StatusReply, VersionRequest,
 };
-use crate::replica::{FoundVersion, VersionName, WriteSet};
+use crate::replica::{FoundVersion, HistoryError, VersionName, WriteSet};
 use crate::report::{NodeReport, WriteFailure};
 use crate::zone::{Zone, ZoneSet};
 
@@ -629,11 +629,10 @@ impl<C: Core> Driver<C> {
 
 /// Runs a search on a thread that may wait for the store.
 fn search_history(search: VersionSearch, history: &mpsc::Sender<HistoryRequest>) -> SearchResult {
-    const STOPPED: &str = "the node is stopping";
     search.run(|query| {
         let (reply, answer) = oneshot::channel();
-        history.blocking_send((query, reply)).map_err(|_| STOPPED.to_owned())?;
-        answer.blocking_recv().map_err(|_| STOPPED.to_owned())?
+        history.blocking_send((query, reply)).map_err(|_| HistoryError::Stopping)?;
+        answer.blocking_recv().map_err(|_| HistoryError::Stopping)?
     })
 }
 

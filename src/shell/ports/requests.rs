@@ -9,7 +9,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::inquiry::{AskError, Inquiry, Reply};
 use crate::node::{Applied, Command, CommandError, Inspection, InspectionResult, NoVersion};
-use crate::replica::{FoundVersion, HistoryPage, HistoryQuery, VersionName};
+use crate::replica::{FoundVersion, HistoryError, HistoryPage, HistoryQuery, VersionName};
 use crate::zone::Name;
 
 /// A command for the node.
@@ -19,7 +19,7 @@ pub type CommandRequest = (Command, oneshot::Sender<Result<Applied, CommandError
 pub type InspectionRequest = (Inspection, oneshot::Sender<Result<InspectionResult, CommandError>>);
 
 /// A question about the history of a zone.
-pub type HistoryRequest = (HistoryQuery, oneshot::Sender<Result<HistoryPage, String>>);
+pub type HistoryRequest = (HistoryQuery, oneshot::Sender<Result<HistoryPage, HistoryError>>);
 
 /// A request for a backup: the channel that receives its bytes. An error ends it. Without a regular end the backup is
 /// not complete.

@@ -17,7 +17,7 @@ use super::room::{self, Refusal};
 use super::rows::{CHUNKS, ForEachTable, HEADS, JOURNAL, META, META_FORMAT, META_LIST_FILES, for_each_table};
 use super::{BackupError, Retention, StoreError, StoreSnapshot, commit, history, home, load, migrate};
 use crate::expiry_clock::ExpiryClock;
-use crate::replica::{Facts, HistoryPage, HistoryQuery, StoredState, Write};
+use crate::replica::{Facts, HistoryError, HistoryPage, HistoryQuery, StoredState, Write};
 use crate::wall_clock::wall_ms;
 
 pub use crate::replica::STORE_FORMAT as FORMAT;
@@ -178,10 +178,10 @@ impl Store {
     }
 
     /// Reads entries of the history, the newest first, or says why that is impossible.
-    pub fn history(&mut self, query: &HistoryQuery) -> Result<HistoryPage, String> {
+    pub fn history(&mut self, query: &HistoryQuery) -> Result<HistoryPage, HistoryError> {
         let database = match self.database.take() {
             Some(database) => database,
-            None => self.reopen().map_err(|error| error.to_string())?,
+            None => self.reopen().map_err(|error| HistoryError::Store(error.into()))?,
         };
         let page = history::read(&database, query);
         self.database = Some(database);

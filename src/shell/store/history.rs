@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::commit::{CommitError, Rows};
 use super::rows::{HISTORY, HISTORY_HEADS, HISTORY_OF, META, META_HISTORY, RowError, RowKey};
 use crate::codec;
-use crate::replica::{Converted, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, LastEdits};
+use crate::replica::{Converted, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, LastEdits};
 use crate::zone::Name;
 
 /// The number of old entries that one new entry can remove. The log shrinks faster than it grows.
@@ -366,8 +366,8 @@ pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> 
 }
 
 /// Reads entries, the newest first.
-pub(super) fn read(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, String> {
-    page(database, query).map_err(|error| format!("the history cannot be read: {error}"))
+pub(super) fn read(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, HistoryError> {
+    page(database, query).map_err(|error| HistoryError::Store(error.into()))
 }
 
 fn page(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, redb::Error> {

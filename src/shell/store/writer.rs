@@ -13,7 +13,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 
 use super::{BackupError, Store, StoreSnapshot};
-use crate::replica::{HistoryPage, HistoryQuery, Write, WriteSet};
+use crate::replica::{HistoryError, HistoryPage, HistoryQuery, Write, WriteSet};
 use crate::report::WriteFailure;
 
 /// The most requests in one transaction. More would not be faster, and the first ones would wait for the last.
@@ -34,7 +34,7 @@ const QUESTIONS: usize = 4;
 pub type WriteResult<Id> = (Id, Result<(), WriteFailure>);
 
 /// Receives the answer to a query of the history.
-type HistoryReply = oneshot::Sender<Result<HistoryPage, String>>;
+type HistoryReply = oneshot::Sender<Result<HistoryPage, HistoryError>>;
 
 /// Receives a snapshot.
 pub type SnapshotReply = oneshot::Sender<Result<StoreSnapshot, BackupError>>;

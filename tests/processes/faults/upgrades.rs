@@ -351,6 +351,8 @@ fn aliases_become_observations_and_checks_are_accepted_once_the_last_node_is_upg
     await_alias(&cluster, "192.0.2.80");
     let legacy = cluster.nodes[0].zone(ORIGIN).expect("the zone")["serial"].to_string();
     let check = ["check", "maintenance", "mail.example.test", "192.0.2.25"];
+    let unknown = said(&run(PROGRAM, &["check", "list", "--control", text(&cluster.nodes[0].data)]));
+    assert!(unknown.contains("runs an earlier release"), "{unknown}");
     for index in 0..2 {
         cluster.nodes[index].terminate();
         cluster.nodes[index].wrapper = vec![PROGRAM.to_owned()];

@@ -7,8 +7,8 @@ use std::process::Command;
 use ipnet::IpNet;
 
 use crate::cli::{
-    Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, TextTable, ago, ask, now_ms, print,
-    print_json,
+    Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, ShowArgs, TextTable, ago, ask, now_ms,
+    print, print_json,
 };
 use crate::client::ControlClient;
 use crate::features::service_address::conflicts::about_conflicts;
@@ -35,6 +35,8 @@ pub(crate) enum ServiceCommand {
     Remove(AddressArgs),
     /// Lists each address with its holder, the next node in line, and the nodes that cannot hold it
     List(HolderArgs),
+    /// Shows one address with its holder, the next node in line, and the nodes that cannot hold it
+    Show(ShowArgs),
     /// Grants the packaged systemd service the capabilities for service addresses, and restarts it
     Permit,
 }
@@ -83,6 +85,11 @@ pub(crate) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
             edit(&client, args, &ChangeSetting { remove: texts(&args.addresses), ..ChangeSetting::of(SETTING) })
         }
         ServiceCommand::List(args) => list(args),
+        ServiceCommand::Show(args) => {
+            let wanted = args.name.parse::<IpAddr>().or_exit(Exit::Usage)?;
+            let found = args.control.ask(SERVICE_ADDRESSES)?.into_iter().find(|it| it.address == wanted);
+            args.print("service", found, |address| render(&[address], now_ms()))
+        }
         ServiceCommand::Permit => permit(),
     }
 }

@@ -12,7 +12,7 @@ use super::{DEADLINE, any_port, eventually, secrets};
 use crate::gossip::{Driver, DriverError, DriverOptions, Endpoint, Ports, SystemClock};
 use crate::node::{Command, Edit, NoVersion, Node, NodeConfig, WAITING_BYTES};
 use crate::ports::{Published, VersionRequest};
-use crate::replica::{EditOrigin, EditSource, FoundVersion, HistoryPage, HistoryQuery, VersionName};
+use crate::replica::{EditOrigin, EditSource, FoundVersion, HistoryError, HistoryPage, HistoryQuery, VersionName};
 use crate::store::{Store, Writer};
 use crate::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent};
 
@@ -105,7 +105,7 @@ impl Running {
 /// Passes questions about the history to the store's thread, as the daemon does.
 async fn keep(
     writer: Writer,
-    mut questions: mpsc::Receiver<(HistoryQuery, oneshot::Sender<Result<HistoryPage, String>>)>,
+    mut questions: mpsc::Receiver<(HistoryQuery, oneshot::Sender<Result<HistoryPage, HistoryError>>)>,
 ) {
     loop {
         tokio::select! {

@@ -140,7 +140,7 @@ fn a_damaged_entry_does_not_keep_the_ones_after_it() {
     transaction.commit().expect("a commit");
     drop(database);
     let mut store = Store::open(directory.path()).expect("the store opens").0;
-    assert!(store.history(&query("a.", 100)).expect_err("it is told").contains("entry 0 of the history"));
+    assert!(store.history(&query("a.", 100)).expect_err("it is told").to_string().contains("entry 0 of the history"));
     store.retain(Retention { edits: 3, ..Retention::default() });
     store.commit(&[&[entry("a.", 4, 1000)]]).expect("a commit");
     assert_eq!(serials(&store.history(&query("a.", 100)).expect("a page")), [4, 3, 2]);

@@ -131,9 +131,9 @@ fn a_search_says_where_the_history_ends() {
     let behind = bench.find_in(first, &entries[..10]).expect_err("the last edit is not told yet");
     assert_eq!(behind.end, Some(Unreachable::NotStored(u64::from(first.serial) + 10)));
     let served = bench.replica.served().get(&origin()).map(|zone| &**zone);
-    let unreadable = find_version(served, first, |_| Err("a disk failed".to_owned()));
+    let unreadable = find_version(served, first, |_| Err(crate::replica::HistoryError::Store("a disk failed".into())));
     assert_eq!(
         unreadable.map_err(|missing| missing.end),
-        Err(Some(Unreachable::Unreadable("a disk failed".to_owned())))
+        Err(Some(Unreachable::Unreadable("the history cannot be read: a disk failed".to_owned())))
     );
 }
