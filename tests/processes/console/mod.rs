@@ -68,4 +68,5 @@ fn type_password(browser: &Browser, name: &str) {
     browser.tab_to("#login-secret");
     browser.keys(&format!("{PASSWORD}{ENTER}"));
     until("the name in the bar", || browser.shows(".who", name));
+    assert_eq!(browser.script("return document.querySelector('#login-secret')?.value ?? ''"), "");
 }

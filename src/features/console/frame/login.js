@@ -24,6 +24,8 @@ export function ask(title, ...content) {
 }
 
 export const close = () => dialog().close();
+// A closed dialog must not keep a password or a token in the page.
+dialog().addEventListener("close", () => dialog().open || dialog().replaceChildren());
 
 /**
  * Says what went wrong.
