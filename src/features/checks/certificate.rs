@@ -3,12 +3,13 @@
 use std::io;
 use std::sync::{Arc, LazyLock};
 
+use p256::pkcs8::der::asn1::{AnyRef, GeneralizedTime, UtcTime};
+use p256::pkcs8::der::{Decode, Tag, Tagged};
+use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
 use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, SignatureScheme};
 
 use crate::observation::ProbeFailure;
 use crate::resolver::client_config;
@@ -75,17 +76,9 @@ impl ServerCertVerifier for AnyIssuer {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        // Path building checks the validity period first, and then fails for lack of a trust anchor.
-        let parsed = ParsedCertificate::try_from(certificate).ok().filter(|_| self.checks_expiry);
-        match parsed.map(|it| verify_server_cert_signed_by_trust_anchor(&it, &RootCertStore::empty(), &[], now, &[])) {
-            Some(Err(error))
-                if matches!(
-                    failure_of(&error),
-                    ProbeFailure::CertificateExpired | ProbeFailure::CertificateNotYetValid
-                ) =>
-            {
-                Err(error)
-            }
+        match validity(certificate).filter(|_| self.checks_expiry) {
+            Some([first, _]) if now.as_secs() < first => Err(CertificateError::NotValidYet.into()),
+            Some([_, last]) if now.as_secs() > last => Err(CertificateError::Expired.into()),
             _ => Ok(ServerCertVerified::assertion()),
         }
     }
@@ -109,6 +102,20 @@ impl ServerCertVerifier for AnyIssuer {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        default_provider().signature_verification_algorithms.supported_schemes()
+        // No signature is verified, so the provider need not know the algorithm.
+        let known = default_provider().signature_verification_algorithms.supported_schemes();
+        [known, vec![SignatureScheme::ECDSA_NISTP521_SHA512, SignatureScheme::ED448]].concat()
     }
+}
+
+/// The validity period in seconds since 1970 (RFC 5280 §4.1). Unlike rustls, this also reads certificates of version 1.
+fn validity(certificate: &[u8]) -> Option<[u64; 2]> {
+    let signed: Vec<AnyRef<'_>> = Vec::<AnyRef<'_>>::from_der(certificate).ok()?.first()?.decode_as().ok()?;
+    // It follows the signature algorithm and the issuer.
+    let times: Vec<AnyRef<'_>> = signed.iter().filter(|field| field.tag() == Tag::Sequence).nth(2)?.decode_as().ok()?;
+    let seconds = |time: &AnyRef<'_>| {
+        let short = time.decode_as::<UtcTime>().map(|it| it.to_unix_duration());
+        Some(short.or_else(|_| time.decode_as::<GeneralizedTime>().map(|it| it.to_unix_duration())).ok()?.as_secs())
+    };
+    Some([seconds(times.first()?)?, seconds(times.get(1)?)?])
 }

@@ -1,7 +1,7 @@
 //! One probe of one address. It follows no redirect, and reads no more of a response than its header.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv6Addr, SocketAddr, UdpSocket};
 
 use http_body_util::Empty;
 use hyper::body::Bytes;
@@ -20,6 +20,8 @@ use crate::zone::{Probe, ProbeProtocol};
 
 /// The most bytes in the header of a response.
 const MAX_HEADER: usize = 64 << 10;
+/// The most fields in it. Some applications set more than a hundred cookies.
+const MAX_FIELDS: usize = 1000;
 
 /// Why a probe did not succeed.
 #[derive(Debug, thiserror::Error)]
@@ -61,7 +63,9 @@ fn connect_error(error: io::Error, address: SocketAddr) -> ProbeError {
         Some(libc::ECONNRESET) => ProbeFailure::Closed,
         Some(libc::ETIMEDOUT) => ProbeFailure::ConnectTimeout,
         // Nodes without IPv6 must not remove the AAAA records of working servers.
-        Some(libc::ENETUNREACH | libc::EADDRNOTAVAIL | libc::EAFNOSUPPORT) if address.is_ipv6() => {
+        Some(libc::ENETUNREACH | libc::EADDRNOTAVAIL | libc::EAFNOSUPPORT)
+            if address.is_ipv6() && !has_ipv6_route(address) =>
+        {
             return ProbeError::Local(io::Error::other("this machine has no IPv6 route to them"));
         }
         Some(libc::EMFILE | libc::ENFILE | libc::ENOMEM | libc::ENOBUFS | libc::EADDRNOTAVAIL | libc::EAGAIN)
@@ -71,6 +75,11 @@ fn connect_error(error: io::Error, address: SocketAddr) -> ProbeError {
         Some(_) => ProbeFailure::Unreachable,
     };
     failure.into()
+}
+
+/// A router's "no route" causes the same error as a missing local route. Connecting a UDP socket sends nothing.
+fn has_ipv6_route(address: SocketAddr) -> bool {
+    UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).and_then(|socket| socket.connect(address)).is_ok()
 }
 
 /// Sends a GET request, and checks the status of the response.
@@ -89,6 +98,7 @@ async fn get(stream: impl AsyncRead + AsyncWrite + Unpin, probe: &Probe, host: &
     let mut builder = hyper::client::conn::http1::Builder::new();
     builder
         .max_buf_size(MAX_HEADER)
+        .max_headers(MAX_FIELDS)
         .ignore_invalid_headers_in_responses(true)
         .allow_obsolete_multiline_headers_in_responses(true);
     let (mut sender, connection) = builder.handshake(TokioIo::new(stream)).await.map_err(failure)?;

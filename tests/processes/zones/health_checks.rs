@@ -35,6 +35,23 @@ fn await_states(node: &Node, expected: &[&str]) {
     });
 }
 
+/// A server with a self-signed certificate that was issued for nine days, at this offset from now.
+fn tls_server(cluster: &Cluster, (address, port): (&str, u16), offset: &str, options: &str) -> StockProgram {
+    let (home, at) = (cluster.scene.path(address), format!("{address}:{port}"));
+    fs::create_dir(&home).expect("the directory is ours");
+    let [key, certificate] = ["key", "certificate"].map(|name| home.join(name));
+    let request = format!("openssl req -x509 -newkey ec -pkeyopt {options} -nodes -days 9 -subj /CN=www");
+    let files = ["-keyout", text(&key), "-out", text(&certificate)];
+    let made = run("faketime", &[&["-f", offset][..], &Vec::from_iter(request.split(' ')), &files].concat());
+    assert!(made.status.success(), "{}", said(&made));
+    StockProgram::start(
+        "openssl",
+        &home,
+        &["s_server", "-www", "-accept", &at, "-key", "key", "-cert", "certificate"],
+        &[],
+    )
+}
+
 fn serial(node: &Node) -> String {
     node.zone(ORIGIN).expect("the zone")["serial"].to_string()
 }
@@ -116,21 +133,8 @@ fn each_misbehaving_server_gets_its_reason_and_no_response_is_shown() {
 #[test]
 fn certificates_are_verified_as_far_as_the_check_says() {
     let (cluster, port) = (Cluster::start(1), free_address().port());
-    let _servers = [(ONE, "-1d"), (TWO, "-30d")].map(|(address, offset)| {
-        let (home, at) = (cluster.scene.path(address), format!("{address}:{port}"));
-        fs::create_dir(&home).expect("the directory is ours");
-        let [key, certificate] = ["key", "certificate"].map(|name| home.join(name));
-        let request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 9 -subj /CN=www";
-        let files = ["-keyout", text(&key), "-out", text(&certificate)];
-        let made = run("faketime", &[&["-f", offset][..], &Vec::from_iter(request.split(' ')), &files].concat());
-        assert!(made.status.success(), "{}", said(&made));
-        StockProgram::start(
-            "openssl",
-            &home,
-            &["s_server", "-www", "-accept", &at, "-key", "key", "-cert", "certificate"],
-            &[],
-        )
-    });
+    let _servers = [(ONE, "-1d"), (TWO, "-30d")]
+        .map(|(address, offset)| tls_server(&cluster, (address, port), offset, "ec_paramgen_curve:P-256"));
     for (verify, expected) in [
         ("none", ["up", "up"]),
         ("expiry", ["up", "certificate expired"]),
@@ -205,4 +209,14 @@ fn maintenance_outlasts_a_new_probe_and_one_undo_reverts_a_check_with_its_networ
     }
     node.told(&["check", "maintenance", WWW, ONE, "--end"]);
     cluster.await_answer(WWW, RecordType::A, &[ONE]);
+}
+
+#[test]
+fn a_version_1_certificate_with_a_p521_key_is_judged_by_its_expiry() {
+    let (cluster, port) = (Cluster::start(1), free_address().port());
+    let _server = tls_server(&cluster, (ONE, port), "-30d", "ec_paramgen_curve:P-521 -config /dev/null");
+    for (verify, expected) in [("none", "up"), ("expiry", "certificate expired")] {
+        check(&cluster.nodes[0], &[ONE], &format!("https:{port} verify={verify}"));
+        await_states(&cluster.nodes[0], &[expected]);
+    }
 }
