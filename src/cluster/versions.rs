@@ -33,11 +33,14 @@ pub(crate) async fn versions(cluster: &Cluster, origin: &Name, wanted: &[Option<
     let (history, origin) = (cluster.history.clone(), origin.clone());
     blocking(move || {
         let back = Back { walk: HistoryWalk::new(served.as_deref()), found: BTreeMap::new(), seen: Vec::new() };
-        let mut found = back.find(&origin, &wanted, |older_than| page(&history, &origin, older_than))?;
-        for zone in found.iter_mut().filter(|zone| zone.has_aliases()) {
+        let mut cleaned_up = Vec::new();
+        let mut found = back.find(&origin, &wanted, |older_than| {
+            page(&history, &origin, older_than).inspect(|page| cleaned_up.extend(page.removed_alias_addresses()))
+        })?;
+        for zone in found.iter_mut().filter(|zone| zone.has_aliases() || !cleaned_up.is_empty()) {
             *zone = Arc::unwrap_or_clone(without_alias_addresses(&zones, &Arc::new(zone.clone())));
             if current != Some(zone.soa().serial) {
-                remove_former_alias_addresses(zone, |older_than| page(&history, &origin, older_than).ok());
+                remove_former_alias_addresses(zone, &cleaned_up, |older_than| page(&history, &origin, older_than).ok());
             }
         }
         for zone in found.iter_mut().filter(|_| origin == catalog_name()) {

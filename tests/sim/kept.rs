@@ -93,8 +93,7 @@ impl Kept {
         });
         let histories = self.histories.iter().map(|(zone, history)| (zone.clone(), history.head.clone()));
         let last_edits = self.histories.iter().filter_map(|(zone, history)| {
-            let edit = history.entries.iter().rev().map(|(_, entry)| entry).find(|entry| !entry.is_observation())?;
-            Some((zone.clone(), (edit.after?, edit.version)))
+            Some((zone.clone(), history.entries.iter().fold(None, |last, (_, entry)| entry.last_edit(last))?))
         });
         let notes = self.file_notes.iter();
         let file_notes = notes.map(|(zone, note)| FileNote { zone: zone.clone(), note: Some(note.clone()) });

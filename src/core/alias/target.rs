@@ -34,7 +34,7 @@ pub fn alias_end(zones: &ClusterSnapshot, origin: &Name, alias: &Alias) -> Alias
                 let Some(next) = next_name(entry) else {
                     return own(first.unwrap_or_else(|| NameAddresses::of(zone, entry).answered()));
                 };
-                if first.is_none() && (entry.check().is_some() || !entry.addresses().is_empty()) {
+                if first.is_none() && (entry.applied_check().is_some() || !entry.addresses().is_empty()) {
                     first = Some(NameAddresses::of(zone, entry).answered());
                 }
                 next

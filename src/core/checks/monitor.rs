@@ -295,7 +295,7 @@ fn has_same_targets(old: &Arc<Zone>, new: &Arc<Zone>) -> bool {
     }
     let targets = |zone: &Zone, owner: &Name| {
         let entry = zone.get(owner.as_wire())?;
-        let check = entry.check()?;
+        let check = entry.applied_check()?;
         Some((check, entry.addresses(), entry.alias().and_then(|alias| zone.alias_observation(&alias))))
     };
     let edited = old.differing(new).filter_map(|(before, after)| before.or(after)).map(|entry| entry.name());

@@ -6,7 +6,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use super::Conclusions;
-use crate::observation::{NameAddresses, Observation, checked_end, replace_observations};
+use crate::observation::{NameAddresses, Observation, OwnName, checked_end, replace_observations};
 use crate::replica::following_zones;
 use crate::zone::{Change, Name, NameEntry, RecordType, Zone, ZoneSet, service_target};
 
@@ -37,8 +37,12 @@ impl CheckUpkeep {
                 for (owner, targets) in &records.targets {
                     let is_dead =
                         |target: &&Name| *dead.entry((*target).clone()).or_insert_with(|| is_dead(zones, target));
-                    let targets: BTreeSet<Name> = targets.iter().filter(is_dead).cloned().collect();
-                    dead_targets.extend((!targets.is_empty()).then(|| (owner.clone(), targets)));
+                    let mut lost: BTreeSet<Name> = targets.iter().filter(is_dead).cloned().collect();
+                    if !lost.is_empty() {
+                        // Otherwise a target without any address could be the only one that remains.
+                        lost.extend(targets.iter().filter(|target| has_no_address(zones, target)).cloned());
+                        dead_targets.insert(owner.clone(), lost);
+                    }
                 }
                 self.0.insert(zone.origin().clone(), records);
             }
@@ -74,6 +78,16 @@ impl ServiceRecords {
 /// Whether a name in the cluster's zones has no working address.
 fn is_dead(zones: &ZoneSet, name: &Name) -> bool {
     checked_end(zones, name).is_some_and(|(zone, entry)| NameAddresses::of(zone, entry).is_dead())
+}
+
+fn has_no_address(zones: &ZoneSet, name: &Name) -> bool {
+    match OwnName::find(zones, name) {
+        OwnName::Found(zone, entry) => {
+            entry.get(RecordType::CNAME).is_none() && NameAddresses::of(zone, entry).all().is_empty()
+        }
+        OwnName::Missing(_) => true,
+        OwnName::Redirected(..) | OwnName::Outside => false,
+    }
 }
 
 /// The change that gives a name these dead targets, and removes its verdicts on addresses that are no longer probed that way.

@@ -11,10 +11,9 @@ use super::signatures::{self, Unfit};
 use super::splice::RecordLine;
 use super::{Diagnostic, Level};
 use crate::zone::rdata::{Field, fields, may_spell_differently, strings};
-use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, coexistence, lua_warning, receivable};
-
-/// The types that give a name addresses.
-const ADDRESS_TYPES: [RecordType; 3] = [RecordType::A, RecordType::AAAA, RecordType::ALIAS];
+use crate::zone::{
+    ADDRESS_TYPES, Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, coexistence, lua_warning, receivable,
+};
 
 /// A problem with an RRset or one of its records.
 struct Finding {

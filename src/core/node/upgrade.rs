@@ -1,5 +1,6 @@
 //! The node's tables: when a rolling upgrade ends, and other upkeep that one member does for all.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::state::NodeState;
@@ -8,9 +9,9 @@ use crate::blocking::{BlockingChange, policy_zone};
 use crate::cluster_state::{EntryChange, EntryDraft};
 use crate::membership::{Identity, Member, MemberState};
 use crate::rendezvous::choose_member;
-use crate::replica::{ClientRequest, EditOrigin, EditSource};
+use crate::replica::{ClientRequest, EditOrigin, EditSource, alias_notes};
 use crate::tables::{Author, Tables, Trouble};
-use crate::zone::{Change, RecordType, Zone, ZoneSet};
+use crate::zone::{Change, Name, RecordKey, RecordType, Zone, ZoneSet, address_record};
 
 /// How long tombstones are kept. After that, a removal no longer wins over a concurrent undo or addition of the same row.
 const TOMBSTONE_MS: u64 = 400 * 24 * 3600 * 1000;
@@ -68,17 +69,54 @@ impl NodeState {
 
     /// Refuses changes that add CHECK records or observations while a member would misread them.
     pub(super) fn refuses_new_forms(&self, changes: &[Change]) -> Option<CommandError> {
+        let has_checks = || self.replica.served().iter().any(|zone| zone.has_checks());
         let is_new = |change: &Change| match change {
             Change::Add(record) => record.rtype == RecordType::CHECK,
             Change::AddDefault(key) => key.rtype == RecordType::CHECK,
-            Change::Observe(change) => !change.add.is_empty(),
+            // Failover must go on if an old member joins a cluster with checks.
+            Change::Observe(change) => !change.add.is_empty() && !has_checks(),
             _ => false,
         };
         changes.iter().any(is_new).then(|| self.member_without_observations()).flatten().map(CommandError::OldMember)
     }
 
-    /// The same for the content of a new zone.
+    /// Refuses to replace a legacy alias by a record with one of its addresses, which its cleanup would remove on any release.
+    pub(super) fn refuses_legacy_address(
+        &self,
+        zone: &Name,
+        changes: &[Change],
+        is_written: impl Fn(&RecordKey) -> bool,
+    ) -> Option<CommandError> {
+        let (mut removed, mut added) = (BTreeSet::new(), BTreeSet::new());
+        for change in changes.iter().filter(|change| change.rtype().is_none_or(|rtype| rtype == RecordType::ALIAS)) {
+            match change {
+                Change::Remove(_) | Change::RemoveRrset { .. } | Change::RemoveOwner { .. } => {
+                    removed.extend(change.owner())
+                }
+                _ => added.extend(change.owner()),
+            }
+        }
+        let served = self.replica.served();
+        let gone = Some(&removed - &added)
+            .filter(|gone| !gone.is_empty() && served.get(zone).is_some_and(|it| it.has_aliases()))?;
+        alias_notes(served, zone).into_values().filter(|note| gone.contains(&note.owner)).find_map(|note| {
+            let address = note.addresses.into_iter().find(|it| is_written(&address_record(&note.owner, *it)))?;
+            Some(CommandError::Invalid(format!(
+                "{address} is an address of the alias {}, and until all members are upgraded it would be removed with the \
+                 alias; remove the alias first, and add the record once the address is no longer answered",
+                note.owner
+            )))
+        })
+    }
+
+    /// Refuses the content of a new or whole zone for its CHECK records.
     pub(super) fn refuses_new_zone(&self, content: &Zone) -> Option<CommandError> {
+        let is_checked = |name: &&Name| content.get(name.as_wire()).is_some_and(|entry| entry.check().is_some());
+        if let Some(name) = content.checked_names().find(is_checked).filter(|_| content.is_signed()) {
+            return Some(CommandError::Invalid(format!(
+                "{name} has a health check, which cannot work in a pre-signed zone; remove it, or let the cluster sign the zone"
+            )));
+        }
         content.has_checks().then(|| self.member_without_observations()).flatten().map(CommandError::OldMember)
     }
 }

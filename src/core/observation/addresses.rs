@@ -51,9 +51,9 @@ impl NameAddresses {
         if let Some(alias) = entry.alias() {
             from_alias = zone.alias_observation(&alias).map(|it| it.addresses).unwrap_or_default();
             from_alias.retain(|address| written_ttls[family(address)].is_none());
-            from_alias.iter().for_each(|address| ttls[family(address)] = Some(alias.address_ttl()));
+            ttls = ttls.map(|ttl| ttl.or(Some(alias.address_ttl())));
         }
-        let (primary, check, mut dead) = (&entry.addresses() | &from_alias, entry.check(), BTreeSet::new());
+        let (primary, check, mut dead) = (&entry.addresses() | &from_alias, entry.applied_check(), BTreeSet::new());
         if let Some(Check { probe: Some(probe), backups, .. }) = &check {
             let (owner, probe) = (entry.name(), probe.fingerprint());
             let is_dead =
@@ -112,8 +112,7 @@ impl NameAddresses {
 
     /// The TTL of an address in answers. A backup has that of the addresses that it replaces.
     pub fn ttl(&self, address: &IpAddr) -> u32 {
-        let of_check = self.check.as_ref().map(|check| check.ttl);
-        self.ttls[family(address)].or(self.ttls[0]).or(self.ttls[1]).or(of_check).unwrap_or_default()
+        self.ttls[family(address)].or(self.ttls[0]).or(self.ttls[1]).unwrap_or_default()
     }
 }
 

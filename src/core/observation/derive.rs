@@ -61,7 +61,7 @@ fn rrsets_at(written: &Zone, owner: &Name) -> Vec<RrsetBuf> {
     for rrset in entry.rrsets() {
         match rrset.rtype {
             RecordType::A | RecordType::AAAA => {}
-            RecordType::CHECK if addresses.check.is_some() => {}
+            RecordType::CHECK if entry.check().is_some() => {}
             _ => rrsets.push(without_targets(rrset, &dead_targets)),
         }
     }

@@ -52,7 +52,7 @@ pub fn checked_end<'z>(zones: &'z ZoneSet, name: &Name) -> Option<(&'z Arc<Zone>
     let mut name = name.clone();
     for _ in 0..MAX_HOPS {
         name = match OwnName::find(zones, &name) {
-            OwnName::Found(zone, entry) if entry.get(RecordType::CHECK).is_some() => return Some((zone, entry)),
+            OwnName::Found(zone, entry) if entry.applied_check().is_some() => return Some((zone, entry)),
             OwnName::Found(_, entry) => next_name(entry).filter(|_| entry.addresses().is_empty())?,
             OwnName::Redirected(_, next) => next,
             OwnName::Missing(_) | OwnName::Outside => return None,

@@ -81,7 +81,9 @@ fn a_checked_name_has_its_working_addresses_or_its_backup_or_all() {
     }
     assert_eq!(served("www A 192.0.2.1\n A 192.0.2.2", &[dead(1)]), "1 2", "the check was removed");
     assert_eq!(served("www CHECK tcp:80", &[]), "NXDOMAIN");
-    assert_eq!(served("www CHECK tcp:80 backup=192.0.2.9", &[]), "9");
+    assert_eq!(served("www CHECK tcp:80 backup=192.0.2.9", &[]), "NXDOMAIN");
+    assert_eq!(served("www CNAME other\n CHECK tcp:80 backup=192.0.2.9", &[]), "other");
+    assert_eq!(served("www ALIAS missing\n CHECK tcp:80 backup=192.0.2.9", &[]), "9");
     assert_eq!(served(r"www TYPE65470 \# 1 ff", &[]), r"\# 1 ff", "other data under the same type number");
 }
 

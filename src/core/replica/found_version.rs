@@ -57,7 +57,7 @@ pub fn find_version(
     mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, HistoryError>,
 ) -> Result<FoundVersion, MissingVersion> {
     let mut found = find_latest(served, |name| name.hash == wanted.hash, &mut history)?;
-    remove_former_alias_addresses(&mut found.zone, |older_than| history(older_than).ok());
+    remove_former_alias_addresses(&mut found.zone, &[], |older_than| history(older_than).ok());
     Ok(found)
 }
 

@@ -194,6 +194,13 @@ impl HistoryEntry {
         matches!(&self.cause, Cause::Edit(made) if made.source.is_observation())
     }
 
+    /// The serial and the version after the last edit, if this entry follows the one that had those.
+    pub fn last_edit(&self, before: Option<(u64, VersionHash)>) -> Option<(u64, VersionHash)> {
+        let follows =
+            |(serial, _): &(u64, _)| self.is_derived() && self.cause.made().is_some_and(|made| made.serial > *serial);
+        before.filter(follows).or(self.after.map(|serial| (serial, self.version)))
+    }
+
     /// Whether it changed no written record, so that users do not see it.
     pub fn is_derived(&self) -> bool {
         matches!(&self.cause, Cause::Edit(made) if made.source.is_derived())

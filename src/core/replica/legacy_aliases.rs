@@ -90,10 +90,16 @@ pub fn without_alias_addresses(zones: &ZoneSet, zone: &Arc<Zone>) -> Arc<Zone> {
 /// Removes the address records of aliases from an older version of a zone. Their notes may be gone, so the history decides:
 /// by the edit that added a record, or if that is unknown, by a later one that removed it. `history` returns the entries
 /// before the one with a number, the newest first.
-pub fn remove_former_alias_addresses(zone: &mut Zone, mut history: impl FnMut(Option<u64>) -> Option<HistoryPage>) {
+/// `cleaned_up` has such records that later edits removed: they outlast their ALIAS record for a moment.
+pub fn remove_former_alias_addresses(
+    zone: &mut Zone,
+    cleaned_up: &[RecordKey],
+    mut history: impl FnMut(Option<u64>) -> Option<HistoryPage>,
+) {
     let beside_alias = zone.aliases().filter_map(|alias| Some((zone.get(alias.owner.as_wire())?.addresses(), alias)));
     let records =
         beside_alias.flat_map(|(addresses, it)| addresses.into_iter().map(move |a| address_record(&it.owner, a)));
+    let records = records.chain(cleaned_up.iter().filter(|record| zone.has(record)).cloned());
     let (mut open, mut legacy) = (records.collect::<BTreeSet<RecordKey>>(), BTreeSet::new());
     let mut older_than = None;
     while !open.is_empty()
@@ -119,7 +125,13 @@ fn classify(entry: &HistoryEntry, serial: u64, open: &mut BTreeSet<RecordKey>, l
     };
     let (is_legacy, removed) = (made.source.changes_alias_addresses(), delta.removed.iter().map(Record::key));
     if is_later {
-        legacy.extend(removed.filter(|record| is_legacy && open.contains(record)));
+        for record in removed.filter(|record| open.contains(record)) {
+            if is_legacy {
+                legacy.insert(record)
+            } else {
+                legacy.remove(&record)
+            };
+        }
         return;
     }
     // A record with a new TTL is removed and added.
@@ -146,6 +158,14 @@ fn remove_records(zone: &mut Zone, records: &BTreeSet<RecordKey>) {
             left.push(kept);
         }
         zone.set_with(owner, &left, block.extra());
+    }
+}
+
+impl HistoryPage {
+    /// The address records of legacy aliases that its entries have removed.
+    pub fn removed_alias_addresses(&self) -> impl Iterator<Item = RecordKey> {
+        let legacy = self.entries.iter().filter(|(_, entry)| entry.is_derived() && !entry.is_observation());
+        legacy.flat_map(|(_, entry)| &entry.delta).flat_map(|delta| &delta.removed).map(Record::key)
     }
 }
 

@@ -134,7 +134,10 @@ impl<'s> EditDraft<'s> {
                 if owner == zone {
                     return false;
                 }
-                let others = self.types(owner).into_iter().filter(|rtype| *rtype != RecordType::CNAME);
+                let others = self
+                    .types(owner)
+                    .into_iter()
+                    .filter(|rtype| ![RecordType::CNAME, RecordType::CHECK].contains(rtype));
                 let is_alone = others.into_iter().all(|rtype| self.count(owner, rtype) == 0);
                 if is_alone {
                     // A name has one alias, so the new one replaces it.

@@ -414,8 +414,9 @@ impl ZoneReplica {
             return;
         }
         let after = self.state.served();
-        self.last_edit =
-            batch.source.is_derived().then(|| self.last_edit.unwrap_or((before.serial(), before.version())));
+        // An observation that is concurrent with the last edit counts as an edit: its serial was served without that edit.
+        let last_edit = self.last_edit.unwrap_or((before.serial(), before.version()));
+        self.last_edit = (batch.source.is_derived() && batch.serial > last_edit.0).then_some(last_edit);
         if touched.binary_search(self.state.zone()).is_err() {
             touched.push(self.state.zone().clone());
         }

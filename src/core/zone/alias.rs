@@ -6,6 +6,9 @@ use std::net::IpAddr;
 
 use super::{Name, NameEntry, Rdata, RecordKey, RecordType, Zone};
 
+/// The types that give a name addresses.
+pub const ADDRESS_TYPES: [RecordType; 3] = [RecordType::A, RecordType::AAAA, RecordType::ALIAS];
+
 /// A name that has the addresses of another one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Alias {

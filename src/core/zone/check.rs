@@ -8,7 +8,7 @@ use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
-use super::{CheckSyntaxError, Name, NameEntry, Probe, Rdata, RecordType, Zone};
+use super::{ADDRESS_TYPES, CheckSyntaxError, Name, NameEntry, Probe, Rdata, RecordType, Zone};
 
 /// The most backup addresses of a name.
 const MAX_BACKUPS: usize = 64;
@@ -38,15 +38,15 @@ pub struct Check {
     pub maintenance: BTreeSet<IpAddr>,
     /// The number of further probes, which are ignored.
     pub ignored_probes: usize,
-    /// The TTL of the records.
-    pub ttl: u32,
 }
 
 /// A reason why a name's CHECK records do not work as written.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CheckFlaw {
     /// The name has no addresses.
-    #[error("{0} has a health check, but no addresses; add A, AAAA or ALIAS records")]
+    #[error(
+        "{0} has a health check, but no addresses, so the check has no effect; it needs A, AAAA or ALIAS records, not a CNAME"
+    )]
     NoAddresses(Name),
     /// The name has other probes besides this one.
     #[error("{0} has several health checks, and only {1} applies; remove the others")]
@@ -117,7 +117,7 @@ impl NameEntry<'_> {
         let rrset = self.get(RecordType::CHECK)?;
         let mut check = None::<Check>;
         for record in rrset.rdatas().filter_map(CheckRecord::from_rdata) {
-            let check = check.get_or_insert_with(|| Check { ttl: rrset.ttl, ..Check::default() });
+            let check = check.get_or_insert_default();
             match record {
                 CheckRecord::Maintenance(address) => drop(check.maintenance.insert(address)),
                 CheckRecord::Probe { .. } if check.probe.is_some() => check.ignored_probes += 1,
@@ -125,6 +125,11 @@ impl NameEntry<'_> {
             }
         }
         check
+    }
+
+    /// The same if the name has address records or an alias. A check that has outlasted them must not keep the name alive.
+    pub fn applied_check(self) -> Option<Check> {
+        self.check().filter(|_| ADDRESS_TYPES.into_iter().any(|rtype| self.get(rtype).is_some()))
     }
 
     /// The flaws of this name's health check.

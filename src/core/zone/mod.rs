@@ -49,7 +49,7 @@ mod table;
 mod take_back;
 mod zone_set;
 
-pub use alias::{Alias, address_in, address_record};
+pub use alias::{ADDRESS_TYPES, Alias, address_in, address_record};
 pub use builder::{Added, ZoneBuilder};
 pub use case::copy_lower_case;
 pub use catalog_name::catalog_name;

@@ -61,8 +61,9 @@ impl RecordType {
     }
 
     /// Whether a CNAME may stand beside this type (RFC 4034 §3, §4; RFC 2181 §10.1). KEY may not, as in NSD and Knot.
+    /// CHECK is never served, so it must not displace a CNAME.
     pub fn may_accompany_cname(self) -> bool {
-        matches!(self, RecordType::RRSIG | RecordType::NSEC | RecordType::NSEC3 | RecordType::SIG)
+        matches!(self, RecordType::RRSIG | RecordType::NSEC | RecordType::NSEC3 | RecordType::SIG | RecordType::CHECK)
     }
 }
 

@@ -19,24 +19,28 @@ const VERSIONS_SEARCHED: usize = 200;
 pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Vec<String>, ApiError> {
     let Some(zone) = cluster.zones.load().get(origin).cloned() else { return Ok(Vec::new()) };
     let can_observe = cluster.node_status().await.without_observations.is_none();
-    let (mut changes, mut warnings) = (Vec::new(), Vec::new());
+    let (mut observations, mut changes, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
     for (addresses, Alias { owner, target, .. }) in zone.aliases().map(|alias| (transferred(&zone, &alias), alias)) {
         if addresses.is_empty() {
             continue;
         }
         let listed = addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(", ");
-        warnings.push(format!("the alias {owner} follows {target} from now on, in place of the transferred {listed}"));
+        warnings.push(format!(
+            "the alias {owner} follows {target} from now on, in place of the transferred {listed}; if these \
+             were meant to override it, add them again"
+        ));
         changes.extend(addresses.iter().map(|address| Change::Remove(address_record(&owner, *address))));
         // The name keeps its addresses until the next lookup.
         let observation = Observation::Alias(AliasObservation { target, state: AliasTarget::Answers, addresses });
-        changes.extend(can_observe.then(|| replace_observations(&owner, [], [observation])));
+        observations.extend(can_observe.then(|| replace_observations(&owner, [], [observation])));
     }
     if warnings.len() > MAX_TOLD {
         let more = warnings.split_off(MAX_TOLD).len();
         warnings.push(format!("so do {more} more aliases; `grapevine zone log {origin}` has their addresses"));
     }
-    if !changes.is_empty() {
-        let edit = Edit { zone: origin.clone(), changes, serial: None, source: EditSource::adopted_aliases() };
+    let edits = [(observations, EditSource::observation()), (changes, EditSource::adopted_aliases())];
+    for (changes, source) in edits.into_iter().filter(|(changes, _)| !changes.is_empty()) {
+        let edit = Edit { zone: origin.clone(), changes, serial: None, source };
         cluster.carry_out(Command::Edit(edit), Duration::ZERO).await?;
     }
     warnings.extend(flattened(cluster, &zone).await?);

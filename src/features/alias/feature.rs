@@ -18,6 +18,7 @@ impl Feature for AliasFeature {
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.public.extend(self.alias_notices());
+        notices.public.extend(self.alias_notices(true));
+        notices.restricted.extend(self.alias_notices(false));
     }
 }

@@ -105,7 +105,10 @@ impl Job for AliasJob {
         let pause;
         (pause, state.problem) = match &found {
             TargetLook::Addresses(_, ttl) => ((*ttl).clamp(LEAST_PAUSE, MOST_PAUSE), None),
-            TargetLook::Own(addresses) if !addresses.is_empty() => (MOST_PAUSE, None),
+            // Behind an outside CNAME, changes of our own zones do not trigger a run.
+            TargetLook::Own(addresses) if !addresses.is_empty() => {
+                (if matches!(end, AliasEnd::Inside(_)) { MOST_PAUSE } else { LEAST_PAUSE }, None)
+            }
             TargetLook::Own(_) | TargetLook::Missing => (MISSING_PAUSE, Some("its target has no addresses")),
             TargetLook::Silent => (TRY_AGAIN, Some("the lookup of its target fails")),
             TargetLook::Circular => (MISSING_PAUSE, Some("its target leads into a loop")),

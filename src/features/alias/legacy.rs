@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use crate::cluster::{Cluster, CommandFailed};
 use crate::node::{Command, Configure, Edit};
 use crate::observation::AliasObservation;
-use crate::replica::{AliasNote, EditOrigin, EditSource, EntryEdit, NoteKind, catalog_notes};
+use crate::replica::{AliasNote, EditOrigin, EditSource, EntryEdit, NoteKind, catalog_notes, following_zones};
 use crate::zone::{Alias, Change, Name, Record, RecordKey, RecordType, ZoneSet, address_record};
 
 /// How many addresses a note lists, former ones included.
@@ -150,11 +150,12 @@ pub(super) async fn clean_up(
     if notes.is_empty() || has_alias(zones, origin, owner) {
         return Ok(());
     }
-    let records =
-        zones.get(origin).and_then(|zone| zone.get(owner.as_wire())).map(|entry| entry.addresses()).unwrap_or_default();
-    let own = records.iter().filter(|address| notes.iter().any(|(_, note)| note.addresses.contains(address)));
-    let changes: Vec<Change> = removals(owner, own).collect();
-    if !changes.is_empty() {
+    // A new CNAME can shadow the records, so the served zone need not have them.
+    let noted: BTreeSet<&IpAddr> = notes.iter().flat_map(|(_, note)| &note.addresses).collect();
+    let changes: Vec<Change> = removals(owner, noted.into_iter()).collect();
+    let is_editable =
+        zones.get(origin).is_some_and(|zone| !zone.is_signed()) && !following_zones(zones).contains(origin);
+    if is_editable && !changes.is_empty() {
         edit(cluster, origin, owner, changes).await?;
     }
     replace_notes(cluster, &notes, None).await

@@ -89,7 +89,7 @@ fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasObserva
     let last = |until: &str| match (is_served, note.addresses.is_empty()) {
         (true, false) => format!("its last addresses are served{until}"),
         (true, true) => "only its own address records are served".to_owned(),
-        (false, _) => "it has no address".to_owned(),
+        (false, _) => "the alias is not answered".to_owned(),
     };
     if note.target != *target {
         return None; // It was about a former target, and the new one is being looked up.
@@ -120,10 +120,11 @@ pub(crate) fn alias_comments(zones: &ZoneSet, zone: &Zone) -> String {
 }
 
 impl AliasFeature {
-    /// A notice about each alias in any zone whose target has a problem.
-    pub(crate) fn alias_notices(&self) -> Vec<String> {
-        let zones = self.cluster.zones.load().zones().clone();
-        let with = zones.iter().filter(|zone| zone.has_aliases() && !zone.is_hidden());
+    /// A notice about each alias whose target has a problem, in the public or in the restricted zones.
+    pub(crate) fn alias_notices(&self, is_public: bool) -> Vec<String> {
+        let (zones, anonymous) = (self.cluster.zones.load(), Caller::public_reader());
+        let with =
+            zones.iter().filter(|zone| zone.has_aliases() && anonymous.may_read(&zones, zone.origin()) == is_public);
         with.flat_map(|zone| {
             let notes = alias_notes(&zones, zone.origin());
             let of = |alias: Alias| self.alias_problem(&zones, zone, &alias, &observed(zone, &alias, &notes)?);

@@ -23,7 +23,7 @@ pub(super) async fn look(
     mut name: Name,
 ) -> TargetLook {
     let Some(resolver) = resolver.get() else {
-        return by_system(&name).await.map_or(TargetLook::Silent, |found| of_both_families(found, USUAL_TTL));
+        return by_system(&name).await.map_or(TargetLook::Silent, of_system);
     };
     let (is_own, mut least_ttl) = (|name: &Name| !matches!(OwnName::find(zones, name), OwnName::Outside), None);
     for _ in 0..MAX_SOURCES {
@@ -35,17 +35,16 @@ pub(super) async fn look(
             return of_each_family(both.map(|found| found.map(|found| found.addresses)), ttl);
         };
         name = match alias_end(zones, origin, &Alias { target, ..alias.clone() }) {
-            AliasEnd::Inside(TargetLook::Own(found)) => return of_both_families(found, ttl.min(USUAL_TTL)),
-            AliasEnd::Inside(other) => return other,
+            AliasEnd::Inside(found) => return found,
             AliasEnd::Outside(next) => next,
         };
     }
     TargetLook::Circular
 }
 
-fn of_both_families(found: impl IntoIterator<Item = IpAddr>, ttl: Duration) -> TargetLook {
+fn of_system(found: Vec<IpAddr>) -> TargetLook {
     let (v4, v6) = found.into_iter().partition(IpAddr::is_ipv4);
-    of_each_family([Some(v4), Some(v6)], ttl)
+    of_each_family([Some(v4), Some(v6)], USUAL_TTL)
 }
 
 /// `None` stands for a failed lookup.

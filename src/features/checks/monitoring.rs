@@ -18,7 +18,10 @@ const MAX_NOTICES: usize = 20;
 impl ChecksFeature {
     /// The problems of all checks, the most serious first.
     pub(super) fn problems(&self, status: &NodeStatus) -> Vec<String> {
-        let (checks, probers) = (self.reports(&Caller::public_reader(), |_| true), Probers::of(status));
+        let (mut checks, probers) = (self.reports(&Caller::public_reader(), |_| true), Probers::of(status));
+        checks.sort_by_key(|check| !check.is_down);
+        let old_member = status.without_observations.as_ref().filter(|_| !checks.is_empty());
+        let old_member = old_member.map(|it| format!("{it} runs a release that ignores health checks; upgrade it"));
         let lacks_quorum = probers.live.len() < probers.quorum() && checks.iter().any(|it| !it.probes.is_empty());
         let without_quorum = lacks_quorum.then(|| {
             "health checks cannot find addresses dead, because that takes two live members; start another member, or \
@@ -28,7 +31,7 @@ impl ChecksFeature {
         let addresses = checks
             .iter()
             .flat_map(|check| check.addresses.iter().filter_map(|it| dead_address(check, it, status.at_ms)));
-        let mut all = (without_quorum.into_iter().chain(checks.iter().filter_map(dead_name)))
+        let mut all = (without_quorum.into_iter().chain(old_member).chain(checks.iter().filter_map(dead_name)))
             .chain(addresses)
             .chain(checks.iter().flat_map(|check| check.warnings.iter().cloned()));
         let mut notices: Vec<String> = all.by_ref().take(MAX_NOTICES).collect();
@@ -58,7 +61,7 @@ impl ChecksFeature {
         let mut unprobed = Gauge::new("check_address_unprobed", "1 for each address that its check does not probe.");
         for check in self.reports(&Caller::public_reader(), |_| true) {
             let of_name = [("zone", check.zone.to_string()), ("name", check.name.to_string())];
-            names.add(&of_name, u64::from(!check.is_down));
+            names.add(&of_name, u64::from(!check.is_down && !check.addresses.is_empty()));
             for it in check.addresses {
                 let labels = [&of_name[..], &[("address", it.address.to_string())]].concat();
                 match it.state {

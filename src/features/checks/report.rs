@@ -109,6 +109,12 @@ impl CheckReport {
             warnings: entry.into_iter().flat_map(NameEntry::check_flaws).map(|flaw| flaw.to_string()).collect(),
         };
         report.warnings.extend(report.unlisted_warning());
+        let mut ipv4 = report.addresses.iter().filter(|it| it.address.is_ipv4());
+        if ipv4.clone().any(|it| !it.is_backup) && !ipv4.any(|it| it.is_answered) {
+            report.warnings.push(format!(
+                "all IPv4 addresses of {name} are in maintenance, so clients without IPv6 cannot reach it"
+            ));
+        }
         if networks.is_none() && report.has_check() {
             report.warnings.push(format!(
                 "the health check of {name} is not probed, because {zone} is a secondary or pre-signed zone; check the \

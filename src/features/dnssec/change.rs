@@ -76,19 +76,21 @@ impl DnssecFeature {
 
 impl DnssecFeature {
     /// Signs a zone with this plan from now on. `step` describes the command for the history. With [`TAKEN_OVER`], a
-    /// secondary zone or one that is signed elsewhere is taken over at the same time.
+    /// secondary zone or one that is signed elsewhere is taken over at the same time, with warnings about its records.
     pub(super) async fn put_plan(
         &self,
         plan: SigningPlan,
         step: &str,
         caller: &Caller,
-    ) -> Result<SigningPlan, ApiError> {
+    ) -> Result<(SigningPlan, Vec<String>), ApiError> {
         let source = source_of(&plan, step, caller);
         let plan = self.publish_plan(plan, source.clone()).await?;
-        if step == TAKEN_OVER {
-            take_over(&self.cluster, plan.origin.clone(), caller).await?;
-        }
-        self.activate_plan(plan, source).await
+        let record_warnings = match step == TAKEN_OVER {
+            true => take_over(&self.cluster, plan.origin.clone(), caller).await?.record_warnings,
+            false => Vec::new(),
+        };
+        let plan = self.activate_plan(plan, source).await?;
+        Ok((plan, record_warnings))
     }
 
     /// Makes an automatic step from the plan `base`. Returns `false` if it yields to a concurrent change, which it would overwrite.

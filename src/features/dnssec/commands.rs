@@ -165,7 +165,8 @@ fn describe(signed: &SignedZone, now_s: u64) -> String {
     let within = |time_s: u32| span(u64::from(time_s).saturating_sub(now_s));
     let SignedZone { zone, next, .. } = signed;
     let (renewed, expires) = (within(signed.renewed_s), within(signed.expires_s));
-    let ds: String = signed.ds.iter().map(|ds| format!("    {zone} IN DS {ds}\n")).collect();
+    let ds = signed.ds.iter().map(|ds| format!("    {zone} IN DS {ds}\n"));
+    let ds: String = ds.chain(signed.record_warnings.iter().map(|it| wrap(&format!("warning: {it}"), ""))).collect();
     let schedule = signed.roll_days.map_or(String::new(), |days| format!(" Its key is rolled every {days} days."));
     let head = format!(
         "{zone} is signed.{schedule} The next signatures are renewed in {renewed}, and the first would expire in {expires}."
@@ -187,6 +188,7 @@ mod tests {
     #[test]
     fn the_status_says_what_happens_next() {
         let signed = SignedZone {
+            record_warnings: Vec::new(),
             zone: "corp.example.".parse().expect("a name"),
             ds: vec!["1 13 2 AB".to_owned()],
             parent: None,

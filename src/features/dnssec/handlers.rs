@@ -221,7 +221,7 @@ pub(crate) async fn unsign(
         let ending = plan.with_keys(end(&plan), now_s());
         return dnssec.change(ending, "end of signing requested", &caller).await.map(|Json(report)| Json(Some(report)));
     }
-    let ended = dnssec.put_plan(plan.with_keys(Vec::new(), now_s()), "", &caller).await?;
+    let (ended, _) = dnssec.put_plan(plan.with_keys(Vec::new(), now_s()), "", &caller).await?;
     let Some(reason) = reason else { return Ok(Json(None)) };
     Ok(Json(Some(SignedZone { next: format!("{}.", capitalised(&reason)), ..dnssec.report(ended).await })))
 }
@@ -278,7 +278,7 @@ impl DnssecFeature {
             )));
         }
         self.check_clock(&node_status).await?;
-        let plan = self.put_plan(plan, step, caller).await?;
-        Ok(Json(self.report(plan).await))
+        let (plan, record_warnings) = self.put_plan(plan, step, caller).await?;
+        Ok(Json(SignedZone { record_warnings, ..self.report(plan).await }))
     }
 }

@@ -39,6 +39,9 @@ pub struct SignedZone {
     /// The next automatic rollover step, in seconds since 1970. Absent if there is none, or if it awaits another event.
     #[serde(default)]
     pub next_s: Option<u32>,
+    /// If the request has adopted the zone: the aliases that were converted, and the records that have no effect here.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub record_warnings: Vec<String>,
     /// Further notes, such as skipped keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
@@ -99,6 +102,7 @@ impl DnssecFeature {
             );
         }
         SignedZone {
+            record_warnings: Vec::new(),
             ds: plan.present_keys().filter(|key| key.is_named()).map(|key| ds_text(&key.ds(&plan.origin))).collect(),
             keys: keys.collect(),
             denial: plan.denial.to_string(),

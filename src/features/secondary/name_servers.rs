@@ -1,14 +1,15 @@
 //! The default NOTIFY targets of a zone: the addresses of its name servers (RFC 1996 §2).
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use quick_cache::sync::Cache;
 use tokio::time::Instant;
 
+use crate::observation::NameAddresses;
 use crate::resolver::{ResolverSlot, by_system, resolved};
-use crate::zone::{Name, NameEntry, RecordType, Rrset, Zone, ZoneSet};
+use crate::zone::{Name, RecordType, Rrset, Zone, ZoneSet};
 
 /// How long an address from outside the node's zones is cached.
 const ADDRESS_AGE: Duration = Duration::from_secs(60);
@@ -38,18 +39,10 @@ pub(super) fn names(zone: &Zone) -> Vec<Name> {
         .collect()
 }
 
-/// The addresses of a name in the node's own zones, also below a delegation.
+/// The addresses of a name in the node's own zones, also by an alias or below a delegation.
 pub(super) fn own_addresses(zones: &ZoneSet, name: &Name) -> Vec<IpAddr> {
-    let Some(node) = zones.find(name.as_wire()).and_then(|zone| zone.get(name.as_wire())) else { return Vec::new() };
-    let v4 =
-        rdatas(node, RecordType::A).filter_map(|rdata| Some(Ipv4Addr::from(<[u8; 4]>::try_from(rdata).ok()?).into()));
-    let v6 = rdatas(node, RecordType::AAAA)
-        .filter_map(|rdata| Some(Ipv6Addr::from(<[u8; 16]>::try_from(rdata).ok()?).into()));
-    v4.chain(v6).collect()
-}
-
-fn rdatas(node: NameEntry<'_>, rtype: RecordType) -> impl Iterator<Item = &[u8]> {
-    node.get(rtype).into_iter().flat_map(Rrset::rdatas)
+    let zone = zones.find(name.as_wire());
+    zone.and_then(|zone| Some(NameAddresses::of(zone, zone.get(name.as_wire())?).all())).into_iter().flatten().collect()
 }
 
 impl NameServers {
@@ -92,7 +85,7 @@ mod tests {
         for server in ["ns1.example.", "ns2.example.", "ns.sub.example.", "ns.other."] {
             content.add(Record { owner: name("example."), rtype: RecordType::NS, ttl: 60, rdata: rdata(server) });
         }
-        let v6 = Rdata::new(Ipv6Addr::LOCALHOST.octets().as_slice());
+        let v6 = Rdata::new(std::net::Ipv6Addr::LOCALHOST.octets().as_slice());
         content.add(Record { owner: name("ns2.example."), rtype: RecordType::AAAA, ttl: 60, rdata: v6 });
         content.add(Record {
             owner: name("sub.example."),
@@ -107,7 +100,7 @@ mod tests {
         assert_eq!(servers, ["ns.sub.example.", "ns.other.", "ns2.example."].map(name));
         let zones = ZoneSet::new([Arc::new(zone)]);
         let addresses = servers.iter().map(|server| own_addresses(&zones, server));
-        let expected = [vec![IpAddr::from([192, 0, 2, 7])], vec![], vec![IpAddr::from(Ipv6Addr::LOCALHOST)]];
+        let expected = [vec![IpAddr::from([192, 0, 2, 7])], vec![], vec![IpAddr::from(std::net::Ipv6Addr::LOCALHOST)]];
         assert_eq!(addresses.collect::<Vec<_>>(), expected);
     }
 }

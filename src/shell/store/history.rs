@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::commit::{CommitError, Rows};
 use super::rows::{HISTORY, HISTORY_HEADS, HISTORY_OF, META, META_HISTORY, RowError, RowKey};
 use crate::codec;
-use crate::replica::{Converted, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, LastEdits};
+use crate::replica::{Cause, Converted, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, LastEdits};
 use crate::zone::Name;
 
 /// The number of old entries that one new entry can remove. The log shrinks faster than it grows.
@@ -143,6 +143,10 @@ impl<'t> HistoryTables<'t> {
             && let Some(first) = self.entry(previous)?.filter(|first| first.after == joined.before)
         {
             joined.before = first.before;
+            // The lowest serial of an author shows whether one of them was concurrent with an edit.
+            if let (Cause::Edit(made), Some(earlier)) = (&mut joined.cause, first.cause.made()) {
+                made.serial = made.serial.min(earlier.serial);
+            }
             self.log.remove(previous)?;
             self.index.remove((zone, previous))?;
         }
@@ -321,16 +325,19 @@ pub(super) fn last_edits(
     let (log, index, mut found) = (transaction.open_table(HISTORY)?, transaction.open_table(HISTORY_OF)?, Vec::new());
     for (name, _) in heads {
         let zone = name.as_wire();
-        for (age, row) in index.range((zone, 0)..=(zone, u64::MAX))?.rev().enumerate() {
+        let mut numbers = Vec::new();
+        for row in index.range((zone, 0)..=(zone, u64::MAX))?.rev() {
             let (key, kind) = row?;
+            numbers.push(key.value().1);
             if kind.value() > OBSERVATION {
-                let (number, is_followed) = (key.value().1, age > 0);
-                let edit =
-                    if is_followed { log.get(number)?.and_then(|row| decode(number, row.value()).ok()) } else { None };
-                found.extend(edit.and_then(|edit| Some((name.clone(), (edit.after?, edit.version)))));
                 break;
             }
         }
+        let mut last_edit = None;
+        for number in numbers.iter().rev().filter(|_| numbers.len() > 1) {
+            last_edit = log.get(number)?.and_then(|row| decode(*number, row.value()).ok()?.last_edit(last_edit));
+        }
+        found.extend(last_edit.map(|last_edit| (name.clone(), last_edit)));
     }
     Ok(found)
 }

@@ -361,6 +361,15 @@ fn aliases_become_observations_and_checks_are_accepted_once_the_last_node_is_upg
         await_alias(&cluster, "192.0.2.80");
         let checked = cluster.nodes[0].ctl(&check);
         assert_eq!(checked.status.success(), index == 1, "{}", said(&checked));
+        if index == 0 {
+            let node = &cluster.nodes[0];
+            let refused = said(&node.ctl(&["record", "batch", ORIGIN, "remove app ALIAS\nadd app A 192.0.2.80"]));
+            assert!(refused.contains("remove the alias first"), "{refused}");
+            node.told(&["record", "batch", ORIGIN, "remove mail A\nadd mail ALIAS www"]);
+            cluster.await_answer("mail.example.test.", RecordType::A, &["192.0.2.80"]);
+            node.told(&["undo", "--yes"]);
+            cluster.await_answer("mail.example.test.", RecordType::A, &["192.0.2.25"]);
+        }
     }
     let node = &cluster.nodes[0];
     until("the conversion", || !node.told(&["record", "list", ORIGIN, "app"]).contains("192.0.2.80"));

@@ -88,7 +88,8 @@ fn an_alias_has_the_addresses_of_its_target_and_people_see_only_the_alias() {
     nodes[0].told(&["record", "replace", SHOP, "@", "ALIAS", "missing.corp.example."]);
     until("the notice", || {
         let notices = nodes[1].status()["overview"]["notices"].to_string();
-        notices.contains("shop.test. is an alias of missing.corp.example.") && notices.contains("it has no address")
+        notices.contains("shop.test. is an alias of missing.corp.example.")
+            && notices.contains("the alias is not answered")
     });
 }
 

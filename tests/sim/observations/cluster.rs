@@ -11,12 +11,12 @@ use grapevine::master::{EditLines, rdata_to_text, record_to_text};
 use grapevine::node::{Command, DirectEdit, Edit, Ticket};
 use grapevine::observation::{DerivedZones, Observation, ProbeFailure, derive, replace_observations};
 use grapevine::rendezvous::choose_member;
-use grapevine::replica::{EditOrigin, EditSource, EditTerms, HistoryQuery, find_serial};
+use grapevine::replica::{EditOrigin, EditSource, EditTerms, HistoryQuery, VersionVector, find_serial};
 use grapevine::zone::{Alias, Change, RecordType, Zone};
 
 use super::model::{Model, NAMES, ORIGIN, SERVERS, first_edit};
 use crate::network::Network;
-use crate::oracle::origin;
+use crate::oracle::{origin, replica_of};
 use crate::workload::content;
 use crate::world::World;
 
@@ -43,6 +43,8 @@ pub(super) struct Cluster {
     pub(super) without_networks: BTreeSet<usize>,
     pub(super) outside: &'static str,
     tickets: u64,
+    /// The versions that all nodes have served, as written.
+    seen: Vec<(VersionVector, Arc<Zone>)>,
 }
 
 impl Cluster {
@@ -51,8 +53,16 @@ impl Cluster {
         world.machines[0].files.push(content(ORIGIN, 1));
         let observers = (0..count).map(|_| Observer::default()).collect();
         let (dead, bad_routes, without_networks) = Default::default();
-        let mut cluster =
-            Cluster { world, observers, dead, bad_routes, without_networks, outside: SERVERS[3], tickets: 0 };
+        let mut cluster = Cluster {
+            world,
+            observers,
+            dead,
+            bad_routes,
+            without_networks,
+            outside: SERVERS[3],
+            tickets: 0,
+            seen: Vec::new(),
+        };
         (0..count).for_each(|node| cluster.start(node));
         cluster.pass(8);
         cluster.edit(0, &first_edit(80));
@@ -160,6 +170,21 @@ impl Cluster {
             }
         }
         observer.served.push(zone);
+        self.check_expected_serials(node);
+    }
+
+    /// `--expect` must not pass with the serial of an earlier version, of any node, that had other written records.
+    fn check_expected_serials(&mut self, node: usize) {
+        let (Some(zone), Some(process)) = (self.written(node), &self.world.machines[node].node) else { return };
+        let Some(version) = replica_of(process.replica(), &zone).map(|held| held.state().version().clone()) else {
+            return;
+        };
+        let earlier =
+            self.seen.iter().filter(|(known, it)| version.includes(known) && zone.is_unedited_since(it.soa().serial));
+        for (_, earlier) in earlier.filter(|(_, earlier)| !earlier.has_same_content(&zone)) {
+            self.world.oracle.violations.push(format!("node {node} ignores an edit after serial {}", earlier.serial()));
+        }
+        self.seen.push((version, zone));
     }
 
     fn probe(&mut self, node: usize, probers: Probers, now: Now) -> Vec<Change> {

@@ -58,7 +58,10 @@ impl Model {
     /// The records that clients get at the apex and at [`NAMES`], of the types A and MX, as `OWNER DATA`.
     pub(crate) fn answers(&self) -> BTreeSet<String> {
         let all = self.data(ORIGIN, "MX");
-        let alive: Vec<&str> = all.iter().copied().filter(|mx| !self.is_dead(&mx[2..])).collect();
+        let has_dead = all.iter().any(|mx| self.is_dead(&mx[2..]));
+        let is_lost =
+            |name| self.is_dead(name) || self.data(name, "CNAME").is_empty() && self.addresses(name).is_empty();
+        let alive: Vec<&str> = all.iter().copied().filter(|mx| !has_dead || !is_lost(&mx[2..])).collect();
         let exchangers = if alive.is_empty() { all } else { alive }.into_iter().map(|mx| format!("{ORIGIN} {mx}"));
         let names = NAMES.into_iter().filter(|name| self.data(name, "CNAME").is_empty());
         let addresses = names.flat_map(|name| self.addresses(name).into_iter().map(move |it| format!("{name} {it}")));
@@ -76,8 +79,14 @@ impl Model {
         targets.first().copied().filter(|_| self.data(name, "A").is_empty())
     }
 
+    /// A check applies only beside addresses or an alias.
+    fn checks(&self, name: &str) -> Vec<&str> {
+        let applies = ["A", "ALIAS"].iter().any(|rtype| !self.data(name, rtype).is_empty());
+        if applies { self.data(name, "CHECK") } else { Vec::new() }
+    }
+
     fn probe(&self, name: &str) -> Option<&str> {
-        self.data(name, "CHECK").into_iter().find(|check| check.starts_with("tcp"))
+        self.checks(name).into_iter().find(|check| check.starts_with("tcp"))
     }
 
     /// Each address of a name with its rank. The lowest rank is answered, and those below 2 work.
@@ -85,7 +94,7 @@ impl Model {
         let primary = self.target(name).map_or_else(|| self.data(name, "A"), |target| self.addresses(target));
         let backup = self.probe(name).and_then(|probe| Some((probe.split_once("backup=")?.1, true)));
         let rank = |address: &str, is_backup: bool| {
-            let is_out = self.data(name, "CHECK").contains(&format!("maintenance={address}").as_str());
+            let is_out = self.checks(name).contains(&format!("maintenance={address}").as_str());
             match (is_out, self.probe(name).is_some() && self.dead.contains(address)) {
                 (false, false) => u8::from(is_backup),
                 (false, true) => 3 - u8::from(is_backup),
@@ -107,7 +116,7 @@ impl Model {
     }
 
     fn is_dead(&self, name: &str) -> bool {
-        match self.data(name, "CHECK").is_empty() {
+        match self.checks(name).is_empty() {
             true => self.target(name).is_some_and(|target| self.is_dead(target)),
             false => self.ranked(name).iter().map(|(rank, _)| *rank).min().is_some_and(|best| best >= 2),
         }

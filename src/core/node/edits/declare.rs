@@ -110,6 +110,7 @@ impl NodeState {
         let declared = self.replica.declare(&declaration, actor, wall_ms);
         let declared = declared.map_err(|error| refusal(error, content.origin()))?;
         self.refuses_new_forms(&declared.changes).map_or(Ok(()), Err)?;
+        self.refuses_legacy_address(content.origin(), &declared.changes, |key| content.has(key)).map_or(Ok(()), Err)?;
         let lost = records_lost(&declared.changes);
         let records = self.replica.serving(content.origin()).map_or(0, |zone| zone.snapshot().record_count());
         if is_cut_short(lost, records) && !declare.may_shrink {

@@ -37,7 +37,15 @@ impl NodeState {
         if self.replica.serving(&zone).is_none() && self.replica.current(&zone).is_some() {
             return Some(CommandError::Replaced(zone));
         }
-        if let Some(refused) = self.refuses_new_forms(changes) {
+        let is_added = |key: &_| {
+            changes.iter().any(|change| {
+                matches!(change, Change::Add(it) if it.key() == *key)
+                    || matches!(change, Change::AddDefault(it) if it == key)
+            })
+        };
+        if let Some(refused) =
+            self.refuses_new_forms(changes).or_else(|| self.refuses_legacy_address(&zone, changes, is_added))
+        {
             return Some(refused);
         }
         changes.iter().any(|change| signs_zone(change, &zone)).then(|| {
@@ -77,6 +85,7 @@ impl NodeState {
         from: WholeSource,
         source: &EditSource,
     ) -> Result<Option<Staged>, CommandError> {
+        self.refuses_new_zone(content).filter(|_| from == WholeSource::Signer).map_or(Ok(()), Err)?;
         let (actor, zone, source) = (self.actor(), content.origin(), self.signed(source));
         let replacement = self.replica.stage_replace(content, from, &source, actor, self.out.now().wall_ms);
         let Replacement { staged, same_serial } = replacement.map_err(|error| refusal(error, zone))?;

@@ -110,7 +110,9 @@ pub(crate) fn maintenance(args: &CheckMaintenanceArgs) -> Result<Exit, CommandFa
     let verb = if *end { "remove" } else { "add" };
     let mut edited =
         edit.send(&client, &check, format!("{verb} {name} CHECK {}", CheckRecord::Maintenance(*address)))?;
-    if !end && edit.read(&client)?.is_down {
+    let check = edit.read(&client)?;
+    edited.warnings = check.warnings;
+    if !end && check.is_down {
         edited.warnings.push(format!(
             "{name} has no working address left, so it is answered with addresses that are down or in maintenance"
         ));

@@ -10,7 +10,7 @@ use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::{blocking, by, id_of, versions};
 use crate::features::zones::{Edited, report};
 use crate::node::CommandError;
-use crate::replica::HistoryEntry;
+use crate::replica::{HistoryEntry, without_alias_addresses};
 
 use crate::admin::api_request::{ApiRequest, post};
 use crate::blocking::policy_zone;
@@ -61,7 +61,9 @@ impl HistoryFeature {
         caller: &Caller,
     ) -> Result<(Vec<Change>, Vec<String>), ApiError> {
         let zone = &before.origin().clone();
-        let now = self.cluster.zones.load().get(zone).cloned().ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?;
+        let zones = self.cluster.zones.load().zones().clone();
+        let now =
+            without_alias_addresses(&zones, zones.get(zone).ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?);
         let TakenBack { changes, stays } = blocking(move || now.taken_back(&before, &after)).await?;
         let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).collect();
         Ok((self.permissions.permitted(caller, zone, changes)?, stays))
