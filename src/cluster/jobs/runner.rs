@@ -230,7 +230,7 @@ impl<J: Job> Runner<J> {
                 (pause, Some(LastRun { state, failures, error: Some(error) }))
             }
         };
-        self.schedule.finish(&key, self.began.elapsed(), pause);
+        self.schedule.finish(&key, self.began.elapsed(), pause, last.as_ref().is_some_and(|last| last.error.is_some()));
         if self.schedule.has(&key) {
             self.last.extend(last.map(|last| (key, last)));
         }

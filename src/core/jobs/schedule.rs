@@ -4,6 +4,9 @@ use std::collections::{HashMap, HashSet};
 use std::hash::Hash;
 use std::time::Duration;
 
+/// How often a requested key runs while it fails, on a node that does not own it. The owner's schedule does the rest.
+pub(super) const REQUEST_TRIES: u8 = 8;
+
 /// The pauses after consecutive failures. They double from the first to the longest.
 #[derive(Clone, Copy, Debug)]
 pub struct Backoff {
@@ -45,6 +48,8 @@ struct Entry {
     is_running: bool,
     /// Whether the key was requested after its last run began.
     is_requested: bool,
+    /// The runs that are left for the last request, unless one succeeds.
+    tries: u8,
 }
 
 impl<K> Default for Schedule<K> {
@@ -59,18 +64,20 @@ impl<K: Clone + Eq + Hash> Schedule<K> {
     pub fn assign(&mut self, all: &HashSet<K>, owned: &[K], first: Duration) {
         for (key, entry) in &mut self.entries {
             entry.is_owned = false;
-            entry.is_requested &= all.contains(key);
+            if !all.contains(key) {
+                (entry.is_requested, entry.tries) = (false, 0);
+            }
         }
         for key in owned {
             self.entry(key, first).is_owned = true;
         }
-        self.entries.retain(|_, entry| entry.is_owned || entry.is_running || entry.is_requested);
+        self.entries.retain(|_, entry| entry.is_owned || entry.is_running || entry.tries > 0);
     }
 
     /// Runs a key as soon as possible, regardless of its owner. A key that is running runs again afterwards.
     pub fn request(&mut self, key: &K, now: Duration) {
         let entry = self.entry(key, now);
-        (entry.is_requested, entry.next) = (true, entry.next.min(now));
+        (entry.is_requested, entry.tries, entry.next) = (true, REQUEST_TRIES, entry.next.min(now));
     }
 
     /// Makes the waiting keys due whose input has changed.
@@ -110,11 +117,15 @@ impl<K: Clone + Eq + Hash> Schedule<K> {
     }
 
     /// Notes the end of a run, and the pause until the next one.
-    pub fn finish(&mut self, key: &K, now: Duration, pause: Duration) {
+    pub fn finish(&mut self, key: &K, now: Duration, pause: Duration, has_failed: bool) {
         let Some(entry) = self.entries.get_mut(key) else { return };
         entry.is_running = false;
-        entry.next = if entry.is_requested { now } else { now.saturating_add(pause) };
-        if !entry.is_owned && !entry.is_requested {
+        (entry.next, entry.tries) = match (entry.is_requested, has_failed) {
+            (true, _) => (now, entry.tries),
+            (false, true) => (now.saturating_add(pause), entry.tries.saturating_sub(1)),
+            (false, false) => (now.saturating_add(pause), 0),
+        };
+        if !entry.is_owned && entry.tries == 0 {
             self.entries.remove(key);
         }
     }
@@ -127,7 +138,8 @@ impl<K: Clone + Eq + Hash> Schedule<K> {
     fn entry(&mut self, key: &K, next: Duration) -> &mut Entry {
         if !self.entries.contains_key(key) {
             self.added += 1;
-            let entry = Entry { number: self.added, next, is_owned: false, is_running: false, is_requested: false };
+            let entry =
+                Entry { number: self.added, next, is_owned: false, is_running: false, is_requested: false, tries: 0 };
             self.entries.insert(key.clone(), entry);
         }
         self.entries.get_mut(key).expect("it was just inserted")

@@ -6,6 +6,7 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
+use super::schedule::REQUEST_TRIES;
 use super::{Backoff, Limits, Schedule};
 
 const LIMITS: Limits = Limits { total: 3, per_lane: 2 };
@@ -40,7 +41,7 @@ fn exactly_the_due_and_the_requested_keys_run_within_the_limits() {
                 }
                 _ if running.remove(&key) => {
                     let pause = Duration::from_secs(rng.random_range(0..30));
-                    schedule.finish(&key, now, pause);
+                    schedule.finish(&key, now, pause, false);
                     next.extend(owned.contains(&key).then_some((key, now + pause)));
                 }
                 _ => {}
@@ -65,4 +66,21 @@ fn exactly_the_due_and_the_requested_keys_run_within_the_limits() {
 fn the_pause_doubles_up_to_its_bound() {
     let backoff = Backoff { first: Duration::from_secs(1), longest: Duration::from_secs(30) };
     assert_eq!([1, 2, 3, 6, u32::MAX].map(|failures| backoff.after(failures).as_secs()), [1, 2, 4, 30, 30]);
+}
+
+#[test]
+fn a_request_for_another_members_key_is_retried_until_it_succeeds_or_its_tries_are_used() {
+    for (failures, expected) in [(0, 1), (2, 3), (u8::MAX, REQUEST_TRIES)] {
+        let (mut schedule, mut runs) = (Schedule::<u8>::default(), 0);
+        schedule.request(&1, Duration::ZERO);
+        for now in (0..100).map(Duration::from_secs) {
+            schedule.assign(&[1].into(), &[], now);
+            for key in schedule.start(now, LIMITS, lane) {
+                assert_eq!(now.as_secs(), 5 * u64::from(runs));
+                schedule.finish(&key, now, Duration::from_secs(5), runs < failures);
+                runs += 1;
+            }
+        }
+        assert_eq!((runs, schedule.has(&1)), (expected, false));
+    }
 }

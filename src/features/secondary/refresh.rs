@@ -162,8 +162,8 @@ impl Refresher {
 
     async fn delete(&self, zone: &Name, source: &EditSource) {
         match self.cluster.execute(Command::Delete { zone: zone.clone(), source: source.clone() }).await {
-            Err(error) => tracing::error!(%zone, %error, "a zone left the mirrored catalog, and cannot be deleted"),
-            Ok(_) => tracing::info!(%zone, reason = source.note, "a mirrored zone was deleted"),
+            Err(error) => tracing::error!(%zone, %error, "a zone left the consumed catalog, and cannot be deleted"),
+            Ok(_) => tracing::info!(%zone, reason = source.note, "a secondary zone was deleted"),
         }
     }
 

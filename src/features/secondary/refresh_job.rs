@@ -137,7 +137,7 @@ impl RefreshJob {
         }
         let was_expired = decisions.expired().contains(zone);
         if is_expired && !was_expired {
-            tracing::error!(%zone, "no primary of a mirrored zone has answered until it expired; queries get SERVFAIL");
+            tracing::error!(%zone, "no primary of a secondary zone has answered until it expired; queries get SERVFAIL");
             self.configure(NoteKind::Expired, Vec::new(), vec![zone.to_string()]);
         } else if !is_expired && was_expired {
             self.configure(NoteKind::Expired, vec![zone.to_string()], Vec::new());
@@ -213,6 +213,10 @@ impl Job for RefreshJob {
 
     async fn run(&self, zone: &MirroredZone, state: &mut Followed) -> Result<Duration, RefreshError> {
         let origin = &zone.origin;
+        if state.problem.is_some() && !self.refresher.cluster.decisions().silent().contains_key(origin) {
+            // Another node has reached a primary since this one failed, so the EXPIRE timer starts again.
+            state.contact = None;
+        }
         let (contact, silent_before) = *state.contact.get_or_insert_with(|| (Instant::now(), self.silence(origin)));
         state.is_renewed |= lock(&self.renewed).remove(origin);
         let result = self.refresher.refresh(zone, state.is_renewed).await;
@@ -237,7 +241,7 @@ impl Job for RefreshJob {
                 self.note_silence(origin, Some(silence), is_expired);
                 if state.problem.replace(problem.clone()).as_ref() != Some(&problem) {
                     let served = if soa.is_some() { "its last version is served" } else { "it is not served yet" };
-                    tracing::warn!(zone = %origin, problem, "a mirrored zone was not refreshed; {served}");
+                    tracing::warn!(zone = %origin, problem, "a secondary zone was not refreshed; {served}");
                 }
                 Err(error)
             }
