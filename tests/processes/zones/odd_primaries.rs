@@ -294,3 +294,25 @@ fn the_newest_version_among_several_primaries_is_served() {
     until("the next one", || www(&node, zone) == "192.0.2.9");
     assert!(node.ctl(&["status", "--check"]).status.success(), "{}", node.told(&["status"]));
 }
+
+#[test]
+fn a_notify_is_accepted_whatever_records_it_carries() {
+    let (scene, zone) = (Scene::new(), "known.example.");
+    let node = scene.serving_node("one");
+    let primary = OddPrimary::start(zone, 7, |query, zone, serial| whole_with(query, zone, serial, &[]));
+    node.told(&["zone", "mirror", zone, &primary.at.to_string()]);
+    until("the first version", || www(&node, zone) == "192.0.2.7");
+    let socket = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
+    socket.set_read_timeout(Some(std::time::Duration::from_secs(10))).expect("it is not zero");
+    let question = [wire(zone), [SOA, IN].map(u16::to_be_bytes).concat()].concat();
+    let subnet_without_family = vec![0, 0, 41, 4, 0, 0, 0, 0, 0, 0, 8, 0, 8, 0, 4, 0, 0, 0, 0];
+    for (head, rest) in [
+        ([7, 0x2400, 1, 1, 0, 0], record(zone, SOA, IN, &[])),
+        ([7, 0x2400, 1, 0, 0, 1], subnet_without_family),
+        ([7, 0x2400, 2, 0, 0, 0], question.clone()),
+    ] {
+        let (notify, mut response) = ([head.map(u16::to_be_bytes).concat(), question.clone(), rest].concat(), [0; 512]);
+        socket.send_to(&notify, node.dns).and_then(|_| socket.recv(&mut response)).expect("a response");
+        assert_eq!(response[..4], [0, 7, 0xa4, 0], "{head:?}");
+    }
+}

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
+use domain::base::{Message, MessageBuilder};
 use hickory_server::net::NetError;
 use hickory_server::net::runtime::{Time, TokioTime};
 use hickory_server::net::xfer::Protocol;
@@ -29,9 +30,22 @@ pub(in crate::serve) async fn answer_notify(
 ) -> Option<Vec<u8>> {
     let protocol = if transport == Transport::Udp { Protocol::Udp } else { Protocol::Tcp };
     let (request, response) =
-        (Request::from_bytes(message.to_vec(), client, protocol).ok()?, ResponseBuffer::default());
+        (Request::from_bytes(without_records(message)?, client, protocol).ok()?, ResponseBuffer::default());
     NotifyHandler { updates, requester }.handle_request::<_, TokioTime>(&request, response.clone()).await;
     response.0.get().cloned()
+}
+
+/// The header, the first question and a bare OPT record. All other data is ignored (RFC 1996 §3.7, §3.9), but hickory would
+/// refuse the message if it cannot decode that.
+fn without_records(message: &[u8]) -> Option<Vec<u8>> {
+    let (message, mut bare) = (Message::from_slice(message).ok()?, MessageBuilder::new_vec().question());
+    *bare.header_mut() = message.header();
+    bare.push(message.first_question()?).ok()?;
+    let mut bare = bare.additional();
+    if message.opt().is_some() {
+        bare.opt(|_| Ok(())).ok()?;
+    }
+    Some(bare.finish())
 }
 
 struct NotifyHandler {
