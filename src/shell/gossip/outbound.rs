@@ -18,6 +18,8 @@ const MAX_REQUESTS: usize = 64;
 const MAX_INQUIRIES: usize = 64;
 /// The most inquiries to one peer, so that one that hangs leaves room for the others.
 const MAX_INQUIRIES_PER_PEER: usize = 32;
+/// Each peer can get this many inquiries beyond those limits, so that no number of hanging peers blocks it.
+const RESERVED_PER_PEER: usize = 2;
 
 /// The most idle connections to one peer. When many cached names expire together, each miss is a request of its own, and
 /// a new connection costs more than the answer.
@@ -52,13 +54,19 @@ pub(super) enum RequestError {
 /// A stream with a peer.
 type PeerStream = NoiseStream<TcpStream>;
 
+/// The limits for the inquiries to one peer.
+struct PeerPermits {
+    reserved: Semaphore,
+    shared: Semaphore,
+}
+
 /// Connections to peers.
 pub(super) struct ConnectionPool {
     secrets: Arc<Secrets>,
     permits: Semaphore,
     inquiry_permits: Semaphore,
     /// The limit for each peer with open inquiries.
-    peer_permits: Mutex<HashMap<SocketAddr, Arc<Semaphore>>>,
+    peer_permits: Mutex<HashMap<SocketAddr, Arc<PeerPermits>>>,
     /// Idle connections, each with the time since which it has been idle. Locked for look-ups only, never across an
     /// await.
     idle: Mutex<HashMap<SocketAddr, Vec<(PeerStream, Instant)>>>,
@@ -78,7 +86,7 @@ impl ConnectionPool {
     /// Sends a request to a peer. A connection from the pool may have been closed in the meantime, so the request is
     /// then tried once more on a new one. Requests may arrive twice without harm.
     pub(super) async fn request(&self, to: SocketAddr, payload: &[u8]) -> Result<Vec<u8>, RequestError> {
-        self.request_within(&[&self.permits], to, payload).await
+        self.request_within(self.permits.acquire(), to, payload).await
     }
 
     /// The same for an inquiry, which does not count against the limit for other requests.
@@ -86,22 +94,28 @@ impl ConnectionPool {
         let of_peer = {
             let mut all = self.peer_permits.lock().unwrap_or_else(PoisonError::into_inner);
             all.retain(|_, permits| Arc::strong_count(permits) > 1);
-            Arc::clone(all.entry(to).or_insert_with(|| Arc::new(Semaphore::new(MAX_INQUIRIES_PER_PEER))))
+            let (reserved, shared) = (Semaphore::new(RESERVED_PER_PEER), Semaphore::new(MAX_INQUIRIES_PER_PEER));
+            Arc::clone(all.entry(to).or_insert_with(|| Arc::new(PeerPermits { reserved, shared })))
         };
-        self.request_within(&[&of_peer, &self.inquiry_permits], to, payload).await
+        let shared = async { (of_peer.shared.acquire().await, self.inquiry_permits.acquire().await) };
+        let permits = async {
+            tokio::select! {
+                biased;
+                permit = of_peer.reserved.acquire() => (permit, None),
+                (permit, of_all) = shared => (permit, Some(of_all)),
+            }
+        };
+        self.request_within(permits, to, payload).await
     }
 
     async fn request_within(
         &self,
-        limits: &[&Semaphore],
+        permits: impl Future,
         to: SocketAddr,
         payload: &[u8],
     ) -> Result<Vec<u8>, RequestError> {
         let attempt = async {
-            let mut permits = Vec::new();
-            for limit in limits {
-                permits.push(limit.acquire().await.expect("the semaphore is never closed"));
-            }
+            let _permits = permits.await;
             if let Some(stream) = self.take_idle(to)
                 && let Ok(response) = self.exchange(to, stream, payload).await
             {

@@ -252,7 +252,7 @@ async fn inquiries_to_hanging_members_delay_neither_replication_nor_other_member
             let (peers, to) = (Arc::clone(&peers), hanging.local_addr().unwrap());
             inquiries.spawn(async move { peers.inquire(to, b"ab").await });
         }
-        for _ in 0..32 {
+        for _ in 0..34 {
             open.push(hanging.accept().await.unwrap());
         }
         hanging
@@ -261,6 +261,7 @@ async fn inquiries_to_hanging_members_delay_neither_replication_nor_other_member
     assert_eq!(peers.inquire(server.addr, b"ab").await.unwrap(), b"ba");
     // Together they use the whole budget for inquiries.
     let _second = hang().await;
+    assert_eq!(peers.inquire(server.addr, b"ab").await.unwrap(), b"ba");
     assert_eq!(peers.request(server.addr, b"ab").await.unwrap(), b"ba");
     assert!(inquiries.try_join_next().is_none(), "neither has waited for an inquiry to time out");
 }
