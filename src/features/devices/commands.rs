@@ -68,7 +68,14 @@ pub(crate) fn run(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
         Some(DeviceCommand::Show(args)) => {
             let devices = args.control.ask(DEVICES)?.devices;
             let device = args.select(devices, |device| device.name.as_ref());
-            args.print("device", device, |device| render(&[device], now_ms()))
+            args.print("device", device, |device| {
+                let addresses = Vec::from_iter(device.addresses.iter().map(IpAddr::to_string));
+                let lists = [("MAC", &device.hardware, 1), ("IP", &addresses, MAX_SHOWN)];
+                let shortened = lists.into_iter().filter(|(_, all, shown)| all.len() > *shown);
+                let all: String =
+                    shortened.map(|(kind, all, _)| format!("{kind} addresses: {}\n", all.join(" "))).collect();
+                render(&[device], now_ms()) + &all
+            })
         }
         Some(DeviceCommand::Set(args)) => {
             let request = NameDevice { device: args.device.clone(), name: args.name.clone() };

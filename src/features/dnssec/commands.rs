@@ -20,6 +20,8 @@ pub(crate) enum DnssecCommand {
     Sign(SignArgs),
     /// Lists the signed zones, their next step, and any action that you must take
     List(SignedArgs),
+    /// Shows a signed zone with its DS records and its next step
+    Show(ZoneArgs),
     /// Starts or schedules a key rollover; the old key stays until it has expired from caches
     Roll(RollArgs),
     /// Turns DNSSEC off for a zone
@@ -79,7 +81,7 @@ fn read_days(text: &str) -> anyhow::Result<u16> {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct ZoneArgs {
+pub(crate) struct ZoneArgs {
     /// The zone
     #[arg(value_name = "ORIGIN")]
     zone: Name,
@@ -139,6 +141,11 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
                 let now_s = now_ms() / 1000;
                 print(&signed.iter().map(|zone| describe(zone, now_s)).collect::<Vec<_>>().join("\n"))?;
             }
+        }
+        DnssecCommand::Show(ZoneArgs { zone, control, json }) => {
+            let signed = control.ask(SIGNED_ZONES)?.into_iter().find(|signed| signed.zone == *zone);
+            let unsigned = format!("the cluster does not sign {zone}; `grapevine dnssec list` shows the signed zones");
+            show(&signed.ok_or_else(|| CommandFailure::say(Exit::No, unsigned))?, json)?;
         }
         DnssecCommand::Unsign(UnsignArgs { zone, now, control, confirm }) => {
             let request = UnsignZone { now: *now, only_if_safe: !confirm.is_given() };

@@ -104,7 +104,7 @@ impl DnssecFeature {
                 Ok(false) => observed.step = Some(Instant::now() + CHECK_EVERY),
                 Err(error) => {
                     tracing::error!(zone = %plan.origin, "{what}, but this failed: {error}");
-                    failed.get_or_insert(StepFailed { zone: plan.origin, error });
+                    failed.get_or_insert(StepFailed { zone: plan.origin, error, zones: 0 }).zones += 1;
                 }
             }
         }
@@ -208,10 +208,11 @@ pub(crate) struct Renewal {
 
 /// The first step of a run that failed. The zone keeps its plan.
 #[derive(Debug, thiserror::Error)]
-#[error("{zone}: {error}")]
+#[error("{zone}: {error} (failing zones: {zones})")]
 pub(crate) struct StepFailed {
     zone: Name,
     error: ApiError,
+    zones: usize,
 }
 
 impl Job for RenewalJob {

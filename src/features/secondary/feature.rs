@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use super::catalogs::CatalogJob;
-use super::notices::mirror_notices;
+use super::notices::{mirror_notices, missing_keys};
 use super::notifier::Notifier;
 use super::refresh_job::RefreshJob;
 use super::state::{NotifiedZones, SecondaryFeature};
@@ -73,5 +73,6 @@ impl Feature for SecondaryFeature {
     fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
         let now = UNIX_EPOCH.elapsed().unwrap_or_default();
         notices.public.extend(mirror_notices(&status.not_refreshed, &self.cluster.zones.load(), now));
+        notices.restricted.extend(missing_keys(&self.settings.borrow(), &self.cluster.zones.load()));
     }
 }

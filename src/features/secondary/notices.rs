@@ -1,10 +1,10 @@
-//! Notices about secondary zones that lag behind their primary.
+//! Notices about secondary zones that lag behind their primary, and about NOTIFY.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::cluster_state::ClusterSnapshot;
-use crate::secondary::{MirrorState, abandoned_zones, all_mirrored_zones, contested_zones};
+use crate::secondary::{MirrorState, SecondarySettings, abandoned_zones, all_mirrored_zones, contested_zones};
 use crate::text::span;
 use crate::zone::{Name, Zone};
 
@@ -19,6 +19,19 @@ struct Late<'s> {
     reason: &'s str,
     /// The time until it expires. Zero if it has. `None` if it is not served yet.
     left: Option<Duration>,
+}
+
+/// The notices about secondaries in `dns.also-notify` whose TSIG key does not exist.
+pub(super) fn missing_keys(settings: &SecondarySettings, zones: &ClusterSnapshot) -> Vec<String> {
+    let notices = settings.also_notify.iter().filter_map(|secondary| {
+        let key = secondary.key.as_ref().filter(|key| zones.state().decisions().key(key).is_none())?;
+        Some(format!(
+            "NOTIFY messages to {} are unsigned, because the TSIG key {key} does not exist; run `grapevine tsig add {key}`, \
+             or correct dns.also-notify",
+            secondary.address
+        ))
+    });
+    notices.take(MAX_NAMED).collect()
 }
 
 /// The notices about zones that were not refreshed, and about those that nothing refreshes, at a time since 1970.

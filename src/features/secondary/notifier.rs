@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use domain::base::iana::Rcode;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
@@ -268,7 +269,7 @@ impl Work {
         let settings = self.notifier.settings.borrow().clone();
         let Some(source) = settings.source_for(recipient.secondary.ip()) else { return };
         let message = match settings.key_for(recipient.secondary) {
-            // Without the key the secondary refuses the message, and the log says so.
+            // `status` reports a missing key.
             Some(key) => {
                 let signed = self.notifier.decided.load().state().decisions().access().sign(key, &message);
                 if signed.is_some() {
@@ -298,7 +299,9 @@ impl Work {
                 self.notifier.metrics.notifies_answered.inc();
                 self.notifications.note_answer(recipient, sent);
                 let code = code_of(&answer);
-                (code != 0).then(|| format!("RCODE {code}: does it know this node as a primary of the zone?"))
+                (code != 0).then(|| {
+                    format!("{}; configure this node as a primary of the zone there", Rcode::masked_from_int(code))
+                })
             }
             Err(error) => Some(error.to_string()),
         };

@@ -164,7 +164,7 @@ fn of_zone(zone: &ZoneStatus) -> Vec<String> {
         let records =
             if zone.drift == 1 { "a declared record".to_owned() } else { format!("{} declared records", zone.drift) };
         notices.push(format!(
-            "{origin} lacks {records} that were removed manually; to restore them, deploy the same file again: \
+            "{origin} lacks {records} after a manual removal; to revert that, deploy the same file again: \
                 `grapevine apply FILE`"
         ));
     }

@@ -33,7 +33,7 @@ pub(crate) fn run(args: &ZoneMirrorArgs) -> Result<Exit, CommandFailure> {
     if let Some(origin) = &args.origin {
         let request = MirrorRequest { primaries: args.primaries.clone(), key: args.key.clone(), catalog: args.catalog };
         ask(client.send(MIRROR.with(&request).of(origin)))?;
-        print(&format!("{origin} follows its primary; `grapevine zone mirror` shows its state\n"))?;
+        print(&format!("{origin} is a secondary zone; `grapevine zone mirror` shows its state\n"))?;
         return Ok(Exit::Ok);
     }
     let mirrors = ask(client.send(MIRRORS))?;
