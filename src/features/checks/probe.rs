@@ -3,12 +3,8 @@
 use std::io;
 use std::net::{Ipv6Addr, SocketAddr, UdpSocket};
 
-use http_body_util::Empty;
-use hyper::body::Bytes;
-use hyper::header::{CONNECTION, HOST, USER_AGENT};
-use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
@@ -19,9 +15,7 @@ use crate::observation::ProbeFailure;
 use crate::zone::{Probe, ProbeProtocol};
 
 /// The most bytes in the header of a response.
-const MAX_HEADER: usize = 64 << 10;
-/// The most fields in it. Some applications set more than a hundred cookies.
-const MAX_FIELDS: usize = 1000;
+const MAX_HEADER: u64 = 64 << 10;
 
 /// Why a probe did not succeed.
 #[derive(Debug, thiserror::Error)]
@@ -82,32 +76,66 @@ fn has_ipv6_route(address: SocketAddr) -> bool {
     UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).and_then(|socket| socket.connect(address)).is_ok()
 }
 
-/// Sends a GET request, and checks the status of the response.
-async fn get(stream: impl AsyncRead + AsyncWrite + Unpin, probe: &Probe, host: &str) -> Result<(), ProbeFailure> {
+/// Sends a GET request, and checks the status of the response. hyper's client fails if a server responds before it has read the
+/// request, as health scripts behind inetd do.
+async fn get(mut stream: impl AsyncRead + AsyncWrite + Unpin, probe: &Probe, host: &str) -> Result<(), ProbeFailure> {
     let host = match probe.protocol.default_port() == Some(probe.port) {
         true => host.to_owned(),
         false => format!("{host}:{}", probe.port),
     };
-    let request = hyper::Request::get(&probe.path)
-        .header(HOST, host)
-        .header(USER_AGENT, "Grapevine health check")
-        .header(CONNECTION, "close")
-        .body(Empty::<Bytes>::new())
-        .map_err(|_| ProbeFailure::NotHttp)?;
-    let failure = |error: hyper::Error| if error.is_parse() { ProbeFailure::NotHttp } else { ProbeFailure::Closed };
-    let mut builder = hyper::client::conn::http1::Builder::new();
-    builder
-        .max_buf_size(MAX_HEADER)
-        .max_headers(MAX_FIELDS)
-        .ignore_invalid_headers_in_responses(true)
-        .allow_obsolete_multiline_headers_in_responses(true);
-    let (mut sender, connection) = builder.handshake(TokioIo::new(stream)).await.map_err(failure)?;
-    let mut response = std::pin::pin!(sender.send_request(request));
-    let response = tokio::select! {
-        response = &mut response => response,
-        // The connection passes on its response or its error before it ends.
-        _ = connection => response.await,
-    };
-    let status = response.map_err(failure)?.status().as_u16();
+    // The path and the host were validated with the CHECK record.
+    let request = format!(
+        "GET {} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: Grapevine health check\r\nConnection: close\r\n\r\n",
+        probe.path
+    );
+    // A server may have responded and closed already, so only the response counts.
+    let _ = stream.write_all(request.as_bytes()).await.and(stream.flush().await);
+    let status = read_status(stream).await?;
     if probe.accepts(status) { Ok(()) } else { Err(ProbeFailure::Status(status)) }
+}
+
+/// Reads up to the end of the final response's header. Interim responses are skipped (RFC 9110 §15.2).
+async fn read_status(stream: impl AsyncRead + Unpin) -> Result<u16, ProbeFailure> {
+    let (mut header, mut line, mut status) =
+        (BufReader::with_capacity(1024, stream).take(MAX_HEADER), Vec::new(), None);
+    loop {
+        line.clear();
+        if header.read_until(b'\n', &mut line).await.unwrap_or(0) == 0 {
+            return Err(if header.limit() == 0 { ProbeFailure::NotHttp } else { ProbeFailure::Closed });
+        }
+        status = match (status, line.trim_ascii().is_empty()) {
+            (None, false) => Some(status_in(&line).ok_or(ProbeFailure::NotHttp)?),
+            (None | Some(100 | 102..200), true) => None,
+            (Some(status), true) => return Ok(status),
+            (Some(_), false) => status,
+        };
+    }
+}
+
+/// The code in a status line (RFC 9112 §4).
+fn status_in(line: &[u8]) -> Option<u16> {
+    let code = line.strip_prefix(b"HTTP/1.")?.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).nth(1)?;
+    hyper::StatusCode::from_bytes(code).ok().map(u16::from)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::zone::CheckRecord;
+
+    #[tokio::test]
+    async fn the_final_status_counts_even_if_it_precedes_the_request() {
+        let Ok(CheckRecord::Probe { probe, .. }) = "http:/".parse() else { panic!("it is a probe") };
+        for (response, expected) in [
+            ("HTTP/1.1 200 OK\r\nno field\r\n\r\n", Ok(())),
+            ("\r\nHTTP/1.0 204\n\n", Ok(())),
+            ("HTTP/1.1 103 Early Hints\r\nLink: </>\r\n\r\nHTTP/1.1 503 No\r\n\r\n", Err(ProbeFailure::Status(503))),
+            ("HTTP/1.1 2000 OK\r\n\r\n", Err(ProbeFailure::NotHttp)),
+            ("HTTP/1.1 200 OK\r\nCut: of", Err(ProbeFailure::Closed)),
+            ("", Err(ProbeFailure::Closed)),
+        ] {
+            let server = tokio::io::join(response.as_bytes(), tokio::io::sink());
+            assert_eq!(get(server, &probe, "www").await, expected, "{response:?}");
+        }
+    }
 }
