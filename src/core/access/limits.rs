@@ -151,11 +151,13 @@ impl fmt::Display for RecordLimits {
 ///
 /// Removing a whole name needs permission for each type there, according to `served`. Another client may add a type
 /// before the change is applied. So if only some types are covered, exactly these are removed, by name.
+/// `spared` is a type that the removal of a name does not affect.
 pub fn within(
     limits: &[&RecordLimits],
     own: Option<&Name>,
     served: &Zone,
     changes: Vec<Change>,
+    spared: Option<RecordType>,
 ) -> Result<Vec<Change>, NotCovered> {
     let (zone, mut permitted) = (served.origin(), Vec::with_capacity(changes.len()));
     for change in changes {
@@ -171,7 +173,7 @@ pub fn within(
             (None, _) => {
                 let entry = served.get(owner.as_wire());
                 let there = entry.into_iter().flat_map(|entry| entry.rrsets()).map(|rrset| rrset.rtype);
-                there.filter(|rtype| !stays(*rtype)).collect()
+                there.filter(|rtype| !stays(*rtype) && Some(*rtype) != spared).collect()
             }
         };
         if let Some(rtype) = types.into_iter().find(|rtype| !covers(*rtype)) {
@@ -258,7 +260,7 @@ mod tests {
 
     fn check(names: Option<&str>, types: Option<&str>, change: Change) -> Result<Vec<Change>, String> {
         let limits = RecordLimits::of_token(names, types).expect("limits");
-        let checked = within(&[&limits], Some(&name("www.corp.example.")), &zone(), vec![change]);
+        let checked = within(&[&limits], Some(&name("www.corp.example.")), &zone(), vec![change], None);
         checked.map_err(|NotCovered { owner, rtype }| format!("{owner} {rtype}"))
     }
 

@@ -10,7 +10,7 @@ use super::limits::{NotCovered, RecordLimits, within};
 use super::rule::{AccessRule, ClientAction, Requester};
 use super::tsig_key::TsigKey;
 use crate::update::sign_request;
-use crate::zone::{Change, Name, Zone};
+use crate::zone::{Change, Name, RecordType, Zone};
 
 /// The keys and the rules at one moment. The maps are persistent, so a changed copy is cheap.
 #[derive(Clone, Debug, Default)]
@@ -96,7 +96,7 @@ impl Access {
             return Err(missing(String::new()));
         }
         let limits: Vec<&RecordLimits> = rules.iter().map(|rule| rule.records()).collect();
-        let changes = within(&limits, own, served, changes)
+        let changes = within(&limits, own, served, changes, Some(RecordType::CHECK))
             .map_err(|NotCovered { owner, rtype }| missing(format!(" {owner} {rtype}")))?;
         let is_used = |rule: &&&AccessRule| changes.is_empty() || rule.records().covers_any(own, zone, &changes);
         let rules = rules.iter().filter(is_used).map(ToString::to_string).collect();

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::EditError;
 use super::owner_cache::OwnerCache;
 use super::state::ZoneState;
+use crate::observation::rrsets_at;
 use crate::zone::rdata::canonical;
 use crate::zone::{
     Change, Name, Prerequisite, Rdata, Record, RecordKey, RecordType, Soa, coexistence, serial_gt, served_serial,
@@ -86,6 +87,8 @@ impl ZoneState {
                 draft.take(step)?;
             }
         }
+        // Clients cannot see CHECK records, so these outlast the deletion of their name.
+        draft.rrsets.retain(|(_, rtype), _| *rtype != RecordType::CHECK);
         draft.check().map_err(EditError::Invalid)?;
         Ok(draft.difference())
     }
@@ -93,7 +96,11 @@ impl ZoneState {
     fn meets(&self, prerequisite: &Prerequisite) -> bool {
         // The SOA is not among the records of the state.
         let is_soa = |name: &Name, rtype: RecordType| *name == self.zone && rtype == RecordType::SOA;
-        let has = |name: &Name, rtype: RecordType| is_soa(name, rtype) || !self.rdatas(name, rtype).is_empty();
+        let has = |name: &Name, rtype: RecordType| {
+            is_soa(name, rtype)
+                || !self.answered(name, rtype).is_empty()
+                || rtype != RecordType::CHECK && !self.rdatas(name, rtype).is_empty()
+        };
         let in_use = |name: &Name| *name == self.zone || self.live(name).iter().any(|(rtype, _)| has(name, rtype));
         match prerequisite {
             Prerequisite::NameInUse(name) => in_use(name),
@@ -110,9 +117,20 @@ impl ZoneState {
                 } else {
                     self.rdatas(name, *rtype)
                 };
-                canonical(&present) == canonical(wanted)
+                // A client may know the written records, or may have queried for them.
+                [present, self.answered(name, *rtype)].iter().any(|rdatas| canonical(rdatas) == canonical(wanted))
             }
         }
+    }
+
+    /// The rdata that queries get at a name with observations or a check. Empty for other names.
+    fn answered(&self, owner: &Name, rtype: RecordType) -> BTreeSet<Rdata> {
+        let zone = self.served();
+        let is_checked = zone.get(owner.as_wire()).is_some_and(|entry| entry.check().is_some());
+        let is_derived = is_checked || zone.observations(owner).next().is_some();
+        let rrsets = if is_derived { rrsets_at(zone, owner) } else { Vec::new() };
+        let rrsets = rrsets.iter().map(|rrset| rrset.as_rrset()).filter(|rrset| rrset.rtype == rtype);
+        rrsets.flat_map(|rrset| rrset.rdatas()).map(|rdata| Rdata::new(rdata.to_vec())).collect()
     }
 
     /// The rdata of an RRset.

@@ -115,7 +115,7 @@ impl RecordsScope {
 
     /// The changes if the scope covers them, see [`within`]. `token` is the name of the client's token.
     pub fn check(&self, token: &str, served: &Zone, changes: Vec<Change>) -> Result<Vec<Change>, NotCovered> {
-        within(&[&self.limits], token.parse().ok().as_ref(), served, changes)
+        within(&[&self.limits], token.parse().ok().as_ref(), served, changes, None)
     }
 
     /// Whether the scope covers an RRset.
