@@ -41,7 +41,7 @@ pub struct Cluster {
 }
 
 /// Why a command of a background job failed.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum CommandFailed {
     /// The node refused it, and nothing has changed.
     #[error("{}", .0.with_remedy())]

@@ -153,7 +153,12 @@ impl EditSource {
 
     /// Whether the address records that the edit changes belong to aliases, and never counted as written.
     pub fn changes_alias_addresses(&self) -> bool {
-        self.is_legacy_alias() || self.origin == EditOrigin::System && self.note == ADOPTED_ALIASES
+        self.is_legacy_alias() || self.is_adopted_aliases()
+    }
+
+    /// Whether it is [`EditSource::adopted_aliases`].
+    pub fn is_adopted_aliases(&self) -> bool {
+        self.origin == EditOrigin::System && self.note == ADOPTED_ALIASES
     }
 
     /// Whether it is [`EditSource::observation`].

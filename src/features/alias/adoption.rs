@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use super::notices::{MAX_TOLD, zone_remarks};
 use crate::admin::ApiError;
+use crate::alias::{AliasEnd, TargetLook, alias_end};
 use crate::cluster::Cluster;
+use crate::cluster_state::ClusterSnapshot;
 use crate::node::{Command, Edit};
 use crate::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
 use crate::replica::EditSource;
-use crate::zone::{Alias, Change, Name, RecordType, Zone, address_in, address_record};
+use crate::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet, address_in, address_record};
 
 /// The number of a zone's latest versions in which flattened aliases are looked for.
 const VERSIONS_SEARCHED: usize = 200;
@@ -18,16 +20,19 @@ const VERSIONS_SEARCHED: usize = 200;
 /// Lets the aliases of a zone that was just adopted follow their targets. Reports that, and what cannot work here.
 pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Vec<String>, ApiError> {
     let Some(zone) = cluster.zones.load().get(origin).cloned() else { return Ok(Vec::new()) };
+    let alone = ZoneSet::new([zone.clone()]).into();
     let can_observe = cluster.node_status().await.without_observations.is_none();
     let (mut observations, mut changes, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
-    for (addresses, Alias { owner, target, .. }) in zone.aliases().map(|alias| (transferred(&zone, &alias), alias)) {
+    for (addresses, Alias { owner, target, .. }) in
+        zone.aliases().map(|alias| (transferred(&zone, &alone, &alias), alias))
+    {
         if addresses.is_empty() {
             continue;
         }
         let listed = addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(", ");
         warnings.push(format!(
             "the alias {owner} follows {target} from now on, in place of the transferred {listed}; if these \
-             were meant to override it, add them again"
+             were meant to override it, add them again, or revert this edit with `grapevine zone undo`"
         ));
         changes.extend(addresses.iter().map(|address| Change::Remove(address_record(&owner, *address))));
         // The name keeps its addresses until the next lookup.
@@ -49,11 +54,21 @@ pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Ve
     Ok(warnings)
 }
 
-/// The addresses beside an alias that have the TTL which an alias gives them. A user has written the others.
-fn transferred(zone: &Zone, alias: &Alias) -> BTreeSet<IpAddr> {
+/// The addresses beside an alias that it can have produced: they have its TTL, and equal those of a target in the same zone.
+/// `alone` has only that zone, because the primary may have seen other versions of the others.
+fn transferred(zone: &Zone, alone: &ClusterSnapshot, alias: &Alias) -> BTreeSet<IpAddr> {
+    let end = alias_end(alone, zone.origin(), alias);
+    let fits = |family: &BTreeSet<IpAddr>| match &end {
+        AliasEnd::Inside(TargetLook::Own(all)) => {
+            all.iter().filter(|it| Some(it.is_ipv4()) == family.first().map(IpAddr::is_ipv4)).eq(family)
+        }
+        AliasEnd::Inside(_) => false,
+        AliasEnd::Outside(_) => true,
+    };
     let rrsets = zone.get(alias.owner.as_wire()).into_iter().flat_map(|entry| entry.rrsets());
     let rrsets = rrsets.filter(|rrset| rrset.ttl == alias.address_ttl());
-    rrsets.flat_map(|rrset| rrset.rdatas().filter_map(move |rdata| address_in(rrset.rtype, rdata))).collect()
+    let families = rrsets.map(|rrset| rrset.rdatas().filter_map(|rdata| address_in(rrset.rtype, rdata)).collect());
+    families.filter(fits).flatten().collect()
 }
 
 /// Warnings about the names that had an ALIAS in an earlier transfer, and only have addresses now.

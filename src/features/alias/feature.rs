@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use tokio::time::Instant;
-
 use super::jobs::{AliasCleanupJob, AliasJob};
 use super::state::AliasFeature;
 use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
@@ -12,8 +10,7 @@ use crate::features::Feature;
 
 impl Feature for AliasFeature {
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
-        let (cluster, resolver) = (self.cluster.clone(), self.resolver.clone());
-        tasks.spawn_job(AliasJob { cluster, resolver, began: Instant::now() });
+        tasks.spawn_job(AliasJob::new(self.cluster.clone(), self.resolver.clone()));
         tasks.spawn_job(AliasCleanupJob(self.cluster.clone()));
     }
 

@@ -5,10 +5,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
+use super::group_commit::GroupCommit;
 use super::legacy::{self, LegacyAlias};
-use super::target::look;
+use super::target::TargetResolver;
 use crate::alias::{AliasEnd, AliasFollower, AliasStep, TargetLook, alias_end, stale_alias_observations};
 use crate::clock::Now;
 use crate::cluster::jobs::{Job, Owner};
@@ -22,8 +24,9 @@ use crate::resolver::ResolverSlot;
 use crate::wall_clock::wall_ms;
 use crate::zone::{Alias, Name, Zone, ZoneSet};
 
-/// The maximum number of concurrent target lookups.
-const MAX_LOOKS: usize = 64;
+/// The most aliases that are updated concurrently, and thus in one version.
+const MAX_UPDATES: usize = 1024;
+const MAX_LEGACY_UPDATES: usize = 64;
 /// The bounds of the interval between lookups of a target, regardless of its TTL.
 const LEAST_PAUSE: Duration = Duration::from_secs(5);
 const MOST_PAUSE: Duration = Duration::from_secs(3600);
@@ -39,9 +42,12 @@ type ZoneAlias = (Name, Alias);
 
 /// Resolves the targets of aliases, and records their addresses.
 pub(crate) struct AliasJob {
-    pub(crate) cluster: Cluster,
-    pub(crate) resolver: Arc<ResolverSlot>,
-    pub(crate) began: Instant,
+    cluster: Cluster,
+    resolver: TargetResolver,
+    commit: GroupCommit,
+    /// The legacy form needs edits of its own, which must not fill the node's queue.
+    legacy_permits: Semaphore,
+    began: Instant,
 }
 
 /// The state that an alias's owner keeps.
@@ -70,7 +76,7 @@ impl Job for AliasJob {
     type Error = CommandFailed;
     const NAME: &'static str = "ALIAS update";
     const HAS_PUBLIC_ERRORS: bool = true;
-    const LIMITS: Limits = Limits { total: MAX_LOOKS, per_lane: MAX_LOOKS };
+    const LIMITS: Limits = Limits { total: MAX_UPDATES, per_lane: MAX_UPDATES };
     const CAPABILITY: Option<&'static str> = Some(ALIASES);
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<ZoneAlias> {
@@ -100,7 +106,7 @@ impl Job for AliasJob {
         let end = alias_end(&zones, &key.0, &key.1);
         let found = match &end {
             AliasEnd::Inside(found) => found.clone(),
-            AliasEnd::Outside(name) => look(&self.resolver, &zones, key, name.clone()).await,
+            AliasEnd::Outside(name) => self.resolver.look(&zones, key, name.clone()).await,
         };
         let pause;
         (pause, state.problem) = match &found {
@@ -125,6 +131,11 @@ impl Job for AliasJob {
 }
 
 impl AliasJob {
+    pub(super) fn new(cluster: Cluster, resolver: Arc<ResolverSlot>) -> AliasJob {
+        let (resolver, legacy_permits) = (TargetResolver::new(resolver), Semaphore::new(MAX_LEGACY_UPDATES));
+        AliasJob { cluster, resolver, commit: GroupCommit::default(), legacy_permits, began: Instant::now() }
+    }
+
     /// `None` if the alias has been removed or changed.
     fn input(&self, (origin, alias): &ZoneAlias, zones: &ClusterSnapshot) -> Option<AliasInput> {
         let zone = zones.get(origin)?;
@@ -158,13 +169,15 @@ impl AliasJob {
             AliasStep::Wait(early) => return Ok(Some(early)),
         };
         let replaced = std::mem::take(&mut input.observations).into_iter().map(Observation::Alias);
+        let _permit =
+            if input.is_legacy || !legacy.is_absent() { self.legacy_permits.acquire().await.ok() } else { None };
         if input.is_legacy {
             let removal = replace_observations(&alias.owner, replaced, []);
             input.records = legacy.write(&self.cluster, &wanted, removal).await?;
         } else {
             let change = replace_observations(&alias.owner, replaced, [Observation::Alias(wanted.clone())]);
             match legacy.is_absent() {
-                true => self.cluster.observe(origin, vec![change]).await?,
+                true => self.commit.observe(&self.cluster, origin, change).await?,
                 false => input.records = legacy.replace_by(&self.cluster, change).await?,
             }
             input.observations.push(wanted);

@@ -2,6 +2,7 @@
 
 mod adoption;
 mod feature;
+mod group_commit;
 mod jobs;
 mod legacy;
 mod notices;

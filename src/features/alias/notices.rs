@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 use super::state::AliasFeature;
 use crate::admin::Caller;
 use crate::cluster_state::ClusterSnapshot;
+use crate::node::Applied;
 use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
 use crate::replica::{AliasNote, alias_notes, following_zones};
 use crate::text::span;
@@ -86,9 +87,11 @@ fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasObserva
         (time >= Duration::from_secs(10)).then(|| span(time))
     };
     let is_served = has_address(zone, owner);
+    let has_backup = || zone.get(owner.as_wire()).and_then(|it| it.check()).is_some_and(|it| !it.backups.is_empty());
     let last = |until: &str| match (is_served, note.addresses.is_empty()) {
         (true, false) => format!("its last addresses are served{until}"),
         (true, true) => "only its own address records are served".to_owned(),
+        (false, _) if has_backup() => "the backup of its health check is served".to_owned(),
         (false, _) => "the alias is not answered".to_owned(),
     };
     if note.target != *target {
@@ -145,16 +148,19 @@ impl AliasFeature {
     }
 
     /// Waits until the aliases that an edit has added have their addresses. Returns the problems of the others.
-    pub(crate) async fn await_aliases(&self, origin: &Name, changes: &[Change]) -> Vec<String> {
+    pub(crate) async fn await_aliases(&self, origin: &Name, applied: &Applied, is_dry_run: bool) -> Vec<String> {
+        let changes = applied.detail.iter().filter(|_| !is_dry_run).flat_map(|detail| &detail.changes);
         let owner = |change: &Change| match change {
             Change::Add(record) if record.rtype == RecordType::ALIAS => Some(record.owner.clone()),
             _ => None,
         };
-        let added: BTreeSet<Name> = changes.iter().filter_map(owner).collect();
+        let added: BTreeSet<Name> = changes.filter_map(owner).collect();
         let began = Instant::now();
         loop {
             let zones = self.cluster.zones.load().zones().clone();
-            let Some(zone) = zones.get(origin).filter(|_| !added.is_empty()) else { return Vec::new() };
+            let Some(zone) = zones.get(origin).filter(|zone| !added.is_empty() && !zone.is_signed()) else {
+                return Vec::new();
+            };
             let notes = alias_notes(&zones, origin);
             let alias_at = |owner: &Name| zone.get(owner.as_wire()).and_then(|node| node.alias());
             let is_open = |owner: &&Name| {
@@ -171,7 +177,7 @@ impl AliasFeature {
                     alias_at(owner).and_then(|it| self.alias_problem(&zones, zone, &it, &observed(zone, &it, &notes)?));
                 problem.unwrap_or_else(|| format!("{owner} has no address yet; `grapevine status` warns if that lasts"))
             });
-            return told.collect();
+            return told.take(MAX_TOLD).collect();
         }
     }
 }

@@ -1,50 +1,83 @@
 //! Resolves an ALIAS target outside the cluster's zones.
 
 use std::collections::BTreeSet;
+use std::convert::Infallible;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
+
+use quick_cache::sync::Cache;
+use tokio::sync::Semaphore;
 
 use crate::alias::{AliasEnd, TargetLook, alias_end};
 use crate::cluster_state::ClusterSnapshot;
 use crate::observation::OwnName;
-use crate::resolver::{ResolverSlot, by_system, real_addresses};
+use crate::resolver::{FoundAddresses, ResolverSlot, by_system, real_addresses};
+use crate::wall_clock::wall_ms;
 use crate::zone::{Alias, Name, RecordType};
 
 /// The TTL of answers that carry none, such as those of the system resolver.
 const USUAL_TTL: Duration = Duration::from_secs(30);
 /// How often a chain of CNAMEs may move between upstreams and the cluster's zones before it counts as a loop.
 const MAX_SOURCES: usize = 8;
+/// The maximum number of concurrent lookups.
+const MAX_LOOKUPS: usize = 64;
+/// Aliases with the same target share a lookup within periods of this many seconds. The resolver's cache cannot do that while it
+/// holds filtered answers.
+const SHARED_S: u64 = 2;
 
-/// Looks up the name at which an alias of a zone leaves the cluster's zones. Its CNAMEs can lead back, or to another route.
-pub(super) async fn look(
-    resolver: &ResolverSlot,
-    zones: &ClusterSnapshot,
-    (origin, alias): &(Name, Alias),
-    mut name: Name,
-) -> TargetLook {
-    let Some(resolver) = resolver.get() else {
-        return by_system(&name).await.map_or(TargetLook::Silent, of_system);
-    };
-    let (is_own, mut least_ttl) = (|name: &Name| !matches!(OwnName::find(zones, name), OwnName::Outside), None);
-    for _ in 0..MAX_SOURCES {
-        let lookup = |rtype| real_addresses(&resolver, &name, rtype, &is_own);
-        let both: [_; 2] = tokio::join!(lookup(RecordType::A), lookup(RecordType::AAAA)).into();
-        least_ttl = both.iter().flatten().filter_map(|found| found.ttl).chain(least_ttl).min();
-        let ttl = least_ttl.map_or(USUAL_TTL, |ttl| Duration::from_secs(ttl.into()));
-        let Some(target) = both.iter().flatten().find_map(|found| found.next.clone()) else {
-            return of_each_family(both.map(|found| found.map(|found| found.addresses)), ttl);
-        };
-        name = match alias_end(zones, origin, &Alias { target, ..alias.clone() }) {
-            AliasEnd::Inside(found) => return found,
-            AliasEnd::Outside(next) => next,
-        };
-    }
-    TargetLook::Circular
+/// The IPv4 and the IPv6 addresses of a name. `None` stands for a failed lookup.
+type Families = [Option<FoundAddresses>; 2];
+
+/// See the module.
+pub(super) struct TargetResolver {
+    resolver: Arc<ResolverSlot>,
+    permits: Semaphore,
+    /// The results by name and period.
+    recent: Cache<(Name, u64), Families>,
 }
 
-fn of_system(found: Vec<IpAddr>) -> TargetLook {
+impl TargetResolver {
+    pub(super) fn new(resolver: Arc<ResolverSlot>) -> TargetResolver {
+        TargetResolver { resolver, permits: Semaphore::new(MAX_LOOKUPS), recent: Cache::new(4 * MAX_LOOKUPS) }
+    }
+
+    /// Looks up the name at which an alias of a zone leaves the cluster's zones. Its CNAMEs can lead back, or to another route.
+    pub(super) async fn look(
+        &self,
+        zones: &ClusterSnapshot,
+        (origin, alias): &(Name, Alias),
+        mut name: Name,
+    ) -> TargetLook {
+        let mut least_ttl = None;
+        for _ in 0..MAX_SOURCES {
+            let lookup = async { Ok::<_, Infallible>(Box::pin(self.resolve(zones, &name)).await) };
+            let Ok(both) = self.recent.get_or_insert_async(&(name.clone(), wall_ms() / 1000 / SHARED_S), lookup).await;
+            least_ttl = both.iter().flatten().filter_map(|found| found.ttl).chain(least_ttl).min();
+            let ttl = least_ttl.map_or(USUAL_TTL, |ttl| Duration::from_secs(ttl.into()));
+            let Some(target) = both.iter().flatten().find_map(|found| found.next.clone()) else {
+                return of_each_family(both.map(|found| found.map(|found| found.addresses)), ttl);
+            };
+            name = match alias_end(zones, origin, &Alias { target, ..alias.clone() }) {
+                AliasEnd::Inside(found) => return found,
+                AliasEnd::Outside(next) => next,
+            };
+        }
+        TargetLook::Circular
+    }
+
+    async fn resolve(&self, zones: &ClusterSnapshot, name: &Name) -> Families {
+        let _permit = self.permits.acquire().await;
+        let Some(resolver) = self.resolver.get() else { return by_system(name).await.map_or([None, None], of_system) };
+        let is_own = |name: &Name| !matches!(OwnName::find(zones, name), OwnName::Outside);
+        let lookup = |rtype| real_addresses(&resolver, name, rtype, &is_own);
+        tokio::join!(lookup(RecordType::A), lookup(RecordType::AAAA)).into()
+    }
+}
+
+fn of_system(found: Vec<IpAddr>) -> Families {
     let (v4, v6) = found.into_iter().partition(IpAddr::is_ipv4);
-    of_each_family([Some(v4), Some(v6)], USUAL_TTL)
+    [v4, v6].map(|addresses| Some(FoundAddresses { addresses, ..FoundAddresses::default() }))
 }
 
 /// `None` stands for a failed lookup.

@@ -103,8 +103,13 @@ pub(crate) async fn declare(
     let held = apply_saves(&shared, &origin, wait.filter(|_| !dry_run)).await?;
     let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
     let applied = shared.deploy(&caller, command, patience).await?.map_err(refusal)?;
-    let warnings =
-        [unfit, shared.doubts(&origin, &applied)].into_iter().flatten().chain(readable).chain(unused).collect();
+    let aliases = shared.alias.await_aliases(&origin, &applied, dry_run).await;
+    let warnings = [unfit, shared.doubts(&origin, &applied), aliases]
+        .into_iter()
+        .flatten()
+        .chain(readable)
+        .chain(unused)
+        .collect();
     let edited = Edited { held, warnings, ..report(&origin, &applied, dry_run) };
     if edited.changed && !edited.dry_run {
         tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "zone deployed");

@@ -171,8 +171,7 @@ pub(crate) async fn edit(
         CommandError::NoSuchZone(_) => no_zone(&shared, &origin).unwrap_or(error.into()),
         error => error.into(),
     })?;
-    let added = applied.detail.as_ref().filter(|_| !request.dry_run).map(|detail| detail.changes.clone());
-    let aliases = shared.alias.await_aliases(&origin, &added.unwrap_or_default()).await;
+    let aliases = shared.alias.await_aliases(&origin, &applied, request.dry_run).await;
     let warnings = shared.doubts(&origin, &applied).into_iter().chain(readable).chain(aliases).collect();
     let edited = Edited { held, warnings, ..report(&origin, &applied, request.dry_run) };
     if edited.changed && !edited.dry_run {

@@ -177,6 +177,9 @@ fn an_adopted_alias_follows_its_target_and_records_without_effect_are_reported()
     let (primary, node) = (outsider(&scene), scene.serving_node("one"));
     let records = "app ALIAS www\nflat ALIAS www\nfixed ALIAS www\nfixed 300 A 192.0.2.9\nlua TYPE65402 \\# 3 000100";
     primary.told(&["record", "add", "corp.example", records]);
+    let overrides = "near ALIAS www\nnear 60 A 192.0.2.7\nfar ALIAS note.example.test.\nfar 60 A 192.0.2.6";
+    primary.told(&["zone", "add", "example.test", "--ns", "ns.test"]);
+    primary.told(&["record", "add", "corp.example", overrides]);
     primary.told(&["settings", "set", "dns.also-notify", &node.dns.to_string()]);
     node.told(&["zone", "mirror", "corp.example", &primary.dns.to_string()]);
     let await_answer = |label: &str, address: &str| {
@@ -194,10 +197,34 @@ fn an_adopted_alias_follows_its_target_and_records_without_effect_are_reported()
     for shown in [adopted, status] {
         assert!(shown.contains("LUA record") && shown.contains("its own A records override"), "{shown}");
     }
+    await_answer("near", "192.0.2.7");
+    let log = node.told(&["zone", "log", "corp.example"]);
+    node.told(&["zone", "undo", "corp.example", log.split_whitespace().next().expect("a serial")]);
+    assert!(
+        node.told(&["zone", "show", "corp.example"]).lines().any(|it| it.ends_with(".2.6") && !it.starts_with(';'))
+    );
+    node.told(&["record", "remove", "corp.example", "app", "A"]);
     for address in ["192.0.2.81", "192.0.2.82"] {
         node.told(&["record", "set", "corp.example", "www", "A", address]);
         await_answer("app", address);
         await_answer("fixed", "192.0.2.9");
         node.told(&["zone", "rollback", "corp.example", &transferred, "--yes"]);
     }
+}
+
+#[test]
+fn many_aliases_of_one_target_share_their_lookups_and_versions() {
+    let scene = Scene::new();
+    let (outside, nodes, _) = shop(&scene);
+    let serial = || nodes[0].zone(SHOP).expect("the zone")["serial"].as_u64().expect("a number");
+    nodes[0].told(&["settings", "set", "resolver.dns64", "64:ff9b::/96"]);
+    let aliases: String = (0..400).map(|number| format!("a{number} ALIAS www.corp.example.\n")).collect();
+    let before = serial();
+    nodes[0].told(&["record", "add", SHOP, &aliases]);
+    until("all addresses", || dig(nodes[0].dns, &[SHOP, "AXFR"]).matches("192.0.2.80").count() == 400);
+    assert!(serial() - before < 100, "{} versions", serial() - before);
+    let metrics = outside.told(&["metrics"]);
+    let counts = metrics.lines().filter(|line| line.starts_with("grapevine_queries_total"));
+    let queries: u64 = counts.filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).sum();
+    assert!((2..100).contains(&queries), "{queries} queries");
 }

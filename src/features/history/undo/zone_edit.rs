@@ -16,7 +16,7 @@ use crate::admin::api_request::{ApiRequest, post};
 use crate::blocking::policy_zone;
 use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::inquiry::{By, EditId, FindSerial, KnownEdit};
-use crate::zone::{Change, Name, TakenBack, Zone, served_serial};
+use crate::zone::{Change, Name, Record, RecordType, TakenBack, Zone, served_serial};
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct UndoQuery {
@@ -64,9 +64,28 @@ impl HistoryFeature {
         let zones = self.cluster.zones.load().zones().clone();
         let now =
             without_alias_addresses(&zones, zones.get(zone).ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?);
-        let TakenBack { changes, stays } = blocking(move || now.taken_back(&before, &after)).await?;
+        let mut overrides = self.removed_by_adoption(&after).await?;
+        // A name that has lost its alias, or has other addresses by now, was edited since.
+        overrides.retain(|record| {
+            now.get(record.owner.as_wire()).is_some_and(|it| it.alias().is_some() && it.get(record.rtype).is_none())
+        });
+        let TakenBack { mut changes, stays } = blocking(move || now.taken_back(&before, &after)).await?;
+        changes.extend(overrides.into_iter().map(Change::Add));
         let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).collect();
         Ok((self.permissions.permitted(caller, zone, changes)?, stays))
+    }
+
+    /// The address records that an adoption took for those of aliases, if that edit led to this version. No earlier version has
+    /// them, but a user may have written them at the primary.
+    async fn removed_by_adoption(&self, after: &Zone) -> Result<Vec<Record>, ApiError> {
+        if !after.has_aliases() {
+            return Ok(Vec::new());
+        }
+        let visit = |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after == Some(after.serial()));
+        let entry = self.cluster.search_history(Some(after.origin()), None, visit).await?;
+        let entry = entry.filter(|entry| entry.cause.made().is_some_and(|made| made.source.is_adopted_aliases()));
+        let removed = entry.iter().flat_map(|entry| &entry.delta).flat_map(|delta| &delta.removed);
+        Ok(removed.filter(|record| [RecordType::A, RecordType::AAAA].contains(&record.rtype)).cloned().collect())
     }
 }
 
