@@ -75,18 +75,16 @@ impl ServiceRecords {
     }
 }
 
-/// Whether a name in the cluster's zones has no working address.
+/// Whether a name leads to a checked one without a working address.
 fn is_dead(zones: &ZoneSet, name: &Name) -> bool {
-    checked_end(zones, name).is_some_and(|(zone, entry)| NameAddresses::of(zone, entry).is_dead())
+    checked_end(zones, name).is_some_and(|(zone, entry)| !NameAddresses::of(zone, entry).has_working())
 }
 
+/// Whether a name, or the end of its CNAMEs and DNAMEs, is in the cluster's zones and has no address.
 fn has_no_address(zones: &ZoneSet, name: &Name) -> bool {
-    match OwnName::find(zones, name) {
-        OwnName::Found(zone, entry) => {
-            entry.get(RecordType::CNAME).is_none() && NameAddresses::of(zone, entry).all().is_empty()
-        }
-        OwnName::Missing(_) => true,
-        OwnName::Redirected(..) | OwnName::Outside => false,
+    match OwnName::follow(zones, name, |entry| entry.get(RecordType::CNAME).is_some()) {
+        Some(OwnName::Found(zone, entry)) => NameAddresses::of(zone, entry).all().is_empty(),
+        end => !matches!(end, Some(OwnName::Outside)),
     }
 }
 

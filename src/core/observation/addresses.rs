@@ -80,8 +80,12 @@ impl NameAddresses {
 
     /// Whether the name has addresses, and none of them works, not even a backup.
     pub fn is_dead(&self) -> bool {
-        let all = self.all();
-        !all.is_empty() && !all.iter().any(|address| self.works(address))
+        !self.all().is_empty() && !self.has_working()
+    }
+
+    /// Whether a primary or backup address works.
+    pub fn has_working(&self) -> bool {
+        self.all().iter().any(|address| self.works(address))
     }
 
     /// The addresses in answers: the working ones, or else the backups, or else all. Maintenance excludes an address unless no

@@ -29,7 +29,7 @@ impl<'z> OwnName<'z> {
             .take_while(|ancestor| ancestor.as_wire().len() >= origin.len())
             .collect();
         let mut encloser = zone.apex();
-        for entry in path.iter().rev().map_while(|ancestor| zone.get(ancestor.as_wire())) {
+        for entry in path.iter().rev().map_while(|ancestor| served_entry(zone, ancestor)) {
             if entry.owner() != origin && entry.get(RecordType::NS).is_some() {
                 return OwnName::Outside;
             }
@@ -42,23 +42,37 @@ impl<'z> OwnName<'z> {
             }
             encloser = entry;
         }
-        let wildcard = encloser.name().child(b"*").ok().and_then(|wildcard| zone.get(wildcard.as_wire()));
+        let wildcard = encloser.name().child(b"*").ok().and_then(|wildcard| served_entry(zone, &wildcard));
         wildcard.map_or(OwnName::Missing(zone), |entry| OwnName::Found(zone, entry))
     }
+
+    /// Follows DNAMEs, and the CNAME or ALIAS of each name that `is_passed`. `None` for a loop.
+    pub fn follow(zones: &'z ZoneSet, name: &Name, is_passed: impl Fn(NameEntry<'_>) -> bool) -> Option<OwnName<'z>> {
+        let mut found = OwnName::find(zones, name);
+        for _ in 0..MAX_HOPS {
+            let next = match &found {
+                OwnName::Found(_, entry) if is_passed(*entry) => next_name(*entry),
+                OwnName::Redirected(_, next) => Some(next.clone()),
+                _ => None,
+            };
+            let Some(next) = next else { return Some(found) };
+            found = OwnName::find(zones, &next);
+        }
+        None
+    }
+}
+
+/// The records of a name that exists for clients. A name with only a health check does not, so a wildcard matches it.
+fn served_entry<'z>(zone: &'z Zone, name: &Name) -> Option<NameEntry<'z>> {
+    zone.get(name.as_wire()).filter(|it| it.has_children() || it.rrsets().any(|rrset| rrset.rtype != RecordType::CHECK))
 }
 
 /// The checked name that decides a name's addresses: the name itself, its wildcard, or one that its aliases lead to.
 pub fn checked_end<'z>(zones: &'z ZoneSet, name: &Name) -> Option<(&'z Arc<Zone>, NameEntry<'z>)> {
-    let mut name = name.clone();
-    for _ in 0..MAX_HOPS {
-        name = match OwnName::find(zones, &name) {
-            OwnName::Found(zone, entry) if entry.applied_check().is_some() => return Some((zone, entry)),
-            OwnName::Found(_, entry) => next_name(entry).filter(|_| entry.addresses().is_empty())?,
-            OwnName::Redirected(_, next) => next,
-            OwnName::Missing(_) | OwnName::Outside => return None,
-        };
+    match OwnName::follow(zones, name, |entry| entry.applied_check().is_none() && entry.addresses().is_empty())? {
+        OwnName::Found(zone, entry) => entry.applied_check().map(|_| (zone, entry)),
+        _ => None,
     }
-    None
 }
 
 /// The target of a name's ALIAS or CNAME record.

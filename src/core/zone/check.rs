@@ -54,6 +54,9 @@ pub enum CheckFlaw {
     /// The name does not have the address that is in maintenance.
     #[error("{1} is in maintenance, but is not an address of {0}; remove that CHECK record")]
     ForeignMaintenance(Name, IpAddr),
+    /// A backup is an unspecified or multicast address.
+    #[error("the backup {1} of {0} is not the address of a server; correct the CHECK record")]
+    UnusableBackup(Name, IpAddr),
 }
 
 impl CheckRecord {
@@ -137,6 +140,8 @@ impl NameEntry<'_> {
         let Some(check) = self.check() else { return Vec::new() };
         let probe = check.probe.filter(|_| check.ignored_probes > 0);
         let mut flaws = Vec::from_iter(probe.map(|probe| CheckFlaw::SeveralProbes(self.name(), probe)));
+        let unusable = check.backups.iter().filter(|it| it.is_unspecified() || it.is_multicast());
+        flaws.extend(unusable.map(|address| CheckFlaw::UnusableBackup(self.name(), *address)));
         if self.alias().is_none() {
             let addresses = self.addresses();
             let foreign = check.maintenance.difference(&addresses).filter(|it| !check.backups.contains(it));

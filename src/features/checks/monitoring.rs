@@ -61,7 +61,11 @@ impl ChecksFeature {
         let mut unprobed = Gauge::new("check_address_unprobed", "1 for each address that its check does not probe.");
         for check in self.reports(&Caller::public_reader(), |_| true) {
             let of_name = [("zone", check.zone.to_string()), ("name", check.name.to_string())];
-            names.add(&of_name, u64::from(!check.is_down && !check.addresses.is_empty()));
+            // A name whose addresses are all in maintenance is expected to be down.
+            let is_expected = check.is_down && check.addresses.iter().all(|it| it.is_in_maintenance);
+            if check.is_applied && !is_expected {
+                names.add(&of_name, u64::from(!check.is_down && !check.addresses.is_empty()));
+            }
             for it in check.addresses {
                 let labels = [&of_name[..], &[("address", it.address.to_string())]].concat();
                 match it.state {

@@ -31,6 +31,8 @@ pub struct CheckReport {
     pub ttl: u32,
     /// Why the check does not work as written, each with the remedy.
     pub warnings: Vec<String>,
+    #[serde(skip)]
+    pub(super) is_applied: bool,
 }
 
 /// One address of a checked name.
@@ -105,6 +107,7 @@ impl CheckReport {
             maintenance,
             addresses,
             is_down: state.is_some_and(|state| state.is_dead()),
+            is_applied: entry.and_then(NameEntry::applied_check).is_some(),
             ttl: ttl.unwrap_or_default(),
             warnings: entry.into_iter().flat_map(NameEntry::check_flaws).map(|flaw| flaw.to_string()).collect(),
         };

@@ -137,8 +137,9 @@ impl FileWork {
         let agreed = self.around.cache.agreed(&self.origin).filter(|agreed| agreed.is_of(&entry.path))?;
         let sources = still(&agreed.sources(), agreed.hash)?;
         let is_large = matches!(&sources[..], [only] if only.signature.is_some_and(FileStamp::is_large));
-        let agrees = agreed.marker() == Some(marker_of(&served)) && agreed.serial == served.soa().serial;
-        entry.said = (is_large && agrees).then(|| Box::new((agreed.hash, Zone::clone(&served))));
+        let agrees = agreed.marker() == Some(marker_of(&served)) && served.is_unedited_since(agreed.serial);
+        entry.said = (is_large && agrees && agreed.serial == served.soa().serial)
+            .then(|| Box::new((agreed.hash, Zone::clone(&served))));
         entry.sources = sources;
         entry.arrival = Arrival::Written;
         entry.reading = None;

@@ -100,6 +100,8 @@ fn a_restart_forgets_no_dead_address() {
         let server = WebServer::start(TWO, port, Behaviour::Status(200));
         check(&cluster.nodes[0], &[ONE, TWO], &format!("tcp:{port}"));
         cluster.await_answer(WWW, RecordType::A, &[TWO]);
+        until("the check in the file", || cluster.nodes[0].read_file(ORIGIN).contains("CHECK"));
+        let file = cluster.nodes[0].read_file(ORIGIN);
         cluster.nodes.iter_mut().for_each(Node::kill);
         let probes = server.requests().len();
         cluster.nodes.iter_mut().for_each(Node::launch);
@@ -107,6 +109,7 @@ fn a_restart_forgets_no_dead_address() {
             assert!(cluster.nodes.iter().all(|node| !lookup(node.dns, WWW, RecordType::A).contains(&ONE.to_owned())));
             server.requests().len() > probes + 3 * count
         });
+        assert_eq!(cluster.nodes[0].read_file(ORIGIN), file);
         let _recovered = WebServer::start(ONE, port, Behaviour::Status(200));
         cluster.await_answer(WWW, RecordType::A, &[ONE, TWO]);
     }
@@ -219,4 +222,24 @@ fn a_version_1_certificate_with_a_p521_key_is_judged_by_its_expiry() {
         check(&cluster.nodes[0], &[ONE], &format!("https:{port} verify={verify}"));
         await_states(&cluster.nodes[0], &[expected]);
     }
+}
+
+#[test]
+fn dynamic_updates_see_the_addresses_of_aliases_and_no_checks() {
+    let cluster = Cluster::start(1);
+    let (node, script) = (&cluster.nodes[0], cluster.scene.path("script"));
+    node.told(&["access", "add", "127.0.0.0/8", "update", ORIGIN]);
+    node.told(&["record", "batch", ORIGIN, &format!("set www A {ONE}\nadd www CHECK tcp:1\nadd app ALIAS www")]);
+    cluster.await_answer("app.example.test.", RecordType::A, &[ONE]);
+    let update = |lines: &str| {
+        fs::write(&script, format!("server 127.0.0.1 {}\nzone {ORIGIN}\n{lines}\nsend\n", node.dns.port()))
+            .expect("ours");
+        said(&run("nsupdate", &[text(&script)])).trim().to_owned()
+    };
+    assert_eq!(update("prereq nxrrset app.example.test A"), "update failed: YXRRSET");
+    assert_eq!(update(&format!("prereq yxrrset app.example.test A {ONE}\nupdate delete {WWW}")), "");
+    cluster.await_answer(WWW, RecordType::A, &[]);
+    assert!(!node.told(&["metrics"]).contains("check_name_up{"), "a check without effect raises no alert");
+    assert_eq!(update(&format!("prereq nxdomain {WWW}\nupdate add {WWW} 30 A {TWO}")), "");
+    assert!(node.told(&["check", "show", WWW]).contains(TWO));
 }

@@ -59,8 +59,7 @@ impl Model {
     pub(crate) fn answers(&self) -> BTreeSet<String> {
         let all = self.data(ORIGIN, "MX");
         let has_dead = all.iter().any(|mx| self.is_dead(&mx[2..]));
-        let is_lost =
-            |name| self.is_dead(name) || self.data(name, "CNAME").is_empty() && self.addresses(name).is_empty();
+        let is_lost = |name| self.is_dead(name) || self.addresses(name).is_empty();
         let alive: Vec<&str> = all.iter().copied().filter(|mx| !has_dead || !is_lost(&mx[2..])).collect();
         let exchangers = if alive.is_empty() { all } else { alive }.into_iter().map(|mx| format!("{ORIGIN} {mx}"));
         let names = NAMES.into_iter().filter(|name| self.data(name, "CNAME").is_empty());
@@ -118,7 +117,7 @@ impl Model {
     fn is_dead(&self, name: &str) -> bool {
         match self.checks(name).is_empty() {
             true => self.target(name).is_some_and(|target| self.is_dead(target)),
-            false => self.ranked(name).iter().map(|(rank, _)| *rank).min().is_some_and(|best| best >= 2),
+            false => self.ranked(name).iter().map(|(rank, _)| *rank).min().is_none_or(|best| best >= 2),
         }
     }
 }

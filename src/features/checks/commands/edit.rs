@@ -183,6 +183,8 @@ impl CheckEditArgs {
     fn send(&self, client: &ControlClient, check: &CheckReport, lines: String) -> Result<Edited, CommandFailure> {
         let request = RecordsRequest {
             lines,
+            // Otherwise two concurrent replacements of a probe would both be added.
+            seen: check.probes.iter().map(|probe| format!("{} CHECK {probe}\n", check.name)).collect(),
             source: Some("check".to_owned()),
             wait: self.wait,
             timeout: Some(format!("{}ms", self.timeout.as_millis())),

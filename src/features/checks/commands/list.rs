@@ -43,7 +43,10 @@ pub(crate) fn list(args: &CheckListArgs) -> Result<Exit, CommandFailure> {
 pub(crate) fn show(args: &CheckShowArgs) -> Result<Exit, CommandFailure> {
     let check = args.control.ask(CHECK.of(&args.name))?;
     if !check.has_check() {
-        let message = format!("{} has no health check; `grapevine check list` shows the checked names", check.name);
+        let message = format!(
+            "{name} has no health check of its own; `grapevine explain {name}` shows that of its wildcard or target",
+            name = check.name
+        );
         return Err(CommandFailure::say(Exit::No, message));
     }
     if args.json.json {

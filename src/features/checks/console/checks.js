@@ -16,7 +16,8 @@ const TITLE = "Health checks";
 const POLL_MS = 2000;
 
 /** @param {Check} check @param {string[]} lines */
-const edit = (check, lines) => post(`/v1/zones/${path(check.zone)}/records`, { lines: lines.join("\n"), source: "check", wait: "all" });
+const edit = (check, lines) => post(`/v1/zones/${path(check.zone)}/records`,
+  { lines: lines.join("\n"), seen: check.probes.map(it => `${check.name} CHECK ${it}`).join("\n"), source: "check", wait: "all" });
 
 /** @param {string} label @param {string} subject @param {() => void} onclick */
 const button = (label, subject, onclick) => make("button", { type: "button", class: "small", onclick }, label, unseen(subject));
