@@ -117,7 +117,7 @@ impl RefreshJob {
     /// How long no primary of a zone has answered, according to the node that has refreshed it so far.
     fn silence(&self, zone: &Name) -> Duration {
         let decisions = self.refresher.cluster.decisions();
-        let since = decisions.silent().get(zone).and_then(|since| since.first().copied());
+        let since = decisions.silent().get(zone).and_then(|since| since.last().copied());
         since.map_or(Duration::ZERO, |since| unix_time().saturating_sub(Duration::from_secs(since)))
     }
 
@@ -213,9 +213,10 @@ impl Job for RefreshJob {
 
     async fn run(&self, zone: &MirroredZone, state: &mut Followed) -> Result<Duration, RefreshError> {
         let origin = &zone.origin;
-        if state.problem.is_some() && !self.refresher.cluster.decisions().silent().contains_key(origin) {
-            // Another node has reached a primary since this one failed, so the EXPIRE timer starts again.
-            state.contact = None;
+        if state.problem.is_some() {
+            // Another node may have reached a primary since this one failed, which restarts the EXPIRE timer.
+            let noted = self.silence(origin);
+            state.contact.take_if(|(contact, before)| noted < *before + contact.elapsed());
         }
         let (contact, silent_before) = *state.contact.get_or_insert_with(|| (Instant::now(), self.silence(origin)));
         state.is_renewed |= lock(&self.renewed).remove(origin);
