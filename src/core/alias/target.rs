@@ -55,7 +55,8 @@ mod tests {
         let text = "$TTL 60\n@ SOA a. b. 1 2 3 4 5\n NS a.\n@ ALIAS www\nwww CNAME host\nhost A 192.0.2.1\n AAAA 2001:db8::1\n\
             *.wild A 192.0.2.2\nself ALIAS self\none ALIAS two\ntwo ALIAS one\ntwo A 192.0.2.9\nsub NS ns.elsewhere.\n\
             old DNAME wild\naway DNAME provider.example.\ngrow DNAME x.grow\nfixed ALIAS host\n A 192.0.2.3\n\
-            pool A 192.0.2.4\n A 192.0.2.5\n CHECK maintenance=192.0.2.4\nlone.wild CHECK tcp:80\n";
+            pool A 192.0.2.4\n A 192.0.2.5\n CHECK maintenance=192.0.2.4\n\
+            lone.wild CHECK tcp:80\na.b.wild CHECK tcp:80\na.c.wild CHECK tcp:80\nb.c.wild TXT x\n";
         let origin: Name = "shop.example.".parse().expect("a name");
         let file = ZoneFile::parse("shop", text.as_bytes(), &origin, &mut |_| Err(String::new())).expect("a zone");
         let zones = crate::zone::ZoneSet::new([Arc::new(file.zone().clone())]).into();
@@ -67,6 +68,8 @@ mod tests {
             ("www", &["192.0.2.1", "2001:db8::1"][..]),
             ("x.wild", &["192.0.2.2"]),
             ("lone.wild", &["192.0.2.2"]),
+            ("a.b.wild", &["192.0.2.2"]),
+            ("a.c.wild", &[]),
             ("x.old", &["192.0.2.2"]),
             ("fixed", &["192.0.2.3"]),
             ("pool", &["192.0.2.5"]),

@@ -12,7 +12,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// The label in place of `*` in the host name for a wildcard. Wildcard certificates and virtual hosts match it.
 const WILDCARD_LABEL: &str = "health-check";
 
-/// Identifies a [`ProbeTarget`] on all members, whatever its interval.
+/// Identifies a [`ProbeTarget`] on all members, whatever its interval, if its timeout is the same.
 pub type TargetId = u64;
 
 /// A probe of one address.
@@ -49,7 +49,8 @@ impl CheckedName {
     pub fn new(zone: &Name, owner: &Name, probe: &Probe) -> CheckedName {
         let host = (probe.protocol != ProbeProtocol::Tcp).then(|| probe.host.clone().unwrap_or_else(|| host_of(owner)));
         let sent = Probe { host, ..probe.clone() };
-        let sent_fingerprint = sent.fingerprint();
+        // A check with a shorter timeout must not decide for this one.
+        let sent_fingerprint = sent.fingerprint() ^ (TIMEOUT - sent.interval.min(TIMEOUT)).as_millis() as u64;
         let (zone, owner) = (zone.clone(), owner.clone());
         CheckedName { zone, owner, fingerprint: probe.fingerprint(), sent: (Arc::new(sent), sent_fingerprint) }
     }

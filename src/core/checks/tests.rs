@@ -127,6 +127,8 @@ fn the_number_of_probes_depends_neither_on_the_members_nor_on_names_that_share_a
     };
     assert_eq!([probes(3, " CHECK tcp:80"), probes(20, " CHECK tcp:80")], [2 * 3 * 4; 2]);
     assert_eq!(probes(3, " CHECK tcp:80\nshop A 192.0.2.1\n A 10.0.0.1\n CHECK tcp:80 interval=9s"), 2 * 3 * 4);
+    let with_shorter_timeout = " CHECK tcp:80\nshop A 192.0.2.1\n CHECK tcp:80 interval=2s";
+    assert_eq!(probes(3, with_shorter_timeout), 2 * 3 * 4 + 3 * 10);
 }
 
 #[test]

@@ -54,7 +54,7 @@ pub fn derive(written: &Arc<Zone>, other: Option<&Arc<Zone>>) -> Arc<Zone> {
 }
 
 /// The RRsets that clients get at a name.
-pub(crate) fn rrsets_at(written: &Zone, owner: &Name) -> Vec<RrsetBuf> {
+fn rrsets_at(written: &Zone, owner: &Name) -> Vec<RrsetBuf> {
     let Some(entry) = written.get(owner.as_wire()) else { return Vec::new() };
     let (addresses, dead_targets) = (NameAddresses::of(written, entry), written.dead_targets(owner));
     let mut rrsets = Vec::new();

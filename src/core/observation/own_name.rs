@@ -1,5 +1,6 @@
 //! Finds the records that the cluster's own zones have for a name (RFC 1034 §4.3.2).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::zone::{Name, NameEntry, RecordType, Zone, ZoneSet};
@@ -64,7 +65,21 @@ impl<'z> OwnName<'z> {
 
 /// The records of a name that exists for clients. A name with only a health check does not, so a wildcard matches it.
 fn served_entry<'z>(zone: &'z Zone, name: &Name) -> Option<NameEntry<'z>> {
-    zone.get(name.as_wire()).filter(|it| it.has_children() || it.rrsets().any(|rrset| rrset.rtype != RecordType::CHECK))
+    let has_records = |entry: &NameEntry<'_>| entry.rrsets().any(|rrset| rrset.rtype != RecordType::CHECK);
+    let entry = zone.get(name.as_wire())?;
+    if has_records(&entry) {
+        return Some(entry);
+    }
+    // It is hidden if the paths to the checks at and below it have no records, and no other branches.
+    let (mut on_paths, mut children) = (BTreeSet::new(), 0);
+    for checked in zone.checked_names_below(name) {
+        for step in std::iter::successors(Some(checked.clone()), Name::parent).take_while(|it| it.is_at_or_below(name))
+        {
+            let Some(below) = zone.get(step.as_wire()).filter(|it| !has_records(it)) else { return Some(entry) };
+            children += if on_paths.insert(step) { below.child_count() } else { 0 };
+        }
+    }
+    (children + 1 != on_paths.len()).then_some(entry)
 }
 
 /// The checked name that decides a name's addresses: the name itself, its wildcard, or one that its aliases lead to.

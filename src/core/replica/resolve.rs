@@ -8,10 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::EditError;
 use super::owner_cache::OwnerCache;
 use super::state::ZoneState;
-use crate::observation::rrsets_at;
+use crate::observation::NameAddresses;
 use crate::zone::rdata::canonical;
 use crate::zone::{
-    Change, Name, Prerequisite, Rdata, Record, RecordKey, RecordType, Soa, coexistence, serial_gt, served_serial,
+    Change, Name, Prerequisite, Rdata, Record, RecordKey, RecordType, Soa, address_record, coexistence, serial_gt,
+    served_serial,
 };
 
 /// The RRsets that an edit changes, after the changes so far.
@@ -96,11 +97,8 @@ impl ZoneState {
     fn meets(&self, prerequisite: &Prerequisite) -> bool {
         // The SOA is not among the records of the state.
         let is_soa = |name: &Name, rtype: RecordType| *name == self.zone && rtype == RecordType::SOA;
-        let has = |name: &Name, rtype: RecordType| {
-            is_soa(name, rtype)
-                || !self.answered(name, rtype).is_empty()
-                || rtype != RecordType::CHECK && !self.rdatas(name, rtype).is_empty()
-        };
+        let has =
+            |name: &Name, rtype: RecordType| is_soa(name, rtype) || !self.for_prerequisite(name, rtype).is_empty();
         let in_use = |name: &Name| *name == self.zone || self.live(name).iter().any(|(rtype, _)| has(name, rtype));
         match prerequisite {
             Prerequisite::NameInUse(name) => in_use(name),
@@ -115,22 +113,22 @@ impl ZoneState {
                     let soa = Soa { serial: served_serial(self.serial()), ..self.soa() };
                     BTreeSet::from([soa.to_rdata()])
                 } else {
-                    self.rdatas(name, *rtype)
+                    self.for_prerequisite(name, *rtype)
                 };
-                // A client may know the written records, or may have queried for them.
-                [present, self.answered(name, *rtype)].iter().any(|rdatas| canonical(rdatas) == canonical(wanted))
+                canonical(&present) == canonical(wanted)
             }
         }
     }
 
-    /// The rdata that queries get at a name with observations or a check. Empty for other names.
-    fn answered(&self, owner: &Name, rtype: RecordType) -> BTreeSet<Rdata> {
-        let zone = self.served();
-        let is_checked = zone.get(owner.as_wire()).is_some_and(|entry| entry.check().is_some());
-        let is_derived = is_checked || zone.observations(owner).next().is_some();
-        let rrsets = if is_derived { rrsets_at(zone, owner) } else { Vec::new() };
-        let rrsets = rrsets.iter().map(|rrset| rrset.as_rrset()).filter(|rrset| rrset.rtype == rtype);
-        rrsets.flat_map(|rrset| rrset.rdatas()).map(|rdata| Rdata::new(rdata.to_vec())).collect()
+    /// The written rdata, or else the addresses of an alias. Dead addresses count, because the update can delete them.
+    fn for_prerequisite(&self, owner: &Name, rtype: RecordType) -> BTreeSet<Rdata> {
+        let (zone, mut rdatas) = (self.served(), self.rdatas(owner, rtype));
+        rdatas.retain(|_| rtype != RecordType::CHECK);
+        let alias = zone.get(owner.as_wire()).filter(|entry| rdatas.is_empty() && entry.alias().is_some());
+        let addresses = alias.into_iter().flat_map(|entry| NameAddresses::of(zone, entry).answered());
+        let records = addresses.map(|address| address_record(owner, address));
+        rdatas.extend(records.filter(|record| record.rtype == rtype).map(|record| record.rdata));
+        rdatas
     }
 
     /// The rdata of an RRset.
@@ -152,10 +150,11 @@ impl<'s> EditDraft<'s> {
                 if owner == zone {
                     return false;
                 }
+                // A client takes an ALIAS for addresses that it has just deleted, so that conflict is refused later.
                 let others = self
                     .types(owner)
                     .into_iter()
-                    .filter(|rtype| ![RecordType::CNAME, RecordType::CHECK].contains(rtype));
+                    .filter(|rtype| ![RecordType::CNAME, RecordType::CHECK, RecordType::ALIAS].contains(rtype));
                 let is_alone = others.into_iter().all(|rtype| self.count(owner, rtype) == 0);
                 if is_alone {
                     // A name has one alias, so the new one replaces it.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::str::FromStr;
 
 use super::{ADDRESS_TYPES, CheckSyntaxError, Name, NameEntry, Probe, Rdata, RecordType, Zone};
@@ -54,7 +54,7 @@ pub enum CheckFlaw {
     /// The name does not have the address that is in maintenance.
     #[error("{1} is in maintenance, but is not an address of {0}; remove that CHECK record")]
     ForeignMaintenance(Name, IpAddr),
-    /// A backup is an unspecified or multicast address.
+    /// A backup is an unspecified, multicast or broadcast address.
     #[error("the backup {1} of {0} is not the address of a server; correct the CHECK record")]
     UnusableBackup(Name, IpAddr),
 }
@@ -140,7 +140,8 @@ impl NameEntry<'_> {
         let Some(check) = self.check() else { return Vec::new() };
         let probe = check.probe.filter(|_| check.ignored_probes > 0);
         let mut flaws = Vec::from_iter(probe.map(|probe| CheckFlaw::SeveralProbes(self.name(), probe)));
-        let unusable = check.backups.iter().filter(|it| it.is_unspecified() || it.is_multicast());
+        let unusable =
+            check.backups.iter().filter(|it| it.is_unspecified() || it.is_multicast() || **it == Ipv4Addr::BROADCAST);
         flaws.extend(unusable.map(|address| CheckFlaw::UnusableBackup(self.name(), *address)));
         if self.alias().is_none() {
             let addresses = self.addresses();
@@ -171,6 +172,11 @@ impl Zone {
     /// The names with CHECK records, in canonical order.
     pub fn checked_names(&self) -> impl Iterator<Item = &Name> {
         self.checks.iter()
+    }
+
+    /// Those at or below a name.
+    pub fn checked_names_below<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Name> {
+        self.checks.from(name).take_while(|checked| checked.is_at_or_below(name))
     }
 }
 

@@ -269,6 +269,11 @@ impl<'z> NameEntry<'z> {
         self.get(rtype).is_some_and(|rrset| rrset.rdatas().any(|held| held == rdata))
     }
 
+    /// The number of names directly below this one.
+    pub fn child_count(self) -> usize {
+        self.children as usize
+    }
+
     /// Whether names exist below this one.
     pub fn has_children(self) -> bool {
         self.children > 0

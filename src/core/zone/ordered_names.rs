@@ -33,6 +33,12 @@ impl OrderedNames {
         self.chunks.iter().flat_map(|chunk| chunk.iter())
     }
 
+    /// The names from this one on.
+    pub(super) fn from<'a>(&'a self, first: &'a Name) -> impl Iterator<Item = &'a Name> {
+        let chunks = &self.chunks[self.chunk_of(first.as_wire()).unwrap_or(0)..];
+        chunks.iter().flat_map(move |chunk| &chunk[chunk.partition_point(|name| name < first)..])
+    }
+
     /// Adds or removes a name.
     pub(super) fn set(&mut self, name: &Name, present: bool) {
         if self.is_empty() && !present {

@@ -54,14 +54,13 @@ pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Ve
     Ok(warnings)
 }
 
-/// The addresses beside an alias that it can have produced: they have its TTL, and equal those of a target in the same zone.
+/// The addresses beside an alias that it can have produced: they have its TTL, and are among those of a target in the same zone.
 /// `alone` has only that zone, because the primary may have seen other versions of the others.
 fn transferred(zone: &Zone, alone: &ClusterSnapshot, alias: &Alias) -> BTreeSet<IpAddr> {
     let end = alias_end(alone, zone.origin(), alias);
     let fits = |family: &BTreeSet<IpAddr>| match &end {
-        AliasEnd::Inside(TargetLook::Own(all)) => {
-            all.iter().filter(|it| Some(it.is_ipv4()) == family.first().map(IpAddr::is_ipv4)).eq(family)
-        }
+        // A health check removes some. A target without addresses may be in a child zone that has no delegation.
+        AliasEnd::Inside(TargetLook::Own(all)) => all.is_empty() || family.is_subset(all),
         AliasEnd::Inside(_) => false,
         AliasEnd::Outside(_) => true,
     };

@@ -154,7 +154,12 @@ impl AliasFeature {
             Change::Add(record) if record.rtype == RecordType::ALIAS => Some(record.owner.clone()),
             _ => None,
         };
-        let added: BTreeSet<Name> = changes.filter_map(owner).collect();
+        let mut added: BTreeSet<Name> = changes.filter_map(owner).collect();
+        if !is_dry_run && applied.detail.as_ref().is_some_and(|detail| detail.created) {
+            added.extend(
+                self.cluster.zones.load().get(origin).iter().flat_map(|zone| zone.aliases()).map(|it| it.owner),
+            );
+        }
         let began = Instant::now();
         loop {
             let zones = self.cluster.zones.load().zones().clone();

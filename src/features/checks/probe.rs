@@ -101,7 +101,9 @@ async fn read_status(stream: impl AsyncRead + Unpin) -> Result<u16, ProbeFailure
     loop {
         line.clear();
         if header.read_until(b'\n', &mut line).await.unwrap_or(0) == 0 {
-            return Err(if header.limit() == 0 { ProbeFailure::NotHttp } else { ProbeFailure::Closed });
+            // As for curl, the end of the connection also ends the header.
+            let status = status.filter(|status| *status >= 200).ok_or(ProbeFailure::Closed);
+            return if header.limit() == 0 { Err(ProbeFailure::NotHttp) } else { status };
         }
         status = match (status, line.trim_ascii().is_empty()) {
             (None, false) => Some(status_in(&line).ok_or(ProbeFailure::NotHttp)?),
@@ -131,7 +133,8 @@ mod tests {
             ("\r\nHTTP/1.0 204\n\n", Ok(())),
             ("HTTP/1.1 103 Early Hints\r\nLink: </>\r\n\r\nHTTP/1.1 503 No\r\n\r\n", Err(ProbeFailure::Status(503))),
             ("HTTP/1.1 2000 OK\r\n\r\n", Err(ProbeFailure::NotHttp)),
-            ("HTTP/1.1 200 OK\r\nCut: of", Err(ProbeFailure::Closed)),
+            ("HTTP/1.1 200 OK\r\n", Ok(())),
+            ("HTTP/1.1 100 Continue\r\n", Err(ProbeFailure::Closed)),
             ("", Err(ProbeFailure::Closed)),
         ] {
             let server = tokio::io::join(response.as_bytes(), tokio::io::sink());

@@ -103,7 +103,9 @@ pub(crate) async fn declare(
     let held = apply_saves(&shared, &origin, wait.filter(|_| !dry_run)).await?;
     let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
     let applied = shared.deploy(&caller, command, patience).await?.map_err(refusal)?;
-    let aliases = shared.alias.await_aliases(&origin, &applied, dry_run).await;
+    // A client that does not wait may have many zones to deploy.
+    let aliases =
+        if wait.is_some() { shared.alias.await_aliases(&origin, &applied, dry_run).await } else { Vec::new() };
     let warnings = [unfit, shared.doubts(&origin, &applied), aliases]
         .into_iter()
         .flatten()

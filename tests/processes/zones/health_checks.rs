@@ -237,6 +237,10 @@ fn dynamic_updates_see_the_addresses_of_aliases_and_no_checks() {
         said(&run("nsupdate", &[text(&script)])).trim().to_owned()
     };
     assert_eq!(update("prereq nxrrset app.example.test A"), "update failed: YXRRSET");
+    assert_eq!(
+        update("update delete app.example.test A\nupdate add app.example.test 30 CNAME a."),
+        "update failed: REFUSED"
+    );
     assert_eq!(update(&format!("prereq yxrrset app.example.test A {ONE}\nupdate delete {WWW}")), "");
     cluster.await_answer(WWW, RecordType::A, &[]);
     assert!(!node.told(&["metrics"]).contains("check_name_up{"), "a check without effect raises no alert");
