@@ -78,6 +78,10 @@ pub struct Config {
     pub leases: Vec<PathBuf>,
     /// The networks of forwarders that may name the clients for whom they ask.
     pub forwarders: Vec<IpNet>,
+    /// The domain in which devices get names.
+    pub device_domain: Option<Name>,
+    /// The clients that may resolve. They get local names even without a resolver.
+    pub allow_resolve: Vec<IpNet>,
     /// The reply about a name that is blocked there.
     pub blocked: BlockedReply,
     /// Which queries of clients are kept.
@@ -322,12 +326,13 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let bgp = service::read_bgp(layers);
     let prefixes = layers.list(BGP_PREFIXES, Vec::new());
     let named_upstreams = layers.list(RESOLVER_UPSTREAMS, Vec::new());
-    let (resolver, trust_anchor) = read_resolver(layers, &dns, &named_upstreams, &data);
+    let (resolver, allow_resolve, trust_anchor) = read_resolver(layers, &dns, &named_upstreams, &data);
     let policies = layers.list(RESOLVER_POLICIES, vec![POLICY_ZONE.parse().expect("a name")]);
     let blocked = layers.one(RESOLVER_BLOCKED, BlockedReply::NoName);
     let time_zone = layers.one(RESOLVER_TIME_ZONE, TimeZone::default());
     let leases = layers.list(DEVICES_LEASES, USUAL_LEASE_FILES.map(PathBuf::from).to_vec());
     let forwarders = layers.list(DEVICES_FORWARDERS, Vec::new());
+    let device_domain = read_device_domain(layers);
     let queries = read_queries(layers, &data);
     let probe_networks = layers.list(CHECKS_NETWORKS, Vec::new());
     let (level, timeout) = (layers.one(UPDATE_WAIT, WaitFor::All), layers.one(UPDATE_TIMEOUT, Duration::from_secs(2)));
@@ -355,6 +360,8 @@ fn read(layers: &mut Layers<'_>) -> Config {
         time_zone,
         leases,
         forwarders,
+        device_domain,
+        allow_resolve,
         blocked,
         queries,
         probe_networks,
@@ -403,12 +410,23 @@ fn read_dns(layers: &mut Layers<'_>) -> DnsConfig {
     }
 }
 
+fn read_device_domain(layers: &mut Layers<'_>) -> Option<Name> {
+    let domain: Name = layers.maybe(DEVICES_DOMAIN)?;
+    if domain.is_root() || domain.is_wildcard() {
+        layers.blame(
+            DEVICES_DOMAIN,
+            format!("{domain} cannot have the names of devices; use a domain such as home.arpa"),
+        );
+    }
+    Some(domain)
+}
+
 fn read_resolver(
     layers: &mut Layers<'_>,
     dns: &DnsConfig,
     named: &[NamedUpstream],
     data: &Path,
-) -> (Option<ResolverSettings>, Option<PathBuf>) {
+) -> (Option<ResolverSettings>, Vec<IpNet>, Option<PathBuf>) {
     let order = layers.one(RESOLVER_ORDER, UpstreamOrder::default());
     let (routes, problems) = route::by_domain(&layers.list(RESOLVER_ROUTES, Vec::new()));
     problems.into_iter().for_each(|problem| layers.blame(RESOLVER_ROUTES, problem));
@@ -428,7 +446,7 @@ fn read_resolver(
         upstreams,
         order,
         routes,
-        allow,
+        allow: allow.clone(),
         cache_bytes: layers.one(RESOLVER_CACHE, Size(64 << 20)).0,
         no_ipv6: layers.one(RESOLVER_NO_IPV6, false),
         dns64: layers.maybe(RESOLVER_DNS64),
@@ -446,7 +464,7 @@ fn read_resolver(
     };
     // A node can start before the machine has a network, and then the system has no resolver yet.
     let settings = (!named.is_empty() || !settings.routes.is_empty()).then_some(settings);
-    (settings, trust_anchor.filter(|_| validate))
+    (settings, allow, trust_anchor.filter(|_| validate))
 }
 
 /// The upstreams that are meant. Those in `own` are this node itself, and are left out of the system's.

@@ -110,6 +110,7 @@ settings! {
     RESOLVER_TIME_ZONE "resolver.time-zone" live []: "The time zone of blocking schedules, such as Europe/Berlin.";
     DEVICES_LEASES "devices.leases" live ["it is a path on this machine"]: "DHCP lease files of dnsmasq and Kea, which identify the devices of clients. By default those in the usual places.";
     DEVICES_FORWARDERS "devices.forwarders" live []: "Networks of forwarders that are trusted to identify their clients, by EDNS Client Subnet (RFC 7871) or dnsmasq's add-mac.";
+    DEVICES_DOMAIN "devices.domain" live []: "The domain in which devices get the names that users or their DHCP leases gave them, such as home.arpa.";
     QUERIES_KEEP "queries.keep" live []: "The retention time of the query log, such as 7d, or off to disable it. `grapevine query list` searches the log.";
     QUERIES_SIZE "queries.size" live []: "The maximum size of the query log on each node. At the limit, the oldest queries are deleted.";
     QUERIES_DISK "queries.disk" live []: "Store the query log on disk, so that it survives a restart.";

@@ -18,6 +18,7 @@ pub mod dnssec;
 pub mod encryption;
 pub mod inquiry;
 pub mod jobs;
+pub mod local;
 pub mod master;
 pub mod membership;
 pub mod named_conf;

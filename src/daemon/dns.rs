@@ -12,6 +12,7 @@ use crate::cluster::{CATCH_UP_TIME, Cluster, Parts, has_zones};
 use crate::config::Config;
 use crate::features::devices::KnownDevices;
 use crate::features::secondary::NotifiedZones;
+use crate::local::LocalSettings;
 use crate::ports::{Published, StatusHandle};
 use crate::resolver::{ResolverSettings, ResolverSlot};
 use crate::serve::{
@@ -68,6 +69,8 @@ pub(super) fn accept_updates(config: &Config, servers: &LiveSettings, parts: &mu
 
 /// The server's description in answers.
 pub(super) fn server(name: &str, config: &Config) -> Arc<Server> {
+    let routed = config.resolver.iter().flat_map(|resolver| &resolver.routes).flat_map(|route| &route.domains);
+    let routes = Arc::new(routed.map(|domain| domain.as_wire().into()).collect());
     Arc::new(Server {
         nsid: name.to_owned(),
         version: concat!("grapevine ", env!("CARGO_PKG_VERSION")).to_owned(),
@@ -86,6 +89,7 @@ pub(super) fn server(name: &str, config: &Config) -> Arc<Server> {
         reverse_names: None,
         dns64: config.resolver.as_ref().and_then(|resolver| resolver.dns64),
         forwarders: config.forwarders.clone(),
+        local: LocalSettings { allow: config.allow_resolve.as_slice().into(), routes, devices: None },
     })
 }
 

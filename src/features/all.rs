@@ -16,6 +16,7 @@ const ALL: &[Registration] = &[
     register::<super::backup::BackupFeature>(),
     register::<super::blocking::BlockingFeature>(),
     register::<super::checks::ChecksFeature>(),
+    register::<super::local::LocalFeature>(),
     register::<super::console::ConsoleFeature>(),
     register::<super::devices::DevicesFeature>(),
     register::<super::dnssec::DnssecFeature>(),
@@ -135,7 +136,7 @@ mod tests {
     fn the_console_is_small_and_loads_nothing_from_elsewhere() {
         let files = console_files();
         let size: usize = files.iter().map(|file| file.text.len()).sum();
-        assert!(size < 216_000, "script and styles have {size} bytes");
+        assert!(size < 221_000, "script and styles have {size} bytes");
         let mut names = BTreeSet::new();
         for ConsoleFile { name, text, .. } in files {
             assert!(names.insert(name), "two features have a file {name}");

@@ -16,6 +16,7 @@ pub mod explain;
 pub mod history;
 pub mod import;
 pub mod jobs;
+pub mod local;
 pub mod members;
 pub mod powerdns;
 pub mod querylog;

@@ -114,6 +114,7 @@ fn server([first, second]: [u8; 2]) -> Server {
         dns64: if first & 32 != 0 { "64:ff9b::/96".parse().ok() } else { None },
         // Clients can then send the options by which forwarders name theirs.
         forwarders: vec!["::/0", "0.0.0.0/0"].into_iter().map(|all| all.parse().expect("a network")).collect(),
+        local: Default::default(),
     }
 }
 

@@ -5,6 +5,7 @@ use smallvec::SmallVec;
 use super::asker::Asker;
 use super::edns::ExtendedError;
 use super::interface::{Context, Resolves, Server, Transport};
+use super::local::local_match;
 use super::message::Message;
 use super::name_buf::NameBuf;
 use super::outcome::Deferred;
@@ -33,10 +34,16 @@ pub struct OwnPart {
     pub outside: Option<Box<[u8]>>,
 }
 
-/// Answers a question from the node's zones at the target of an alias. `None` if the target is not in them, or is
+/// Answers a question from the node's zones or local names at the target of an alias. `None` if the target is not in them, or is
 /// delegated to other servers. `target` is in wire form and lower case.
 pub fn follow(zones: &ClusterSnapshot, server: &Server, question: &Deferred, target: &[u8]) -> Option<OwnPart> {
-    zones.find(target).filter(|zone| !zone.is_hidden() && !zones.state().is_restricted(zone))?;
+    let is_own = match zones.find(target) {
+        Some(zone) => !zone.is_hidden() && !zones.state().is_restricted(zone),
+        None => local_match(zones, zones.state(), server, target).decides(question.rtype),
+    };
+    if !is_own {
+        return None;
+    }
     let part = data_for(zones, server, question, target, None);
     (part.outside.as_deref() != Some(target)).then_some(part)
 }
@@ -79,6 +86,8 @@ fn data_for<'z>(
         minimal_responses: true,
         rotate: server.rotate,
         dns64: server.dns64,
+        policies: server.policies.clone(),
+        local: server.local.clone(),
         resolves: Resolves::Everything,
         ..Server::default()
     };

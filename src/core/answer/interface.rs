@@ -9,6 +9,7 @@ use ipnet::IpNet;
 
 use super::{BlockedReply, Cookies, Policies};
 use crate::devices::ClientDevice;
+use crate::local::LocalSettings;
 use crate::net::{HardwareAddress, Nat64Prefix};
 use crate::zone::{Name, Zone};
 
@@ -42,6 +43,8 @@ pub struct Server {
     pub dns64: Option<Nat64Prefix>,
     /// The networks of forwarders that may name the clients for whom they ask.
     pub forwarders: Vec<IpNet>,
+    /// The node's own input for local names.
+    pub local: LocalSettings,
 }
 
 impl Server {
@@ -78,6 +81,7 @@ impl Default for Server {
             reverse_names: None,
             dns64: None,
             forwarders: Vec::new(),
+            local: LocalSettings::default(),
         }
     }
 }

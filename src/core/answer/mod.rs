@@ -11,6 +11,7 @@
 //!        ├─ transfer   AXFR, IXFR                                       RFC 5936, RFC 1995
 //!        └─ resolve    the algorithm of RFC 1034 §4.3.2
 //!           ├─ lookup      one name in one zone: exact, wildcard, delegation, DNAME, missing
+//!           ├─ local       local names and device names
 //!           ├─ denial      NSEC and NSEC3 proofs                        RFC 4035 §3.1.3, RFC 5155 §7.2
 //!           ├─ additional  addresses of the names in an RRset
 //!           └─ message     sections, compression, truncation
@@ -30,6 +31,7 @@ mod dispatch;
 mod edns;
 mod follow;
 mod interface;
+mod local;
 mod lookup;
 mod message;
 mod name_buf;
@@ -53,6 +55,7 @@ pub use dispatch::answer;
 pub use edns::padding;
 pub use follow::{AliasPolicy, OwnPart, follow, policy_of_alias};
 pub use interface::{Context, FindsDevices, Limited, NotYetKnown, Resolves, Server, TransferRights, Transport};
+pub use local::local_match;
 pub use named_client::{address_of, clients_named};
 pub use outcome::{Deferred, Outcome};
 pub use policies::{BlockedReply, Policies};

@@ -246,7 +246,7 @@ fn network_labels(client: IpAddr, prefix: u8) -> SmallVec<[u8; 64]> {
 
 /// The data at the name below the zone's origin, or else that of the closest wildcard above it. It goes down from the
 /// origin and ends at the first name that does not exist, because few lists have anything near a name.
-fn trigger<'z>(zone: &'z Zone, name: &[u8]) -> Option<NameEntry<'z>> {
+pub(super) fn trigger<'z>(zone: &'z Zone, name: &[u8]) -> Option<NameEntry<'z>> {
     let relative = name.len() - 1;
     let name = InZone::new(&name[..relative], zone)?;
     let (name, mut labels) = (name.wire(), Labels::NONE);

@@ -13,6 +13,7 @@ use super::asker::Asker;
 use super::denial;
 use super::edns::{Edns, ExtendedError};
 use super::interface::{Context, Resolves, TransferRights, Transport};
+use super::local::local_match;
 use super::lookup::{self, Found};
 use super::message::{FoundRrset, Full, Message, Section};
 use super::name_buf::{NameBuf, is_at_or_below};
@@ -22,6 +23,7 @@ use super::private_zones::{has_secret, may_be_private};
 use super::query::Question;
 use super::rcode::Rcode;
 use crate::cluster_state::ClusterState;
+use crate::local::LocalSource;
 use crate::zone::{MAX_NAME, Name, NameEntry, RecordType, Rrset, Zone, ZoneSet, serial_gt};
 
 /// The most CNAMEs and DNAMEs followed for one query. It is above the limits of Knot (5) and BIND (11), and low enough
@@ -153,14 +155,16 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                     self.message.push_records(Section::Answer, name.owner(), records).map(|()| true)
                 }
                 None if self.may_leave => Ok(false),
-                None => {
-                    self.message.set_error(Rcode::REFUSED, self.refusal);
-                    Ok(true)
-                }
+                None => self.answer_locally(&mut name).map(|is_local| {
+                    if !is_local {
+                        self.message.set_error(Rcode::REFUSED, self.refusal);
+                    }
+                    true
+                }),
             },
         };
         let remaining = match filled {
-            Ok(false) if self.may_leave => self.leave(&mut name),
+            Ok(false) => self.leave(&mut name),
             Ok(_) => Ok(Remaining::Nothing),
             Err(full) => Err(full),
         };
@@ -184,14 +188,21 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         self.state.is_restricted(zone).then_some(&**zone)
     }
 
-    /// The names in the node's zones that have the address of the question.
+    /// The names in the node's zones that have the address of the question, unless a local record overrides them.
     fn reverse_names(&self, name: &NameBuf<'q>) -> Option<Rrset<'a>> {
         let names = self.context.server.reverse_names.as_deref().filter(|_| self.rtype == RecordType::PTR)?;
-        names.get(name.lower())?.get(RecordType::PTR)
+        let ptr = names.get(name.lower())?.get(RecordType::PTR)?;
+        let local = local_match(self.zones, self.state, self.context.server, name.lower()).records;
+        (!self.sees_local_names() || !matches!(local, Some((LocalSource::Written, _)))).then_some(ptr)
     }
 
-    /// The name is outside the node's zones: applies the policy zones.
+    /// The name is outside the node's zones: applies local names, and then the policy zones.
     fn leave(&mut self, name: &mut NameBuf<'q>) -> Result<Remaining, Full> {
+        let is_local = self.answer_locally(name)?;
+        self.prove_wildcards()?;
+        if is_local || !self.may_leave {
+            return Ok(Remaining::Nothing);
+        }
         let (context, now_s, blocked) = (self.context, self.context.now_s, self.context.server.blocked);
         let asker = self.asker.get_or_insert_with(|| Asker::new(self.edns, context));
         let identified = asker.identify(context.devices);
@@ -243,10 +254,11 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             // The target can be in one of the node's zones. Policies do not apply to it again.
             NextStep::Follow { .. } => {
                 self.max_ttl = u32::MAX;
-                match self.zone_of_question(name) {
-                    Some(zone) if self.fill(zone, name)? => Ok(Remaining::Nothing),
-                    _ => Ok(Remaining::Resolve { name: name.written().into(), is_allowed: false, max_ttl: u32::MAX }),
-                }
+                let is_own = self.zone_of_question(name).map_or(Ok(false), |zone| self.fill(zone, name))?;
+                let is_complete = is_own || self.answer_locally(name)?;
+                self.prove_wildcards()?;
+                let rest = || Remaining::Resolve { name: name.written().into(), is_allowed: false, max_ttl: u32::MAX };
+                Ok(if is_complete { Remaining::Nothing } else { rest() })
             }
         }
     }
@@ -277,6 +289,9 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     /// Answers about a blocked name.
     fn block(&mut self, zone: &'z Zone, reply: BlockedReply, name: &NameBuf<'q>) -> Result<Remaining, Full> {
+        // NXDOMAIN would also deny the local records of other types.
+        let exists = || local_match(self.zones, self.state, self.context.server, name.lower()).exists;
+        let reply = if reply == BlockedReply::NoName && exists() { BlockedReply::NoData } else { reply };
         self.message.set_blocked(reply.rcode(), zone.origin());
         self.max_ttl = BlockedReply::MAX_TTL;
         match reply.address(self.rtype) {
@@ -291,23 +306,26 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     /// Fills the sections in their order. Returns whether the answer is complete, and does not lead to a name outside the
     /// node's zones.
-    fn fill(&mut self, zone: &'z Zone, name: &mut NameBuf<'q>) -> Result<bool, Full> {
+    pub(super) fn fill(&mut self, zone: &'z Zone, name: &mut NameBuf<'q>) -> Result<bool, Full> {
         let ending = self.answer(zone, name)?;
         let ending = match ending {
             // Clients that want recursion cannot follow a referral. They get the answer of the delegated zone.
             Ending::Referral { .. } if self.may_leave => Ending::Outside,
             ending => ending,
         };
-        let is_complete = !matches!(ending, Ending::Outside);
+        if matches!(ending, Ending::Outside) {
+            // Local names may continue the answer section, so the caller adds the proofs for wildcards.
+            return Ok(false);
+        }
         self.authority(ending, name)?;
         additional::add_glue(self.message)?;
         additional::add(self.message);
-        Ok(is_complete)
+        Ok(true)
     }
 
     /// The zone that answers the question: the closest one above the name. For DS at an apex it is the parent zone, if
     /// the node has it (RFC 4035 §3.1.4.1).
-    fn zone_of_question(&self, name: &NameBuf<'q>) -> Option<&'z Zone> {
+    pub(super) fn zone_of_question(&self, name: &NameBuf<'q>) -> Option<&'z Zone> {
         let zone = self.zone_of(name)?;
         let lower = name.lower();
         if self.rtype == RecordType::DS && lower.len() > 1 && zone.origin().as_wire() == lower {
@@ -379,6 +397,12 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             Found::Delegation { node, cut } => Ok(NextStep::End(Ending::Referral { zone, node, cut })),
             Found::Dname { node, owner } => self.substitute(zone, node, name, owner, hop),
             Found::Missing { encloser } => {
+                if self.context.server.local.devices.is_some()
+                    && let Some(has_type) = self.answer_device(zone, name)?
+                {
+                    let ending = if has_type { Ending::Answer(zone) } else { Ending::NoData { zone, encloser: None } };
+                    return Ok(NextStep::End(ending));
+                }
                 self.message.set_rcode(Rcode::NXDOMAIN);
                 Ok(NextStep::End(Ending::NoName { zone, encloser }))
             }
@@ -429,7 +453,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             name.set(target, self.message.rdata_of(alias_at));
             return Ok(NextStep::Follow { alias_at, endless: false });
         }
-        if self.translated(zone, node, name)? {
+        if self.translated(zone.signer().is_some(), node, name)? {
             return Ok(NextStep::End(Ending::Answer(zone)));
         }
         Ok(NextStep::End(Ending::NoData { zone, encloser }))
@@ -437,11 +461,16 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     /// Answers with translated IPv4 addresses, if a name has no others and the client may need them (RFC 6147). Returns whether
     /// there are some. Clients that validate a signed zone get its proof.
-    fn translated(&mut self, zone: &Zone, node: NameEntry<'_>, name: &NameBuf<'_>) -> Result<bool, Full> {
+    pub(super) fn translated(
+        &mut self,
+        has_signer: bool,
+        node: NameEntry<'_>,
+        name: &NameBuf<'_>,
+    ) -> Result<bool, Full> {
         let is_wanted = self.rtype == RecordType::AAAA && self.may_leave;
         let Some(prefix) = self.context.server.dns64.filter(|_| is_wanted) else { return Ok(false) };
         let Some(ipv4) = node.get(RecordType::A) else { return Ok(false) };
-        let is_signed = zone.signer().is_some() || node.signatures(RecordType::A).next().is_some();
+        let is_signed = has_signer || node.signatures(RecordType::A).next().is_some();
         if self.message.signatures() && is_signed {
             return Ok(false);
         }
@@ -518,11 +547,19 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 denial::of_name(self.message, zone, name.lower(), encloser)?;
             }
         }
-        for (zone, name, encloser) in &self.wildcards {
-            denial::of_closer_name(self.message, zone, name.lower(), *encloser)?;
-        }
+        self.prove_wildcards()?;
         if let Ending::Answer(zone) = ending {
             self.add_name_servers(zone);
+        }
+        Ok(())
+    }
+
+    /// Adds the proofs that no closer names exist than the wildcards in the answer (RFC 4035 §3.1.3.3).
+    #[inline]
+    fn prove_wildcards(&mut self) -> Result<(), Full> {
+        while !self.wildcards.is_empty() {
+            let (zone, name, encloser) = self.wildcards.remove(0);
+            denial::of_closer_name(self.message, zone, name.lower(), encloser)?;
         }
         Ok(())
     }

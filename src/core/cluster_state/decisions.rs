@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::access::{Access, EndedSessions, Revocations, Rule, TsigKey};
 use crate::blocking::ListFile;
 use crate::encryption::KeySealer;
+use crate::local::LocalNames;
 use crate::replica::{NoteKind, catalog_notes};
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::SettingLog;
@@ -18,6 +19,7 @@ use crate::zone::{Name, ZoneSet, catalog_name};
 pub struct Decisions {
     tables: Tables,
     access: Arc<Access>,
+    local: Arc<LocalNames>,
     /// Revocations that apply although the stored catalog does not have them yet.
     revoked: Revocations,
     silent: BTreeMap<Name, BTreeSet<u64>>,
@@ -27,14 +29,17 @@ pub struct Decisions {
 impl Decisions {
     /// Those of an empty catalog.
     pub(super) fn new(sealer: Arc<KeySealer>) -> Decisions {
-        let (access, revoked, silent, expired) = Default::default();
-        Decisions { tables: Tables::new(sealer), access, revoked, silent, expired }
+        let (access, local, revoked, silent, expired) = Default::default();
+        Decisions { tables: Tables::new(sealer), access, local, revoked, silent, expired }
     }
 
     /// Those in a later version of the zones, and whether they differ. The cost depends on what has changed.
     pub(super) fn after(&self, zones: &ZoneSet) -> (Decisions, bool) {
         let mut next = self.clone();
         let changed = next.tables.advance(zones.get(&catalog_name()));
+        if changed.iter().any(LocalNames::depends_on) {
+            Arc::make_mut(&mut next.local).update(&next.tables, &changed);
+        }
         next.silent.clear();
         for text in catalog_notes(zones, NoteKind::Silent) {
             let read = |(zone, since): (&str, &str)| Some((zone.parse().ok()?, since.parse().ok()?));
@@ -100,6 +105,11 @@ impl Decisions {
     /// The TSIG keys and the access rules, indexed for DNS requests.
     pub fn access(&self) -> &Arc<Access> {
         &self.access
+    }
+
+    /// The local names, indexed for queries.
+    pub fn local(&self) -> &LocalNames {
+        &self.local
     }
 
     /// The token with this hash of its secret.

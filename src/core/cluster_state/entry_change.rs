@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
+use crate::local::LocalEdit;
 use crate::replica::{EntryEdit, NoteKind, catalog_notes_of};
 use crate::secondary::MirroredZone;
 use crate::settings::ClusterSetting;
@@ -19,6 +20,8 @@ use crate::zone::{Change, Name, ZoneSet};
 pub enum EntryChange {
     /// Adds, replaces or removes rows of any kinds. The other variants depend on more than the presence of one row.
     Rows(Vec<RowChange>),
+    /// Edits local names.
+    Local(LocalEdit),
     /// Adds TSIG keys, unless they exist with other secrets.
     AddKeys(Vec<TsigKey>),
     /// Changes the scope or the password of a user. A field that is `None` stays as it is when the change is made.
@@ -170,6 +173,7 @@ impl EntryDraft<'_> {
     pub fn apply(&mut self, change: &EntryChange) -> Result<(), ChangeRefused> {
         match change {
             EntryChange::Rows(rows) => rows.iter().try_for_each(|row| self.change(row))?,
+            EntryChange::Local(edit) => self.edit_local(edit)?,
             EntryChange::AddKeys(keys) => self.add_keys(keys)?,
             EntryChange::ChangeUser { name, rights, hash } => {
                 let id = RowId { table: User::TABLE, key: User::key_of(name) };
@@ -239,6 +243,18 @@ impl EntryDraft<'_> {
 
     fn change(&mut self, change: &RowChange) -> Result<(), TableError> {
         self.notes.push(self.rows.change(change)?);
+        Ok(())
+    }
+
+    fn edit_local(&mut self, edit: &LocalEdit) -> Result<(), ChangeRefused> {
+        /// The most rows that the note lists.
+        const MAX_NOTED: usize = 20;
+        let rows = edit.row_changes(self.rows.tables())?;
+        let mut notes = rows.iter().map(|row| self.rows.change(row)).collect::<Result<Vec<_>, _>>()?;
+        notes.retain(|note| !note.is_empty());
+        let more = notes.len().saturating_sub(MAX_NOTED);
+        self.notes.extend(notes.into_iter().take(MAX_NOTED));
+        self.notes.extend((more > 0).then(|| format!("{more} more local names changed")));
         Ok(())
     }
 

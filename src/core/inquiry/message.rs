@@ -166,6 +166,8 @@ pub const SEVERAL_RECORDS: &str = "several-records";
 pub const ALIASES: &str = "aliases";
 /// The ability to derive zones from observations, and to run health checks.
 pub const OBSERVATIONS: &str = "observations";
+/// The ability to answer local names.
+pub const LOCAL_NAMES: &str = "local-names";
 /// The ability to sign zones.
 pub const SIGNING: &str = "signing";
 /// The member records all edits of a command as one change.

@@ -2,6 +2,7 @@
 
 use super::draft::TableError;
 use crate::blocking::BlockingRefusal;
+use crate::local::LocalRefusal;
 use crate::zone::Name;
 
 /// Why a change is refused. Nothing has changed.
@@ -13,6 +14,9 @@ pub enum ChangeRefused {
     /// The blocking configuration cannot be changed.
     #[error(transparent)]
     Blocking(Box<BlockingRefusal>),
+    /// The local names cannot be changed.
+    #[error(transparent)]
+    Local(#[from] LocalRefusal),
     /// A zone to mirror exists already.
     #[error("zone {0} exists already; delete it first, or choose another")]
     ZoneExists(Name),

@@ -6,6 +6,7 @@ use crate::access::{Rule, TsigKey};
 use crate::blocking::{Group, ListFile, ListRefresh, Pause, Subscription};
 use crate::devices::Device;
 use crate::dnssec::SigningKeys;
+use crate::local::{Lease, LocalDomain, LocalRecord};
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::{Setting, SettingChange};
 use crate::users::{Logout, Token, User};
@@ -17,8 +18,11 @@ pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<Format>(),
     Schema::of::<Group>(),
     Schema::of::<Irreversible>(),
+    Schema::of::<Lease>(),
     Schema::of::<ListFile>(),
     Schema::of::<ListRefresh>(),
+    Schema::of::<LocalDomain>(),
+    Schema::of::<LocalRecord>(),
     Schema::of::<Logout>(),
     Schema::of::<Pause>(),
     Schema::of::<Rule>(),

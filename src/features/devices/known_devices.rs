@@ -8,7 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use futures_util::future::BoxFuture;
 use hashbrown::{DefaultHashBuilder, HashMap};
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::timeout;
 
 use super::neighbour_lookup::NeighbourLookup;
@@ -39,6 +39,8 @@ pub struct KnownDevices {
     news: mpsc::Sender<Sighting>,
     /// The problems that limit device discovery, each with its remedy.
     problems: Mutex<HashMap<String, String>>,
+    /// The valid leases in this node's lease files. `None` until they are read.
+    pub(crate) leases: watch::Sender<Option<Arc<[Sighting]>>>,
 }
 
 /// An address, ready for queries.
@@ -87,6 +89,7 @@ impl KnownDevices {
             arrivals: Notify::new(),
             news,
             problems: Mutex::default(),
+            leases: watch::Sender::default(),
         };
         (known, for_members)
     }
@@ -97,6 +100,17 @@ impl KnownDevices {
 
     fn table(&self) -> MutexGuard<'_, DeviceTable> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The last reported address of a device in each family, except link-local ones. Earlier ones may have other users by now.
+    pub(crate) fn latest_addresses(&self, hardware: HardwareAddress) -> Vec<IpAddr> {
+        let table = self.table();
+        let is_ipv6 = |address: &IpAddr| matches!(address, IpAddr::V6(v6) if !v6.is_unicast_link_local());
+        let latest = |is_wanted: fn(&IpAddr) -> bool| {
+            let all = table.addresses_of(hardware).iter().copied().filter(is_wanted);
+            all.max_by_key(|address| (table.get(*address).map(|known| known.told_s), *address))
+        };
+        [IpAddr::is_ipv4, is_ipv6].into_iter().filter(|_| !table.is_shared(hardware)).filter_map(latest).collect()
     }
 
     /// Whether a client has sent a query from this address.

@@ -5,6 +5,7 @@ use std::io;
 use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -21,17 +22,46 @@ use crate::text::{shell_word, text_of};
 
 /// How often the files are polled.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// An unchanged file is read again after this many seconds, because its leases expire.
+const REREAD_S: u64 = 60;
+/// A lease ends when it is missing from this many polls. dnsmasq empties its file before it rewrites it.
+const MISSED_POLLS: u8 = 3;
 /// The maximum file size. A million leases need less.
 const MAX_BYTES: u64 = 256 << 20;
 
-/// The state of a file when it was read.
-type FileState = (u64, i64, i64, u64);
+/// The state of a file when it was read, and the period of [`REREAD_S`].
+type FileState = (u64, i64, i64, u64, u64);
 
 /// The result of reading a file.
 #[derive(Default)]
 struct ReadFile {
     state: Option<FileState>,
     known: HashSet<(IpAddr, Option<HardwareAddress>, Option<String>)>,
+}
+
+/// The leases of all files.
+#[derive(Default)]
+struct ValidLeases {
+    /// The states of the files at the last update.
+    states: Option<Vec<Option<FileState>>>,
+    /// Each lease with the number of polls that it was missing from.
+    leases: BTreeMap<IpAddr, (Sighting, u8)>,
+}
+
+impl ValidLeases {
+    /// Takes the result of a poll. Returns the leases if they may have changed.
+    fn update(&mut self, files: &BTreeMap<PathBuf, ReadFile>) -> Option<Arc<[Sighting]>> {
+        let before = self.states.replace(files.values().map(|file| file.state).collect());
+        if before == self.states && self.leases.values().all(|(_, missed)| *missed == 0) {
+            return None;
+        }
+        self.leases.values_mut().for_each(|(_, missed)| *missed += 1);
+        for (address, hardware, host) in files.values().flat_map(|file| &file.known).cloned() {
+            self.leases.insert(address, (Sighting { address, hardware, host, seen_s: 0 }, 0));
+        }
+        self.leases.retain(|_, (_, missed)| *missed < MISSED_POLLS);
+        Some(self.leases.values().map(|(lease, _)| lease.clone()).collect())
+    }
 }
 
 /// Reads the files whenever they change, until `stop` is cancelled.
@@ -42,6 +72,7 @@ pub(crate) async fn follow_leases(
 ) {
     let follow = async {
         let mut read = BTreeMap::<PathBuf, ReadFile>::new();
+        let mut valid = ValidLeases::default();
         loop {
             let paths = files.borrow_and_update().clone();
             read.retain(|path, _| {
@@ -65,6 +96,9 @@ pub(crate) async fn follow_leases(
                 devices.note_problem(&path.to_string_lossy(), problem);
                 read.insert(path, after);
             }
+            if let Some(leases) = valid.update(&read) {
+                devices.leases.send_replace(Some(leases));
+            }
             tokio::select! {
                 () = sleep(LOOK_EVERY) => {}
                 // Without a sender the settings stay.
@@ -82,7 +116,7 @@ fn is_absent(error: &io::Error) -> bool {
 /// Reads a file if it has changed. Returns the new leases.
 fn look(path: &Path, before: ReadFile) -> (ReadFile, Vec<Sighting>, Option<io::Error>) {
     let state = match path.metadata() {
-        Ok(found) => (found.ino(), found.mtime(), found.mtime_nsec(), found.size()),
+        Ok(found) => (found.ino(), found.mtime(), found.mtime_nsec(), found.size(), now_s() / REREAD_S),
         Err(error) => return (ReadFile { state: None, ..before }, Vec::new(), Some(error)),
     };
     if before.state == Some(state) {

@@ -17,8 +17,9 @@ use crate::cluster::{EditIndex, edits_of};
 use crate::features::alias::alias_addresses;
 use crate::features::checks::CheckReport;
 use crate::features::history::BlamedRecord;
+use crate::local::{LocalMatch, LocalSource};
 use crate::node::{Inspection, InspectionResult};
-use crate::observation::checked_end;
+use crate::observation::{checked_end, next_name};
 use crate::resolution::CachedAnswer;
 use crate::zone::{MAX_NAME, Name, RecordType, service_target};
 
@@ -125,7 +126,10 @@ pub(crate) async fn explain(
             if effect.is_some_and(|effect| effect != PolicyEffect::Allowed) {
                 break 'names;
             }
-            if names.is_empty() {
+            let local_target = |found: LocalMatch<'_>| found.decides(rtype).then(|| next_name(found.records?.1));
+            if let Some(target) = shared.answers.local_rules(&step.name, client, local_target) {
+                names = target.into_iter().collect();
+            } else if names.is_empty() {
                 names.extend(shared.aliases_of(&step.name, rtype));
             }
         }
@@ -154,6 +158,20 @@ impl From<OutsideStep> for ExplainStep {
         });
         ExplainStep { name, zone: None, serial: None, why, records: Vec::new(), rule, checks: Vec::new() }
     }
+}
+
+/// The local rule that answers a query, if one does.
+fn local_reason(name: &Name, rtype: RecordType, found: &LocalMatch<'_>) -> Option<String> {
+    if !found.decides(rtype) {
+        return None;
+    }
+    Some(match found.records {
+        Some((LocalSource::Written, entry)) => format!("the local name {} answers it", entry.name()),
+        Some((LocalSource::Reverse, _)) => "a local name has this address".to_owned(),
+        Some((LocalSource::Device, _)) => "it belongs to a device; see `grapevine local list`".to_owned(),
+        Some((LocalSource::Imported, entry)) => format!("the record {} answers it as a local name", entry.name()),
+        None => format!("{} is a local-only domain", Name::from_valid_wire(&name.as_wire()[found.only_from?..])),
+    })
 }
 
 /// The reason for a decision about a name, and the remedy if it is blocked.
@@ -288,6 +306,9 @@ impl ExplainFeature {
     ) -> OutsideStep {
         let place = if is_first { "no zone of this cluster has it" } else { "an alias leads here" };
         let answers = &self.answers;
+        if let Some(local) = answers.local_rules(&name, client, |found| local_reason(&name, rtype, &found)) {
+            return OutsideStep { name, why: format!("{place}, and {local}"), rule: None };
+        }
         let Some(resolver) = self.resolver.get() else {
             return OutsideStep { name, why: format!("{place}, and no upstream resolver is configured"), rule: None };
         };

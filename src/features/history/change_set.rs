@@ -25,6 +25,7 @@ use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, ForWhom, ListPurpose, POLICY_ZONE};
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::features::blocking::result_message;
+use crate::features::local::LocalRequest;
 use crate::node::{Applied, Command, Declare, Part, Together, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms};
 use crate::zone::{Name, RecordType, catalog_name};
@@ -74,6 +75,8 @@ pub enum OneChange {
     Group(GroupRequest),
     /// Names a device.
     Device(NameDevice),
+    /// Changes local names.
+    Local(LocalRequest),
     /// Changes a setting on all nodes.
     Setting(ChangeSetting),
     /// Adds an access rule.
@@ -239,6 +242,10 @@ impl HistoryFeature {
                 let checked = self.settings.check_setting(wanted, change.accept_loss, caller).await?;
                 warnings.extend(checked.warning);
                 return Ok(checked.entry.map(|change| Part::Decide(change.into())));
+            }
+            OneChange::Local(request) => {
+                self.permissions.check_right(caller, Needs::Admin, None)?;
+                return Ok(Some(Part::Decide(EntryChange::Local(self.local.edit(request, warnings).await?).into())));
             }
             OneChange::Rule(rule) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;

@@ -13,7 +13,7 @@ pub(crate) mod tables;
 pub(crate) mod undo;
 
 pub(crate) use change_set::CHANGE_TOGETHER;
-pub use change_set::{ChangeSet, ChangedSet, DeclareOne, NamesFor, OneChange};
+pub use change_set::{ChangeSet, ChangedSet, DeclareOne, EditOne, NamesFor, OneChange};
 pub(crate) use commands::blame::origin_of;
 pub use conflicts::CONFLICTS;
 pub use log::{BLAME, ZONE_LOG};

@@ -12,6 +12,7 @@ use crate::features::blocking::{BlockingFeature, EditGuard};
 use crate::features::devices::DevicesFeature;
 use crate::features::dnssec::DnssecFeature;
 use crate::features::encryption::UrlSealer;
+use crate::features::local::LocalFeature;
 use crate::features::settings::SettingsFeature;
 use crate::features::zones::ZonesFeature;
 
@@ -26,6 +27,7 @@ pub(crate) struct HistoryFeature {
     pub(super) blocking: Arc<BlockingFeature>,
     pub(super) devices: Arc<DevicesFeature>,
     pub(super) dnssec: Arc<DnssecFeature>,
+    pub(super) local: Arc<LocalFeature>,
     pub(super) settings: Arc<SettingsFeature>,
     pub(super) zones: Arc<ZonesFeature>,
 }
@@ -45,6 +47,7 @@ impl Component for HistoryFeature {
             blocking: parts.component(),
             devices: parts.component(),
             dnssec: parts.component(),
+            local: parts.component(),
             settings: parts.component(),
             zones: parts.component(),
         }

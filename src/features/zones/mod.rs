@@ -20,7 +20,9 @@ pub(crate) mod wait;
 pub(crate) use adopt::take_over;
 pub use adopt::{AdoptZone, Adopted};
 pub(crate) use commands::files::{ZoneFileArgs, include, origin_by_name, read};
-pub(crate) use commands::record::{exit_of, in_zone, level, outcome, person, print_edit, render_changes, unsettled};
+pub(crate) use commands::record::{
+    compose, exit_of, in_zone, level, outcome, person, print_edit, render_changes, unsettled,
+};
 pub(crate) use commands::wait::parse_timeout;
 pub use decide::decision_request;
 pub use declare::DeclareRequest;

@@ -217,6 +217,17 @@ impl Answer {
         Answer { error, is_withheld: true, ..message.unwrap_or_else(Answer::unreachable) }
     }
 
+    /// NODATA for a local name in wire form.
+    pub fn local_without_type(name: &[u8], rtype: RecordType) -> Answer {
+        let message = no_data(name, rtype.0, Ttl::from_secs(crate::local::DEFAULT_TTL));
+        message.and_then(Answer::local).unwrap_or_else(Answer::unreachable)
+    }
+
+    /// Whether it is NXDOMAIN, or REFUSED for lack of an upstream.
+    pub fn denies_name(&self) -> bool {
+        [Rcode::NXDOMAIN, Rcode::REFUSED].contains(&self.full.rcode())
+    }
+
     /// The first private address in it, if the whole answer counts.
     pub(super) fn private_address(&self) -> Option<IpAddr> {
         Message::from_slice(&self.full.message).ok().filter(|_| self.next.is_none()).and_then(private_address)

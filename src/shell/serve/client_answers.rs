@@ -5,9 +5,11 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
+use super::outside::OwnSources;
 use super::responder::Responder;
-use crate::answer::{Outcome, PolicyRule, Transport};
-use crate::zone::Name;
+use crate::answer::{Outcome, PolicyRule, Server, Transport, local_match};
+use crate::local::{LocalMatch, LocalSettings};
+use crate::zone::{Name, Zone};
 
 /// The answers of the node's own servers, without a query over the network. They are neither counted nor logged.
 #[derive(Clone, Debug)]
@@ -33,6 +35,32 @@ impl ClientAnswers {
     /// Whether names outside the node's zones are resolved for this client.
     pub fn may_resolve(&self, client: IpAddr) -> bool {
         self.0.rights(client).may_resolve
+    }
+
+    /// Uses these records of devices in all answers.
+    pub fn use_device_names(&self, names: Option<Arc<Zone>>) {
+        self.0.use_device_names(names);
+    }
+
+    /// Visits the local rules for a name. `None` if this client gets no local names.
+    pub fn local_rules<T>(
+        &self,
+        name: &Name,
+        client: Option<IpAddr>,
+        visit: impl FnOnce(LocalMatch<'_>) -> Option<T>,
+    ) -> Option<T> {
+        let now = self.0.now();
+        let OwnSources { zones, server } = now.sources();
+        let is_allowed = client.is_none_or(|client| server.local.allows(client));
+        is_allowed.then(|| local_match(zones, zones.state(), server, name.as_wire())).and_then(visit)
+    }
+
+    /// The owner of the local records that a name would have without any device names.
+    pub fn written_local_owner(&self, name: &Name) -> Option<Name> {
+        let now = self.0.now();
+        let OwnSources { zones, server } = now.sources();
+        let server = Server { local: LocalSettings { devices: None, ..server.local.clone() }, ..server.clone() };
+        local_match(zones, zones.state(), &server, name.as_wire()).records.map(|(_, entry)| entry.name())
     }
 
     /// Whether nothing is blocked for this client now.

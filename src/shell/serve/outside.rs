@@ -1,6 +1,6 @@
 //! Answers about names outside the node's zones, followed along their aliases.
 //!
-//! Each name on the way has one source: the node's zones if they have it, otherwise the upstreams of its route, otherwise
+//! Each name on the way has one source: the node's zones or local names if they have it, otherwise the upstreams of its route, otherwise
 //! the general ones. An answer counts up to the first alias whose target has another source, which is asked next.
 
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use smallvec::{SmallVec, smallvec};
 
-use crate::answer::{AliasPolicy, Blocked, Deferred, MAX_HOPS, OwnPart, Server, follow, policy_of_alias};
+use crate::answer::{AliasPolicy, Blocked, Deferred, MAX_HOPS, OwnPart, Server, follow, local_match, policy_of_alias};
 use crate::cluster_state::ClusterSnapshot;
 use crate::querylog::AnswerSource;
 use crate::resolver::{Answer, AnswerPart};
@@ -57,6 +57,7 @@ impl<'q> OutsidePath<'q> {
     /// Adds the resolver's answer to the last question. Returns the next one, if there is one.
     pub(super) fn add(&mut self, sources: &OwnSources<'_>, answer: Arc<Answer>) -> Option<Deferred> {
         let Some(turn) = self.turn(sources, &answer) else {
+            let answer = self.without_false_denial(sources, answer);
             self.parts.push(AnswerPart { answer, until: None });
             return None;
         };
@@ -81,6 +82,22 @@ impl<'q> OutsidePath<'q> {
                 self.add_own(part).and_then(|name| self.ask(name))
             }
         }
+    }
+
+    /// Replaces NXDOMAIN for a local name by NODATA. Clients would otherwise drop its local records too (RFC 8020).
+    fn without_false_denial(&mut self, sources: &OwnSources<'_>, answer: Arc<Answer>) -> Arc<Answer> {
+        if !answer.denies_name() {
+            return answer;
+        }
+        let asked = self.asked.last().unwrap_or(&self.question.name);
+        let name = answer.targets().last().unwrap_or(asked).to_ascii_lowercase();
+        if !local_match(sources.zones, sources.zones.state(), sources.server, &name).exists {
+            return answer;
+        }
+        if let Some(alias) = answer.targets().count().checked_sub(1) {
+            self.leave(answer, alias);
+        }
+        Arc::new(Answer::local_without_type(&name, self.question.rtype))
     }
 
     /// Adds data of the node. Returns the name outside that it leads to.

@@ -178,7 +178,7 @@ impl AnswerData {
     }
 
     /// The sources that come before the resolver.
-    fn sources(&self) -> OwnSources<'_> {
+    pub(super) fn sources(&self) -> OwnSources<'_> {
         OwnSources { zones: &self.zones, server: &self.policy.server }
     }
 }
@@ -245,6 +245,15 @@ impl Responder {
         });
     }
 
+    /// Uses these records of devices.
+    pub(super) fn use_device_names(&self, names: Option<Arc<Zone>>) {
+        self.policy.rcu(|policy| {
+            let mut policy = AnswerPolicy::clone(policy);
+            Arc::make_mut(&mut policy.server).local.devices.clone_from(&names);
+            policy
+        });
+    }
+
     /// The policy zones in use.
     pub(super) fn policies(&self) -> Policies {
         self.policy.load().server.policies.clone()
@@ -256,11 +265,15 @@ impl Responder {
     }
 
     /// Uses this configuration for answers from now on.
-    pub(super) fn change_policy(&self, config: &ServeConfig, mut server: Arc<Server>) {
-        let described = Arc::make_mut(&mut server);
-        described.reverse_names.clone_from(&self.policy.load().server.reverse_names);
+    pub(super) fn change_policy(&self, config: &ServeConfig, server: Arc<Server>) {
         let policy = AnswerPolicy::new(config, server, Some(&self.policy.load()));
-        self.policy.store(Arc::new(policy));
+        // Other tasks replace the generated names concurrently.
+        self.policy.rcu(|before| {
+            let mut server =
+                Server { reverse_names: before.server.reverse_names.clone(), ..Server::clone(&policy.server) };
+            server.local.devices.clone_from(&before.server.local.devices);
+            AnswerPolicy { server: Arc::new(server), ..policy.clone() }
+        });
         self.wants_reverse_names.send_replace(config.reverse_names);
     }
 

@@ -4,6 +4,7 @@ mod blocking;
 mod certificates;
 mod checks;
 mod controls;
+mod local;
 mod page;
 mod pictures;
 mod revocation;

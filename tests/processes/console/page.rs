@@ -13,8 +13,17 @@ use crate::support::harness::*;
 use super::{add_person, cluster_with_pages, page_of, type_password};
 
 /// The views.
-const VIEWS: [&str; 8] =
-    ["now", "zones", "zones/example.test.", "queries?client=127.0.0.17", "blocking", "changes", "cluster", "checks"];
+const VIEWS: [&str; 9] = [
+    "now",
+    "zones",
+    "zones/example.test.",
+    "queries?client=127.0.0.17",
+    "blocking",
+    "changes",
+    "cluster",
+    "checks",
+    "local",
+];
 /// How soon the page is usable on a processor that is six times slower, in milliseconds. It takes a third of that if no other test runs
 /// beside this one.
 const USABLE_MS: f64 = 3000.0;

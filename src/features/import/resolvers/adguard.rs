@@ -245,7 +245,10 @@ fn rewrite(entry: &Value, imported: &mut Imported) {
 /// Imports a DNS rewrite: an address, another name, or `A` and `AAAA` for the real addresses.
 fn answer(name: &str, to: &str, imported: &mut Imported) {
     match (to, to.parse::<IpAddr>(), to.parse::<Name>()) {
-        ("A" | "AAAA", ..) => imported.answer(name, REAL_ANSWER),
+        ("A" | "AAAA", ..) => {
+            imported.answer(name, REAL_ANSWER);
+            imported.forwarded.insert(name.trim_start_matches("*.").to_owned());
+        }
         (_, Ok(address), _) => imported.address(name, address),
         (_, _, Ok(target)) if !target.is_root() => imported.answer(name, &format!("CNAME {target}")),
         _ => imported.leave_out(format!("the answer {to:?} for {name:?}"), "a name gets an address or another name"),

@@ -207,8 +207,17 @@ impl Reader {
             };
         }
         match (server, upstream(server)) {
-            ("", _) => imported.closed.extend(domains.iter().map(|domain| (*domain).to_owned())),
-            ("#", _) => imported.leave_out(line, "names without a route go to resolver.upstreams"),
+            ("", _) => {
+                imported.closed.extend(domains.iter().copied().map(str::to_owned));
+                imported.local_only.extend(domains.iter().copied().map(str::to_owned));
+            }
+            ("#", _) => {
+                imported.forwarded.extend(domains.iter().copied().map(str::to_owned));
+                imported.leave_out(
+                    line,
+                    "it overrides local rules only; below a routed domain, give it a route of its own",
+                );
+            }
             (_, Some(server)) => {
                 imported
                     .add_to("resolver.routes", domains.iter().map(|domain| format!("{domain}.={server}")).collect());
@@ -384,7 +393,7 @@ strange=1
             None,
             &mut imported,
         );
-        let changes = format!("{:?}", imported.changes());
+        let changes = format!("{:?}", imported.changes(false));
         assert!(changes.contains("files.lan A 192.0.2.9"), "{changes}");
     }
 }

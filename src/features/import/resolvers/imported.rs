@@ -10,15 +10,16 @@ use icu_normalizer::DecomposingNormalizerBorrowed;
 use crate::blocking::{Subject, new_policy_zone};
 use crate::features::blocking::{GroupRequest, ListRequest};
 use crate::features::devices::NameDevice;
-use crate::features::history::{DeclareOne, NamesFor, OneChange};
+use crate::features::history::{DeclareOne, EditOne, NamesFor, OneChange};
 use crate::features::settings::ChangeSetting;
+use crate::features::zones::RecordVerb;
 use crate::master::render;
 use crate::net::reverse_zones;
 use crate::text::text_of;
 use crate::zone::Name;
 
-/// The policy zone for single names.
-const ZONE: &str = "imported.";
+/// The policy zone for exact-match rules. It also gets the local names while a member runs an earlier release.
+pub(super) const ZONE: &str = "imported.";
 /// The action for an exact-match block, without subdomains.
 pub(super) const BLOCKED: &str = "CNAME .";
 /// The PASSTHRU action, which overrides other policies.
@@ -75,6 +76,10 @@ pub(super) struct Imported {
     pub(super) names: BTreeMap<Name, Vec<String>>,
     /// Domains of which only the names above exist.
     pub(super) closed: BTreeSet<String>,
+    /// Those of them that are declared as local, not as blocked.
+    pub(super) local_only: BTreeSet<String>,
+    /// Domains that are resolved as usual, despite a rule for a domain above.
+    pub(super) forwarded: BTreeSet<String>,
     pub(super) zones: Vec<DeclareOne>,
     /// Each part of the configuration without an equivalent, and what to do instead.
     pub(super) left_out: Vec<(String, String)>,
@@ -231,24 +236,39 @@ impl Imported {
     /// Adjusts the rules so that clients get the same answers as before.
     pub(super) fn settle(&mut self) {
         self.close_domains();
+        self.open_forwarded_domains();
         self.follow_aliases();
     }
 
-    /// Converts the import to changes, dependencies first.
-    pub(super) fn changes(mut self) -> Vec<OneChange> {
+    /// Creates the policy zone, or replaces the imported names in an existing one.
+    fn policy_change(&self, has_zone: bool) -> OneChange {
+        let zone: Name = ZONE.parse().expect("a name");
+        let mut text = if has_zone { String::new() } else { text_of(&render(&new_policy_zone(&zone), None)) };
+        for (name, answers) in &self.names {
+            let name = name.to_string();
+            let (name, verb) = (name.trim_end_matches('.'), if has_zone { "add " } else { "" });
+            text.extend(has_zone.then(|| format!("remove {name}\n")));
+            text.extend(answers.iter().map(|answer| format!("{verb}{name} {answer}\n")));
+        }
+        match has_zone {
+            true => OneChange::Records(EditOne { zone, verb: RecordVerb::Batch, lines: text, ttl: None, expect: None }),
+            false => OneChange::Declare(DeclareOne {
+                zone,
+                content: text,
+                source: None,
+                prune: false,
+                may_shrink: true,
+                expect: None,
+            }),
+        }
+    }
+
+    /// Converts the import to changes, dependencies first. `has_zone` is whether the policy zone [`ZONE`] exists.
+    pub(super) fn changes(mut self, has_zone: bool) -> Vec<OneChange> {
         self.settle();
         let mut changes: Vec<OneChange> = self.zones.drain(..).map(OneChange::Declare).collect();
         if !self.names.is_empty() {
-            let zone: Name = ZONE.parse().expect("a name");
-            let mut content = text_of(&render(&new_policy_zone(&zone), None));
-            for (name, answers) in &self.names {
-                let name = name.to_string();
-                let name = name.trim_end_matches('.');
-                answers.iter().for_each(|answer| content.push_str(&format!("{name} {answer}\n")));
-            }
-            let (source, expect) = (None, None);
-            let declare = DeclareOne { zone, content, source, prune: false, may_shrink: true, expect };
-            changes.push(OneChange::Declare(declare));
+            changes.push(self.policy_change(has_zone));
             self.add_to("resolver.policies", vec![ZONE.to_owned()]);
         }
         changes.extend(self.settings.into_iter().map(OneChange::Setting));

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use crate::cli::{CommandFailure, ControlArgs, Exit, print, wrap};
 use crate::features::history::commands::change_set;
-use crate::features::history::{ChangeSet, DeclareOne};
-use crate::features::zones::{include, origin_by_name, read};
+use crate::features::history::{ChangeSet, DeclareOne, OneChange};
+use crate::features::local::LOCAL;
+use crate::features::zones::{ZONES, include, origin_by_name, read};
 use crate::master::{ZoneFile, render};
 use crate::node::WaitFor;
 use crate::text::{plural, text_of};
@@ -21,6 +22,7 @@ mod archive;
 mod dnsmasq;
 mod error;
 mod imported;
+mod local_names;
 mod pihole;
 mod technitium;
 mod unbound;
@@ -49,10 +51,14 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     let wrong = |problem: ImportError| CommandFailure::say(Exit::Usage, format_args!("{shown}: {problem}"));
     let bytes = read(&args.file)
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("cannot read {shown}: {error}")))?;
-    let imported = imported(&args.file, &bytes).map_err(wrong)?;
+    let mut imported = imported(&args.file, &bytes).map_err(wrong)?;
+    let has_zone = args.control.ask(ZONES)?.iter().any(|zone| zone.origin.to_string() == imported::ZONE);
+    // A node of an earlier release does not have this route.
+    let report = args.control.ask(LOCAL.call().maybe("limit", Some(0))).ok();
+    let local = report.filter(|report| report.old_member.is_none()).and_then(|_| imported.take_local_names());
     let left_out = imported.left_out.clone();
     let request = ChangeSet {
-        changes: imported.changes(),
+        changes: imported.changes(has_zone).into_iter().chain(local.map(OneChange::Local)).collect(),
         wait: WaitFor::All,
         timeout: Some(format!("{}s", SPREAD_TIME.as_secs())),
         dry_run: args.dry_run,

@@ -204,7 +204,8 @@ fn local_data(clause: &Clause, types: &BTreeMap<String, String>, imported: &mut 
 fn local_zones(types: &BTreeMap<String, String>, imported: &mut Imported) {
     for (domain, kind) in types {
         match &kind[..] {
-            "transparent" | "typetransparent" | "inform" | "nodefault" | "redirect" | "inform_redirect" => {}
+            "transparent" | "typetransparent" | "inform" => drop(imported.forwarded.insert(domain.clone())),
+            "nodefault" | "redirect" | "inform_redirect" => {}
             "static" | "always_nxdomain" | "refuse" | "always_refuse" | "deny" | "always_deny" | "inform_deny"
             | "block_a" => {
                 if imported.names.contains_key(&domain.parse().unwrap_or_else(|_| Name::root()))
@@ -213,10 +214,14 @@ fn local_zones(types: &BTreeMap<String, String>, imported: &mut Imported) {
                     imported.names.retain(|name, _| name.to_string().trim_end_matches('.') != domain);
                 }
                 imported.closed.insert(domain.clone());
+                imported.local_only.extend((kind == "static").then(|| domain.clone()));
             }
             "always_null" => ["A 0.0.0.0", "AAAA ::"].iter().for_each(|data| imported.domain(domain, data)),
             "always_nodata" => imported.domain(domain, "CNAME *."),
-            "always_transparent" => imported.domain(domain, super::imported::REAL_ANSWER),
+            "always_transparent" => {
+                imported.domain(domain, super::imported::REAL_ANSWER);
+                imported.forwarded.insert(domain.clone());
+            }
             _ => imported.leave_out(format!("local-zone: {domain} {kind}"), "there is no such kind of answer here"),
         }
     }

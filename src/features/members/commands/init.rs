@@ -155,7 +155,8 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
         None => format!("for the web console, enable [http] in {}", node.file.display()),
     };
     print(&format!(
-        "{} is ready for {} at {}; start the node with {}\nto add another machine, run `grapevine invite` here and `grapevine join {}` there\n{page}\n",
+        "{} is ready for {} at {}; start the node with {}\nto add another machine, run `grapevine invite` here and `grapevine join {}` there\n\
+         to give devices names, run `grapevine settings set devices.domain home.arpa`\n{page}\n",
         node.file.display(),
         node.name,
         node.address,

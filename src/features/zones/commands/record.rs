@@ -202,7 +202,7 @@ fn lines_of(bytes: &[u8]) -> Result<String, &'static str> {
 }
 
 /// Makes lines from the arguments: one line, or one for each datum if the type allows several.
-fn compose(words: &[String], verb: RecordVerb) -> String {
+pub(crate) fn compose(words: &[String], verb: RecordVerb) -> String {
     let is_type = |word: &String| !word.starts_with(|c: char| c.is_ascii_digit()) && !word.eq_ignore_ascii_case("IN");
     let at = words.iter().skip(1).position(is_type).map(|index| index + 1);
     let Some((at, rtype)) = at.and_then(|at| Some((at, words[at].parse::<RecordType>().ok()?))) else {

@@ -1,0 +1,114 @@
+//! Answers from local names. [`crate::local`] finds their rules.
+
+use smallvec::SmallVec;
+
+use super::interface::Server;
+use super::message::{Full, Section};
+use super::name_buf::NameBuf;
+use super::policy::{self, PolicyAction};
+use super::rcode::Rcode;
+use super::resolve::{MAX_HOPS, Resolution, beside_cname};
+use crate::cluster_state::ClusterState;
+use crate::local::{DEFAULT_TTL, LocalMatch, LocalSource};
+use crate::zone::{NameEntry, RecordType, Zone, ZoneSet};
+
+/// The policy zone that earlier releases imported local names into, in wire form.
+const IMPORTED: &[u8] = b"\x08imported\0";
+/// The SOA rdata of negative answers, without its last field (RFC 6303 §3).
+const SOA_START: &[u8] = b"\x09localhost\0\x06nobody\x07invalid\0\0\0\0\x01\0\0\x0e\x10\0\0\x04\xb0\0\x09\x3a\x80";
+
+/// The local rules for a name in wire form and lower case.
+pub fn local_match<'a>(zones: &'a ZoneSet, state: &'a ClusterState, server: &'a Server, name: &[u8]) -> LocalMatch<'a> {
+    let found = state.decisions().local().find(&server.local, name);
+    let Some(zone) = server.policies.configured(IMPORTED).and_then(|origin| zones.get(origin)) else { return found };
+    // Of two wildcards, the longer one is closer.
+    let closeness = |entry: NameEntry<'_>, suffix: usize| match entry.name().is_wildcard() {
+        true => entry.owner().len() - suffix,
+        false => usize::MAX,
+    };
+    let is_closer = |old: &NameEntry<'_>| {
+        found.records.is_none_or(|(source, new)| {
+            let (old, new) = (closeness(*old, IMPORTED.len()), closeness(new, 1));
+            old > new || old == new && source != LocalSource::Written
+        })
+    };
+    match policy::trigger(zone, name).filter(|entry| is_local_data(*entry)).filter(is_closer) {
+        Some(entry) => LocalMatch { records: Some((LocalSource::Imported, entry)), exists: true, ..found },
+        None => found,
+    }
+}
+
+/// Whether a rule of a policy zone is a local name, and not a way to block.
+fn is_local_data(entry: NameEntry<'_>) -> bool {
+    let is_garden = entry.get(RecordType::CNAME).is_some_and(|it| it.rdatas().any(|to| to.starts_with(b"\x01*")));
+    let is_null = entry.addresses().iter().any(std::net::IpAddr::is_unspecified);
+    matches!(policy::action(entry), PolicyAction::Data(_)) && !is_garden && !is_null
+}
+
+impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
+    /// Whether the client gets local names. Neither an upstream nor the RD bit is needed.
+    pub(super) fn sees_local_names(&self) -> bool {
+        let context = self.context;
+        self.may_leave || !self.any_class && (context.may_resolve || context.server.local.allows(context.client))
+    }
+
+    /// Answers a name outside the node's zones from local names, and follows their CNAMEs. Returns whether the answer is complete.
+    /// Otherwise `name` is left to resolve.
+    #[inline(never)]
+    pub(super) fn answer_locally(&mut self, name: &mut NameBuf<'q>) -> Result<bool, Full> {
+        let mut aliases = SmallVec::<[usize; MAX_HOPS]>::new();
+        while self.sees_local_names() {
+            let found = local_match(self.zones, self.state, self.context.server, name.lower());
+            if !found.decides(self.rtype) && (self.may_leave || found.records.is_none()) {
+                break;
+            }
+            if aliases.len() == MAX_HOPS || aliases.iter().any(|at| self.message.has_name_at(*at, name.lower())) {
+                self.message.set_rcode(Rcode::SERVFAIL);
+                return Ok(true);
+            }
+            self.message.set_authoritative();
+            let entry = found.records.map(|(_, entry)| entry);
+            if entry.map_or(Ok(false), |entry| self.local_records(entry, name))? {
+                return Ok(true);
+            }
+            let cname = entry.and_then(|entry| entry.get(RecordType::CNAME)).filter(|_| !beside_cname(self.rtype));
+            let Some((ttl, target)) = cname.and_then(|cname| Some((cname.ttl, cname.rdatas().next()?))) else {
+                return self.deny_locally(&found, name).map(|()| true);
+            };
+            aliases.push(self.message.len());
+            self.message.push_records(Section::Answer, name.owner(), [(RecordType::CNAME, ttl, target)])?;
+            *name = NameBuf::copied(target);
+            match self.zone_of_question(name) {
+                Some(zone) if self.state.is_restricted(zone) || self.fill(zone, name)? => return Ok(true),
+                _ => {}
+            }
+        }
+        Ok(!aliases.is_empty() && !self.may_leave)
+    }
+
+    /// Answers with a device's records for a name that one of the node's zones lacks. Returns whether there are some of the type,
+    /// or `None` if no device has the name.
+    #[cold]
+    pub(super) fn answer_device(&mut self, zone: &Zone, name: &NameBuf<'q>) -> Result<Option<bool>, Full> {
+        let is_seen = self.sees_local_names() && !zone.is_signed() && zone.signer().is_none();
+        let entry = self.context.server.local.devices.as_ref().filter(|_| is_seen).and_then(|it| it.get(name.lower()));
+        entry.map(|entry| self.local_records(entry, name)).transpose()
+    }
+
+    /// Writes the records of the queried type. Returns whether there are some.
+    fn local_records(&mut self, entry: NameEntry<'_>, name: &NameBuf<'q>) -> Result<bool, Full> {
+        let rrset = if self.rtype == RecordType::ANY { entry.rrsets().next() } else { entry.get(self.rtype) };
+        let Some(rrset) = rrset else { return self.translated(false, entry, name) };
+        let records = rrset.rdatas().map(|rdata| (rrset.rtype, rrset.ttl, rdata));
+        self.message.push_records(Section::Answer, name.owner(), records).map(|()| true)
+    }
+
+    fn deny_locally(&mut self, found: &LocalMatch<'_>, name: &NameBuf<'q>) -> Result<(), Full> {
+        if !found.exists {
+            self.message.set_rcode(Rcode::NXDOMAIN);
+        }
+        let soa: SmallVec<[u8; 64]> = SOA_START.iter().copied().chain(DEFAULT_TTL.to_be_bytes()).collect();
+        let owner = &name.lower()[found.only_from.unwrap_or(0)..];
+        self.message.push_records(Section::Authority, owner.into(), [(RecordType::SOA, DEFAULT_TTL, &soa[..])])
+    }
+}

@@ -1,0 +1,102 @@
+//! The local records and domain rules, prepared for queries. An update costs as much as its change.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use rpds::{RedBlackTreeMapSync as Map, RedBlackTreeSetSync as Set};
+
+use super::table::{DEFAULT_TTL, DomainMode, LocalDomain, LocalRecord};
+use crate::net::reverse_zones;
+use crate::tables::{RowId, Tables};
+use crate::zone::{Name, Rdata, Record, RecordType, RrsetBuf, Soa, Zone};
+
+/// See the module.
+#[derive(Clone, Debug)]
+pub struct LocalNames {
+    pub(super) records: Zone,
+    /// The generated PTR records. Each address has the first of its names.
+    pub(super) reverse: Zone,
+    names_by_address: Set<(IpAddr, Name)>,
+    /// By domain in wire form.
+    pub(super) domains: Map<Box<[u8]>, DomainMode>,
+    conflicts: Set<Name>,
+}
+
+impl Default for LocalNames {
+    fn default() -> LocalNames {
+        let (names_by_address, domains, conflicts) = Default::default();
+        LocalNames { records: empty_zone(), reverse: empty_zone(), names_by_address, domains, conflicts }
+    }
+}
+
+impl LocalNames {
+    /// Whether a change of this row needs an update.
+    pub(crate) fn depends_on(id: &RowId) -> bool {
+        id.schema().is::<LocalRecord>() || id.schema().is::<LocalDomain>()
+    }
+
+    /// Follows the tables after these rows have changed.
+    pub(crate) fn update(&mut self, tables: &Tables, changed: &BTreeSet<RowId>) {
+        let keys = changed.iter().filter(|id| LocalNames::depends_on(id));
+        let names: BTreeSet<Name> = keys.filter_map(|id| id.key.split(' ').next()?.parse().ok()).collect();
+        for name in names.iter().filter(|name| !name.is_root()) {
+            match tables.get::<LocalDomain>(&name.to_string()) {
+                Some(domain) => self.domains.insert_mut(name.as_wire().into(), domain.mode),
+                None => drop(self.domains.remove_mut(name.as_wire())),
+            }
+            let rows = tables.with_prefix::<LocalRecord>(&format!("{name} "));
+            self.set(name, rows.iter().filter_map(|row| row.record()).collect());
+        }
+    }
+
+    /// The names at which concurrent edits have left a CNAME beside another record. Other types win, and then the first CNAME.
+    pub fn conflicts(&self) -> impl Iterator<Item = &Name> {
+        self.conflicts.iter()
+    }
+
+    fn set(&mut self, name: &Name, mut records: Vec<Record>) {
+        self.conflicts.remove_mut(name);
+        records.sort_by_key(|record| record.rtype == RecordType::CNAME);
+        if let Some(cname) = records.iter().position(|it| it.rtype == RecordType::CNAME).filter(|_| records.len() > 1) {
+            records.truncate(cname.max(1));
+            self.conflicts.insert_mut(name.clone());
+        }
+        let addresses = |zone: &Zone| zone.get(name.as_wire()).map(|entry| entry.addresses()).unwrap_or_default();
+        let before = addresses(&self.records);
+        self.records.set(name, rrsets(&records));
+        let has_ptr = |address: &IpAddr| !name.is_wildcard() && !address.is_loopback() && !address.is_unspecified();
+        for address in (&before ^ &addresses(&self.records)).into_iter().filter(has_ptr) {
+            let entry = (address, name.clone());
+            if !self.names_by_address.remove_mut(&entry) {
+                self.names_by_address.insert_mut(entry);
+            }
+            let first = self.names_by_address.range((address, Name::root())..).next();
+            set_ptr(&mut self.reverse, address, first.filter(|(of, _)| *of == address).map(|(_, name)| name));
+        }
+    }
+}
+
+/// A zone for names in any domain. Its apex is never answered.
+pub(super) fn empty_zone() -> Zone {
+    let [mname, rname] = [(); 2].map(|()| Rdata::new([0].as_slice()));
+    Zone::new(Name::root(), Soa { ttl: 0, mname, rname, serial: 0, refresh: 0, retry: 0, expire: 0, minimum: 0 }, 0)
+}
+
+/// Groups the records of one name by type. Each RRset has its lowest TTL.
+pub(super) fn rrsets(records: &[Record]) -> Vec<RrsetBuf> {
+    let mut by_type = BTreeMap::<RecordType, (u32, Vec<&Rdata>)>::new();
+    for record in records {
+        let (ttl, rdatas) = by_type.entry(record.rtype).or_insert((record.ttl, Vec::new()));
+        *ttl = record.ttl.min(*ttl);
+        rdatas.push(&record.rdata);
+    }
+    by_type.into_iter().map(|(rtype, (ttl, rdatas))| RrsetBuf::new(rtype, ttl, rdatas)).collect()
+}
+
+/// Sets or removes the PTR record of an address.
+pub(super) fn set_ptr(zone: &mut Zone, address: IpAddr, name: Option<&Name>) {
+    let ptr = |name: &Name| RrsetBuf::new(RecordType::PTR, DEFAULT_TTL, [&Rdata::new(name.as_wire())]);
+    for owner in reverse_zones(address.into()) {
+        zone.set(&owner, name.map(ptr).into_iter().collect());
+    }
+}

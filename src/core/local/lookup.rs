@@ -1,0 +1,108 @@
+//! Finds the closest rule for a name among local records, domain rules and routes. All names are in wire form and lower case.
+
+use std::collections::HashSet;
+use std::iter::successors;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use ipnet::IpNet;
+use smallvec::SmallVec;
+
+use super::index::LocalNames;
+use super::table::DomainMode;
+use crate::zone::{MAX_NAME, NameEntry, RecordType, WILDCARD, Zone, wire_parent};
+
+/// The types that lead to a server. If one is local, a public record of another must not lead around it.
+const ADDRESS_FAMILY: [RecordType; 3] = [RecordType::A, RecordType::AAAA, RecordType::HTTPS];
+
+/// The node's own input for local names.
+#[derive(Clone, Debug, Default)]
+pub struct LocalSettings {
+    /// The setting `resolver.allow`, which also applies to a node without upstreams.
+    pub allow: Arc<[IpNet]>,
+    /// The domains in `resolver.routes`.
+    pub routes: Arc<HashSet<Box<[u8]>>>,
+    /// The records of devices, see [`super::device_zone`].
+    pub devices: Option<Arc<Zone>>,
+}
+
+/// The origin of local records.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LocalSource {
+    /// A user or an import has written them.
+    Written,
+    /// It is the PTR record for the address of a written name.
+    Reverse,
+    /// They belong to a device.
+    Device,
+    /// They are in the policy zone that earlier releases imported local names into.
+    Imported,
+}
+
+/// The local rules that apply to a name.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct LocalMatch<'a> {
+    /// Its records, or those of its wildcard.
+    pub records: Option<(LocalSource, NameEntry<'a>)>,
+    /// The offset in the name of its local-only domain, unless a closer rule forwards it.
+    pub only_from: Option<usize>,
+    /// Whether the name exists, at least as an empty non-terminal (RFC 8020).
+    pub exists: bool,
+}
+
+impl LocalMatch<'_> {
+    /// Whether queries for this type are answered without an upstream, with records or negatively.
+    pub fn decides(&self, rtype: RecordType) -> bool {
+        let has = |rtype| self.records.is_some_and(|(_, entry)| entry.get(rtype).is_some());
+        match (self.records, rtype) {
+            // Validating clients need the parent's proof that the domain is unsigned (RFC 8375 §4).
+            (_, RecordType::DS) if self.only_from == Some(0) => false,
+            _ if self.only_from.is_some() || has(rtype) || has(RecordType::CNAME) => true,
+            (Some((LocalSource::Imported, _)), _) | (Some(_), RecordType::ANY | RecordType::CNAME) => true,
+            _ => ADDRESS_FAMILY.contains(&rtype) && ADDRESS_FAMILY.into_iter().any(has),
+        }
+    }
+}
+
+impl LocalSettings {
+    /// Whether a client gets local names.
+    pub fn allows(&self, client: IpAddr) -> bool {
+        self.allow.iter().any(|network| network.contains(&client))
+    }
+}
+
+impl LocalNames {
+    /// The rules for a name. A wildcard covers all names below its parent, also those below other local names.
+    pub fn find<'a>(&'a self, settings: &'a LocalSettings, name: &[u8]) -> LocalMatch<'a> {
+        let mut found = LocalMatch::default();
+        let has_records = self.records.name_count() > 1;
+        if name.len() == 1 || !has_records && self.domains.is_empty() && settings.devices.is_none() {
+            return found;
+        }
+        let written = [(LocalSource::Written, &self.records), (LocalSource::Reverse, &self.reverse)];
+        for (source, zone) in written.into_iter().chain(settings.devices.as_deref().map(|it| (LocalSource::Device, it)))
+        {
+            let entry = zone.get(name);
+            found.exists |= entry.is_some();
+            found.records = found.records.or(entry.filter(has_data).map(|entry| (source, entry)));
+        }
+        for domain in successors(Some(name), |name| wire_parent(name)).take_while(|domain| domain.len() > 1) {
+            let offset = name.len() - domain.len();
+            if offset > 0 && found.records.is_none() && self.records.has_wildcards() {
+                let wildcard: SmallVec<[u8; MAX_NAME]> = WILDCARD.iter().chain(domain).copied().collect();
+                found.records = self.records.get(&wildcard).filter(has_data).map(|it| (LocalSource::Written, it));
+            }
+            let route = settings.routes.contains(domain).then_some(&DomainMode::Forward);
+            if let Some(mode) = route.or(self.domains.get(domain)) {
+                found.only_from = (*mode == DomainMode::LocalOnly).then_some(offset);
+                break;
+            }
+        }
+        found.exists |= found.records.is_some() || found.only_from == Some(0);
+        found
+    }
+}
+
+fn has_data(entry: &NameEntry<'_>) -> bool {
+    entry.rrsets().next().is_some()
+}

@@ -1,0 +1,18 @@
+//! Local names: records for names outside the cluster's zones, local-only domains, and the names of devices.
+//!
+//! They are answered before blocking and without an upstream, and only to clients that may resolve. `table` has the replicated rows,
+//! `edit` changes them, `index` prepares them for queries, and `lookup` finds the closest rule. `device_names` assigns names to devices.
+
+mod device_names;
+mod edit;
+mod index;
+mod lookup;
+mod table;
+#[cfg(test)]
+mod tests;
+
+pub use device_names::{DeviceName, NameRefusal, assign_device_names, device_zone, lease_changes};
+pub use edit::{LocalEdit, LocalRefusal, is_local_type};
+pub use index::LocalNames;
+pub use lookup::{LocalMatch, LocalSettings, LocalSource};
+pub use table::{DEFAULT_TTL, DomainMode, Lease, LocalDomain, LocalRecord};

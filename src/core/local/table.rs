@@ -1,0 +1,129 @@
+//! The replicated rows of local names.
+
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::master::{parse_rdata, rdata_to_text};
+use crate::tables::{Field, Kind, Permission, Role};
+use crate::zone::rdata::canonical;
+use crate::zone::{Name, Record, RecordKey, RecordType};
+
+/// The TTL in seconds of records without one, of device names and of negative answers.
+pub const DEFAULT_TTL: u32 = 60;
+
+/// One record. Each has its own row, so concurrent additions to a name all survive.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct LocalRecord {
+    /// The owner, which can be a wildcard.
+    pub name: Name,
+    /// The type and the data as in a zone file, such as `A 192.168.1.9`.
+    pub data: String,
+    /// The TTL in seconds.
+    pub ttl: u32,
+}
+
+impl LocalRecord {
+    pub(super) fn new(RecordKey { owner, rtype, rdata }: &RecordKey, ttl: u32) -> LocalRecord {
+        let data = format!("{rtype} {}", rdata_to_text(*rtype, &canonical(*rtype, rdata.as_wire())));
+        LocalRecord { name: owner.clone(), data, ttl }
+    }
+
+    /// The parsed record. `None` if the data is invalid, or has a type that only a later release knows.
+    pub fn record(&self) -> Option<Record> {
+        let (rtype, data) = self.data.split_once(' ')?;
+        let rtype: RecordType = rtype.parse().ok()?;
+        Some(Record {
+            owner: self.name.clone(),
+            rtype,
+            ttl: self.ttl,
+            rdata: parse_rdata(rtype, data, &Name::root()).ok()?,
+        })
+    }
+}
+
+impl Kind for LocalRecord {
+    const TABLE: &str = "local-record";
+    const NOUN: &str = "local name";
+    const ROLE: Role = Role::Configuration;
+    const READ_BY: Permission = Permission::Read;
+    const FIELDS: &[Field] = &[Field::latest("name"), Field::latest("data"), Field::highest("ttl")];
+
+    fn key(&self) -> String {
+        format!("{} {}", self.name, self.data)
+    }
+}
+
+/// A rule for a domain and all names below it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LocalDomain {
+    /// The domain.
+    pub name: Name,
+    /// The treatment of its names without local records.
+    pub mode: DomainMode,
+}
+
+/// The treatment of a domain's names that have no local records.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DomainMode {
+    /// They do not exist, and are never forwarded.
+    LocalOnly,
+    /// They are resolved as usual, despite a local wildcard or a local-only domain above.
+    Forward,
+}
+
+impl DomainMode {
+    /// Its name in output.
+    pub fn name(self) -> &'static str {
+        match self {
+            DomainMode::LocalOnly => "local-only",
+            DomainMode::Forward => "forward",
+        }
+    }
+}
+
+impl Kind for LocalDomain {
+    const TABLE: &str = "local-domain";
+    const NOUN: &str = "local domain";
+    const ROLE: Role = Role::Configuration;
+    const READ_BY: Permission = Permission::Read;
+    const FIELDS: &[Field] = &[Field::latest("name"), Field::latest("mode")];
+
+    fn key(&self) -> String {
+        self.name.to_string()
+    }
+}
+
+/// A valid DHCP lease in a node's lease files. It is replicated so that all nodes assign the same names, also after a restart.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Lease {
+    /// The node that has read it.
+    pub node: String,
+    /// The leased address.
+    pub address: IpAddr,
+    /// The client's MAC address. Empty if the lease has none.
+    pub hardware: String,
+    /// The first label of the client's host name, in lower case. Empty if it has none.
+    pub host: String,
+    /// Since when the client has claimed that host name, in seconds since 1970.
+    pub since_s: u64,
+}
+
+impl Kind for Lease {
+    const TABLE: &str = "lease";
+    const NOUN: &str = "lease";
+    const ROLE: Role = Role::Internal;
+    const FIELDS: &[Field] = &[
+        Field::latest("node"),
+        Field::latest("address"),
+        Field::latest("hardware"),
+        Field::latest("host"),
+        Field::latest("since_s"),
+    ];
+
+    fn key(&self) -> String {
+        format!("{} {}", self.node, self.address)
+    }
+}

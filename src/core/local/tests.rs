@@ -1,0 +1,55 @@
+//! The rules for the names of devices. Tests with real nodes check the answers against a model.
+
+use super::*;
+use crate::devices::Sighting;
+use crate::net::HardwareAddress;
+
+fn sighting(client: u8, address: u8, host: &str) -> Sighting {
+    let hardware = Some(HardwareAddress([0, 0, 0x5e, 0, 0x53, client]));
+    Sighting { address: [10, 0, 0, address].into(), hardware, host: Some(host.to_owned()), seen_s: 0 }
+}
+
+/// The rows that a node writes for its leases.
+fn written(stored: &[Lease], current: &[Sighting], now_s: u64) -> Vec<Lease> {
+    let changes = lease_changes(&Vec::from_iter(stored), ("ns1", current), |_| true, now_s);
+    changes.iter().filter_map(|change| change.written()).collect()
+}
+
+fn assigned(leases: &[Lease]) -> Vec<DeviceName> {
+    assign_device_names(&"lan".parse().expect("a name"), (&[], &Vec::from_iter(leases)), |_| Vec::new(), |_, _| None)
+}
+
+#[test]
+fn a_lease_gets_one_plain_label_or_none() {
+    let (invalid, reserved) = (Err(NameRefusal::Invalid), Err(NameRefusal::Reserved));
+    for (host, expected) in [
+        ("ESP_1a", Ok("esp_1a")),
+        ("pc.bank.example.", Ok("pc")),
+        ("WPAD.lan", reserved),
+        ("isatap", reserved),
+        ("*.x", invalid),
+        ("_ldap", invalid),
+        ("a\nb <i>\\046", invalid),
+        (&"x".repeat(300), invalid),
+    ] {
+        let name = assigned(&written(&[], &[sighting(1, 1, host)], 0)).remove(0);
+        assert_eq!(name.refusal.map_or(Ok(name.host.as_str()), Err), expected, "{host}");
+        assert!(name.host.len() <= 64 && !name.host.contains(['\n', '<']));
+    }
+}
+
+#[test]
+fn the_first_claim_outlasts_a_new_address_and_a_clock_that_goes_back() {
+    let first = written(&[], &[sighting(2, 2, "pc")], 100);
+    assert!(lease_changes(&[&first[0]], ("ns1", &[sighting(2, 2, "pc")]), |_| true, 200).is_empty());
+    let names = assigned(&written(&first, &[sighting(1, 1, "pc"), sighting(2, 3, "pc")], 50));
+    assert_eq!(names[0].addresses, [[10, 0, 0, 3].into()].into());
+    assert_eq!([names[0].refusal, names[1].refusal], [None, Some(NameRefusal::Taken)]);
+}
+
+#[test]
+fn only_the_leases_of_former_members_are_removed_by_others() {
+    let stored = written(&[], &[sighting(1, 1, "pc")], 0);
+    let removals = |is_member| lease_changes(&[&stored[0]], ("ns2", &[]), |_| is_member, 0).len();
+    assert_eq!([removals(true), removals(false)], [0, 1]);
+}

@@ -1,0 +1,44 @@
+//! Registers local names.
+
+use std::sync::Arc;
+
+use super::jobs::{DeviceNamesJob, LeaseJob};
+use super::state::LocalFeature;
+use super::{commands, handlers};
+use crate::admin::Needs::PolicyReader;
+use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
+use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::features::console::{ConsoleFile, console_file};
+
+impl Feature for LocalFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![on(handlers::LOCAL, PolicyReader, handlers::list).query::<handlers::LocalQuery>()]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![CommandSpec::subcommands("local", commands::run).group(HelpGroup::Resolver)]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![console_file!("local.js").view(80, "Local", None)]
+    }
+
+    fn start(self: Arc<Self>, config: &Config, _: &mut Parts, tasks: &mut Tasks) {
+        self.reconfigure(config);
+        // The stored leases are answered from the first query on.
+        self.assign_names();
+        tasks.spawn_job(LeaseJob(Arc::clone(&self)));
+        tasks.spawn_job(DeviceNamesJob(self));
+    }
+
+    fn reconfigure(&self, config: &Config) {
+        self.domain.send_replace(config.device_domain.clone());
+    }
+
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
+        notices.restricted.extend(self.warnings());
+    }
+}

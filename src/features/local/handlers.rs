@@ -1,0 +1,178 @@
+//! The list of local names, and their part of a change set.
+
+use std::collections::BTreeSet;
+
+use axum::Json;
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use super::state::{Ctx, LocalFeature};
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiError, Caller, Needs};
+use crate::cluster::blocking;
+use crate::features::zones::{RecordVerb, RecordsRequest};
+use crate::inquiry::LOCAL_NAMES;
+use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalRecord, NameRefusal};
+use crate::node::NodeStatus;
+use crate::observation::OwnName;
+use crate::zone::{Change, Name, ZoneSet};
+
+/// The most records and domains that one change adds. Other edits of the node wait for it.
+pub(crate) const MAX_RECORDS: usize = 20_000;
+/// The most warnings of one kind.
+const MAX_WARNINGS: usize = 10;
+
+/// A change of local names.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct LocalRequest {
+    /// The action for the lines.
+    pub verb: RecordVerb,
+    /// Records as in a zone file. All names are absolute.
+    pub lines: String,
+    /// The TTL in seconds for records without one. The default is that of their RRset, or 60.
+    pub ttl: Option<u32>,
+    /// The domain rules to add or change.
+    pub domains: Vec<LocalDomain>,
+    /// The domains whose rules to remove.
+    pub remove_domains: Vec<Name>,
+}
+
+/// The local names.
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct LocalReport {
+    /// The records, sorted by name.
+    pub(super) records: Vec<LocalRecord>,
+    /// The domain rules.
+    pub(super) domains: Vec<LocalDomain>,
+    /// The setting `devices.domain`.
+    pub(super) device_domain: Option<Name>,
+    /// The names of devices. `null` for a client that may not list devices.
+    pub(super) devices: Option<Vec<DeviceName>>,
+    /// Whether the limit has shortened a list.
+    pub(super) more: bool,
+    /// A member whose release does not support local names. Until it is upgraded, none can be added.
+    pub(crate) old_member: Option<String>,
+    /// The local names that are not answered as written, each with the remedy.
+    pub(super) warnings: Vec<String>,
+}
+
+/// Selects local names.
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct LocalQuery {
+    /// Only names that contain this text.
+    text: Option<String>,
+    /// The maximum length of each list. The default is no limit.
+    limit: Option<usize>,
+}
+
+pub(crate) const LOCAL: ApiRequest<(), LocalReport> =
+    get("/v1/local", "The local names, the local-only domains and the names of devices");
+
+pub(super) async fn list(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(query): Query<LocalQuery>,
+) -> Result<Json<LocalReport>, ApiError> {
+    let old_member = old_member(&*shared.cluster.node_status().await);
+    blocking(move || {
+        let (decisions, text) = (shared.cluster.decisions(), query.text.unwrap_or_default().to_ascii_lowercase());
+        let (tables, is_wanted) = (decisions.tables(), |name: &Name| name.to_string().contains(&text));
+        let records = tables.all::<LocalRecord>().map(|row| row.value).filter(|it| is_wanted(&it.name));
+        let domains = tables.all::<LocalDomain>().map(|row| row.value).filter(|it| is_wanted(&it.name));
+        let assigned = shared.assigned.borrow().clone();
+        let devices = assigned
+            .iter()
+            .flat_map(|(domain, names)| names.iter().filter(|it| format!("{}.{}", it.host, *domain).contains(&text)));
+        let (limit, mut more) = (query.limit.unwrap_or(usize::MAX), false);
+        Json(LocalReport {
+            records: first(records, limit, &mut more),
+            domains: first(domains, limit, &mut more),
+            devices: caller.may(Needs::QueryReader, None).then(|| first(devices, limit, &mut more)),
+            device_domain: assigned.map(|(domain, _)| domain),
+            more,
+            old_member,
+            warnings: shared.warnings(),
+        })
+    })
+    .await
+}
+
+fn first<'a, T: Clone + 'a>(mut all: impl Iterator<Item = &'a T>, limit: usize, more: &mut bool) -> Vec<T> {
+    let first = all.by_ref().take(limit).cloned().collect();
+    *more |= all.next().is_some();
+    first
+}
+
+impl LocalFeature {
+    /// Parses a change, and adds the warnings about it.
+    pub(crate) async fn edit(&self, request: LocalRequest, warnings: &mut Vec<String>) -> Result<LocalEdit, ApiError> {
+        let LocalRequest { verb, lines, ttl, domains, remove_domains: removed_domains } = request;
+        let lines = RecordsRequest { verb, lines, ttl, source: Some("local".to_owned()), ..RecordsRequest::default() };
+        let records = match lines.lines.is_empty() {
+            true => Vec::new(),
+            false => blocking(move || lines.edit(&Name::root(), "")).await??.0.changes,
+        };
+        let added = records.iter().filter(|change| matches!(change, Change::Add(_) | Change::AddDefault(_)));
+        let added: Vec<&Name> = added.filter_map(Change::owner).chain(domains.iter().map(|it| &it.name)).collect();
+        if added.len() > MAX_RECORDS {
+            let message = format!("one change adds at most {MAX_RECORDS} local names; split it, or use a zone");
+            return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+        }
+        if let Some(member) = old_member(&*self.cluster.node_status().await).filter(|_| !added.is_empty()) {
+            let message = format!(
+                "{member} runs a release without local names; upgrade and start it, or run `grapevine member remove {member}`"
+            );
+            return Err(ApiError::new(StatusCode::CONFLICT, message));
+        }
+        warnings.extend(hidden(&self.cluster.zones.load(), added.into_iter()));
+        Ok(LocalEdit { records, domains, removed_domains })
+    }
+
+    /// The local names that are not answered as written.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let (zones, decisions) = (self.cluster.zones.load(), self.cluster.decisions());
+        let names = decisions.tables().all::<LocalRecord>().map(|row| &row.value.name);
+        let mut names = names.chain(decisions.tables().all::<LocalDomain>().map(|row| &row.value.name)).peekable();
+        let is_used = names.peek().is_some() || self.domain.borrow().is_some();
+        let old = old_member(&self.cluster.status_handle.last()).filter(|_| is_used);
+        let old = old.map(|member| format!("{member} runs a release that ignores local names; upgrade it"));
+        let conflicts = decisions.local().conflicts().take(MAX_WARNINGS).map(|name| {
+            format!(
+                "the local name {name} has a CNAME beside another record, so that CNAME is not answered; see \
+                 `grapevine local show {name}`, and remove one"
+            )
+        });
+        let signed = self.assigned.borrow().as_ref().and_then(|(domain, names)| {
+            let is_signed = names.iter().any(|it| it.refusal == Some(NameRefusal::SignedZone));
+            is_signed
+                .then(|| format!("devices get no names, because {domain} is in a signed zone; change devices.domain"))
+        });
+        old.into_iter().chain(signed).chain(conflicts).chain(hidden(&zones, names)).collect()
+    }
+}
+
+/// A member that would not answer local names, even if it is down.
+fn old_member(status: &NodeStatus) -> Option<String> {
+    let old = status
+        .members
+        .iter()
+        .find(|member| !member.this_node && member.report.as_ref().is_some_and(|it| !it.has(LOCAL_NAMES)));
+    old.map(|member| member.name.clone()).or_else(|| status.without_observations.clone())
+}
+
+/// One warning for each zone of the cluster that hides some of these local names.
+fn hidden<'n>(zones: &ZoneSet, names: impl Iterator<Item = &'n Name>) -> Vec<String> {
+    let mut reported = BTreeSet::new();
+    let warnings = names.filter_map(|name| {
+        let zone = zones.find(name.as_wire())?.origin();
+        (!matches!(OwnName::find(zones, name), OwnName::Outside) && reported.insert(zone)).then(|| {
+            format!(
+                "local names in the zone {zone}, such as {name}, are not answered; add them with `grapevine record add \
+                 {zone}` instead"
+            )
+        })
+    });
+    warnings.take(MAX_WARNINGS).collect()
+}

@@ -1,0 +1,123 @@
+//! The jobs that replicate this node's DHCP leases, and derive the names of devices from those of all nodes.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::state::LocalFeature;
+use crate::admin::ApiError;
+use crate::answer::{Match, trace};
+use crate::cluster::blocking;
+use crate::cluster::jobs::{Job, Owner};
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
+use crate::local::{Lease, NameRefusal, assign_device_names, device_zone, lease_changes};
+use crate::node::{Command, Decide};
+use crate::pace::pause_after;
+use crate::replica::{EditOrigin, EditSource};
+use crate::tables::RowChange;
+use crate::wall_clock::wall_ms;
+use crate::zone::{Name, RecordType};
+
+/// The shortest pause between two runs.
+const PAUSE: Duration = Duration::from_secs(1);
+/// The most leases in one edit. Other edits wait for it.
+const LEASES_PER_EDIT: usize = 500;
+
+/// Replicates this node's leases while `devices.domain` is set.
+pub(super) struct LeaseJob(pub(super) Arc<LocalFeature>);
+
+impl Job for LeaseJob {
+    type Key = ();
+    type State = ();
+    type Error = ApiError;
+    const NAME: &'static str = "DHCP lease replication";
+
+    fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
+        vec![()]
+    }
+
+    fn owner(&self, (): &()) -> Owner {
+        Owner::Every
+    }
+
+    async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, ApiError> {
+        let (feature, began) = (Arc::clone(&self.0), Instant::now());
+        let changes = blocking(move || feature.due_leases()).await?.unwrap_or_default();
+        let pause = pause_after(began.elapsed(), PAUSE);
+        for rows in changes.chunks(LEASES_PER_EDIT) {
+            let (change, source) = (EntryChange::Rows(rows.to_vec()).into(), EditSource::new(EditOrigin::System));
+            self.0.cluster.carry_out(Command::Decide(Decide { change, wait: None, source }), Duration::ZERO).await?;
+        }
+        Ok(pause)
+    }
+}
+
+/// Keeps the device names of this node's DNS servers current.
+pub(super) struct DeviceNamesJob(pub(super) Arc<LocalFeature>);
+
+impl Job for DeviceNamesJob {
+    type Key = ();
+    type State = ();
+    type Error = ApiError;
+    const NAME: &'static str = "device names";
+
+    fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
+        vec![()]
+    }
+
+    fn owner(&self, (): &()) -> Owner {
+        Owner::Every
+    }
+
+    async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, ApiError> {
+        let (feature, began) = (Arc::clone(&self.0), Instant::now());
+        blocking(move || feature.assign_names()).await?;
+        Ok(pause_after(began.elapsed(), PAUSE))
+    }
+}
+
+impl LocalFeature {
+    /// `None` until the node knows its members and has read its lease files.
+    fn due_leases(&self) -> Option<Vec<RowChange>> {
+        let status = Some(self.cluster.status_handle.last()).filter(|it| it.initialised && !it.rejoining)?;
+        let current =
+            if self.domain.borrow().is_some() { self.devices.leases.borrow().clone()? } else { Arc::default() };
+        let is_member = |node: &str| status.members.iter().any(|member| member.name == node);
+        let zones = Arc::clone(&self.cluster.zones.load());
+        Some(lease_changes(&stored_leases(&zones), (&status.name, &current), is_member, wall_ms() / 1000))
+    }
+
+    pub(super) fn assign_names(&self) {
+        let (zones, domain) = (Arc::clone(&self.served.0.load()), self.domain.borrow().clone());
+        let assigned = domain.map(|domain| {
+            let devices = (&zones.state().blocking().devices[..], &stored_leases(&zones)[..]);
+            let seen = |hardware| self.devices.latest_addresses(hardware);
+            let names =
+                assign_device_names(&domain, devices, seen, |name, is_given| self.obstacle(&zones, name, is_given));
+            (domain, names)
+        });
+        if *self.assigned.borrow() != assigned {
+            self.answers
+                .use_device_names(assigned.as_ref().map(|(domain, names)| Arc::new(device_zone(domain, names))));
+            self.assigned.send_replace(assigned);
+        }
+    }
+
+    /// Only a user's choice beats a local wildcard: any client could otherwise take over a name behind a reverse proxy.
+    fn obstacle(&self, zones: &ClusterSnapshot, name: &Name, is_given: bool) -> Option<NameRefusal> {
+        let step = trace(zones, name, RecordType::A).into_iter().next()?;
+        match (step.found, step.zone.and_then(|origin| zones.get(&origin))) {
+            (Match::Missing(_), Some(zone)) => {
+                (zone.is_signed() || zone.signer().is_some()).then_some(NameRefusal::SignedZone)
+            }
+            (Match::Outside | Match::Delegation(_), _) => {
+                let owner = self.answers.written_local_owner(name)?;
+                (!is_given || !owner.is_wildcard()).then_some(NameRefusal::Written)
+            }
+            _ => Some(NameRefusal::Written),
+        }
+    }
+}
+
+fn stored_leases(zones: &ClusterSnapshot) -> Vec<&Lease> {
+    zones.state().tables().all::<Lease>().map(|row| row.value).collect()
+}

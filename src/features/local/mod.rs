@@ -1,0 +1,11 @@
+//! Local names, local-only domains and the names of devices. [`crate::local`] has their logic.
+
+mod commands;
+mod feature;
+mod handlers;
+mod jobs;
+mod state;
+
+pub use handlers::LocalRequest;
+pub(crate) use handlers::{LOCAL, MAX_RECORDS};
+pub(crate) use state::LocalFeature;

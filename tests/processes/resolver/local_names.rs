@@ -1,0 +1,251 @@
+//! Local names and the names of devices, as clients get them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+
+use hickory_server::proto::op::ResponseCode;
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+
+use crate::operation::http::{curl, with_http};
+use crate::operation::shared_settings::outsider;
+use crate::support::client::{dig, resolve};
+use crate::support::cluster::Cluster;
+use crate::support::harness::*;
+
+/// The sorted data of an answer, or its response code.
+fn answer(node: &Node, question: &str) -> String {
+    let (name, rtype) = question.split_once(' ').unwrap_or((question, "A"));
+    match resolve(node.dns, &format!("{name}."), rtype.parse().expect("a type")) {
+        Some(response) if response.metadata.response_code == ResponseCode::NoError => {
+            let data = BTreeSet::from_iter(response.answers.iter().map(|record| record.data.to_string()));
+            Vec::from_iter(data).join(" ")
+        }
+        other => other.map_or("no response".to_owned(), |response| format!("{:?}", response.metadata.response_code)),
+    }
+}
+
+fn expect(node: &Node, answers: &[(&str, &str)]) {
+    for (question, expected) in answers {
+        wait_for(&format!("{expected:?} for {question}"), || match answer(node, question) {
+            found if found == *expected => Ok(()),
+            found => Err(found),
+        });
+    }
+}
+
+fn command(node: &Node, lines: &str) -> String {
+    lines.lines().map(|line| node.told(&Vec::from_iter(line.split_whitespace()))).collect()
+}
+
+/// The upstream has records for all names in the first domain, and none in the second.
+const DOMAINS: [&str; 2] = ["public.corp.example", "none.corp.example"];
+const LABELS: [&str; 6] = ["", "a.", "b.", "a.a.", "routed.", "a.routed."];
+/// Each type with the upstream's data, and the start of local data.
+const TYPES: [[&str; 3]; 3] = [["A", "192.0.2.1", "10.0.0."], ["AAAA", "2001:db8::1", "fd00::"], ["TXT", "out", "in"]];
+
+/// The oracle. It shares no code with the program.
+#[derive(Clone, PartialEq, Default)]
+struct Model {
+    /// Name, type and data.
+    records: BTreeSet<[String; 3]>,
+    /// Whether each domain is local-only, or forwarded.
+    domains: BTreeMap<String, bool>,
+}
+
+impl Model {
+    /// Makes a random change, and returns its command.
+    fn change(&mut self, rng: &mut StdRng) -> String {
+        let domain = [&LABELS[..], &DOMAINS].map(|all| *all.choose(rng).expect("some")).concat();
+        let name = if rng.random_bool(0.3) { format!("*.{domain}") } else { domain.clone() };
+        let [rtype, _, start] = *TYPES.choose(rng).expect("some");
+        let record = [name.clone(), rtype.to_owned(), format!("{start}{}", rng.random_range(1..4))];
+        match *["add", "add", "set", "remove", "remove", "", "--forward", "no rule"].choose(rng).expect("some") {
+            verb @ ("add" | "set") => {
+                self.records.retain(|other| verb == "add" || other[..2] != record[..2]);
+                self.records.insert(record.clone());
+                format!("local {verb} {}", record.join(" "))
+            }
+            "remove" => {
+                self.records.retain(|other| other[0] != name);
+                format!("local remove {name}")
+            }
+            "no rule" => {
+                self.domains.remove(&domain);
+                format!("local domain remove {domain}")
+            }
+            flag => {
+                self.domains.insert(domain.clone(), flag.is_empty());
+                format!("local domain add {domain} {flag}")
+            }
+        }
+    }
+
+    fn answer(&self, name: &str, [rtype, outside, _]: [&str; 3]) -> String {
+        let rules = self.domains.clone().into_iter().chain(DOMAINS.map(|it| (format!("routed.{it}"), false)));
+        let rules = rules.filter(|(domain, _)| format!(".{name}").ends_with(&format!(".{domain}")));
+        let (domain, is_only) = rules.max_by_key(|(domain, _)| domain.len()).unwrap_or_default();
+        let covers =
+            |owner: &str| owner.strip_prefix('*').is_some_and(|it| name.ends_with(it) && it.len() > domain.len());
+        let owners = self.records.iter().map(|it| it[0].as_str());
+        let owner = owners.clone().filter(|it| *it == name || covers(it)).max_by_key(|it| (*it == name, it.len()));
+        let own = self.records.iter().filter(|it| Some(it[0].as_str()) == owner);
+        let data = Vec::from_iter(own.clone().filter(|it| it[1] == rtype).map(|it| it[2].as_str())).join(" ");
+        let is_local = is_only || !data.is_empty() || rtype != "TXT" && own.clone().any(|it| it[1] != "TXT");
+        let exists =
+            owner.is_some() || is_only && domain == name || owners.clone().any(|it| it.ends_with(&format!(".{name}")));
+        match exists {
+            _ if !is_local && name.ends_with(DOMAINS[0]) => outside.to_owned(),
+            true => data,
+            false => "NXDomain".to_owned(),
+        }
+    }
+}
+
+#[test]
+fn random_edits_undos_and_restarts_give_the_answers_of_the_model() {
+    let mut cluster = Cluster::start(2);
+    let (outside, mut rng, mut model) = (outsider(&cluster.scene), StdRng::seed_from_u64(69), Model::default());
+    for [rtype, data, _] in TYPES {
+        outside.told(&["record", "add", "corp.example", &format!("public {rtype} {data}\n*.public {rtype} {data}")]);
+    }
+    let routes = DOMAINS.map(|domain| format!("routed.{domain}={}", outside.dns)).join(" ");
+    command(
+        &cluster.nodes[0],
+        &format!("settings set resolver.upstreams {}\nsettings set resolver.routes {routes}", outside.dns),
+    );
+    for step in 0..60 {
+        let before = model.clone();
+        println!("{}", command(&cluster.nodes[0], &model.change(&mut rng)));
+        if model != before && rng.random_bool(0.2) {
+            command(&cluster.nodes[0], "undo --yes");
+            model = before;
+        }
+        if step % 30 == 29 {
+            cluster.nodes[1].kill();
+            cluster.nodes[1].start();
+        }
+        for name in DOMAINS.iter().flat_map(|domain| LABELS.map(|labels| [labels, domain].concat())) {
+            for rtype in TYPES {
+                expect(&cluster.nodes[step % 2], &[(&format!("{name} {}", rtype[0]), &model.answer(&name, rtype))]);
+            }
+        }
+    }
+}
+
+#[test]
+fn cnames_lead_between_local_names_zones_and_upstreams() {
+    let scene = Scene::new();
+    let (outside, node) = (outsider(&scene), scene.serving_node("one"));
+    command(&outside, "record add corp.example in CNAME nas.corp.example.");
+    command(&node, &format!("settings set resolver.upstreams {}", outside.dns));
+    command(
+        &node,
+        "local add nas.corp.example A 10.0.0.9
+         local add out.lan CNAME www.corp.example
+         local add own.lan CNAME x.wild.example.test
+         local add loop.lan CNAME loop.lan
+         record add example.test *.wild CNAME nas.corp.example.
+         dnssec sign example.test",
+    );
+    expect(
+        &node,
+        &[
+            ("in.corp.example", "10.0.0.9 nas.corp.example."),
+            ("in.corp.example MX", "nas.corp.example."),
+            ("out.lan", "192.0.2.80 www.corp.example."),
+            ("own.lan", "10.0.0.9 nas.corp.example. x.wild.example.test."),
+            ("loop.lan", "ServFail"),
+            ("9.0.0.10.in-addr.arpa PTR", "nas.corp.example."),
+        ],
+    );
+    let section = |flag| dig(node.dns, &["+rec", "+dnssec", "+noall", flag, "x.wild.example.test"]);
+    until("the wildcard's proof", || section("+answer").contains("10.0.0.9") && section("+authority").contains("NSEC"));
+    assert!(command(&node, "explain own.lan").contains("local name nas.corp.example."));
+    assert!(said(&node.ctl(&["local", "add", "out.lan", "TXT", "x"])).contains("CNAME beside"));
+    assert!(said(&node.ctl(&["local", "add", "x.example.test", "TXT", "x"])).contains("not answered"));
+}
+
+#[test]
+fn imported_names_outlast_blocking_rules_pauses_and_another_import() {
+    let scene = Scene::new();
+    let (outside, node, file) = (outsider(&scene), scene.serving_node("one"), scene.path("dnsmasq.conf"));
+    // Earlier releases imported local names into this zone.
+    let old = scene.path("imported.zone");
+    fs::write(&old, "$TTL 60\n@ SOA a. b. 1 2 3 4 5\n@ NS a.\nold.lan A 10.0.0.7\n").expect("the directory is ours");
+    command(&node, &format!("apply {}\nsettings add resolver.policies imported", text(&old)));
+    for lines in ["host-record=nas.lan,10.0.0.9\naddress=/www.corp.example/#", "local=/lan/\naddress=/ads.example/"] {
+        fs::write(&file, format!("no-resolv\nserver=127.0.0.1#{}\n{lines}\n", outside.dns.port())).expect("ours");
+        node.told(&["import", text(&file)]);
+    }
+    for (rule, blocked) in [("block lan.", "0.0.0.0"), ("allow nas.lan old.lan", "0.0.0.0"), ("pause 5m", "192.0.2.80")]
+    {
+        command(&node, rule);
+        expect(
+            &node,
+            &[("www.corp.example", blocked), ("nas.lan", "10.0.0.9"), ("old.lan", "10.0.0.7"), ("x.lan", "NXDomain")],
+        );
+    }
+}
+
+#[test]
+fn local_names_need_no_upstream_and_reach_only_clients_that_may_resolve() {
+    let scene = Scene::new();
+    let (mut node, url) = with_http(&scene, "one");
+    node.save(ORIGIN, ZONE);
+    node.start();
+    command(
+        &node,
+        "local add nas.lan CNAME marker.lan\nlocal add marker.lan A 10.0.0.9\nrecord add example.test in CNAME nas.lan.",
+    );
+    expect(&node, &[("in.example.test", "10.0.0.9 marker.lan. nas.lan."), ("marker.lan MX", "")]);
+    command(&node, "settings set resolver.allow 192.0.2.0/24 --yes");
+    expect(&node, &[("nas.lan", "Refused"), ("9.0.0.10.in-addr.arpa PTR", "Refused"), ("in.example.test", "nas.lan.")]);
+    for path in ["local", "tables/local-record", "changes", "status", "explain/nas.lan", "ask/nas.lan"] {
+        let (_, body) = curl(&url, &format!("/v1/{path}"), &[]);
+        assert!(!body.contains("marker"), "{path}: {body}");
+    }
+}
+
+#[test]
+fn devices_get_their_names_on_all_nodes_until_their_leases_end() {
+    let scene = Scene::new();
+    let (leases, config) = (scene.path("leases"), scene.path("grapevine.toml"));
+    let lease = |hosts: &[(u8, &str)]| {
+        let lines = hosts.iter().map(|(last, host)| format!("0 00:00:5e:00:53:0{last} 10.0.0.{last} {host} *\n"));
+        fs::write(&leases, lines.collect::<String>()).expect("the directory is ours");
+    };
+    lease(&[(2, "Laptop"), (3, "wpad"), (4, "nas"), (5, "*"), (6, "www")]);
+    fs::write(&config, format!("[devices]\nleases = [\"{}\"]\n", text(&leases))).expect("the directory is ours");
+    let mut node = scene.serving_node("one");
+    let mut dhcp = scene.node("two").joining(&node).flag("--config", text(&config));
+    dhcp.start();
+    until("the cluster", || node.sees_alive(2));
+    command(
+        &node,
+        "local domain add lan\nlocal add nas.lan A 10.0.0.9\ndevice set 00:00:5e:00:53:05 tv\nsettings set devices.domain lan",
+    );
+    let names = [
+        ("laptop.lan", "10.0.0.2"),
+        ("wpad.lan", "NXDomain"),
+        ("nas.lan", "10.0.0.9"),
+        ("5.0.0.10.in-addr.arpa PTR", "tv.lan."),
+    ];
+    expect(&node, &names);
+    lease(&[(1, "laptop"), (2, "laptop"), (5, "*"), (6, "www")]);
+    until("the second claim", || command(&node, "local list").contains("in use by another device"));
+    dhcp.kill();
+    node.kill();
+    node.start();
+    expect(&node, &names);
+    lease(&[(1, "laptop"), (6, "www")]);
+    dhcp.start();
+    expect(&node, &[("laptop.lan", "10.0.0.1")]);
+    assert!(!command(&node, "change list").contains("lease"));
+    command(&node, "settings set devices.domain example.test");
+    expect(
+        &dhcp,
+        &[("laptop.example.test", "10.0.0.1"), ("www.example.test", "192.0.2.80"), ("laptop.lan", "NXDomain")],
+    );
+}
