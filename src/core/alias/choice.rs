@@ -37,13 +37,14 @@ impl TargetLook {
     /// The target's state after this lookup. `now_s` is in seconds since 1970.
     pub(super) fn target(&self, before: Option<AliasTarget>, now_s: u64) -> AliasTarget {
         match (self, before) {
-            (TargetLook::Addresses(..), _) => AliasTarget::Answers,
+            // Some load balancers never answer AAAA queries, so only the failure for IPv4 counts.
+            (TargetLook::Addresses([Some(_), _], _), _) => AliasTarget::Answers,
             (TargetLook::Own(addresses), _) if !addresses.is_empty() => AliasTarget::Answers,
             (TargetLook::Circular, _) => AliasTarget::Circular,
             (TargetLook::Missing | TargetLook::Own(_), Some(missing @ AliasTarget::Missing(_))) => missing,
             (TargetLook::Missing | TargetLook::Own(_), _) => AliasTarget::Missing(now_s),
-            (TargetLook::Silent, Some(silent @ AliasTarget::Silent(_))) => silent,
-            (TargetLook::Silent, _) => AliasTarget::Silent(now_s),
+            (TargetLook::Silent | TargetLook::Addresses(..), Some(silent @ AliasTarget::Silent(_))) => silent,
+            (TargetLook::Silent | TargetLook::Addresses(..), _) => AliasTarget::Silent(now_s),
         }
     }
 }
@@ -101,6 +102,13 @@ mod tests {
 
     fn look(last: &[u8]) -> TargetLook {
         TargetLook::Addresses([Some(set(last)), Some(BTreeSet::new())], Duration::from_secs(60))
+    }
+
+    #[test]
+    fn a_lookup_has_failed_if_that_for_ipv4_has() {
+        let state = |found| TargetLook::Addresses(found, Duration::ZERO).target(None, 7);
+        assert_eq!(state([None, Some([IpAddr::from([1; 16])].into())]), AliasTarget::Silent(7));
+        assert_eq!(state([Some(set(&[1])), None]), AliasTarget::Answers);
     }
 
     #[test]

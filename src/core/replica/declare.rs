@@ -14,7 +14,9 @@ use super::state::ZoneState;
 use super::statements::{self, MAX_STATEMENTS, StatedRrset};
 use super::{ActorId, Batch, Dot, EditError, EditOrigin, EditSource, Hlc, Replica, StageError, TtlWrite, packed};
 use crate::zone::rdata::{canonical, may_spell_differently};
-use crate::zone::{Block, Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Rrset, Zone, serial_gt};
+use crate::zone::{
+    Block, Change, CheckRecord, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Rrset, Zone, serial_gt,
+};
 
 /// A declaration of one zone.
 #[derive(Clone, Copy, Debug)]
@@ -165,6 +167,12 @@ impl DeclarationDraft<'_> {
             let (rdata, key) = (record.rdata.as_wire(), key(record.rdata.clone()));
             let is_stamped = record.stamps.iter().any(|stamp| stamp.is_declared(self.state.genesis));
             let is_marked = marked.contains(rdata);
+            // A maintenance is no replacement for a declared probe.
+            let is_maintenance = || {
+                rtype == RecordType::CHECK
+                    && matches!(CheckRecord::from_rdata(rdata), Some(CheckRecord::Maintenance(_)))
+            };
+            let is_reset = is_reset && (self.prune || !is_maintenance());
             if missing.remove(rdata) {
                 if !is_stamped {
                     // The record is declared from now on, and its stamp shows that.

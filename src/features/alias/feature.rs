@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::jobs::{AliasCleanupJob, AliasJob};
 use super::state::AliasFeature;
-use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
+use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 
@@ -12,6 +12,10 @@ impl Feature for AliasFeature {
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
         tasks.spawn_job(AliasJob::new(self.cluster.clone(), self.resolver.clone()));
         tasks.spawn_job(AliasCleanupJob(self.cluster.clone()));
+    }
+
+    fn gauges(&self) -> Vec<Gauge> {
+        vec![self.alias_gauge()]
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {

@@ -110,6 +110,9 @@ impl Job for AliasJob {
         };
         let pause;
         (pause, state.problem) = match &found {
+            TargetLook::Addresses([None, _] | [_, None], _) => {
+                (TRY_AGAIN, Some("one address family of its target fails"))
+            }
             TargetLook::Addresses(_, ttl) => ((*ttl).clamp(LEAST_PAUSE, MOST_PAUSE), None),
             // Behind an outside CNAME, changes of our own zones do not trigger a run.
             TargetLook::Own(addresses) if !addresses.is_empty() => {

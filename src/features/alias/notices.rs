@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::state::AliasFeature;
 use crate::admin::Caller;
+use crate::cluster::Gauge;
 use crate::cluster_state::ClusterSnapshot;
 use crate::node::Applied;
 use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
@@ -134,6 +135,23 @@ impl AliasFeature {
             zone.aliases().filter_map(of).take(MAX_TOLD).collect::<Vec<_>>()
         })
         .collect()
+    }
+
+    /// Whether the target of each alias in a public zone resolves.
+    pub(super) fn alias_gauge(&self) -> Gauge {
+        let mut up =
+            Gauge::new("alias_up", "0 if the alias's target cannot be resolved or has no address, otherwise 1.");
+        let (zones, anonymous) = (self.cluster.zones.load(), Caller::public_reader());
+        for zone in zones.iter().filter(|zone| zone.has_aliases() && anonymous.may_read(&zones, zone.origin())) {
+            let notes = alias_notes(&zones, zone.origin());
+            for (state, alias) in
+                zone.aliases().filter_map(|alias| Some((observed(zone, &alias, &notes)?.state, alias)))
+            {
+                let labels = [("zone", zone.origin().to_string()), ("name", alias.owner.to_string())];
+                up.add(&labels, u64::from(state == AliasTarget::Answers));
+            }
+        }
+        up
     }
 
     /// The problem with an alias's target, and the reason if it is not resolved externally.

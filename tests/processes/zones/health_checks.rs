@@ -243,7 +243,24 @@ fn dynamic_updates_see_the_addresses_of_aliases_and_no_checks() {
     );
     assert_eq!(update(&format!("prereq yxrrset app.example.test A {ONE}\nupdate delete {WWW}")), "");
     cluster.await_answer(WWW, RecordType::A, &[]);
+    until("the alias's metric", || {
+        node.told(&["metrics"]).lines().any(|it| it.starts_with("grapevine_alias_up{") && it.ends_with(" 0"))
+    });
     assert!(!node.told(&["metrics"]).contains("check_name_up{"), "a check without effect raises no alert");
     assert_eq!(update(&format!("prereq nxdomain {WWW}\nupdate add {WWW} 30 A {TWO}")), "");
     assert!(node.told(&["check", "show", WWW]).contains(TWO));
+}
+
+#[test]
+fn a_deployment_that_restores_the_probe_keeps_a_maintenance() {
+    let cluster = Cluster::start(1);
+    let (node, file) = (&cluster.nodes[0], cluster.scene.path("example.test.zone"));
+    fs::write(&file, format!("{ZONE}app A {ONE}\napp A {TWO}\napp CHECK tcp:1\n")).expect("the directory is ours");
+    node.told(&["apply", text(&file)]);
+    node.told(&["check", "maintenance", "app.example.test", ONE]);
+    node.told(&["check", "set", "app.example.test", "tcp:2"]);
+    node.told(&["apply", text(&file)]);
+    let zone = node.told(&["zone", "show", ORIGIN]);
+    assert!(zone.contains("maintenance=") && zone.contains("tcp:1") && !zone.contains("tcp:2"), "{zone}");
+    cluster.await_answer("app.example.test.", RecordType::A, &[TWO]);
 }

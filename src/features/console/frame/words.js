@@ -224,7 +224,7 @@ export const words = {
   deleteEverywhere: (/** @type {string} */ zone) => `This deletes ${zone} on all nodes. Clients do not find its names any more. The history can bring it back.`,
   deleted: (/** @type {string} */ zone) => `${zone} is deleted on all nodes.`,
   type: "Type",
-  recordKinds: { "": "all types", "A,AAAA": "addresses", CNAME: "aliases", "MX,TXT": "mail and texts", "NS,SOA,DS": "name servers", "SRV,HTTPS,SVCB": "services", PTR: "reverse names" },
+  recordKinds: { "": "all types", "A,AAAA": "addresses", "CNAME,ALIAS": "aliases", "MX,TXT": "mail and texts", "NS,SOA,DS": "name servers", "SRV,HTTPS,SVCB": "services", PTR: "reverse names" },
   textInRecord: "Text in the name or the data",
   anyRecord: "any name or data",
   ttl: "TTL",
