@@ -8,9 +8,10 @@ use super::name_buf::NameBuf;
 use super::policy::{self, PolicyAction};
 use super::rcode::Rcode;
 use super::resolve::{MAX_HOPS, Resolution, beside_cname};
-use crate::cluster_state::ClusterState;
-use crate::local::{DEFAULT_TTL, LocalMatch, LocalSource};
-use crate::zone::{NameEntry, RecordType, Zone, ZoneSet};
+use super::trace::{Match, trace};
+use crate::cluster_state::{ClusterSnapshot, ClusterState};
+use crate::local::{DEFAULT_TTL, LocalMatch, LocalSource, NameRefusal, has_addresses, is_exception};
+use crate::zone::{Name, NameEntry, RecordType, Zone, ZoneSet};
 
 /// The policy zone that earlier releases imported local names into, in wire form.
 const IMPORTED: &[u8] = b"\x08imported\0";
@@ -18,8 +19,14 @@ const IMPORTED: &[u8] = b"\x08imported\0";
 const SOA_START: &[u8] = b"\x09localhost\0\x06nobody\x07invalid\0\0\0\0\x01\0\0\x0e\x10\0\0\x04\xb0\0\x09\x3a\x80";
 
 /// The local rules for a name in wire form and lower case.
-pub fn local_match<'a>(zones: &'a ZoneSet, state: &'a ClusterState, server: &'a Server, name: &[u8]) -> LocalMatch<'a> {
-    let found = state.decisions().local().find(&server.local, name);
+pub fn local_match<'a>(
+    zones: &'a ZoneSet,
+    state: &'a ClusterState,
+    server: &'a Server,
+    name: &[u8],
+    rtype: RecordType,
+) -> LocalMatch<'a> {
+    let found = state.decisions().local().find(&server.local, name, rtype);
     let Some(zone) = server.policies.configured(IMPORTED).and_then(|origin| zones.get(origin)) else { return found };
     // Of two wildcards, the longer one is closer.
     let closeness = |entry: NameEntry<'_>, suffix: usize| match entry.name().is_wildcard() {
@@ -32,16 +39,41 @@ pub fn local_match<'a>(zones: &'a ZoneSet, state: &'a ClusterState, server: &'a 
             old > new || old == new && source != LocalSource::Written
         })
     };
-    match policy::trigger(zone, name).filter(|entry| is_local_data(*entry)).filter(is_closer) {
+    match policy::trigger(zone, name)
+        .filter(|entry| is_local_data(*entry) && !is_exception(*entry, name))
+        .filter(is_closer)
+    {
         Some(entry) => LocalMatch { records: Some((LocalSource::Imported, entry)), exists: true, ..found },
         None => found,
+    }
+}
+
+/// Why a device cannot have a name. `server` has no device names. Only a name that a user gave overrides a local wildcard or
+/// a route: any DHCP client could otherwise take over a server's name.
+pub fn device_name_obstacle(
+    zones: &ClusterSnapshot,
+    server: &Server,
+    name: &Name,
+    is_given: bool,
+) -> Option<NameRefusal> {
+    let step = trace(zones, name, RecordType::A).into_iter().next()?;
+    match (step.found, step.zone.and_then(|origin| zones.get(&origin))) {
+        (Match::Missing(_), Some(zone)) => {
+            (zone.is_signed() || zone.signer().is_some()).then_some(NameRefusal::SignedZone)
+        }
+        (Match::Outside, _) if !is_given && server.local.is_routed(name.as_wire()) => Some(NameRefusal::Routed),
+        (Match::Outside | Match::Delegation(_), _) => {
+            let (_, entry) = local_match(zones, zones.state(), server, name.as_wire(), RecordType::A).records?;
+            (has_addresses(entry) && !(is_given && entry.name().is_wildcard())).then_some(NameRefusal::Written)
+        }
+        _ => Some(NameRefusal::Written),
     }
 }
 
 /// Whether a rule of a policy zone is a local name, and not a way to block.
 fn is_local_data(entry: NameEntry<'_>) -> bool {
     let is_garden = entry.get(RecordType::CNAME).is_some_and(|it| it.rdatas().any(|to| to.starts_with(b"\x01*")));
-    let is_null = entry.addresses().iter().any(std::net::IpAddr::is_unspecified);
+    let is_null = entry.addresses().iter().any(|address| address.is_unspecified() || address.is_loopback());
     matches!(policy::action(entry), PolicyAction::Data(_)) && !is_garden && !is_null
 }
 
@@ -58,8 +90,9 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     pub(super) fn answer_locally(&mut self, name: &mut NameBuf<'q>) -> Result<bool, Full> {
         let mut aliases = SmallVec::<[usize; MAX_HOPS]>::new();
         while self.sees_local_names() {
-            let found = local_match(self.zones, self.state, self.context.server, name.lower());
-            if !found.decides(self.rtype) && (self.may_leave || found.records.is_none()) {
+            let found = local_match(self.zones, self.state, self.context.server, name.lower(), self.rtype);
+            // Without a resolver, a local name has no other types.
+            if !found.decides(self.rtype) && (self.may_leave || self.context.may_resolve || found.records.is_none()) {
                 break;
             }
             if aliases.len() == MAX_HOPS || aliases.iter().any(|at| self.message.has_name_at(*at, name.lower())) {
@@ -86,13 +119,14 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         Ok(!aliases.is_empty() && !self.may_leave)
     }
 
-    /// Answers with a device's records for a name that one of the node's zones lacks. Returns whether there are some of the type,
-    /// or `None` if no device has the name.
+    /// Answers a name that one of the node's zones lacks with a device's records or a generated PTR record. Returns whether there
+    /// are some of the type, or `None` if the name has none at all.
     #[cold]
-    pub(super) fn answer_device(&mut self, zone: &Zone, name: &NameBuf<'q>) -> Result<Option<bool>, Full> {
+    pub(super) fn answer_generated(&mut self, zone: &Zone, name: &NameBuf<'q>) -> Result<Option<bool>, Full> {
         let is_seen = self.sees_local_names() && !zone.is_signed() && zone.signer().is_none();
-        let entry = self.context.server.local.devices.as_ref().filter(|_| is_seen).and_then(|it| it.get(name.lower()));
-        entry.map(|entry| self.local_records(entry, name)).transpose()
+        let of_device = || self.context.server.local.devices.as_ref()?.get(name.lower());
+        let entry = self.state.decisions().local().reverse(name.lower()).or_else(of_device);
+        entry.filter(|_| is_seen).map(|entry| self.local_records(entry, name)).transpose()
     }
 
     /// Writes the records of the queried type. Returns whether there are some.

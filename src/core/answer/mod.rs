@@ -55,7 +55,7 @@ pub use dispatch::answer;
 pub use edns::padding;
 pub use follow::{AliasPolicy, OwnPart, follow, policy_of_alias};
 pub use interface::{Context, FindsDevices, Limited, NotYetKnown, Resolves, Server, TransferRights, Transport};
-pub use local::local_match;
+pub use local::{device_name_obstacle, local_match};
 pub use named_client::{address_of, clients_named};
 pub use outcome::{Deferred, Outcome};
 pub use policies::{BlockedReply, Policies};

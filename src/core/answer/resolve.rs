@@ -192,16 +192,21 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     fn reverse_names(&self, name: &NameBuf<'q>) -> Option<Rrset<'a>> {
         let names = self.context.server.reverse_names.as_deref().filter(|_| self.rtype == RecordType::PTR)?;
         let ptr = names.get(name.lower())?.get(RecordType::PTR)?;
-        let local = local_match(self.zones, self.state, self.context.server, name.lower()).records;
+        let local = local_match(self.zones, self.state, self.context.server, name.lower(), self.rtype).records;
         (!self.sees_local_names() || !matches!(local, Some((LocalSource::Written, _)))).then_some(ptr)
     }
 
     /// The name is outside the node's zones: applies local names, and then the policy zones.
     fn leave(&mut self, name: &mut NameBuf<'q>) -> Result<Remaining, Full> {
+        let start = self.message.len();
         let is_local = self.answer_locally(name)?;
+        let has_local_cname = self.message.len() > start;
         self.prove_wildcards()?;
         if is_local || !self.may_leave {
             return Ok(Remaining::Nothing);
+        }
+        if has_local_cname {
+            return Ok(Remaining::Resolve { name: name.written().into(), is_allowed: true, max_ttl: u32::MAX });
         }
         let (context, now_s, blocked) = (self.context, self.context.now_s, self.context.server.blocked);
         let asker = self.asker.get_or_insert_with(|| Asker::new(self.edns, context));
@@ -290,7 +295,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// Answers about a blocked name.
     fn block(&mut self, zone: &'z Zone, reply: BlockedReply, name: &NameBuf<'q>) -> Result<Remaining, Full> {
         // NXDOMAIN would also deny the local records of other types.
-        let exists = || local_match(self.zones, self.state, self.context.server, name.lower()).exists;
+        let exists = || local_match(self.zones, self.state, self.context.server, name.lower(), self.rtype).exists;
         let reply = if reply == BlockedReply::NoName && exists() { BlockedReply::NoData } else { reply };
         self.message.set_blocked(reply.rcode(), zone.origin());
         self.max_ttl = BlockedReply::MAX_TTL;
@@ -397,8 +402,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             Found::Delegation { node, cut } => Ok(NextStep::End(Ending::Referral { zone, node, cut })),
             Found::Dname { node, owner } => self.substitute(zone, node, name, owner, hop),
             Found::Missing { encloser } => {
-                if self.context.server.local.devices.is_some()
-                    && let Some(has_type) = self.answer_device(zone, name)?
+                if (self.rtype == RecordType::PTR || self.context.server.local.devices.is_some())
+                    && let Some(has_type) = self.answer_generated(zone, name)?
                 {
                     let ending = if has_type { Ending::Answer(zone) } else { Ending::NoData { zone, encloser: None } };
                     return Ok(NextStep::End(ending));

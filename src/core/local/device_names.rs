@@ -51,6 +51,9 @@ pub enum NameRefusal {
     /// Another device has it.
     #[error("in use by another device")]
     Taken,
+    /// Another server may have it.
+    #[error("in a domain with a route")]
+    Routed,
     /// It is in a signed zone, which cannot prove it.
     #[error("in a signed zone")]
     SignedZone,
@@ -69,11 +72,12 @@ pub fn lease_changes(
         *since_s = lease.since_s.min(*since_s);
     }
     // A new claim comes after all known ones, whatever the clocks say.
-    let new_s = stored.iter().map(|lease| lease.since_s.saturating_add(1)).fold(now_s, u64::max);
+    let new_s = stored.iter().map(|lease| lease.granted_s.saturating_add(1)).fold(now_s, u64::max);
     let lease = |seen: &Sighting| {
         let hardware = seen.hardware.map(|hardware| hardware.to_string()).unwrap_or_default();
         let host = first_label(seen.host.as_deref().unwrap_or_default());
-        let lease = Lease { node: node.to_owned(), address: seen.address, hardware, host, since_s: new_s };
+        let lease =
+            Lease { node: node.to_owned(), address: seen.address, hardware, host, since_s: new_s, granted_s: new_s };
         let since_s = claims.get(&(lease.host.clone(), client(&lease))).copied().unwrap_or(new_s);
         (lease.key(), Lease { since_s, ..lease })
     };
@@ -81,7 +85,9 @@ pub fn lease_changes(
     for lease in stored.iter().filter(|lease| lease.node == node || !is_member(&lease.node)) {
         match wanted.get(&lease.key()) {
             None => changes.push(RowChange::discard::<Lease>(&lease.key())),
-            Some(same) if same == *lease => drop(wanted.remove(&lease.key())),
+            Some(same) if (&same.hardware, &same.host) == (&lease.hardware, &lease.host) => {
+                drop(wanted.remove(&lease.key()))
+            }
             Some(_) => {}
         }
     }
@@ -97,9 +103,17 @@ pub fn assign_device_names(
     obstacle: impl Fn(&Name, bool) -> Option<NameRefusal>,
 ) -> Vec<DeviceName> {
     let (mut leased, mut claims) = (HashMap::<String, Vec<IpAddr>>::new(), BTreeSet::new());
-    for lease in leases {
+    // The leases of a node that is down can be outdated.
+    let mut by_age = leases.to_vec();
+    by_age.sort_by_key(|lease| lease.granted_s);
+    let family = |lease: &Lease| (client(lease), lease.address.is_ipv4());
+    let last_node: HashMap<_, _> = by_age.iter().map(|lease| (family(lease), &lease.node)).collect();
+    let by_address = BTreeMap::from_iter(by_age.iter().map(|lease| (lease.address, *lease)));
+    for lease in by_address.into_values().filter(|lease| *last_node[&family(lease)] == lease.node) {
+        // A lease without a MAC address may be the second one of a device, and must not cost it its IPv4 address.
+        let rank = (lease.hardware.is_empty(), lease.since_s);
         leased.entry(client(lease)).or_default().push(lease.address);
-        claims.extend((!lease.host.is_empty()).then(|| (lease.since_s, lease.address, &lease.host, client(lease))));
+        claims.extend((!lease.host.is_empty()).then(|| (rank, lease.address, &lease.host, client(lease))));
     }
     let of_hardware = |hardware: HardwareAddress| {
         let leased = leased.get(&hardware.to_string()).cloned().unwrap_or_default();

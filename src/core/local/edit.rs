@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::table::{DEFAULT_TTL, LocalDomain, LocalRecord};
+use crate::master::{MAX_TTL, rdata_to_text};
 use crate::tables::{Kind, RowChange, Tables};
 use crate::zone::{Change, Name, RecordKey, RecordType};
 
@@ -37,17 +38,29 @@ pub enum LocalRefusal {
     /// The name would have a CNAME and another record.
     #[error("{0} cannot have a CNAME beside another record; remove the other record first")]
     Cname(Name),
+    /// The target of a CNAME is an IP address or a URL.
+    #[error("the target of the CNAME at {0} must be a host name; for an address, add an A or AAAA record")]
+    Target(Name),
+    /// The TTL is too high (RFC 2181 §8).
+    #[error("the TTL {0} is above the maximum of {MAX_TTL}")]
+    Ttl(u32),
     /// The name's records are too large.
     #[error("the records of {0} exceed {MAX_NAME_BYTES} bytes; remove some")]
     TooLarge(Name),
 }
 
-/// Whether a local name can have records of this type.
-pub fn is_local_type(rtype: RecordType) -> bool {
+/// Checks that a local name can have this record.
+pub fn check_local_record(record: &RecordKey) -> Result<(), LocalRefusal> {
     use RecordType as T;
-    !rtype.is_meta()
-        && !rtype.belongs_to_signing()
-        && ![T::SOA, T::NS, T::DS, T::DNAME, T::ALIAS, T::CHECK].contains(&rtype)
+    let is_no_name = |to: &str| to.contains(':') || to.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+    match record.rtype {
+        rtype @ (T::SOA | T::NS | T::DS | T::DNAME | T::ALIAS | T::CHECK) => Err(LocalRefusal::Type(rtype)),
+        rtype if rtype.is_meta() || rtype.belongs_to_signing() => Err(LocalRefusal::Type(rtype)),
+        T::CNAME if is_no_name(&rdata_to_text(T::CNAME, record.rdata.as_wire())) => {
+            Err(LocalRefusal::Target(record.owner.clone()))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// The TTLs of a name's records, by their type and data.
@@ -107,8 +120,9 @@ fn apply(draft: &mut NameDraft, before: &NameDraft, change: &Change) -> Result<(
         }
         _ => return Err(LocalRefusal::Type(RecordType::SOA)),
     };
-    if !is_local_type(key.rtype) {
-        return Err(LocalRefusal::Type(key.rtype));
+    check_local_record(&key)?;
+    if ttl > MAX_TTL {
+        return Err(LocalRefusal::Ttl(ttl));
     }
     if draft.len() > MAX_NAME_BYTES / RECORD_HEADER {
         return Err(LocalRefusal::TooLarge(key.owner));

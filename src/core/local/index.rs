@@ -16,7 +16,8 @@ pub struct LocalNames {
     pub(super) records: Zone,
     /// The generated PTR records. Each address has the first of its names.
     pub(super) reverse: Zone,
-    names_by_address: Set<(IpAddr, Name)>,
+    /// With whether the name has a single label, so that full names come first.
+    names_by_address: Set<(IpAddr, bool, Name)>,
     /// By domain in wire form.
     pub(super) domains: Map<Box<[u8]>, DomainMode>,
     conflicts: Set<Name>,
@@ -66,12 +67,12 @@ impl LocalNames {
         self.records.set(name, rrsets(&records));
         let has_ptr = |address: &IpAddr| !name.is_wildcard() && !address.is_loopback() && !address.is_unspecified();
         for address in (&before ^ &addresses(&self.records)).into_iter().filter(has_ptr) {
-            let entry = (address, name.clone());
+            let entry = (address, name.label_count() == 1, name.clone());
             if !self.names_by_address.remove_mut(&entry) {
                 self.names_by_address.insert_mut(entry);
             }
-            let first = self.names_by_address.range((address, Name::root())..).next();
-            set_ptr(&mut self.reverse, address, first.filter(|(of, _)| *of == address).map(|(_, name)| name));
+            let first = self.names_by_address.range((address, false, Name::root())..).next();
+            set_ptr(&mut self.reverse, address, first.filter(|(of, ..)| *of == address).map(|(.., name)| name));
         }
     }
 }

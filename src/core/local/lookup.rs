@@ -50,7 +50,15 @@ pub struct LocalMatch<'a> {
     pub exists: bool,
 }
 
-impl LocalMatch<'_> {
+impl<'a> LocalMatch<'a> {
+    /// Takes the next closest records. Closer ones without addresses must not uncover the public addresses.
+    fn consider(&mut self, source: LocalSource, entry: Option<NameEntry<'a>>, rtype: RecordType) {
+        let is_open = self.records.is_none_or(|(_, closer)| ADDRESS_FAMILY.contains(&rtype) && !has_addresses(closer));
+        if let Some(entry) = entry.filter(|entry| is_open && entry.rrsets().next().is_some()) {
+            self.records = Some((source, entry));
+        }
+    }
+
     /// Whether queries for this type are answered without an upstream, with records or negatively.
     pub fn decides(&self, rtype: RecordType) -> bool {
         let has = |rtype| self.records.is_some_and(|(_, entry)| entry.get(rtype).is_some());
@@ -65,6 +73,11 @@ impl LocalMatch<'_> {
 }
 
 impl LocalSettings {
+    /// Whether a name is in a routed domain.
+    pub fn is_routed(&self, name: &[u8]) -> bool {
+        domains_of(name).any(|domain| self.routes.contains(domain))
+    }
+
     /// Whether a client gets local names.
     pub fn allows(&self, client: IpAddr) -> bool {
         self.allow.iter().any(|network| network.contains(&client))
@@ -72,8 +85,8 @@ impl LocalSettings {
 }
 
 impl LocalNames {
-    /// The rules for a name. A wildcard covers all names below its parent, also those below other local names.
-    pub fn find<'a>(&'a self, settings: &'a LocalSettings, name: &[u8]) -> LocalMatch<'a> {
+    /// The rules for a query. A wildcard covers all names below its parent, also those below other local names.
+    pub fn find<'a>(&'a self, settings: &'a LocalSettings, name: &[u8], rtype: RecordType) -> LocalMatch<'a> {
         let mut found = LocalMatch::default();
         let has_records = self.records.name_count() > 1;
         if name.len() == 1 || !has_records && self.domains.is_empty() && settings.devices.is_none() {
@@ -83,14 +96,14 @@ impl LocalNames {
         for (source, zone) in written.into_iter().chain(settings.devices.as_deref().map(|it| (LocalSource::Device, it)))
         {
             let entry = zone.get(name);
-            found.exists |= entry.is_some();
-            found.records = found.records.or(entry.filter(has_data).map(|entry| (source, entry)));
+            found.exists |= entry.is_some_and(NameEntry::has_children);
+            found.consider(source, entry, rtype);
         }
-        for domain in successors(Some(name), |name| wire_parent(name)).take_while(|domain| domain.len() > 1) {
+        for domain in domains_of(name) {
             let offset = name.len() - domain.len();
-            if offset > 0 && found.records.is_none() && self.records.has_wildcards() {
+            if offset > 0 && self.records.has_wildcards() {
                 let wildcard: SmallVec<[u8; MAX_NAME]> = WILDCARD.iter().chain(domain).copied().collect();
-                found.records = self.records.get(&wildcard).filter(has_data).map(|it| (LocalSource::Written, it));
+                found.consider(LocalSource::Written, self.records.get(&wildcard), rtype);
             }
             let route = settings.routes.contains(domain).then_some(&DomainMode::Forward);
             if let Some(mode) = route.or(self.domains.get(domain)) {
@@ -98,11 +111,28 @@ impl LocalNames {
                 break;
             }
         }
+        found.records.take_if(|(_, entry)| is_exception(*entry, name));
         found.exists |= found.records.is_some() || found.only_from == Some(0);
         found
     }
+
+    /// The generated PTR record at a reverse name.
+    pub fn reverse(&self, name: &[u8]) -> Option<NameEntry<'_>> {
+        self.reverse.get(name)
+    }
 }
 
-fn has_data(entry: &NameEntry<'_>) -> bool {
-    entry.rrsets().next().is_some()
+/// Whether the records for a name are a CNAME to that name. It is resolved as usual then, as in AdGuard Home.
+pub fn is_exception(entry: NameEntry<'_>, name: &[u8]) -> bool {
+    entry.get(RecordType::CNAME).is_some_and(|cname| cname.rdatas().any(|target| target.eq_ignore_ascii_case(name)))
+}
+
+/// Whether records decide the addresses of their name.
+pub fn has_addresses(entry: NameEntry<'_>) -> bool {
+    entry.rrsets().any(|rrset| rrset.rtype == RecordType::CNAME || ADDRESS_FAMILY.contains(&rrset.rtype))
+}
+
+/// A name and its ancestors, without the root.
+fn domains_of(name: &[u8]) -> impl Iterator<Item = &[u8]> {
+    successors(Some(name), |name| wire_parent(name)).take_while(|domain| domain.len() > 1)
 }

@@ -109,6 +109,8 @@ pub struct Lease {
     pub host: String,
     /// Since when the client has claimed that host name, in seconds since 1970.
     pub since_s: u64,
+    /// When the node first read this lease. Of several for an address, the latest applies.
+    pub granted_s: u64,
 }
 
 impl Kind for Lease {
@@ -121,6 +123,7 @@ impl Kind for Lease {
         Field::latest("hardware"),
         Field::latest("host"),
         Field::latest("since_s"),
+        Field::latest("granted_s"),
     ];
 
     fn key(&self) -> String {

@@ -53,3 +53,19 @@ fn only_the_leases_of_former_members_are_removed_by_others() {
     let removals = |is_member| lease_changes(&[&stored[0]], ("ns2", &[]), |_| is_member, 0).len();
     assert_eq!([removals(true), removals(false)], [0, 1]);
 }
+
+#[test]
+fn an_address_belongs_to_its_latest_lease() {
+    let stale = [Lease { node: "down".to_owned(), ..written(&[], &[sighting(1, 1, "pc")], 9).remove(0) }];
+    let names = assigned(&[&written(&stale, &[sighting(2, 1, "guest")], 0)[..], &stale].concat());
+    assert_eq!(Vec::from_iter(names.iter().map(|name| &name.host)), ["guest"]);
+    let moved = assigned(&[&written(&stale, &[sighting(1, 2, "pc")], 0)[..], &stale].concat());
+    assert_eq!(moved[0].addresses, [[10, 0, 0, 2].into()].into());
+}
+
+#[test]
+fn a_dhcpv6_lease_without_a_mac_address_does_not_displace_the_ipv4_address() {
+    let first = written(&[], &[Sighting { address: [0xfd; 16].into(), hardware: None, ..sighting(1, 1, "pc") }], 0);
+    let names = assigned(&[written(&first, &[sighting(1, 1, "pc")], 9), first].concat());
+    assert_eq!((names[0].refusal, &names[0].addresses), (None, &[[10, 0, 0, 1].into()].into()));
+}

@@ -117,6 +117,7 @@ fn is_absent(error: &io::Error) -> bool {
 fn look(path: &Path, before: ReadFile) -> (ReadFile, Vec<Sighting>, Option<io::Error>) {
     let state = match path.metadata() {
         Ok(found) => (found.ino(), found.mtime(), found.mtime_nsec(), found.size(), now_s() / REREAD_S),
+        Err(error) if is_absent(&error) => return (ReadFile::default(), Vec::new(), Some(error)),
         Err(error) => return (ReadFile { state: None, ..before }, Vec::new(), Some(error)),
     };
     if before.state == Some(state) {

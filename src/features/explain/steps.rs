@@ -113,7 +113,18 @@ pub(crate) async fn explain(
             if step.zone.is_some() {
                 // The cluster has this name itself, so aliases from upstream servers are not followed further.
                 names.clear();
-                steps.push(shared.own_step(&caller, step, rtype).await?);
+                let is_missing = matches!(step.found, Match::Missing(_));
+                let mut step = shared.own_step(&caller, step, rtype).await?;
+                let generated = |found: LocalMatch<'_>| match found.records? {
+                    (LocalSource::Device | LocalSource::Reverse, _) if is_missing => {
+                        local_reason(&step.name, rtype, &found)
+                    }
+                    _ => None,
+                };
+                if let Some(local) = shared.answers.local_rules((&step.name, rtype), client, generated) {
+                    step.why = format!("the zone does not have the name, but {local}");
+                }
+                steps.push(step);
                 continue;
             }
             let is_first = first_outside.is_none();
@@ -127,7 +138,7 @@ pub(crate) async fn explain(
                 break 'names;
             }
             let local_target = |found: LocalMatch<'_>| found.decides(rtype).then(|| next_name(found.records?.1));
-            if let Some(target) = shared.answers.local_rules(&step.name, client, local_target) {
+            if let Some(target) = shared.answers.local_rules((&step.name, rtype), client, local_target) {
                 names = target.into_iter().collect();
             } else if names.is_empty() {
                 names.extend(shared.aliases_of(&step.name, rtype));
@@ -306,7 +317,7 @@ impl ExplainFeature {
     ) -> OutsideStep {
         let place = if is_first { "no zone of this cluster has it" } else { "an alias leads here" };
         let answers = &self.answers;
-        if let Some(local) = answers.local_rules(&name, client, |found| local_reason(&name, rtype, &found)) {
+        if let Some(local) = answers.local_rules((&name, rtype), client, |found| local_reason(&name, rtype, &found)) {
             return OutsideStep { name, why: format!("{place}, and {local}"), rule: None };
         }
         let Some(resolver) = self.resolver.get() else {

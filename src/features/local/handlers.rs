@@ -43,7 +43,7 @@ pub struct LocalRequest {
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct LocalReport {
     /// The records, sorted by name.
-    pub(super) records: Vec<LocalRecord>,
+    pub(crate) records: Vec<LocalRecord>,
     /// The domain rules.
     pub(super) domains: Vec<LocalDomain>,
     /// The setting `devices.domain`.

@@ -5,17 +5,17 @@ use std::time::{Duration, Instant};
 
 use super::state::LocalFeature;
 use crate::admin::ApiError;
-use crate::answer::{Match, trace};
+use crate::answer::device_name_obstacle;
 use crate::cluster::blocking;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::local::{Lease, NameRefusal, assign_device_names, device_zone, lease_changes};
-use crate::node::{Command, Decide};
+use crate::devices::DeviceIndex;
+use crate::local::{Lease, assign_device_names, device_zone, lease_changes};
+use crate::node::{Command, Decide, NodeStatus};
 use crate::pace::pause_after;
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::RowChange;
 use crate::wall_clock::wall_ms;
-use crate::zone::{Name, RecordType};
 
 /// The shortest pause between two runs.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -40,8 +40,12 @@ impl Job for LeaseJob {
     }
 
     async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, ApiError> {
+        if self.0.domain.borrow().is_none() && self.0.cluster.decisions().tables().all::<Lease>().next().is_none() {
+            return Ok(PAUSE);
+        }
         let (feature, began) = (Arc::clone(&self.0), Instant::now());
-        let changes = blocking(move || feature.due_leases()).await?.unwrap_or_default();
+        let status = feature.cluster.node_status().await;
+        let changes = blocking(move || feature.due_leases(&status)).await?.unwrap_or_default();
         let pause = pause_after(began.elapsed(), PAUSE);
         for rows in changes.chunks(LEASES_PER_EDIT) {
             let (change, source) = (EntryChange::Rows(rows.to_vec()).into(), EditSource::new(EditOrigin::System));
@@ -77,10 +81,17 @@ impl Job for DeviceNamesJob {
 
 impl LocalFeature {
     /// `None` until the node knows its members and has read its lease files.
-    fn due_leases(&self) -> Option<Vec<RowChange>> {
-        let status = Some(self.cluster.status_handle.last()).filter(|it| it.initialised && !it.rejoining)?;
+    fn due_leases(&self, status: &NodeStatus) -> Option<Vec<RowChange>> {
+        if !status.initialised || status.rejoining {
+            return None;
+        }
         let current =
             if self.domain.borrow().is_some() { self.devices.leases.borrow().clone()? } else { Arc::default() };
+        // Many DHCPv6 leases have no MAC address, but the neighbour table has.
+        let mut current = current.to_vec();
+        for lease in current.iter_mut().filter(|lease| lease.hardware.is_none()) {
+            lease.hardware = self.devices.known(lease.address).map(|device| device.hardware);
+        }
         let is_member = |node: &str| status.members.iter().any(|member| member.name == node);
         let zones = Arc::clone(&self.cluster.zones.load());
         Some(lease_changes(&stored_leases(&zones), (&status.name, &current), is_member, wall_ms() / 1000))
@@ -90,30 +101,17 @@ impl LocalFeature {
         let (zones, domain) = (Arc::clone(&self.served.0.load()), self.domain.borrow().clone());
         let assigned = domain.map(|domain| {
             let devices = (&zones.state().blocking().devices[..], &stored_leases(&zones)[..]);
+            let server = self.answers.server_without_devices();
             let seen = |hardware| self.devices.latest_addresses(hardware);
-            let names =
-                assign_device_names(&domain, devices, seen, |name, is_given| self.obstacle(&zones, name, is_given));
+            let names = assign_device_names(&domain, devices, seen, |name, is_given| {
+                device_name_obstacle(&zones, &server, name, is_given)
+            });
             (domain, names)
         });
         if *self.assigned.borrow() != assigned {
             self.answers
                 .use_device_names(assigned.as_ref().map(|(domain, names)| Arc::new(device_zone(domain, names))));
             self.assigned.send_replace(assigned);
-        }
-    }
-
-    /// Only a user's choice beats a local wildcard: any client could otherwise take over a name behind a reverse proxy.
-    fn obstacle(&self, zones: &ClusterSnapshot, name: &Name, is_given: bool) -> Option<NameRefusal> {
-        let step = trace(zones, name, RecordType::A).into_iter().next()?;
-        match (step.found, step.zone.and_then(|origin| zones.get(&origin))) {
-            (Match::Missing(_), Some(zone)) => {
-                (zone.is_signed() || zone.signer().is_some()).then_some(NameRefusal::SignedZone)
-            }
-            (Match::Outside | Match::Delegation(_), _) => {
-                let owner = self.answers.written_local_owner(name)?;
-                (!is_given || !owner.is_wildcard()).then_some(NameRefusal::Written)
-            }
-            _ => Some(NameRefusal::Written),
         }
     }
 }

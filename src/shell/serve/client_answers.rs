@@ -8,8 +8,8 @@ use tokio::time::Instant;
 use super::outside::OwnSources;
 use super::responder::Responder;
 use crate::answer::{Outcome, PolicyRule, Server, Transport, local_match};
-use crate::local::{LocalMatch, LocalSettings};
-use crate::zone::{Name, Zone};
+use crate::local::LocalMatch;
+use crate::zone::{Name, RecordType, Zone};
 
 /// The answers of the node's own servers, without a query over the network. They are neither counted nor logged.
 #[derive(Clone, Debug)]
@@ -45,22 +45,21 @@ impl ClientAnswers {
     /// Visits the local rules for a name. `None` if this client gets no local names.
     pub fn local_rules<T>(
         &self,
-        name: &Name,
+        (name, rtype): (&Name, RecordType),
         client: Option<IpAddr>,
         visit: impl FnOnce(LocalMatch<'_>) -> Option<T>,
     ) -> Option<T> {
         let now = self.0.now();
         let OwnSources { zones, server } = now.sources();
         let is_allowed = client.is_none_or(|client| server.local.allows(client));
-        is_allowed.then(|| local_match(zones, zones.state(), server, name.as_wire())).and_then(visit)
+        is_allowed.then(|| local_match(zones, zones.state(), server, name.as_wire(), rtype)).and_then(visit)
     }
 
-    /// The owner of the local records that a name would have without any device names.
-    pub fn written_local_owner(&self, name: &Name) -> Option<Name> {
-        let now = self.0.now();
-        let OwnSources { zones, server } = now.sources();
-        let server = Server { local: LocalSettings { devices: None, ..server.local.clone() }, ..server.clone() };
-        local_match(zones, zones.state(), &server, name.as_wire()).records.map(|(_, entry)| entry.name())
+    /// The node's settings for answers, without the names of devices.
+    pub fn server_without_devices(&self) -> Server {
+        let mut server = self.0.now().sources().server.clone();
+        server.local.devices = None;
+        server
     }
 
     /// Whether nothing is blocked for this client now.

@@ -91,7 +91,7 @@ impl<'q> OutsidePath<'q> {
         }
         let asked = self.asked.last().unwrap_or(&self.question.name);
         let name = answer.targets().last().unwrap_or(asked).to_ascii_lowercase();
-        if !local_match(sources.zones, sources.zones.state(), sources.server, &name).exists {
+        if !local_match(sources.zones, sources.zones.state(), sources.server, &name, self.question.rtype).exists {
             return answer;
         }
         if let Some(alias) = answer.targets().count().checked_sub(1) {

@@ -89,7 +89,10 @@ impl Model {
         let covers =
             |owner: &str| owner.strip_prefix('*').is_some_and(|it| name.ends_with(it) && it.len() > domain.len());
         let owners = self.records.iter().map(|it| it[0].as_str());
-        let owner = owners.clone().filter(|it| *it == name || covers(it)).max_by_key(|it| (*it == name, it.len()));
+        let has_addresses =
+            |owner: &str| rtype != "TXT" && self.records.iter().any(|it| it[0] == owner && it[1] != "TXT");
+        let matching = owners.clone().filter(|it| *it == name || covers(it));
+        let owner = matching.max_by_key(|it| (has_addresses(it), *it == name, it.len()));
         let own = self.records.iter().filter(|it| Some(it[0].as_str()) == owner);
         let data = Vec::from_iter(own.clone().filter(|it| it[1] == rtype).map(|it| it[2].as_str())).join(" ");
         let is_local = is_only || !data.is_empty() || rtype != "TXT" && own.clone().any(|it| it[1] != "TXT");
@@ -145,7 +148,9 @@ fn cnames_lead_between_local_names_zones_and_upstreams() {
         "local add nas.corp.example A 10.0.0.9
          local add out.lan CNAME www.corp.example
          local add own.lan CNAME x.wild.example.test
-         local add loop.lan CNAME loop.lan
+         local add loop.lan CNAME pool.lan
+         local add pool.lan CNAME loop.lan
+         block www.corp.example
          record add example.test *.wild CNAME nas.corp.example.
          dnssec sign example.test",
     );
@@ -175,10 +180,15 @@ fn imported_names_outlast_blocking_rules_pauses_and_another_import() {
     let old = scene.path("imported.zone");
     fs::write(&old, "$TTL 60\n@ SOA a. b. 1 2 3 4 5\n@ NS a.\nold.lan A 10.0.0.7\n").expect("the directory is ours");
     command(&node, &format!("apply {}\nsettings add resolver.policies imported", text(&old)));
-    for lines in ["host-record=nas.lan,10.0.0.9\naddress=/www.corp.example/#", "local=/lan/\naddress=/ads.example/"] {
+    for lines in [
+        "host-record=nas.lan,10.0.0.9\naddress=/www.corp.example/#",
+        "local=/lan/\naddress=/wild.example/10.0.0.1\naddress=/bad.wild.example/",
+    ] {
         fs::write(&file, format!("no-resolv\nserver=127.0.0.1#{}\n{lines}\n", outside.dns.port())).expect("ours");
         node.told(&["import", text(&file)]);
     }
+    until("the closer rule", || dig(node.dns, &["+rec", "bad.wild.example"]).contains("(Blocked)"));
+    assert!(!command(&node, "local list").contains("PTR"));
     for (rule, blocked) in [("block lan.", "0.0.0.0"), ("allow nas.lan old.lan", "0.0.0.0"), ("pause 5m", "192.0.2.80")]
     {
         command(&node, rule);
@@ -247,5 +257,41 @@ fn devices_get_their_names_on_all_nodes_until_their_leases_end() {
     expect(
         &dhcp,
         &[("laptop.example.test", "10.0.0.1"), ("www.example.test", "192.0.2.80"), ("laptop.lan", "NXDomain")],
+    );
+    dhcp.terminate();
+    until("the removal of the member", || node.ctl(&["member", "remove", "two"]).status.success());
+    expect(&node, &[("laptop.example.test", "NXDomain")]);
+}
+
+#[test]
+fn the_closest_rewrite_of_adguard_home_wins_and_a_later_import_replaces_it() {
+    let scene = Scene::new();
+    let (outside, node, file) = (outsider(&scene), scene.serving_node("one"), scene.path("AdGuardHome.yaml"));
+    let import = |rewrites: &[(&str, &str)]| {
+        let lines: String =
+            rewrites.iter().map(|(name, to)| format!("  - {{domain: '{name}', answer: {to}}}\n")).collect();
+        fs::write(
+            &file,
+            format!("schema_version: 14\ndns:\n  upstream_dns: ['{}']\n  rewrites:\n{lines}", outside.dns),
+        )
+        .expect("it is ours");
+        node.told(&["import", text(&file)]);
+    };
+    import(&[("*.corp.example", "www.corp.example"), ("nas.lan", "10.0.0.9")]);
+    expect(&node, &[("x.corp.example", "192.0.2.80 www.corp.example."), ("nas.lan", "10.0.0.9")]);
+    import(&[
+        ("*.corp.example", "10.0.0.1"),
+        ("www.corp.example", "A"),
+        ("*.z.corp.example", "0.0.0.0"),
+        ("nas.lan", "0.0.0.0"),
+    ]);
+    expect(
+        &node,
+        &[
+            ("x.www.corp.example", "10.0.0.1"),
+            ("www.corp.example", "192.0.2.80"),
+            ("x.z.corp.example", "0.0.0.0"),
+            ("nas.lan", "0.0.0.0"),
+        ],
     );
 }

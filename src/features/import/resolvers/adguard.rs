@@ -247,7 +247,10 @@ fn answer(name: &str, to: &str, imported: &mut Imported) {
     match (to, to.parse::<IpAddr>(), to.parse::<Name>()) {
         ("A" | "AAAA", ..) => {
             imported.answer(name, REAL_ANSWER);
-            imported.forwarded.insert(name.trim_start_matches("*.").to_owned());
+            match name.strip_prefix("*.") {
+                Some(domain) => drop(imported.forwarded.insert(domain.to_owned())),
+                None => imported.excepted.extend(name.parse::<Name>()),
+            }
         }
         (_, Ok(address), _) => imported.address(name, address),
         (_, _, Ok(target)) if !target.is_root() => imported.answer(name, &format!("CNAME {target}")),

@@ -80,6 +80,8 @@ pub(super) struct Imported {
     pub(super) local_only: BTreeSet<String>,
     /// Domains that are resolved as usual, despite a rule for a domain above.
     pub(super) forwarded: BTreeSet<String>,
+    /// The same for single names.
+    pub(super) excepted: BTreeSet<Name>,
     pub(super) zones: Vec<DeclareOne>,
     /// Each part of the configuration without an equivalent, and what to do instead.
     pub(super) left_out: Vec<(String, String)>,
@@ -267,8 +269,9 @@ impl Imported {
     pub(super) fn changes(mut self, has_zone: bool) -> Vec<OneChange> {
         self.settle();
         let mut changes: Vec<OneChange> = self.zones.drain(..).map(OneChange::Declare).collect();
-        if !self.names.is_empty() {
-            changes.push(self.policy_change(has_zone));
+        let has_rules = self.names.values().any(|answers| !answers.is_empty());
+        changes.extend((has_rules || has_zone && !self.names.is_empty()).then(|| self.policy_change(has_zone)));
+        if has_rules {
             self.add_to("resolver.policies", vec![ZONE.to_owned()]);
         }
         changes.extend(self.settings.into_iter().map(OneChange::Setting));

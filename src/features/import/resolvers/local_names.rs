@@ -1,35 +1,60 @@
 //! Separates the local names of an import from its blocking rules. Other products write both in the same way.
 
-use std::collections::BTreeSet;
+use std::cmp::min_by_key;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::net::IpAddr;
 
 use super::imported::{BLOCKED, Imported, REAL_ANSWER};
 use crate::features::local::{LocalRequest, MAX_RECORDS};
-use crate::local::{DomainMode, LocalDomain, LocalRecord, is_local_type};
+use crate::local::{DomainMode, LocalDomain, LocalRecord, check_local_record};
+use crate::net::reverse_zones;
 use crate::zone::Name;
 
 /// More closed domains or loopback names than this are a blocklist.
 const MAX_BY_HAND: usize = 100;
 
 impl Imported {
-    /// Moves the local names and the local-only domains into a request. Each RRset replaces an existing one.
-    pub(super) fn take_local_names(&mut self) -> Option<LocalRequest> {
-        let names = self.local_names();
+    /// Moves the local names and the local-only domains into a request. Each RRset replaces an existing one, and so does
+    /// a rule that blocks its name. The names stay without answers, so that they are removed from the policy zone.
+    pub(super) fn take_local_names(&mut self, existing: &[LocalRecord]) -> Option<LocalRequest> {
+        let mut names = self.local_names();
+        let generated = self.generated_ptrs(&names);
+        names.retain(|name| !generated.contains(name));
         let domains = self.domain_rules(&names);
-        if domains.len() + names.iter().map(|name| self.names[name].len()).sum::<usize>() > MAX_RECORDS {
+        // Local rules come before blocking, so a closer rule that blocks needs a local form.
+        let only: BTreeSet<&Name> =
+            domains.iter().filter(|it| it.mode == DomainMode::LocalOnly).map(|it| &it.name).collect();
+        let (mut nulls, mut exceptions) = (Vec::new(), Vec::new());
+        for (name, answers) in self.names.iter().filter(|(name, _)| !names.contains(name) && !generated.contains(name))
+        {
+            let (is_null, is_covered) = (!answers[0].starts_with("CNAME"), is_below_wildcard(name, &names));
+            if is_null && (is_covered || above(name).any(|it| only.contains(&it))) {
+                nulls.push(name.clone());
+            } else if is_covered && !name.is_wildcard() && (answers[0] != REAL_ANSWER || self.excepted.contains(name)) {
+                exceptions.push(name.clone());
+            }
+        }
+        names.extend(nulls);
+        if domains.len() + exceptions.len() + names.iter().map(|name| self.names[name].len()).sum::<usize>()
+            > MAX_RECORDS
+        {
             let why = "they are in the policy zone `imported` instead, and hide the public records of all types";
             self.leave_out(format!("more than {MAX_RECORDS} records as local names"), why);
             return None;
         }
-        let ruled: BTreeSet<&Name> = domains.iter().map(|rule| &rule.name).collect();
-        self.closed.retain(|domain| !domain.parse().is_ok_and(|domain: Name| ruled.contains(&domain)));
-        let mut lines = String::new();
+        self.closed.retain(|domain| !domain.parse().is_ok_and(|domain: Name| only.contains(&domain)));
+        let is_blocked =
+            |name: &&Name| !names.contains(name) && self.names.get(name).is_some_and(|it| *it != [REAL_ANSWER]);
+        let blocked = existing.iter().map(|record| &record.name).filter(is_blocked);
+        let mut lines: String = blocked.map(|name| format!("remove {name}\n")).collect();
+        lines.extend(exceptions.iter().map(|name| format!("remove {name}\nadd {name} CNAME {name}\n")));
+        self.names.extend(generated.into_iter().map(|name| (name, Vec::new())));
         for name in names {
             let (mut removals, mut additions) = (String::new(), String::new());
-            for data in self.names.remove(&name).unwrap_or_default() {
+            for data in self.names.insert(name.clone(), Vec::new()).unwrap_or_default() {
                 let record = LocalRecord { name: name.clone(), data: data.clone(), ttl: 0 }.record();
-                match record.map(|record| record.rtype).filter(|rtype| is_local_type(*rtype)) {
+                match record.filter(|it| check_local_record(&it.key()).is_ok()).map(|it| it.rtype) {
                     None => {
                         self.leave_out(format!("{name} {data}"), "it is invalid, or its type needs a zone");
                         continue;
@@ -45,7 +70,6 @@ impl Imported {
     }
 
     fn local_names(&self) -> BTreeSet<Name> {
-        let address = |data: &str| data.split_once(' ')?.1.parse::<IpAddr>().ok();
         let is_loopback = |data: &String| address(data).is_some_and(|address| address.is_loopback());
         let has_list = self.names.values().filter(|all| all.iter().any(is_loopback)).count() > MAX_BY_HAND;
         let blocks = |data: &String| {
@@ -57,20 +81,28 @@ impl Imported {
         local.map(|(name, _)| name.clone()).collect()
     }
 
+    /// The owners of the PTR records that the nodes generate anyway. Written ones would outlast a change of the address.
+    fn generated_ptrs(&self, names: &BTreeSet<Name>) -> BTreeSet<Name> {
+        let mut first = BTreeMap::new();
+        for name in names.iter().filter(|name| !name.is_wildcard()) {
+            for address in self.names[name].iter().filter_map(|data| address(data)).filter(|it| !it.is_loopback()) {
+                let known = first.entry(address).or_insert(name);
+                *known = min_by_key(*known, name, |name| name.label_count() == 1);
+            }
+        }
+        let ptrs = first.into_iter().filter_map(|(address, name)| Some((reverse_zones(address.into()).pop()?, name)));
+        let is_same =
+            |(owner, name): &(Name, &Name)| self.names.get(owner).is_some_and(|it| *it == [format!("PTR {name}")]);
+        ptrs.filter(is_same).map(|(owner, _)| owner).collect()
+    }
+
     fn domain_rules(&self, names: &BTreeSet<Name>) -> Vec<LocalDomain> {
         let has_names = |domain: &Name| names.range(domain..).next().is_some_and(|name| name.is_at_or_below(domain));
         let is_by_hand = self.local_only.len() <= MAX_BY_HAND;
         let only = parsed(&self.local_only).filter(|it| is_by_hand || it.label_count() == 1 || has_names(it));
         let only: BTreeSet<Name> = only.collect();
-        let is_covered = |name: &Name| {
-            above(name).any(|it| only.contains(&it) || it.child(b"*").is_ok_and(|wildcard| names.contains(&wildcard)))
-        };
-        // A closer rule that blocks a name must reach the blocking.
-        let blocked = self.names.iter().filter(|(name, all)| !names.contains(name) && **all != [REAL_ANSWER]);
-        let blocked = blocked.map(|(name, _)| name.clone()).filter(|name| !name.is_wildcard());
-        let closer = parsed(&self.forwarded).chain(parsed(&self.closed)).filter(is_covered);
-        let is_below_wildcard = |name: &Name| is_covered(name) && !above(name).any(|it| only.contains(&it));
-        let forward: BTreeSet<Name> = closer.chain(blocked.filter(is_below_wildcard)).collect();
+        let is_covered = |name: &Name| above(name).any(|it| only.contains(&it)) || is_below_wildcard(name, names);
+        let forward: BTreeSet<Name> = parsed(&self.forwarded).chain(parsed(&self.closed)).filter(is_covered).collect();
         let forward = forward.difference(&only).map(|name| (name, DomainMode::Forward));
         let rules = only.iter().map(|name| (name, DomainMode::LocalOnly)).chain(forward);
         rules.map(|(name, mode)| LocalDomain { name: name.clone(), mode }).collect()
@@ -80,7 +112,9 @@ impl Imported {
     pub(super) fn open_forwarded_domains(&mut self) {
         let routes = self.added.get("resolver.routes").into_iter().flatten();
         let routed: BTreeSet<String> = routes.filter_map(|route| Some(route.split_once('=')?.0.to_owned())).collect();
-        let has_rule = |domain: Name| domain.child(b"*").is_ok_and(|wildcard| self.names.contains_key(&wildcard));
+        let has_rule = |domain: Name| {
+            domain.child(b"*").is_ok_and(|wildcard| self.names.get(&wildcard).is_some_and(|it| !it.is_empty()))
+        };
         let open = parsed(&self.forwarded).chain(parsed(&routed)).filter(|domain| above(domain).any(has_rule));
         let owners: Vec<Name> = open.flat_map(|domain| domain.child(b"*").into_iter().chain([domain])).collect();
         for owner in owners {
@@ -89,8 +123,16 @@ impl Imported {
     }
 }
 
+fn address(data: &str) -> Option<IpAddr> {
+    data.strip_prefix("A ").or(data.strip_prefix("AAAA "))?.parse().ok()
+}
+
 fn parsed(domains: &BTreeSet<String>) -> impl Iterator<Item = Name> {
     domains.iter().filter_map(|domain| domain.parse().ok()).filter(|it: &Name| !it.is_root() && !it.is_wildcard())
+}
+
+fn is_below_wildcard(name: &Name, names: &BTreeSet<Name>) -> bool {
+    above(name).any(|domain| domain.child(b"*").is_ok_and(|wildcard| names.contains(&wildcard)))
 }
 
 fn above(name: &Name) -> impl Iterator<Item = Name> + use<> {

@@ -54,8 +54,9 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     let mut imported = imported(&args.file, &bytes).map_err(wrong)?;
     let has_zone = args.control.ask(ZONES)?.iter().any(|zone| zone.origin.to_string() == imported::ZONE);
     // A node of an earlier release does not have this route.
-    let report = args.control.ask(LOCAL.call().maybe("limit", Some(0))).ok();
-    let local = report.filter(|report| report.old_member.is_none()).and_then(|_| imported.take_local_names());
+    let report = args.control.ask(LOCAL).ok();
+    let local =
+        report.filter(|report| report.old_member.is_none()).and_then(|it| imported.take_local_names(&it.records));
     let left_out = imported.left_out.clone();
     let request = ChangeSet {
         changes: imported.changes(has_zone).into_iter().chain(local.map(OneChange::Local)).collect(),
