@@ -8,7 +8,7 @@ use crate::devices::Sighting;
 use crate::net::HardwareAddress;
 
 /// The first column in Kea's files.
-const KEA: &str = "address,";
+pub(super) const KEA: &str = "address,";
 /// dnsmasq's placeholder for a device without a name.
 const NO_NAME: &str = "*";
 
@@ -41,6 +41,7 @@ fn leases_of_kea(text: &str, now_s: u64) -> Vec<Sighting> {
     let column = |name: &str| head.iter().position(|column| *column == name);
     let (address, hardware, duid, host) = (column("address"), column("hwaddr"), column("duid"), column("hostname"));
     let (lifetime, expire, state) = (column("valid_lifetime"), column("expire"), column("state"));
+    let kind = column("lease_type");
     let mut last: HashMap<IpAddr, (u64, Option<Sighting>)> = HashMap::new();
     for line in lines {
         let fields: Vec<&str> = line.split(',').collect();
@@ -52,7 +53,8 @@ fn leases_of_kea(text: &str, now_s: u64) -> Vec<Sighting> {
         };
         let hardware = field(hardware).parse().ok().or_else(|| hardware_of_duid(field(duid)));
         // State 0 is an address in use, and a lifetime of 0 one that was given back.
-        let is_valid = lifetime > 0 && expire > now_s && matches!(field(state), "" | "0");
+        // Type 2 is a delegated prefix.
+        let is_valid = field(kind) != "2" && lifetime > 0 && expire > now_s && matches!(field(state), "" | "0");
         // Commas in names are escaped.
         let host = field(host).replace("&#x2c", ",");
         let host = (!host.is_empty()).then_some(host);

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::known_devices::{KnownDevices, now_s};
-use super::lease_file::leases;
+use super::lease_file::{KEA, leases};
 use crate::account;
 use crate::devices::{Sighting, USUAL_LEASE_FILES};
 use crate::named_file::read_soon;
@@ -82,6 +82,7 @@ pub(crate) async fn follow_leases(
                 }
                 is_wanted
             });
+            let mut is_complete = true;
             for path in paths {
                 let before = read.remove(&path).unwrap_or_default();
                 let place = path.clone();
@@ -89,6 +90,7 @@ pub(crate) async fn follow_leases(
                 let looked = tokio::task::spawn_blocking(move || look(&place, before)).await;
                 let Ok((after, news, problem)) = looked else { continue };
                 news.into_iter().for_each(|lease| devices.see(lease));
+                is_complete &= problem.as_ref().is_none_or(is_absent);
                 // Most machines have no DHCP server.
                 let is_usual = USUAL_LEASE_FILES.iter().any(|usual| Path::new(usual) == path);
                 let is_missing = |error: &io::Error| is_usual && is_absent(error);
@@ -96,7 +98,8 @@ pub(crate) async fn follow_leases(
                 devices.note_problem(&path.to_string_lossy(), problem);
                 read.insert(path, after);
             }
-            if let Some(leases) = valid.update(&read) {
+            // An unreadable file does not mean that the leases from before a restart have ended.
+            if let Some(leases) = valid.update(&read).filter(|leases| is_complete || !leases.is_empty()) {
                 devices.leases.send_replace(Some(leases));
             }
             tokio::select! {
@@ -123,8 +126,8 @@ fn look(path: &Path, before: ReadFile) -> (ReadFile, Vec<Sighting>, Option<io::E
     if before.state == Some(state) {
         return (before, Vec::new(), None);
     }
-    let text = match read_soon(path, MAX_BYTES) {
-        Ok(bytes) => text_of(&bytes),
+    let text = match read_log(path) {
+        Ok(text) => text,
         Err(error) => return (ReadFile { state: None, ..before }, Vec::new(), Some(error)),
     };
     let written_s = u64::try_from(state.1).unwrap_or_default();
@@ -133,6 +136,21 @@ fn look(path: &Path, before: ReadFile) -> (ReadFile, Vec<Sighting>, Option<io::E
     let known = all.iter().map(key).collect();
     let news = all.into_iter().filter(|lease| !before.known.contains(&key(lease))).collect();
     (ReadFile { state: Some(state), known }, news, None)
+}
+
+/// Reads a lease file. Kea's hourly cleanup moves the earlier leases into files beside it (kea-lfc(8)), which come first.
+fn read_log(path: &Path) -> io::Result<String> {
+    let (current, mut log) = (text_of(&read_soon(path, MAX_BYTES)?), String::new());
+    for suffix in [".2", ".1", ".completed"].into_iter().filter(|_| current.starts_with(KEA)) {
+        let mut earlier = path.as_os_str().to_owned();
+        earlier.push(suffix);
+        match read_soon(Path::new(&earlier), MAX_BYTES) {
+            Ok(bytes) => log += &text_of(&bytes),
+            Err(error) if is_absent(&error) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(log + &current)
 }
 
 /// Describes why a file cannot be read, with a remedy.
@@ -147,4 +165,23 @@ fn describe(path: &Path, error: &io::Error) -> String {
     format!(
         "the leases in {shown} cannot be read: {error}; `setfacl -R -m u:{user}:rX,d:u:{user}:rX {directory}` permits it"
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_leases_of_kea_outlast_its_cleanup_and_exclude_prefixes() {
+        let directory = tempfile::tempdir().expect("a directory");
+        for (name, rows) in [
+            ("leases.2", "fd00::1,9,99999999999,0\nfd00::2,9,99999999999,0\n"),
+            ("leases", "fd00::2,0,99999999999,0\nfd01::,9,99999999999,2\n"),
+        ] {
+            let text = format!("address,valid_lifetime,expire,lease_type\n{rows}");
+            std::fs::write(directory.path().join(name), text).expect("the directory is ours");
+        }
+        let (_, leases, _) = look(&directory.path().join("leases"), ReadFile::default());
+        assert_eq!(Vec::from_iter(leases.iter().map(|lease| lease.address.to_string())), ["fd00::1"]);
+    }
 }
