@@ -14,7 +14,7 @@ use super::policy::{self, Blocked, PolicyAction};
 use super::query::{QueryHeader, Question};
 use super::resolve::{Remaining, Resolution};
 use crate::cluster_state::ClusterSnapshot;
-use crate::local::LocalSource;
+use crate::local::LocalSettings;
 use crate::zone::{Class, NameEntry, Zone};
 
 /// The effect of a policy zone on an answer that leads through an alias.
@@ -40,11 +40,7 @@ pub struct OwnPart {
 pub fn follow(zones: &ClusterSnapshot, server: &Server, question: &Deferred, target: &[u8]) -> Option<OwnPart> {
     let is_own = match zones.find(target) {
         Some(zone) => !zone.is_hidden() && !zones.state().is_restricted(zone),
-        None => {
-            let found = local_match(zones, zones.state(), server, target, question.rtype);
-            // Anybody can publish a CNAME, and could use it for DNS rebinding to a device.
-            found.decides(question.rtype) && !matches!(found.records, Some((LocalSource::Device, _)))
-        }
+        None => local_match(zones, zones.state(), server, target, question.rtype).decides(question.rtype),
     };
     if !is_own {
         return None;
@@ -92,7 +88,8 @@ fn data_for<'z>(
         rotate: server.rotate,
         dns64: server.dns64,
         policies: server.policies.clone(),
-        local: server.local.clone(),
+        // Anybody can publish a CNAME, and could use it for DNS rebinding to a device.
+        local: LocalSettings { devices: None, ..server.local.clone() },
         resolves: Resolves::Everything,
         ..Server::default()
     };

@@ -35,8 +35,10 @@ pub fn local_match<'a>(
     };
     let is_closer = |old: &NameEntry<'_>| {
         found.records.is_none_or(|(source, new)| {
+            let is_replaced = source == LocalSource::Written
+                && (old.get(rtype).is_none() || [rtype, RecordType::CNAME].iter().any(|it| new.get(*it).is_some()));
             let (old, new) = (closeness(*old, IMPORTED.len()), closeness(new, 1));
-            old > new || old == new && source != LocalSource::Written
+            old > new || old == new && !is_replaced
         })
     };
     match policy::trigger(zone, name)
@@ -62,6 +64,7 @@ pub fn device_name_obstacle(
             (zone.is_signed() || zone.signer().is_some()).then_some(NameRefusal::SignedZone)
         }
         (Match::Outside, _) if !is_given && server.local.is_routed(name.as_wire()) => Some(NameRefusal::Routed),
+        (Match::Delegation(_), _) if !is_given => Some(NameRefusal::Routed),
         (Match::Outside | Match::Delegation(_), _) => {
             let (_, entry) = local_match(zones, zones.state(), server, name.as_wire(), RecordType::A).records?;
             (has_addresses(entry) && !(is_given && entry.name().is_wildcard())).then_some(NameRefusal::Written)
@@ -73,7 +76,8 @@ pub fn device_name_obstacle(
 /// Whether a rule of a policy zone is a local name, and not a way to block.
 fn is_local_data(entry: NameEntry<'_>) -> bool {
     let is_garden = entry.get(RecordType::CNAME).is_some_and(|it| it.rdatas().any(|to| to.starts_with(b"\x01*")));
-    let is_null = entry.addresses().iter().any(|address| address.is_unspecified() || address.is_loopback());
+    let addresses = entry.addresses();
+    let is_null = !addresses.is_empty() && addresses.iter().all(|it| it.is_unspecified() || it.is_loopback());
     matches!(policy::action(entry), PolicyAction::Data(_)) && !is_garden && !is_null
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
-use crate::local::LocalEdit;
+use crate::local::{LocalEdit, check_undo};
 use crate::replica::{EntryEdit, NoteKind, catalog_notes_of};
 use crate::secondary::MirroredZone;
 use crate::settings::ClusterSetting;
@@ -203,7 +203,9 @@ impl EntryDraft<'_> {
                 }
             }
             EntryChange::Undo { rows, what } => {
+                let before = self.rows.tables().clone();
                 self.rows.undo(rows)?;
+                check_undo(rows, &before, self.rows.tables())?;
                 self.notes.push(format!("taken back: {what}"));
             }
             EntryChange::KeepMissed { key, seen, missed } => self.change_deletion(key, |deleted| {

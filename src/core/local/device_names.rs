@@ -52,7 +52,7 @@ pub enum NameRefusal {
     #[error("in use by another device")]
     Taken,
     /// Another server may have it.
-    #[error("in a domain with a route")]
+    #[error("in a routed or delegated domain")]
     Routed,
     /// It is in a signed zone, which cannot prove it.
     #[error("in a signed zone")]
@@ -110,8 +110,8 @@ pub fn assign_device_names(
     let last_node: HashMap<_, _> = by_age.iter().map(|lease| (family(lease), &lease.node)).collect();
     let by_address = BTreeMap::from_iter(by_age.iter().map(|lease| (lease.address, *lease)));
     for lease in by_address.into_values().filter(|lease| *last_node[&family(lease)] == lease.node) {
-        // A lease without a MAC address may be the second one of a device, and must not cost it its IPv4 address.
-        let rank = (lease.hardware.is_empty(), lease.since_s);
+        // A DHCPv6 lease can have another MAC address or none, and must not cost its device the A record.
+        let rank = (lease.address.is_ipv6(), lease.since_s);
         leased.entry(client(lease)).or_default().push(lease.address);
         claims.extend((!lease.host.is_empty()).then(|| (rank, lease.address, &lease.host, client(lease))));
     }

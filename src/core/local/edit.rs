@@ -1,10 +1,10 @@
 //! Turns an edit of local names into changes of rows.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::table::{DEFAULT_TTL, LocalDomain, LocalRecord};
 use crate::master::{MAX_TTL, rdata_to_text};
-use crate::tables::{Kind, RowChange, Tables};
+use crate::tables::{Kind, RowChange, RowDelta, Tables};
 use crate::zone::{Change, Name, RecordKey, RecordType};
 
 /// The most bytes in the records of one name, so that each RRset fits into a response.
@@ -41,6 +41,9 @@ pub enum LocalRefusal {
     /// The target of a CNAME is an IP address or a URL.
     #[error("the target of the CNAME at {0} must be a host name; for an address, add an A or AAAA record")]
     Target(Name),
+    /// An undo would restore a record beside the one that has replaced it.
+    #[error("the local name {0} has changed since; undo the later change first")]
+    ChangedSince(Name),
     /// The TTL is too high (RFC 2181 §8).
     #[error("the TTL {0} is above the maximum of {MAX_TTL}")]
     Ttl(u32),
@@ -99,6 +102,20 @@ impl LocalEdit {
         }
         Ok(rows)
     }
+}
+
+/// Checks that an undo restores no record beside a later one that replaces it. The tables only compare single rows.
+pub fn check_undo(change: &RowDelta, before: &Tables, after: &Tables) -> Result<(), LocalRefusal> {
+    let (removed, added) = (change.removed(before), change.added(before));
+    let is_gone = |record: &LocalRecord| before.get::<LocalRecord>(&record.key()).is_none();
+    let restored = removed.all::<LocalRecord>().filter(|row| is_gone(row)).map(|row| &row.value.name);
+    for name in restored.collect::<BTreeSet<&Name>>() {
+        let [written, result] = [&added, after].map(|tables| tables.with_prefix::<LocalRecord>(&format!("{name} ")));
+        if written.iter().any(|row| is_gone(row)) || check(name, result.iter().map(|row| row.value.clone())).is_err() {
+            return Err(LocalRefusal::ChangedSince(name.clone()));
+        }
+    }
+    Ok(())
 }
 
 fn apply(draft: &mut NameDraft, before: &NameDraft, change: &Change) -> Result<(), LocalRefusal> {

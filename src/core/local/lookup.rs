@@ -66,7 +66,8 @@ impl<'a> LocalMatch<'a> {
             // Validating clients need the parent's proof that the domain is unsigned (RFC 8375 §4).
             (_, RecordType::DS) if self.only_from == Some(0) => false,
             _ if self.only_from.is_some() || has(rtype) || has(RecordType::CNAME) => true,
-            (Some((LocalSource::Imported, _)), _) | (Some(_), RecordType::ANY | RecordType::CNAME) => true,
+            (Some((LocalSource::Imported, _)), _) | (Some(_), RecordType::ANY) => true,
+            (Some((_, entry)), RecordType::CNAME) => has_addresses(entry),
             _ => ADDRESS_FAMILY.contains(&rtype) && ADDRESS_FAMILY.into_iter().any(has),
         }
     }

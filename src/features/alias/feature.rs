@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use super::jobs::{AliasCleanupJob, AliasJob};
 use super::state::AliasFeature;
+use super::target::TargetResolver;
 use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 
 impl Feature for AliasFeature {
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
-        tasks.spawn_job(AliasJob::new(self.cluster.clone(), self.resolver.clone()));
+        let resolver = TargetResolver::new(self.resolver.clone(), self.answers.clone());
+        tasks.spawn_job(AliasJob::new(self.cluster.clone(), resolver));
         tasks.spawn_job(AliasCleanupJob(self.cluster.clone()));
     }
 

@@ -20,7 +20,6 @@ use crate::inquiry::ALIASES;
 use crate::jobs::Limits;
 use crate::observation::{AliasObservation, Observation, replace_observations};
 use crate::replica::following_zones;
-use crate::resolver::ResolverSlot;
 use crate::wall_clock::wall_ms;
 use crate::zone::{Alias, Name, Zone, ZoneSet};
 
@@ -134,8 +133,8 @@ impl Job for AliasJob {
 }
 
 impl AliasJob {
-    pub(super) fn new(cluster: Cluster, resolver: Arc<ResolverSlot>) -> AliasJob {
-        let (resolver, legacy_permits) = (TargetResolver::new(resolver), Semaphore::new(MAX_LEGACY_UPDATES));
+    pub(super) fn new(cluster: Cluster, resolver: TargetResolver) -> AliasJob {
+        let legacy_permits = Semaphore::new(MAX_LEGACY_UPDATES);
         AliasJob { cluster, resolver, commit: GroupCommit::default(), legacy_permits, began: Instant::now() }
     }
 

@@ -13,6 +13,7 @@ use crate::alias::{AliasEnd, TargetLook, alias_end};
 use crate::cluster_state::ClusterSnapshot;
 use crate::observation::OwnName;
 use crate::resolver::{FoundAddresses, ResolverSlot, by_system, real_addresses};
+use crate::serve::ClientAnswers;
 use crate::wall_clock::wall_ms;
 use crate::zone::{Alias, Name, RecordType};
 
@@ -32,14 +33,15 @@ type Families = [Option<FoundAddresses>; 2];
 /// See the module.
 pub(super) struct TargetResolver {
     resolver: Arc<ResolverSlot>,
+    answers: ClientAnswers,
     permits: Semaphore,
     /// The results by name and period.
     recent: Cache<(Name, u64), Families>,
 }
 
 impl TargetResolver {
-    pub(super) fn new(resolver: Arc<ResolverSlot>) -> TargetResolver {
-        TargetResolver { resolver, permits: Semaphore::new(MAX_LOOKUPS), recent: Cache::new(4 * MAX_LOOKUPS) }
+    pub(super) fn new(resolver: Arc<ResolverSlot>, answers: ClientAnswers) -> TargetResolver {
+        TargetResolver { resolver, answers, permits: Semaphore::new(MAX_LOOKUPS), recent: Cache::new(4 * MAX_LOOKUPS) }
     }
 
     /// Looks up the name at which an alias of a zone leaves the cluster's zones. Its CNAMEs can lead back, or to another route.
@@ -51,6 +53,10 @@ impl TargetResolver {
     ) -> TargetLook {
         let mut least_ttl = None;
         for _ in 0..MAX_SOURCES {
+            // A name in a local-only domain is not forwarded, and its local addresses must not enter a public zone.
+            if self.answers.local_rules((&name, RecordType::A), None, |found| found.only_from).is_some() {
+                return TargetLook::Missing;
+            }
             let lookup = async { Ok::<_, Infallible>(Box::pin(self.resolve(zones, &name)).await) };
             let Ok(both) = self.recent.get_or_insert_async(&(name.clone(), wall_ms() / 1000 / SHARED_S), lookup).await;
             least_ttl = both.iter().flatten().filter_map(|found| found.ttl).chain(least_ttl).min();

@@ -13,9 +13,10 @@ pub(crate) mod tables;
 pub(crate) mod undo;
 
 pub(crate) use change_set::CHANGE_TOGETHER;
-pub use change_set::{ChangeSet, ChangedSet, DeclareOne, EditOne, NamesFor, OneChange};
+pub use change_set::{ChangeSet, ChangedSet, DeclareOne, NamesFor, OneChange};
 pub(crate) use commands::blame::origin_of;
 pub use conflicts::CONFLICTS;
+pub(crate) use log::SHOW;
 pub use log::{BLAME, ZONE_LOG};
 pub use reports::{
     BlameReport, BlamedRecord, ConflictsReport, ContestedReport, DiffReport, Dropped, LogEntry, LogReport,

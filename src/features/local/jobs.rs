@@ -87,10 +87,10 @@ impl LocalFeature {
         }
         let current =
             if self.domain.borrow().is_some() { self.devices.leases.borrow().clone()? } else { Arc::default() };
-        // Many DHCPv6 leases have no MAC address, but the neighbour table has.
+        // Many DHCPv6 leases have no MAC address, or that of another interface. The neighbour table has the right one.
         let mut current = current.to_vec();
-        for lease in current.iter_mut().filter(|lease| lease.hardware.is_none()) {
-            lease.hardware = self.devices.known(lease.address).map(|device| device.hardware);
+        for lease in current.iter_mut().filter(|lease| lease.address.is_ipv6()) {
+            lease.hardware = self.devices.known(lease.address).map(|device| device.hardware).or(lease.hardware);
         }
         let is_member = |node: &str| status.members.iter().any(|member| member.name == node);
         let zones = Arc::clone(&self.cluster.zones.load());

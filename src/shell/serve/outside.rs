@@ -12,7 +12,7 @@ use crate::answer::{AliasPolicy, Blocked, Deferred, MAX_HOPS, OwnPart, Server, f
 use crate::cluster_state::ClusterSnapshot;
 use crate::querylog::AnswerSource;
 use crate::resolver::{Answer, AnswerPart};
-use crate::zone::Name;
+use crate::zone::{Name, RecordType};
 
 /// The zones and policies at one moment.
 pub(super) struct OwnSources<'a> {
@@ -56,6 +56,7 @@ impl<'q> OutsidePath<'q> {
 
     /// Adds the resolver's answer to the last question. Returns the next one, if there is one.
     pub(super) fn add(&mut self, sources: &OwnSources<'_>, answer: Arc<Answer>) -> Option<Deferred> {
+        let answer = self.without_overridden_cname(sources, answer);
         let Some(turn) = self.turn(sources, &answer) else {
             let answer = self.without_false_denial(sources, answer);
             self.parts.push(AnswerPart { answer, until: None });
@@ -81,6 +82,20 @@ impl<'q> OutsidePath<'q> {
                 self.leave(answer, alias);
                 self.add_own(part).and_then(|name| self.ask(name))
             }
+        }
+    }
+
+    /// Replaces the public CNAME of a name with local addresses by NODATA. Caches would follow it for addresses too.
+    fn without_overridden_cname(&self, sources: &OwnSources<'_>, answer: Arc<Answer>) -> Arc<Answer> {
+        if matches!(self.question.rtype, RecordType::A | RecordType::AAAA) || answer.targets().next().is_none() {
+            return answer;
+        }
+        let name = self.asked.last().unwrap_or(&self.question.name).to_ascii_lowercase();
+        match local_match(sources.zones, sources.zones.state(), sources.server, &name, RecordType::A)
+            .decides(RecordType::A)
+        {
+            true => Arc::new(Answer::local_without_type(&name, self.question.rtype)),
+            false => answer,
         }
     }
 

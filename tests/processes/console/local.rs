@@ -15,4 +15,7 @@ fn a_local_name_can_be_added_and_removed() {
     browser.click("main button >> Remove");
     browser.await_text("main", "No local name");
     cluster.await_answer("nas.lan.", RecordType::A, &[]);
+    browser.click("#new");
+    browser.fill("#local-record", &format!("key.lan TXT v=DKIM1; p=abc{ENTER}"));
+    cluster.await_answer("key.lan.", RecordType::TXT, &["v=DKIM1; p=abc"]);
 }

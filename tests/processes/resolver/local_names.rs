@@ -167,6 +167,10 @@ fn cnames_lead_between_local_names_zones_and_upstreams() {
     );
     let section = |flag| dig(node.dns, &["+rec", "+dnssec", "+noall", flag, "x.wild.example.test"]);
     until("the wildcard's proof", || section("+answer").contains("10.0.0.9") && section("+authority").contains("NSEC"));
+    command(&node, "local add in.corp.example A 10.0.0.5");
+    expect(&node, &[("in.corp.example MX", "")]);
+    command(&node, "local domain add corp.example");
+    assert!(said(&node.ctl(&["record", "add", ORIGIN, "app ALIAS www.corp.example."])).contains("has no address"));
     assert!(command(&node, "explain own.lan").contains("local name nas.corp.example."));
     assert!(said(&node.ctl(&["local", "add", "out.lan", "TXT", "x"])).contains("CNAME beside"));
     assert!(said(&node.ctl(&["local", "add", "x.example.test", "TXT", "x"])).contains("not answered"));
@@ -189,6 +193,7 @@ fn imported_names_outlast_blocking_rules_pauses_and_another_import() {
     }
     until("the closer rule", || dig(node.dns, &["+rec", "bad.wild.example"]).contains("(Blocked)"));
     assert!(!command(&node, "local list").contains("PTR"));
+    command(&node, "local add old.lan TXT note");
     for (rule, blocked) in [("block lan.", "0.0.0.0"), ("allow nas.lan old.lan", "0.0.0.0"), ("pause 5m", "192.0.2.80")]
     {
         command(&node, rule);
@@ -294,4 +299,21 @@ fn the_closest_rewrite_of_adguard_home_wins_and_a_later_import_replaces_it() {
             ("nas.lan", "0.0.0.0"),
         ],
     );
+}
+
+#[test]
+fn an_undo_restores_no_record_beside_its_later_replacement() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    for (name, undone, later) in
+        [("a.lan", "set a.lan A 10.0.0.2", "A 10.0.0.3"), ("b.lan", "remove b.lan", "CNAME a.lan")]
+    {
+        command(&node, &format!("local add {name} A 10.0.0.1"));
+        let changed: serde_json::Value =
+            serde_json::from_str(&command(&node, &format!("local {undone} --json"))).expect("JSON");
+        command(&node, &format!("local set {name} {later}"));
+        let refused = said(&node.ctl(&["undo", "--set", &word(&changed["set"]), "--yes"]));
+        assert!(refused.contains("has changed since"), "{refused}");
+        assert!(!answer(&node, name).contains("10.0.0.1"));
+    }
 }

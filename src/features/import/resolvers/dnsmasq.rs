@@ -52,8 +52,8 @@ pub(super) fn read(text: &str, include: Include<'_>) -> Option<Imported> {
         (true, _) => {}
         (false, false) => imported.add_to("resolver.upstreams", vec!["system".to_owned()]),
         (false, true) => imported.leave_out(
-            "the names here",
-            "nodes need an upstream to answer about them; `grapevine settings add resolver.upstreams root` needs no other server",
+            "no-resolv without a server",
+            "nodes without an upstream answer only local names; `grapevine settings add resolver.upstreams root` needs no other server",
         ),
     }
     // dnsmasq answers the networks of its machine.
@@ -393,7 +393,7 @@ strange=1
             None,
             &mut imported,
         );
-        let changes = format!("{:?}", imported.changes(false));
+        let changes = format!("{:?}", imported.changes(None));
         assert!(changes.contains("files.lan A 192.0.2.9"), "{changes}");
     }
 }

@@ -10,13 +10,12 @@ use icu_normalizer::DecomposingNormalizerBorrowed;
 use crate::blocking::{Subject, new_policy_zone};
 use crate::features::blocking::{GroupRequest, ListRequest};
 use crate::features::devices::NameDevice;
-use crate::features::history::{DeclareOne, EditOne, NamesFor, OneChange};
+use crate::features::history::{DeclareOne, NamesFor, OneChange};
 use crate::features::settings::ChangeSetting;
-use crate::features::zones::RecordVerb;
 use crate::master::render;
 use crate::net::reverse_zones;
 use crate::text::text_of;
-use crate::zone::Name;
+use crate::zone::{Name, Zone};
 
 /// The policy zone for exact-match rules. It also gets the local names while a member runs an earlier release.
 pub(super) const ZONE: &str = "imported.";
@@ -242,35 +241,34 @@ impl Imported {
         self.follow_aliases();
     }
 
-    /// Creates the policy zone, or replaces the imported names in an existing one.
-    fn policy_change(&self, has_zone: bool) -> OneChange {
-        let zone: Name = ZONE.parse().expect("a name");
-        let mut text = if has_zone { String::new() } else { text_of(&render(&new_policy_zone(&zone), None)) };
+    /// The deployment of the policy zone. The names of an existing one stay, unless the import has them.
+    fn policy_change(&self, existing: Option<Zone>) -> OneChange {
+        let (zone, expect): (Name, _) = (ZONE.parse().expect("a name"), existing.as_ref().map(|it| it.soa().serial));
+        let (mut kept, mut lines) = (existing.unwrap_or_else(|| new_policy_zone(&zone)), String::new());
         for (name, answers) in &self.names {
-            let name = name.to_string();
-            let (name, verb) = (name.trim_end_matches('.'), if has_zone { "add " } else { "" });
-            text.extend(has_zone.then(|| format!("remove {name}\n")));
-            text.extend(answers.iter().map(|answer| format!("{verb}{name} {answer}\n")));
+            if let Ok(owner) = format!("{name}{ZONE}").parse() {
+                kept.set(&owner, Vec::new());
+            }
+            lines.extend(answers.iter().map(|answer| format!("{name}{ZONE} {answer}\n")));
         }
-        match has_zone {
-            true => OneChange::Records(EditOne { zone, verb: RecordVerb::Batch, lines: text, ttl: None, expect: None }),
-            false => OneChange::Declare(DeclareOne {
-                zone,
-                content: text,
-                source: None,
-                prune: false,
-                may_shrink: true,
-                expect: None,
-            }),
-        }
+        let content = text_of(&render(&kept, None)) + &lines;
+        OneChange::Declare(DeclareOne {
+            zone,
+            content,
+            source: None,
+            prune: expect.is_some(),
+            may_shrink: true,
+            expect,
+        })
     }
 
-    /// Converts the import to changes, dependencies first. `has_zone` is whether the policy zone [`ZONE`] exists.
-    pub(super) fn changes(mut self, has_zone: bool) -> Vec<OneChange> {
+    /// Converts the import to changes, dependencies first. `existing` is the policy zone [`ZONE`].
+    pub(super) fn changes(mut self, existing: Option<Zone>) -> Vec<OneChange> {
         self.settle();
         let mut changes: Vec<OneChange> = self.zones.drain(..).map(OneChange::Declare).collect();
         let has_rules = self.names.values().any(|answers| !answers.is_empty());
-        changes.extend((has_rules || has_zone && !self.names.is_empty()).then(|| self.policy_change(has_zone)));
+        changes
+            .extend((has_rules || existing.is_some() && !self.names.is_empty()).then(|| self.policy_change(existing)));
         if has_rules {
             self.add_to("resolver.policies", vec![ZONE.to_owned()]);
         }

@@ -9,7 +9,7 @@ use super::imported::{BLOCKED, Imported, REAL_ANSWER};
 use crate::features::local::{LocalRequest, MAX_RECORDS};
 use crate::local::{DomainMode, LocalDomain, LocalRecord, check_local_record};
 use crate::net::reverse_zones;
-use crate::zone::Name;
+use crate::zone::{Name, RecordType};
 
 /// More closed domains or loopback names than this are a blocklist.
 const MAX_BY_HAND: usize = 100;
@@ -21,15 +21,16 @@ impl Imported {
         let mut names = self.local_names();
         let generated = self.generated_ptrs(&names);
         names.retain(|name| !generated.contains(name));
-        let domains = self.domain_rules(&names);
+        let all_names = names.iter().chain(existing.iter().map(|record| &record.name)).cloned().collect();
+        let domains = self.domain_rules(&all_names);
         // Local rules come before blocking, so a closer rule that blocks needs a local form.
         let only: BTreeSet<&Name> =
             domains.iter().filter(|it| it.mode == DomainMode::LocalOnly).map(|it| &it.name).collect();
         let (mut nulls, mut exceptions) = (Vec::new(), Vec::new());
         for (name, answers) in self.names.iter().filter(|(name, _)| !names.contains(name) && !generated.contains(name))
         {
-            let (is_null, is_covered) = (!answers[0].starts_with("CNAME"), is_below_wildcard(name, &names));
-            if is_null && (is_covered || above(name).any(|it| only.contains(&it))) {
+            let (is_null, is_covered) = (!answers[0].starts_with("CNAME"), is_below_wildcard(name, &all_names));
+            if is_null && (is_covered || only.contains(name) || above(name).any(|it| only.contains(&it))) {
                 nulls.push(name.clone());
             } else if is_covered && !name.is_wildcard() && (answers[0] != REAL_ANSWER || self.excepted.contains(name)) {
                 exceptions.push(name.clone());
@@ -50,23 +51,30 @@ impl Imported {
         let mut lines: String = blocked.map(|name| format!("remove {name}\n")).collect();
         lines.extend(exceptions.iter().map(|name| format!("remove {name}\nadd {name} CNAME {name}\n")));
         self.names.extend(generated.into_iter().map(|name| (name, Vec::new())));
-        for name in names {
-            let (mut removals, mut additions) = (String::new(), String::new());
-            for data in self.names.insert(name.clone(), Vec::new()).unwrap_or_default() {
-                let record = LocalRecord { name: name.clone(), data: data.clone(), ttl: 0 }.record();
-                match record.filter(|it| check_local_record(&it.key()).is_ok()).map(|it| it.rtype) {
-                    None => {
-                        self.leave_out(format!("{name} {data}"), "it is invalid, or its type needs a zone");
-                        continue;
-                    }
-                    Some(_) if data.starts_with("CNAME ") => removals += &format!("remove {name}\n"),
-                    Some(rtype) => removals += &format!("remove {name} CNAME\nremove {name} {rtype}\n"),
-                }
-                additions += &format!("add {name} {data}\n");
-            }
-            lines.extend([removals, additions]);
+        lines.extend(names.iter().map(|name| self.take_lines(name)));
+        // Earlier releases imported local-only domains as rules that block.
+        for owner in only.into_iter().flat_map(|domain| domain.child(b"*").into_iter().chain([domain.clone()])) {
+            self.names.entry(owner).or_default();
         }
         Some(LocalRequest { lines, domains, ..LocalRequest::default() }).filter(|it| *it != LocalRequest::default())
+    }
+
+    /// Takes the answers of a name, as the lines of a batch that replaces its RRsets.
+    fn take_lines(&mut self, name: &Name) -> String {
+        let (mut removals, mut additions) = (String::new(), String::new());
+        for data in self.names.insert(name.clone(), Vec::new()).unwrap_or_default() {
+            let record = LocalRecord { name: name.clone(), data: data.clone(), ttl: 0 }.record();
+            let Some(record) = record.filter(|it| check_local_record(&it.key()).is_ok()) else {
+                self.leave_out(format!("{name} {data}"), "it is invalid, or its type needs a zone");
+                continue;
+            };
+            removals += &match record.rtype {
+                RecordType::CNAME => format!("remove {name}\n"),
+                rtype => format!("remove {name} CNAME\nremove {name} {rtype}\n"),
+            };
+            additions += &format!("add {name} {data}\n");
+        }
+        removals + &additions
     }
 
     fn local_names(&self) -> BTreeSet<Name> {
@@ -76,8 +84,22 @@ impl Imported {
             [BLOCKED, REAL_ANSWER, "CNAME *."].contains(&data.as_str())
                 || address(data).is_some_and(|address| address.is_unspecified() || has_list && address.is_loopback())
         };
+        // The target of a local CNAME is not blocked, so such an alias stays a rule.
+        let leads_to_block = |data: &String| {
+            let Some(target) = data.strip_prefix("CNAME ") else { return false };
+            match target.parse().ok().and_then(|target: Name| self.names.get(&target)) {
+                Some(all) => all.iter().all(|data| blocks(data) && data != REAL_ANSWER),
+                None => {
+                    [&self.closed, &self.local_only].map(|it| it.contains(target.trim_end_matches('.')))
+                        == [true, false]
+                }
+            }
+        };
         let is_catch_all = |name: &Name| name.is_wildcard() && name.label_count() == 1;
-        let local = self.names.iter().filter(|(name, all)| !all.iter().all(blocks) && !is_catch_all(name));
+        let local = self
+            .names
+            .iter()
+            .filter(|(name, all)| !all.iter().all(|data| blocks(data) || leads_to_block(data)) && !is_catch_all(name));
         local.map(|(name, _)| name.clone()).collect()
     }
 
@@ -132,7 +154,7 @@ fn parsed(domains: &BTreeSet<String>) -> impl Iterator<Item = Name> {
 }
 
 fn is_below_wildcard(name: &Name, names: &BTreeSet<Name>) -> bool {
-    above(name).any(|domain| domain.child(b"*").is_ok_and(|wildcard| names.contains(&wildcard)))
+    above(name).any(|domain| domain.child(b"*").is_ok_and(|wildcard| wildcard != *name && names.contains(&wildcard)))
 }
 
 fn above(name: &Name) -> impl Iterator<Item = Name> + use<> {

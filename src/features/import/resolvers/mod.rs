@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use crate::cli::{CommandFailure, ControlArgs, Exit, print, wrap};
 use crate::features::history::commands::change_set;
-use crate::features::history::{ChangeSet, DeclareOne, OneChange};
+use crate::features::history::{ChangeSet, DeclareOne, OneChange, SHOW};
 use crate::features::local::LOCAL;
-use crate::features::zones::{ZONES, include, origin_by_name, read};
+use crate::features::zones::{ZONES, include, origin_by_name, parse_zone, read};
 use crate::master::{ZoneFile, render};
 use crate::node::WaitFor;
 use crate::text::{plural, text_of};
+use crate::zone::Zone;
 
 use self::error::ImportError;
 use self::imported::{Imported, IncludeError};
@@ -52,14 +53,18 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     let bytes = read(&args.file)
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("cannot read {shown}: {error}")))?;
     let mut imported = imported(&args.file, &bytes).map_err(wrong)?;
-    let has_zone = args.control.ask(ZONES)?.iter().any(|zone| zone.origin.to_string() == imported::ZONE);
+    let existing = policy_zone(&args.control)?;
     // A node of an earlier release does not have this route.
-    let report = args.control.ask(LOCAL).ok();
-    let local =
-        report.filter(|report| report.old_member.is_none()).and_then(|it| imported.take_local_names(&it.records));
+    let report = args.control.ask(LOCAL).ok().filter(|report| report.old_member.is_none());
+    if report.is_none() && !imported.names.is_empty() {
+        eprintln!(
+            "warning: local names go into the policy zone `imported`; repeat the import once all members are upgraded"
+        );
+    }
+    let local = report.and_then(|report| imported.take_local_names(&report.records));
     let left_out = imported.left_out.clone();
     let request = ChangeSet {
-        changes: imported.changes(has_zone).into_iter().chain(local.map(OneChange::Local)).collect(),
+        changes: imported.changes(existing).into_iter().chain(local.map(OneChange::Local)).collect(),
         wait: WaitFor::All,
         timeout: Some(format!("{}s", SPREAD_TIME.as_secs())),
         dry_run: args.dry_run,
@@ -79,6 +84,14 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
         print(&left_out.into_iter().map(line).collect::<String>())?;
     }
     Ok(exit)
+}
+
+/// The policy zone of earlier imports.
+fn policy_zone(control: &ControlArgs) -> Result<Option<Zone>, CommandFailure> {
+    let mut origins = control.ask(ZONES)?.into_iter().map(|zone| zone.origin);
+    let Some(origin) = origins.find(|origin| origin.to_string() == imported::ZONE) else { return Ok(None) };
+    let parsed = parse_zone(&origin, imported::ZONE, &control.ask(SHOW.of(&origin))?.text);
+    parsed.map(|(zone, _)| Some(zone)).map_err(|error| CommandFailure::say(Exit::No, error))
 }
 
 /// Detects which product a file is from, and reads it.

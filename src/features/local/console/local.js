@@ -17,7 +17,9 @@ function create() {
   const line = make("input", { class: "plain-input", id: "local-record", required: true, autocapitalize: "none", spellcheck: "false", placeholder: "nas.lan A 192.168.1.9" });
   const onsubmit = async (/** @type {Event} */ event) => {
     event.preventDefault();
-    if (await change({ verb: "add", lines: line.value.trim() }, `${line.value} is added.`)) close();
+    // Without quotes, a semicolon would end a text, and a space would split it.
+    const lines = line.value.trim().replace(/^(\S+\s+(?:\d\w*\s+)?(?:IN\s+)?TXT\s+)([^"\s].*)/i, (_, head, text) => head + JSON.stringify(text));
+    if (await change({ verb: "add", lines }, `${lines} is added.`)) close();
   };
   ask("Local name", make("form", { onsubmit }, make("label", { class: "field more" }, "Name, type and data", line),
     make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt))));
