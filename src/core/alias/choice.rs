@@ -148,6 +148,6 @@ mod tests {
         assert_eq!(wanted(&TargetLook::Circular, missing, 11), (false, AliasTarget::Circular));
         // Only the IPv6 addresses are known for sure.
         let half = TargetLook::Addresses([None, Some(BTreeSet::new())], Duration::ZERO);
-        assert_eq!(wanted(&half, missing, 12), (true, AliasTarget::Answers));
+        assert_eq!(wanted(&half, missing, 12), (true, AliasTarget::Silent(12)));
     }
 }

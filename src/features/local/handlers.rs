@@ -158,7 +158,7 @@ fn old_member(status: &NodeStatus) -> Option<String> {
     let old = status
         .members
         .iter()
-        .find(|member| !member.this_node && member.report.as_ref().is_some_and(|it| !it.has(LOCAL_NAMES)));
+        .find(|member| !member.is_forgotten() && member.report.as_ref().is_some_and(|it| !it.has(LOCAL_NAMES)));
     old.map(|member| member.name.clone()).or_else(|| status.without_observations.clone())
 }
 

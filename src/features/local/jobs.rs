@@ -92,7 +92,10 @@ impl LocalFeature {
         for lease in current.iter_mut().filter(|lease| lease.address.is_ipv6()) {
             lease.hardware = self.devices.known(lease.address).map(|device| device.hardware).or(lease.hardware);
         }
-        let is_member = |node: &str| status.members.iter().any(|member| member.name == node);
+        let members = status.members.iter().filter(|member| !member.is_forgotten());
+        // After a restart, this node knows only the addresses of members that are down.
+        let has_unnamed = members.clone().any(|member| member.name == member.gossip.to_string());
+        let is_member = |node: &str| has_unnamed || members.clone().any(|member| member.name == node);
         let zones = Arc::clone(&self.cluster.zones.load());
         Some(lease_changes(&stored_leases(&zones), (&status.name, &current), is_member, wall_ms() / 1000))
     }

@@ -263,6 +263,7 @@ fn devices_get_their_names_on_all_nodes_until_their_leases_end() {
         &dhcp,
         &[("laptop.example.test", "10.0.0.1"), ("www.example.test", "192.0.2.80"), ("laptop.lan", "NXDomain")],
     );
+    expect(&node, &[("laptop.example.test", "10.0.0.1")]);
     dhcp.terminate();
     until("the removal of the member", || node.ctl(&["member", "remove", "two"]).status.success());
     expect(&node, &[("laptop.example.test", "NXDomain")]);

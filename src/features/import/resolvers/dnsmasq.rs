@@ -394,6 +394,6 @@ strange=1
             &mut imported,
         );
         let changes = format!("{:?}", imported.changes(None));
-        assert!(changes.contains("files.lan A 192.0.2.9"), "{changes}");
+        assert!(changes.contains("files.lan.imported. A 192.0.2.9"), "{changes}");
     }
 }
