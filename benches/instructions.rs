@@ -11,14 +11,23 @@
 
 use std::fmt::Write as _;
 use std::process::{Command, ExitCode};
+use std::sync::Arc;
 
 mod questions;
+
+use grapevine::cluster_state::{ClusterSnapshot, EntryChange, EntryDraft};
+use grapevine::dnssec::Signer;
+use grapevine::tables::Author;
+use grapevine::view::{View, ViewEdit, ViewZones};
+use grapevine::zone::{Change, Soa, Zone, ZoneContent, ZoneSet, catalog_name};
 
 const TABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/instructions.txt");
 const HEAD: &str = "# Instructions of one answer by kind of question. See instructions.rs.\n";
 /// The numbers of answers in the two runs.
 const FEW: u64 = 500;
 const MANY: u64 = 5500;
+/// The prefix of the kinds whose client is in one of ten views.
+const VIEWS: &str = "views ";
 /// The allowed increase.
 const TOLERANCE: f64 = 0.10;
 
@@ -26,7 +35,9 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).filter(|argument| argument != "--bench").collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["ask", kind, count] => {
-            questions::ask(&questions::zones(), kind, count.parse().expect("a number"));
+            let (zones, kind) =
+                kind.strip_prefix(VIEWS).map_or_else(|| (questions::zones(), kind), |kind| (ten_views(), kind));
+            questions::ask(&zones, kind, count.parse().expect("a number"));
             ExitCode::SUCCESS
         }
         ["--update"] => {
@@ -39,6 +50,30 @@ fn main() -> ExitCode {
         }
         _ => compare(),
     }
+}
+
+/// The zone with ten views, each with two networks and an overlay.
+fn ten_views() -> ClusterSnapshot {
+    let base = questions::zones();
+    let (mut zones, mut rows) =
+        (ZoneSet::clone(&base), EntryDraft::new(&base, base.state().tables().clone(), Author::default(), true));
+    for number in 0..10 {
+        let networks = [10, 127].map(|first| format!("{first}.{number}.0.0/24").parse().expect("a network")).into();
+        let view = View { name: format!("v{number}").parse().expect("a name"), networks };
+        zones.insert(Arc::new(questions::parse(&questions::text(10)).zone().in_view(&view.name).expect("short names")));
+        rows.apply(&EntryChange::View(ViewEdit::Add(view))).expect("a valid view");
+    }
+    let mut catalog = ZoneContent::new(catalog_name(), Soa::inherited());
+    for change in rows.finish().0 {
+        if let Change::Add(record) = change {
+            catalog.add(record);
+        }
+    }
+    zones.insert(Arc::new(Zone::from(catalog)));
+    let written = ClusterSnapshot::from(zones);
+    let served = written.served(ViewZones::default().of(written.zones(), written.views(), &Signer::default()));
+    assert_eq!(served.of_client([127, 0, 0, 1].into()).len(), 1, "the client's view has its own zone");
+    served
 }
 
 fn compare() -> ExitCode {
@@ -69,8 +104,9 @@ fn compare() -> ExitCode {
 
 /// Instructions of one answer of each kind.
 fn measure() -> Vec<(String, u64)> {
-    let kinds = ["", questions::MINIMAL]
+    let kinds = ["", VIEWS]
         .into_iter()
+        .flat_map(|views| [views.to_owned(), views.to_owned() + questions::MINIMAL])
         .flat_map(|style| questions::QUESTIONS.into_iter().map(move |(kind, _)| format!("{style}{kind}")));
     let of_one = |kind: &str| (run(kind, MANY) - run(kind, FEW)) / (MANY - FEW);
     kinds.map(|kind| (of_one(&kind), kind)).map(|(count, kind)| (kind, count)).collect()

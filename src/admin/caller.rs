@@ -251,7 +251,13 @@ impl Caller {
         let is_about_blocking = list_of(zone).is_some() || zones.state().is_private(zone);
         // The history of the catalog describes the settings and the rules.
         let is_hidden = || zones.get(zone).is_some_and(|zone| zone.is_hidden() || zones.state().is_restricted(zone));
-        !self.is_public_reader || !(is_about_blocking || is_hidden() || was_of_group())
+        !self.is_public_reader || self.may_list(zone) && !(is_about_blocking || is_hidden() || was_of_group())
+    }
+
+    /// Whether the client may know that a zone exists. An overlay needs the scope `read`, or one that names it.
+    pub(crate) fn may_list(&self, zone: &Name) -> bool {
+        let names_it = |rights: &Arc<RecordRights>| rights.scope.zones().contains(zone);
+        !self.is_public_reader || !zone.has_view() || self.records.as_ref().is_some_and(names_it)
     }
 
     /// A change of a zone as the client may see it.

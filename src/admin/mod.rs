@@ -26,7 +26,7 @@ pub(crate) use error::{ApiError, ErrorBody, UNKNOWN_ROUTE};
 pub(crate) use login::sessions::Sessions;
 pub use login::{Logins, misnamed};
 pub(crate) use needs::Needs;
-pub(crate) use path_names::{parse_origin, parse_question};
+pub(crate) use path_names::{parse_base_origin, parse_origin, parse_question};
 pub(crate) use remedy::Remedy;
 pub(crate) use routes::{ApiRoute, RouteTable};
 pub use server::control::serve;

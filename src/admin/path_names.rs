@@ -4,6 +4,7 @@ use axum::http::StatusCode;
 
 use super::error::ApiError;
 use crate::text::asked_name;
+use crate::view::ViewRefusal;
 use crate::zone::Name;
 
 /// A name in a path. Browsers drop a dot that stands alone, so `@` stands for the root too.
@@ -20,4 +21,14 @@ pub(crate) fn parse_question(text: &str) -> Result<Name, ApiError> {
         return Ok(Name::root());
     }
     asked_name(text).map_err(|problem| ApiError::new(StatusCode::BAD_REQUEST, problem.to_string()))
+}
+
+/// Like [`parse_origin`], for requests that an overlay does not support.
+pub(crate) fn parse_base_origin(text: &str) -> Result<Name, ApiError> {
+    match parse_origin(text)? {
+        origin if origin.has_view() => {
+            Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, ViewRefusal::OnlyRecords(origin).to_string()))
+        }
+        origin => Ok(origin),
+    }
 }

@@ -3,6 +3,7 @@
 use crate::node::CommandError;
 use crate::replica::DropRefused;
 use crate::tables::{ChangeRefused, TableError};
+use crate::view::ViewRefusal;
 
 /// An error of the core for which a command may help.
 pub(crate) trait Remedy: std::error::Error {
@@ -42,6 +43,7 @@ impl Remedy for CommandError {
             }
             CommandError::Decision(ChangeRefused::Table(error)) => error.remedy()?,
             CommandError::Decision(ChangeRefused::Blocking(reason)) => reason.remedy()?,
+            CommandError::Decision(ChangeRefused::View(reason)) => reason.remedy()?,
             CommandError::Part { reason, .. } => reason.remedy()?,
             _ => return None,
         })
@@ -55,6 +57,19 @@ impl Remedy for TableError {
             TableError::OldLimit(_) => Some("; `grapevine status` lists the others".to_owned()),
             _ => None,
         }
+    }
+}
+
+impl Remedy for ViewRefusal {
+    fn remedy(&self) -> Option<String> {
+        Some(match self {
+            ViewRefusal::NoSuchView(view) => format!("; `grapevine view add {view} NETWORK` creates it"),
+            ViewRefusal::NoBase(zone) => {
+                format!("; `grapevine zone add {zone}` creates the zone, with `--view VIEW` for one view only")
+            }
+            ViewRefusal::WholeBase(zone) => format!("; `grapevine zone adopt {zone}` makes it editable"),
+            _ => return None,
+        })
     }
 }
 

@@ -14,7 +14,9 @@ impl Needs {
             (Needs::PolicyReader, TokenScope::Read | TokenScope::Queries | TokenScope::Edit(_)) => true,
             (Needs::QueryReader, TokenScope::Queries) => true,
             (Needs::RecordEditor, TokenScope::Records(records)) => covers(records.zones()),
-            (Needs::RecordEditor | Needs::Editor | Needs::PolicyEditor, TokenScope::Edit(zones)) => covers(zones),
+            (Needs::RecordEditor | Needs::Editor | Needs::PolicyEditor, TokenScope::Edit(zones)) => {
+                covers(zones) || zone.is_some_and(|zone| zones.contains(&zone.without_view()))
+            }
             (Needs::AnyEditor, TokenScope::Edit(_) | TokenScope::Records(_)) => true,
             _ => false,
         }

@@ -18,6 +18,7 @@ mod show;
 mod spec;
 mod table;
 mod version;
+mod zone_arg;
 
 pub(crate) use age::{ago, now_ms, span};
 pub use args::run;
@@ -30,3 +31,4 @@ pub(crate) use output::{Colour, WIDTH, paint, print, print_json, wrap};
 pub(crate) use show::ShowArgs;
 pub(crate) use spec::{CommandSpec, HelpGroup};
 pub(crate) use table::{Alignment, TextTable};
+pub(crate) use zone_arg::{NameArg, ZoneArg};

@@ -40,8 +40,12 @@ impl Permissions {
     ) -> Result<Vec<Change>, ApiError> {
         let Some(rights) = caller.record_rights() else { return Ok(changes) };
         let zones = self.cluster.zones.load();
-        let served = zones.get(origin).ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
-        rights.check(served, changes).map_err(|missing| self.not_covered(caller, origin, &missing))
+        let served = zones
+            .get(origin)
+            .cloned()
+            .or_else(|| origin.has_view().then(|| Zone::empty_overlay(origin.clone()).into()));
+        let served = served.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
+        rights.check(&served, changes).map_err(|missing| self.not_covered(caller, origin, &missing))
     }
 
     /// Refuses a client that may only change records. `what` names the request.

@@ -161,7 +161,8 @@ pub(crate) fn difference(old: &Zone, new: &Zone) -> Vec<String> {
 pub(crate) fn delta_lines(origin: &Name, delta: &ZoneDelta, most: usize) -> (Vec<String>, u64) {
     let mut lines: Vec<(Record, char)> = Vec::new();
     if delta.changes_soa() {
-        lines.extend([(soa_record(origin, &delta.before), '-'), (soa_record(origin, &delta.after), '+')]);
+        let written = [(&delta.before, '-'), (&delta.after, '+')].into_iter().filter(|(soa, _)| !soa.is_inherited());
+        lines.extend(written.map(|(soa, sign)| (soa_record(origin, soa), sign)));
     }
     let mut records: Vec<(&Record, char)> = delta.removed.iter().map(|record| (record, '-')).collect();
     records.extend(delta.added.iter().map(|record| (record, '+')));

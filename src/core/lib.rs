@@ -37,5 +37,6 @@ pub mod tables;
 pub mod text;
 pub mod update;
 pub mod users;
+pub mod view;
 pub mod working_copy;
 pub mod zone;

@@ -114,6 +114,7 @@ fn start_node(bound: BoundNode, config: &Config, parts: &mut Parts) -> anyhow::R
     // Before the driver runs, these are the stored zones.
     parts.provide(InheritedFiles(inherited_files(&config.data, &mut store, &config.name, &zones.load())));
     let (files, files_handle, offered) = FilesTask::new(FilesStart {
+        cluster: parts.get(),
         config: config.clone(),
         metrics: parts.get(),
         secrets: parts.get(),

@@ -19,7 +19,7 @@ use crate::cluster::Ended;
 use crate::config::Config;
 use crate::files::{DirectoryOptions, FilesError, OldTexts, ZoneFiles};
 use crate::metrics::Metrics;
-use crate::ports::{CommandRequest, DecisionRequest, FilesHandle, FirstText, SettleRequest, VersionRequest};
+use crate::ports::{CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SettleRequest, VersionRequest};
 use crate::replica::{FileNote, StoredState, Write, without_alias_addresses};
 use crate::secret_files::SecretFiles;
 use crate::store::Store;
@@ -31,6 +31,7 @@ pub(super) struct FilesStart {
     /// The files that are never read.
     pub(super) secrets: SecretFiles,
     pub(super) config: Config,
+    pub(super) cluster: Arc<Published>,
     pub(super) metrics: Arc<Metrics>,
     /// The store's notes about the files.
     pub(super) notes: Arc<[FileNote]>,
@@ -202,11 +203,22 @@ impl FilesTask {
             let (include, notes, stored) =
                 (self.start.config.include.clone(), self.start.notes.clone(), self.start.stored.clone());
             let (metrics, is_new) = (self.start.metrics.clone(), self.start.is_offer_wanted);
-            let listed = Arc::clone(listed);
+            let (listed, cluster) = (Arc::clone(listed), Arc::clone(&self.start.cluster));
             opening.spawn_blocking(move || {
                 let (zones, include, cache, notes, stored) = (&*zones, &include[..], &*cache, &notes[..], &*stored);
-                let options =
-                    DirectoryOptions { zones, kind, include, secrets, cache, notes, stored, is_new, metrics, listed };
+                let options = DirectoryOptions {
+                    zones,
+                    kind,
+                    include,
+                    secrets,
+                    cache,
+                    notes,
+                    stored,
+                    is_new,
+                    cluster,
+                    metrics,
+                    listed,
+                };
                 ZoneFiles::open(options).map(|files| (number, files))
             });
         }

@@ -26,6 +26,7 @@ pub mod service_address;
 pub mod settings;
 pub mod status;
 pub mod users;
+pub mod views;
 pub mod zones;
 
 pub(crate) mod all;

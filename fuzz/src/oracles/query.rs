@@ -123,6 +123,7 @@ fn context<'a>([first, second]: [u8; 2], server: &'a Server, secrets: &'a Cookie
     let v6 = second & 64 != 0;
     let client: IpAddr = if v6 { Ipv6Addr::LOCALHOST.into() } else { Ipv4Addr::new(192, 0, 2, 200).into() };
     Context {
+        key: None,
         may_transfer: first & 64 != 0,
         may_resolve: second & 128 != 0,
         cookies: (first & 4 != 0).then_some(Cookies { now_s: 1_800_000_000, secrets }),

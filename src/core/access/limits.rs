@@ -51,7 +51,7 @@ impl RecordLimits {
 
     /// One RRset.
     pub fn of_rrset(owner: Name, rtype: RecordType) -> RecordLimits {
-        RecordLimits { names: NameLimit::Exactly(owner), types: TypeLimit::Only(vec![rtype]) }
+        RecordLimits { names: NameLimit::Exactly(owner.without_view()), types: TypeLimit::Only(vec![rtype]) }
     }
 
     /// Reads the words `NAMES` and `TYPES`. If they are missing, everything is covered.
@@ -108,6 +108,7 @@ impl RecordLimits {
 
     /// Whether these limits cover an owner.
     fn covers_name(&self, own: Option<&Name>, owner: &Name) -> bool {
+        let owner = &owner.without_view();
         match &self.names {
             NameLimit::All => true,
             NameLimit::Exactly(name) => owner == name,

@@ -8,7 +8,7 @@ use ipnet::IpNet;
 
 use super::limits::RecordLimits;
 use crate::net::network;
-use crate::zone::Name;
+use crate::zone::{Name, ViewName};
 
 /// A client, by its key and its address.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -48,6 +48,8 @@ pub struct AccessRule {
     zone: Option<Name>,
     /// The records that an update may change.
     records: RecordLimits,
+    /// The view that the client transfers or updates. `None` for the base.
+    view: Option<ViewName>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -59,7 +61,7 @@ enum RuleClient {
 /// Why a rule cannot be parsed.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 #[error(
-    "{0}; a rule is CLIENT ACTION ZONE [NAMES [TYPES]], such as `acme update corp.example _acme-challenge.* TXT` or \
+    "{0}; a rule is CLIENT ACTION ZONE [NAMES [TYPES]] [view=VIEW], such as `acme update corp.example _acme-challenge.* TXT` or \
      `192.0.2.0/24 transfer all`"
 )]
 pub struct RuleError(pub(super) String);
@@ -76,6 +78,11 @@ impl FromStr for AccessRule {
 
     fn from_str(text: &str) -> Result<AccessRule, RuleError> {
         let mut words = text.split_ascii_whitespace();
+        let view = words.clone().next_back().and_then(|last| last.strip_prefix("view="));
+        let view = view.map(str::parse::<ViewName>).transpose().map_err(|error| RuleError(error.to_string()))?;
+        if view.is_some() {
+            words.next_back();
+        }
         let name = |text: &str| text.parse::<Name>().map_err(|error| RuleError(format!("{text}: {error}")));
         let mut next = |what: &str| words.next().ok_or_else(|| RuleError(format!("there is no {what}")));
         let client = next("client")?;
@@ -100,7 +107,17 @@ impl FromStr for AccessRule {
         if action != ClientAction::Update && records != RecordLimits::ALL {
             return Err(RuleError("only updates have names and types".to_owned()));
         }
-        Ok(AccessRule { client, action, zone, records })
+        if zone.as_ref().is_some_and(Name::has_view) && view.is_some() {
+            return Err(RuleError("the view is given twice".to_owned()));
+        }
+        let (view, zone) = (view.or_else(|| zone.as_ref()?.view()), zone.as_ref().map(Name::without_view));
+        if action == ClientAction::Notify && view.is_some() {
+            return Err(RuleError(
+                "notify rules are for secondary zones, which have no views; outgoing NOTIFY follows the transfer rule"
+                    .to_owned(),
+            ));
+        }
+        Ok(AccessRule { client, action, zone, records, view })
     }
 }
 
@@ -125,7 +142,8 @@ impl fmt::Display for AccessRule {
             None => f.write_str("all")?,
             Some(zone) => write!(f, "{zone}")?,
         }
-        write!(f, "{}", self.records)
+        write!(f, "{}", self.records)?;
+        self.view.iter().try_for_each(|view| write!(f, " view={view}"))
     }
 }
 
@@ -141,6 +159,40 @@ impl AccessRule {
     /// The only zone that the rule is about, if it is not about all.
     pub fn zone(&self) -> Option<&Name> {
         self.zone.as_ref()
+    }
+
+    /// The view that the rule selects. `None` for the base.
+    pub fn view(&self) -> Option<&ViewName> {
+        self.view.as_ref()
+    }
+
+    /// Of a client's rules, the highest one selects the view: a key, then the narrowest network, then a single zone, then the base.
+    pub(super) fn precedence(&self) -> (u8, bool, bool) {
+        let narrowness = match &self.client {
+            RuleClient::Key(_) => u8::MAX,
+            RuleClient::Network(network) => network.prefix_len(),
+        };
+        (narrowness, self.zone.is_some(), self.view.is_none())
+    }
+
+    /// The network of the clients. `None` if the rule is for a key.
+    pub fn network(&self) -> Option<IpNet> {
+        if let RuleClient::Network(network) = self.client { Some(network) } else { None }
+    }
+
+    /// The action that the rule allows.
+    pub fn action(&self) -> ClientAction {
+        self.action
+    }
+
+    /// This rule for a view, and optionally for another network. `None` if its action has no views.
+    pub fn for_view(&self, network: Option<IpNet>, view: Option<&ViewName>) -> Option<AccessRule> {
+        let client = network.map_or_else(|| self.client.clone(), RuleClient::Network);
+        (view.is_none() || self.action != ClientAction::Notify).then(|| AccessRule {
+            client,
+            view: view.cloned(),
+            ..self.clone()
+        })
     }
 
     /// This rule for all zones. `None` if it names records, which belong to one zone.

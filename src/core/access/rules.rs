@@ -1,5 +1,6 @@
 //! The cluster's TSIG keys and access rules, and the authorisation of clients.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use domain::base::ToName;
@@ -10,7 +11,7 @@ use super::limits::{NotCovered, RecordLimits, within};
 use super::rule::{AccessRule, ClientAction, Requester};
 use super::tsig_key::TsigKey;
 use crate::update::sign_request;
-use crate::zone::{Change, Name, RecordType, Zone};
+use crate::zone::{Change, Name, RecordType, ViewName, Zone};
 
 /// The keys and the rules at one moment. The maps are persistent, so a changed copy is cheap.
 #[derive(Clone, Debug, Default)]
@@ -76,9 +77,21 @@ impl Access {
         self.rule_for(requester, action, zone).is_some()
     }
 
-    /// The first rule that allows it.
+    /// The rule that allows it, and selects the view.
     pub fn rule_for(&self, requester: &Requester, action: ClientAction, zone: &Name) -> Option<&AccessRule> {
-        self.candidates(requester).find(|rule| rule.covers(requester, action, zone))
+        self.candidates(requester)
+            .filter(|rule| rule.covers(requester, action, zone))
+            .min_by_key(|rule| Reverse(rule.precedence()))
+    }
+
+    /// The view that an update changes: that of the highest rule for one of its records, or else for its zone.
+    pub fn view_for_update(&self, requester: &Requester, zone: &Name, changes: &[Change]) -> Option<&ViewName> {
+        let rules = self.candidates(requester).filter(|rule| rule.covers(requester, ClientAction::Update, zone));
+        rules
+            .min_by_key(|rule| {
+                Reverse((rule.records().covers_any(requester.key.as_ref(), zone, changes), rule.precedence()))
+            })?
+            .view()
     }
 
     /// Checks the changes of an update, see [`within`]. Returns the changes to apply, or the rule that is missing.
@@ -88,17 +101,21 @@ impl Access {
         served: &Zone,
         changes: Vec<Change>,
     ) -> Result<PermittedUpdate, MissingRule> {
-        let (zone, own) = (served.origin(), requester.key.as_ref());
-        let rules: Vec<&AccessRule> =
-            self.candidates(requester).filter(|rule| rule.covers(requester, ClientAction::Update, zone)).collect();
-        let missing = |detail: String| MissingRule(format!("{requester} update {zone}{detail}"));
+        let (zone, view, own) = (&served.origin().without_view(), served.origin().view(), requester.key.as_ref());
+        let rules: Vec<&AccessRule> = self
+            .candidates(requester)
+            .filter(|rule| rule.covers(requester, ClientAction::Update, zone) && rule.view() == view.as_ref())
+            .collect();
+        let view = view.map(|view| format!(" view={view}")).unwrap_or_default();
+        let missing = |detail: String| MissingRule(format!("{requester} update {zone}{detail}{view}"));
         if rules.is_empty() {
             return Err(missing(String::new()));
         }
         let limits: Vec<&RecordLimits> = rules.iter().map(|rule| rule.records()).collect();
         let changes = within(&limits, own, served, changes, Some(RecordType::CHECK))
-            .map_err(|NotCovered { owner, rtype }| missing(format!(" {owner} {rtype}")))?;
-        let is_used = |rule: &&&AccessRule| changes.is_empty() || rule.records().covers_any(own, zone, &changes);
+            .map_err(|NotCovered { owner, rtype }| missing(format!(" {} {rtype}", owner.without_view())))?;
+        let is_used =
+            |rule: &&&AccessRule| changes.is_empty() || rule.records().covers_any(own, served.origin(), &changes);
         let rules = rules.iter().filter(is_used).map(ToString::to_string).collect();
         Ok(PermittedUpdate { changes, rules })
     }

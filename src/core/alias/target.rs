@@ -22,12 +22,12 @@ pub enum AliasEnd {
 /// An alias on the way only has copies of its target's addresses, so it is passed. If it also has a health check or address
 /// records, its answer counts, unless it leads into a loop.
 pub fn alias_end(zones: &ClusterSnapshot, origin: &Name, alias: &Alias) -> AliasEnd {
-    let (mut seen, mut name, mut first) = (BTreeSet::from([alias.owner.clone()]), alias.target.clone(), None);
+    let (mut seen, mut name, mut first) = (BTreeSet::from([alias.owner.without_view()]), alias.target.clone(), None);
     let own = |addresses| AliasEnd::Inside(TargetLook::Own(addresses));
     // Editors of other zones may not read the policy zones.
     let is_readable = |zone: &Arc<Zone>| zone.origin() == origin || !zones.state().is_restricted(zone);
     while seen.len() <= MAX_HOPS && seen.insert(name.clone()) {
-        name = match OwnName::find(zones, &name) {
+        name = match OwnName::find(zones, origin.view().as_ref(), &name) {
             OwnName::Outside => return first.map_or(AliasEnd::Outside(name), own),
             OwnName::Redirected(zone, next) if is_readable(zone) => next,
             OwnName::Found(zone, entry) if is_readable(zone) => {

@@ -5,6 +5,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use data_encoding::BASE64;
 
+use ipnet::IpNet;
+
 use crate::net::HardwareAddress;
 
 /// The code of the client's address.
@@ -21,6 +23,8 @@ const IPV6: u16 = 2;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct NamedClient {
     pub(super) subnet: Option<ClientSubnet>,
+    /// Whether there is such an option, even one without an address.
+    pub(super) has_subnet_option: bool,
     pub(super) hardware: Option<HardwareAddress>,
 }
 
@@ -35,7 +39,9 @@ impl NamedClient {
     /// Reads an option. Others have no effect, and neither have malformed ones.
     pub(super) fn read(&mut self, code: u16, data: &[u8]) {
         match code {
-            OPTION_CLIENT_SUBNET => self.subnet = ClientSubnet::parse(data).or(self.subnet),
+            OPTION_CLIENT_SUBNET => {
+                (self.subnet, self.has_subnet_option) = (ClientSubnet::parse(data).or(self.subnet), true)
+            }
             OPTION_HARDWARE => self.hardware = HardwareAddress::of_device(data).or(self.hardware),
             OPTION_HARDWARE_TEXT => self.hardware = hardware_of_text(data).or(self.hardware),
             _ => {}
@@ -60,6 +66,10 @@ impl ClientSubnet {
         (prefix > 0).then(|| ClientSubnet { address: of_family(bytes), prefix })
     }
 
+    pub(super) fn network(self) -> IpNet {
+        IpNet::new_assert(self.address, self.prefix)
+    }
+
     /// Whether it is a single address and not a network.
     pub(super) fn is_single(self) -> bool {
         self.prefix == if self.address.is_ipv4() { 32 } else { 128 }
@@ -67,12 +77,12 @@ impl ClientSubnet {
 
     /// The data of the option in a response. If the answer is only for this client, the forwarder must not give it to others (RFC
     /// 7871 §7.2.1).
-    pub(super) fn response(self, is_tailored: bool) -> Vec<u8> {
+    pub(super) fn response(self, is_tailored: bool, view_scope: u8) -> Vec<u8> {
         let (family, address) = match self.address {
             IpAddr::V4(address) => (IPV4, address.octets().to_vec()),
             IpAddr::V6(address) => (IPV6, address.octets().to_vec()),
         };
-        let scope = if is_tailored { self.prefix } else { 0 };
+        let scope = view_scope.max(if is_tailored { self.prefix } else { 0 });
         let [f0, f1] = family.to_be_bytes();
         let mut data = vec![f0, f1, self.prefix, scope];
         data.extend_from_slice(&address[..usize::from(self.prefix.div_ceil(8))]);
@@ -112,8 +122,8 @@ mod tests {
             assert_eq!(read(wrong), None, "{wrong:?}");
         }
         let subnet = ClientSubnet::parse(&[0, 1, 32, 0, 192, 0, 2, 17]).expect("it is right");
-        assert_eq!(subnet.response(true), [0, 1, 32, 32, 192, 0, 2, 17]);
-        assert_eq!(subnet.response(false).len(), subnet.response_len());
+        assert_eq!(subnet.response(true, 0), [0, 1, 32, 32, 192, 0, 2, 17]);
+        assert_eq!(subnet.response(false, 0).len(), subnet.response_len());
     }
 
     #[test]

@@ -10,7 +10,7 @@ use super::outcome::{Deferred, Outcome};
 use super::query::{Query, Rejected};
 use super::rcode::Rcode;
 use super::resolve::{Remaining, Resolution};
-use super::{chaos, transfer};
+use super::{chaos, transfer, view};
 use crate::cluster_state::ClusterSnapshot;
 use crate::zone::{Class, RecordType};
 
@@ -35,13 +35,18 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
     if context.takes_messages && query.signature.is_some() {
         return Outcome::Message;
     }
+    let has_views = !zones.of_views().is_empty();
+    let zones = if has_views { view::select(zones, &query, context) } else { zones };
     if is_transfer(&query)
         && context.transport != Transport::Udp
         && let Some(transfer) = transfer::begin(zones, &query, context)
     {
         return Outcome::Transfer(Box::new(transfer));
     }
-    let opt = edns.map(|edns| OptRecord::new(edns, context));
+    let mut opt = edns.map(|edns| OptRecord::new(edns, context));
+    if has_views && let Some(opt) = &mut opt {
+        opt.limit_to_view(zones.views());
+    }
     let limit = size_limit(edns, context.transport, context.server);
     let header = if context.may_resolve { query.header.with_recursion_available() } else { query.header };
     let mut message = Message::new(response, header, Some(query.question), opt, limit);
@@ -66,6 +71,7 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
                 id: header.id,
                 client: asker.address,
                 device: asker.device,
+                view: zones.view().cloned(),
                 now_s: context.now_s,
                 name,
                 rtype: query.question.rtype,

@@ -6,6 +6,7 @@ use super::client_option::{ClientSubnet, NamedClient, OPTION_CLIENT_SUBNET, OPTI
 use super::cookie::{CookieOption, ResponseCookie};
 use super::interface::{Context, Server, Transport};
 use super::rcode::Rcode;
+use crate::view::Views;
 use crate::zone::{Name, RecordType, Zone};
 
 /// The response size that every client accepts (RFC 1035 §2.3.4, RFC 6891 §6.2.3).
@@ -183,6 +184,8 @@ pub(super) struct OptRecord<'q> {
     subnet: Option<ClientSubnet>,
     /// Whether other clients can get another answer.
     is_tailored: bool,
+    /// The length of the prefix of `subnet` that decides its view.
+    view_scope: u8,
     pub(super) is_padded: bool,
 }
 
@@ -212,6 +215,7 @@ impl<'q> OptRecord<'q> {
             blocked_by: None,
             subnet: None,
             is_tailored: false,
+            view_scope: 0,
             is_padded,
         }
     }
@@ -221,6 +225,11 @@ impl<'q> OptRecord<'q> {
         if self.edns.wants_zone_version {
             self.zone_version = Some((zone.origin().label_count() as u8, zone.soa().serial));
         }
+    }
+
+    /// Limits the answer to the clients with the same view.
+    pub(super) fn limit_to_view(&mut self, views: &Views) {
+        self.view_scope = self.subnet.map_or(0, |subnet| views.scope(subnet.address));
     }
 
     /// Says that the answer is for this client.
@@ -263,7 +272,7 @@ impl<'q> OptRecord<'q> {
             write_option(message, OPTION_COOKIE, cookie);
         }
         if let Some(subnet) = self.subnet {
-            write_option(message, OPTION_CLIENT_SUBNET, &subnet.response(self.is_tailored));
+            write_option(message, OPTION_CLIENT_SUBNET, &subnet.response(self.is_tailored, self.view_scope));
         }
         if let Some(timeout) = self.keepalive() {
             write_option(message, OPTION_TCP_KEEPALIVE, &timeout.to_be_bytes());

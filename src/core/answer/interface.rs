@@ -148,6 +148,8 @@ pub struct Context<'a> {
     pub transport: Transport,
     /// The client's address.
     pub client: IpAddr,
+    /// The TSIG key that has signed the query.
+    pub key: Option<&'a Name>,
     /// Whether the client may transfer zones.
     pub may_transfer: bool,
     /// Decides about single zones, if the client may not transfer all.
@@ -186,6 +188,7 @@ impl<'a> Context<'a> {
             server,
             transport,
             client,
+            key: None,
             may_transfer: false,
             transfer_rights: None,
             devices: None,

@@ -26,7 +26,7 @@ pub fn local_match<'a>(
     name: &[u8],
     rtype: RecordType,
 ) -> LocalMatch<'a> {
-    let found = state.decisions().local().find(&server.local, name, rtype);
+    let found = state.decisions().local().find(&server.local, zones.view(), name, rtype);
     let Some(zone) = server.policies.configured(IMPORTED).and_then(|origin| zones.get(origin)) else { return found };
     // Of two wildcards, the longer one is closer.
     let closeness = |entry: NameEntry<'_>, suffix: usize| match entry.name().is_wildcard() {
@@ -116,6 +116,10 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             self.message.push_records(Section::Answer, name.owner(), [(RecordType::CNAME, ttl, target)])?;
             *name = NameBuf::copied(target);
             match self.zone_of_question(name) {
+                Some(zone) if self.state.expired().contains(zone.origin()) => {
+                    self.message.set_rcode(Rcode::SERVFAIL);
+                    return Ok(true);
+                }
                 Some(zone) if self.state.is_restricted(zone) || self.fill(zone, name)? => return Ok(true),
                 _ => {}
             }
@@ -129,7 +133,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     pub(super) fn answer_generated(&mut self, zone: &Zone, name: &NameBuf<'q>) -> Result<Option<bool>, Full> {
         let is_seen = self.sees_local_names() && !zone.is_signed() && zone.signer().is_none();
         let of_device = || self.context.server.local.devices.as_ref()?.get(name.lower());
-        let entry = self.state.decisions().local().reverse(name.lower()).or_else(of_device);
+        let entry = self.state.decisions().local().reverse(self.zones.view(), name.lower()).or_else(of_device);
         entry.filter(|_| is_seen).map(|entry| self.local_records(entry, name)).transpose()
     }
 

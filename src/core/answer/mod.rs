@@ -48,6 +48,7 @@ mod resolve;
 mod reverse_names;
 mod trace;
 mod transfer;
+mod view;
 
 pub use asker::client_behind;
 pub use cookie::{CookieSecrets, Cookies};
@@ -65,6 +66,7 @@ pub use resolve::MAX_HOPS;
 pub use reverse_names::ReverseNames;
 pub use trace::{Match, TraceStep, trace};
 pub use transfer::Transfer;
+pub use view::client_view;
 
 #[cfg(test)]
 mod tests;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::Transfer;
 use super::resolve::beside_cname;
 use crate::devices::ClientDevice;
-use crate::zone::{Name, RecordType};
+use crate::zone::{Name, RecordType, ViewName};
 
 /// The action for a query.
 #[derive(Debug)]
@@ -38,6 +38,8 @@ pub struct Deferred {
     pub client: IpAddr,
     /// The client's device, if it is known.
     pub device: Option<Arc<ClientDevice>>,
+    /// The client's view, for CNAMEs that lead back into the node's zones or local names.
+    pub view: Option<ViewName>,
     /// The time of the query in seconds since 1970.
     pub now_s: u64,
     /// The name in wire form.
@@ -67,6 +69,7 @@ impl Deferred {
             id: 0,
             client: Ipv4Addr::LOCALHOST.into(),
             device: None,
+            view: None,
             now_s: 0,
             name: name.into(),
             rtype,

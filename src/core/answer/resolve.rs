@@ -22,9 +22,10 @@ use super::policy::{self, PolicyAction};
 use super::private_zones::{has_secret, may_be_private};
 use super::query::Question;
 use super::rcode::Rcode;
+use super::reverse_names::{self, visible_target};
 use crate::cluster_state::ClusterState;
 use crate::local::LocalSource;
-use crate::zone::{MAX_NAME, Name, NameEntry, RecordType, Rrset, Zone, ZoneSet, serial_gt};
+use crate::zone::{MAX_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, serial_gt};
 
 /// The most CNAMEs and DNAMEs followed for one query. It is above the limits of Knot (5) and BIND (11), and low enough
 /// that a chain cannot make one query expensive.
@@ -149,8 +150,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 self.fill(zone, &mut name)
             }
             None => match self.reverse_names(&name) {
-                Some(ptr) => {
-                    let records = ptr.rdatas().take(MAX_REVERSE_NAMES).map(|rdata| (ptr.rtype, ptr.ttl, rdata));
+                Some(targets) => {
+                    let records = targets.iter().map(|it| (RecordType::PTR, reverse_names::TTL, it.as_wire()));
                     self.message.set_authoritative();
                     self.message.push_records(Section::Answer, name.owner(), records).map(|()| true)
                 }
@@ -189,11 +190,15 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     }
 
     /// The names in the node's zones that have the address of the question, unless a local record overrides them.
-    fn reverse_names(&self, name: &NameBuf<'q>) -> Option<Rrset<'a>> {
+    #[inline(never)]
+    fn reverse_names(&self, name: &NameBuf<'q>) -> Option<Vec<Name>> {
         let names = self.context.server.reverse_names.as_deref().filter(|_| self.rtype == RecordType::PTR)?;
         let ptr = names.get(name.lower())?.get(RecordType::PTR)?;
         let local = local_match(self.zones, self.state, self.context.server, name.lower(), self.rtype).records;
-        (!self.sees_local_names() || !matches!(local, Some((LocalSource::Written, _)))).then_some(ptr)
+        let is_overridden = self.sees_local_names() && matches!(local, Some((LocalSource::Written, _)));
+        let rtype = if name.lower().ends_with(b"\x03ip6\x04arpa\0") { RecordType::AAAA } else { RecordType::A };
+        let targets = ptr.rdatas().filter_map(|target| visible_target(self.zones, target, rtype));
+        Some(Vec::from_iter(targets.take(MAX_REVERSE_NAMES))).filter(|targets| !targets.is_empty() && !is_overridden)
     }
 
     /// The name is outside the node's zones: applies local names, and then the policy zones.

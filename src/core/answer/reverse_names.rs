@@ -11,7 +11,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::zone::{Name, NameEntry, Rdata, RecordType, RrsetBuf, Soa, WILDCARD, Zone, ZoneSet};
 
 /// The TTL of the records. It is the same on all nodes, whatever the TTLs of the addresses are.
-const TTL: u32 = 300;
+pub(super) const TTL: u32 = 300;
 
 /// The names that have an address in some zones.
 #[derive(Debug)]
@@ -95,6 +95,21 @@ impl ReverseNames {
         let node = self.zones.find(name.as_wire()).and_then(|zone| zone.get(name.as_wire()));
         node.is_some_and(|node| addresses(node).any(|own| own == address))
     }
+}
+
+/// The target of a generated PTR record for the clients of these zones. `None` if it belongs to another view, or if their view
+/// has replaced the name's address.
+pub(super) fn visible_target(zones: &ZoneSet, target: &[u8], rtype: RecordType) -> Option<Name> {
+    let target = Name::from_valid_wire(target);
+    let name = target.without_view();
+    let overlay = zones.find(name.as_wire()).and_then(|zone| zone.overlay());
+    let own = overlay.and_then(|overlay| overlay.get(name.in_view(zones.view()).ok()?.as_wire()));
+    let origin = |zones: &ZoneSet| zones.find(name.as_wire()).map(|zone| zone.origin().clone());
+    let is_visible = match target.view() {
+        Some(view) => zones.view() == Some(&view) && own.is_some(),
+        None => own.is_none_or(|own| !own.displaces(rtype)) && origin(zones) == origin(zones.base()),
+    };
+    is_visible.then_some(name)
 }
 
 fn touch(node: NameEntry<'_>, touched: &mut Touched) {

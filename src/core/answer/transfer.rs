@@ -118,8 +118,9 @@ pub(super) fn begin(zones: &ClusterSnapshot, query: &Query<'_>, context: &Contex
         cookie: query.edns.as_ref().and_then(|edns| edns.response_cookie(context)),
         transport: context.transport,
         limit: size_limit(query.edns.as_ref(), context.transport, context.server),
-        // A difference could contain internal records.
-        known_serial: known_serial.filter(|_| !zone.is_hidden()),
+        // A difference could contain internal records. A view's serial does not identify a version: the client's may be that of
+        // the base or of another view.
+        known_serial: known_serial.filter(|_| !zone.is_hidden() && zone.overlay().is_none()),
         content: None,
         next: Position::FirstSoa,
         first_message: true,

@@ -70,7 +70,7 @@ fn host_of(owner: &Name) -> String {
     let plain = |byte: &u8| if byte.is_ascii_alphanumeric() || *byte == b'_' { char::from(*byte) } else { '-' };
     let label =
         |label: &[u8]| if label == b"*" { WILDCARD_LABEL.to_owned() } else { label.iter().map(plain).collect() };
-    owner.labels().map(label).collect::<Vec<String>>().join(".")
+    owner.without_view().labels().map(label).collect::<Vec<String>>().join(".")
 }
 
 /// The zones whose checks are probed. Secondary zones and zones that are signed elsewhere cannot record verdicts.

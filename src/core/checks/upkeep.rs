@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::Conclusions;
 use crate::observation::{NameAddresses, Observation, OwnName, checked_end, replace_observations};
 use crate::replica::following_zones;
-use crate::zone::{Change, Name, NameEntry, RecordType, Zone, ZoneSet, service_target};
+use crate::zone::{Change, Name, NameEntry, RecordType, ViewName, Zone, ZoneSet, service_target};
 
 /// Computes the changes that are due. It remembers the MX and SRV records of each zone, so an edit costs no scan of its zone.
 #[derive(Debug, Default)]
@@ -29,18 +29,23 @@ impl CheckUpkeep {
         if !has_checks && !zones.iter().any(|zone| zone.has_observations()) {
             return all;
         }
-        let (secondary, mut dead) = (following_zones(zones), HashMap::<Name, bool>::new());
+        let (secondary, mut dead) = (following_zones(zones), HashMap::new());
         for zone in zones.iter().filter(|it| !it.is_hidden() && !it.is_signed() && !secondary.contains(it.origin())) {
-            let mut dead_targets = HashMap::new();
+            let (mut dead_targets, view) = (HashMap::new(), zone.origin().view());
             if has_checks {
                 let records = ServiceRecords::of(zone, known.remove(zone.origin()));
                 for (owner, targets) in &records.targets {
-                    let is_dead =
-                        |target: &&Name| *dead.entry((*target).clone()).or_insert_with(|| is_dead(zones, target));
+                    let is_dead = |target: &&Name| {
+                        *dead
+                            .entry((view.clone(), (*target).clone()))
+                            .or_insert_with(|| is_dead(zones, view.as_ref(), target))
+                    };
                     let mut lost: BTreeSet<Name> = targets.iter().filter(is_dead).cloned().collect();
                     if !lost.is_empty() {
                         // Otherwise a target without any address could be the only one that remains.
-                        lost.extend(targets.iter().filter(|target| has_no_address(zones, target)).cloned());
+                        lost.extend(
+                            targets.iter().filter(|target| has_no_address(zones, view.as_ref(), target)).cloned(),
+                        );
                         dead_targets.insert(owner.clone(), lost);
                     }
                 }
@@ -76,13 +81,13 @@ impl ServiceRecords {
 }
 
 /// Whether a name leads to a checked one without a working address.
-fn is_dead(zones: &ZoneSet, name: &Name) -> bool {
-    checked_end(zones, name).is_some_and(|(zone, entry)| !NameAddresses::of(zone, entry).has_working())
+fn is_dead(zones: &ZoneSet, view: Option<&ViewName>, name: &Name) -> bool {
+    checked_end(zones, view, name).is_some_and(|(zone, entry)| !NameAddresses::of(zone, entry).has_working())
 }
 
 /// Whether a name, or the end of its CNAMEs and DNAMEs, is in the cluster's zones and has no address.
-fn has_no_address(zones: &ZoneSet, name: &Name) -> bool {
-    match OwnName::follow(zones, name, |entry| entry.get(RecordType::CNAME).is_some()) {
+fn has_no_address(zones: &ZoneSet, view: Option<&ViewName>, name: &Name) -> bool {
+    match OwnName::follow(zones, view, name, |entry| entry.get(RecordType::CNAME).is_some()) {
         Some(OwnName::Found(zone, entry)) => NameAddresses::of(zone, entry).all().is_empty(),
         end => !matches!(end, Some(OwnName::Outside)),
     }
@@ -94,7 +99,7 @@ fn change_at(zone: &Zone, owner: &Name, dead: Option<&BTreeSet<Name>>) -> Option
     let probe = addresses.as_ref().and_then(|it| Some(it.check.as_ref()?.probe.as_ref()?.fingerprint()));
     let (probed, mut missing) = (addresses.map(|it| it.all()).unwrap_or_default(), dead.cloned().unwrap_or_default());
     let is_stale = |observation: &Observation| match observation {
-        Observation::Alias(_) => false,
+        Observation::Alias(_) | Observation::HasViews => false,
         Observation::Verdict(it) => Some(it.probe) != probe || !probed.contains(&it.address),
         Observation::DeadTarget(target) => !missing.remove(target),
     };

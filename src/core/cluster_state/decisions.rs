@@ -12,6 +12,7 @@ use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::SettingLog;
 use crate::tables::{RowId, Tables};
 use crate::users::{Logout, Token, User};
+use crate::view::{View, Views};
 use crate::zone::{Name, ZoneSet, catalog_name};
 
 /// See the module.
@@ -20,6 +21,7 @@ pub struct Decisions {
     tables: Tables,
     access: Arc<Access>,
     local: Arc<LocalNames>,
+    views: Arc<Views>,
     /// Revocations that apply although the stored catalog does not have them yet.
     revoked: Revocations,
     silent: BTreeMap<Name, BTreeSet<u64>>,
@@ -29,8 +31,8 @@ pub struct Decisions {
 impl Decisions {
     /// Those of an empty catalog.
     pub(super) fn new(sealer: Arc<KeySealer>) -> Decisions {
-        let (access, local, revoked, silent, expired) = Default::default();
-        Decisions { tables: Tables::new(sealer), access, local, revoked, silent, expired }
+        let (access, local, views, revoked, silent, expired) = Default::default();
+        Decisions { tables: Tables::new(sealer), access, local, views, revoked, silent, expired }
     }
 
     /// Those in a later version of the zones, and whether they differ. The cost depends on what has changed.
@@ -39,6 +41,9 @@ impl Decisions {
         let changed = next.tables.advance(zones.get(&catalog_name()));
         if changed.iter().any(LocalNames::depends_on) {
             Arc::make_mut(&mut next.local).update(&next.tables, &changed);
+        }
+        if changed.iter().any(|id| id.schema().is::<View>()) {
+            next.views = Arc::new(Views::new(next.tables.all::<View>().map(|row| row.value)));
         }
         next.silent.clear();
         for text in catalog_notes(zones, NoteKind::Silent) {
@@ -110,6 +115,11 @@ impl Decisions {
     /// The local names, indexed for queries.
     pub fn local(&self) -> &LocalNames {
         &self.local
+    }
+
+    /// The views, indexed by their networks.
+    pub fn views(&self) -> &Views {
+        &self.views
     }
 
     /// The token with this hash of its secret.

@@ -13,7 +13,8 @@ use crate::tables::{
     Trouble,
 };
 use crate::users::{Logout, Token, User, UserScope};
-use crate::zone::{Change, Name, ZoneSet};
+use crate::view::{View, ViewEdit, ViewRefusal};
+use crate::zone::{Change, Name, ViewName, ZoneSet};
 
 /// A change.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -22,6 +23,10 @@ pub enum EntryChange {
     Rows(Vec<RowChange>),
     /// Edits local names.
     Local(LocalEdit),
+    /// Creates a view, or changes its networks.
+    View(ViewEdit),
+    /// Removes a view with its local names. Its overlays are zones, and are deleted as such.
+    RemoveView(ViewName),
     /// Adds TSIG keys, unless they exist with other secrets.
     AddKeys(Vec<TsigKey>),
     /// Changes the scope or the password of a user. A field that is `None` stays as it is when the change is made.
@@ -174,6 +179,8 @@ impl EntryDraft<'_> {
         match change {
             EntryChange::Rows(rows) => rows.iter().try_for_each(|row| self.change(row))?,
             EntryChange::Local(edit) => self.edit_local(edit)?,
+            EntryChange::View(edit) => self.change(&edit.row_change(self.rows.tables())?)?,
+            EntryChange::RemoveView(view) => self.remove_view(view)?,
             EntryChange::AddKeys(keys) => self.add_keys(keys)?,
             EntryChange::ChangeUser { name, rights, hash } => {
                 let id = RowId { table: User::TABLE, key: User::key_of(name) };
@@ -185,6 +192,7 @@ impl EntryDraft<'_> {
             EntryChange::Set { change, default, seals } => {
                 self.notes.push(self.rows.set(change, default.as_deref(), *seals)?)
             }
+            EntryChange::Follow(zone) if zone.origin.has_view() => Err(ViewRefusal::OnlyRecords(zone.origin.clone()))?,
             EntryChange::Follow(zone) => {
                 let origin = &zone.origin;
                 if self.rows.tables().get::<MirroredZone>(&zone.key()).is_none()
@@ -248,9 +256,20 @@ impl EntryDraft<'_> {
         Ok(())
     }
 
+    fn require_view(&self, view: &ViewName) -> Result<(), ViewRefusal> {
+        self.rows.tables().get::<View>(view.as_str()).map(drop).ok_or_else(|| ViewRefusal::NoSuchView(view.clone()))
+    }
+
+    fn remove_view(&mut self, view: &ViewName) -> Result<(), ChangeRefused> {
+        self.require_view(view)?;
+        self.change(&RowChange::remove::<View>(view.as_str()))?;
+        self.edit_local(&LocalEdit::clearing(view, self.rows.tables()))
+    }
+
     fn edit_local(&mut self, edit: &LocalEdit) -> Result<(), ChangeRefused> {
         /// The most rows that the note lists.
         const MAX_NOTED: usize = 20;
+        edit.added_names().filter_map(Name::view).try_for_each(|view| self.require_view(&view))?;
         let rows = edit.row_changes(self.rows.tables())?;
         let mut notes = rows.iter().map(|row| self.rows.change(row)).collect::<Result<Vec<_>, _>>()?;
         notes.retain(|note| !note.is_empty());

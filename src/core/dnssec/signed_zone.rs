@@ -77,15 +77,19 @@ pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
 
 /// The signed version of another version of the same zone, with the same keys and chain. It costs as much as the difference.
 pub(super) fn update(signed_zone: &Zone, old: &Zone, new: &Zone, signer: Arc<ZoneSigner>) -> Zone {
-    let same_ttl = nsec_ttl(old) == nsec_ttl(new);
-    let changed: Vec<_> = old.differing(new).collect();
-    let changes_others = |(before, after): &(Option<NameEntry<'_>>, Option<NameEntry<'_>>)| {
-        let owner = before.or(*after).map(|entry| entry.name());
-        moves_cut(old, *before, new, *after)
-            && owner.is_some_and(|owner| has_names_below(old, &owner) || has_names_below(new, &owner))
-    };
-    if !same_ttl || changed.iter().any(changes_others) {
+    if nsec_ttl(old) != nsec_ttl(new) {
         return build(new, signer);
+    }
+    let mut changed: Vec<_> = old.differing(new).collect();
+    // Unchanged names enter or leave the chain if a zone cut above them does.
+    let cuts = changed.iter().filter(|(before, after)| moves_cut(old, *before, new, *after));
+    let cuts = cuts
+        .filter_map(|(before, after)| before.zip(*after))
+        .filter(|(before, after)| before.has_children() && after.has_children());
+    let cuts: HashSet<&[u8]> = cuts.map(|(cut, _)| cut.owner()).collect();
+    if !cuts.is_empty() {
+        let below = new.iter().filter(|entry| parents(entry.owner()).any(|name| cuts.contains(name)));
+        changed.extend(below.map(|entry| (None, Some(entry))));
     }
     let mut signed_zone = signed_zone.clone();
     for (before, after) in changed {
@@ -112,7 +116,7 @@ fn set_name(signed_zone: &mut Zone, zone: &Zone, owner: &Name, entry: Option<Nam
     let denial = signer.denial;
     let mut rrsets = entry.map(|entry| content(zone, entry, signer)).unwrap_or_default();
     let types = types(&rrsets);
-    let in_chain = signed_zone.get(owner.as_wire()).and_then(|entry| entry.get(denial.rtype()).map(owned));
+    let in_chain = signed_zone.get(owner.as_wire()).and_then(|entry| entry.get(denial.rtype()).map(RrsetBuf::from));
     rrsets.extend(in_chain);
     signed_zone.set(owner, rrsets);
     link(signed_zone, zone, owner.as_wire(), &types, denial);
@@ -170,7 +174,7 @@ fn point(signed_zone: &mut Zone, member: &Name, next: &[u8], denial: Denial) {
 fn put(signed_zone: &mut Zone, owner: &[u8], rtype: RecordType, rrset: Option<RrsetBuf>) {
     let others = signed_zone.get(owner).into_iter().flat_map(|entry| entry.rrsets());
     let others = others.filter(|other| !matches!(other.rtype, RecordType::SOA) && other.rtype != rtype);
-    let rrsets = others.map(owned).chain(rrset).collect();
+    let rrsets = others.map(RrsetBuf::from).chain(rrset).collect();
     signed_zone.set(&Name::from_valid_wire(owner), rrsets);
 }
 
@@ -186,7 +190,7 @@ fn own(entry: NameEntry<'_>) -> impl Iterator<Item = Rrset<'_>> {
 
 /// The records at a name, with the key records at the apex, also of other providers.
 pub(crate) fn content(zone: &Zone, entry: NameEntry<'_>, signer: &ZoneSigner) -> Vec<RrsetBuf> {
-    let mut rrsets: Vec<RrsetBuf> = own(entry).map(owned).collect();
+    let mut rrsets: Vec<RrsetBuf> = own(entry).map(RrsetBuf::from).collect();
     if entry.owner() == zone.origin().as_wire() {
         let (keys, others) = (&signer.keys, OtherRecords::of(zone, signer.own_keys()));
         let is_ending = keys.iter().all(|planned| planned.is_for == KeyUse::Past);
@@ -219,18 +223,8 @@ fn types(rrsets: &[RrsetBuf]) -> Vec<RecordType> {
     rrsets.iter().map(|rrset| rrset.as_rrset().rtype).collect()
 }
 
-fn owned(rrset: Rrset<'_>) -> RrsetBuf {
-    let mut owned = RrsetBuf::new(rrset.rtype, rrset.ttl, []);
-    rrset.rdatas().for_each(|rdata| owned.push(rdata));
-    owned
-}
-
 fn block(owner: &[u8], rrsets: &[RrsetBuf]) -> Block {
     let mut ordered: Vec<_> = rrsets.iter().map(RrsetBuf::as_rrset).collect();
     ordered.sort_by_key(|rrset| rrset.rtype);
     Block::new(owner, &ordered, b"")
-}
-
-fn has_names_below(zone: &Zone, owner: &Name) -> bool {
-    zone.get(owner.as_wire()).is_some_and(|entry| entry.has_children())
 }

@@ -7,6 +7,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use super::chain::nsec_ttl;
 use super::plan::{PlanId, SigningPlan};
 use super::signed_zone;
 use super::zone_signer::{SignatureTable, ZoneSigner};
@@ -49,7 +50,7 @@ struct DeskState {
 
 /// A version of a zone with its signed version.
 #[derive(Clone, Debug)]
-struct SignedVersion {
+pub struct SignedVersion {
     plain: Arc<Zone>,
     signed_zone: Arc<Zone>,
     signer: Arc<ZoneSigner>,
@@ -158,6 +159,11 @@ impl Signer {
         self.state().failed.keys().cloned().collect()
     }
 
+    /// The newest version of a zone that is signed, with its unsigned form.
+    pub fn version(&self, origin: &Name) -> Option<SignedVersion> {
+        self.state().signed_zones.get(origin).cloned()
+    }
+
     /// The newest signed version of a zone.
     pub fn signed(&self, origin: &Name) -> Option<Arc<Zone>> {
         self.state().signed_zones.get(origin).map(|version| Arc::clone(&version.signed_zone))
@@ -202,6 +208,35 @@ impl Signer {
 
     fn state(&self) -> MutexGuard<'_, DeskState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl SignedVersion {
+    /// The zone without signatures.
+    pub fn plain(&self) -> &Arc<Zone> {
+        &self.plain
+    }
+
+    /// The signed zone.
+    pub fn zone(&self) -> &Arc<Zone> {
+        &self.signed_zone
+    }
+
+    /// Whether another version has the same keys and validity periods.
+    pub fn has_signer_of(&self, other: &SignedVersion) -> bool {
+        Arc::ptr_eq(&self.signer, &other.signer)
+    }
+
+    /// Signs a view's variant of this zone with the same keys and its own chain. `earlier` is another version of the variant,
+    /// which saves work.
+    pub fn variant(&self, plain: &Arc<Zone>, earlier: Option<&SignedVersion>) -> SignedVersion {
+        let from = earlier
+            .filter(|it| it.signer.is_like(&self.signer) && nsec_ttl(&it.plain) == nsec_ttl(plain))
+            .unwrap_or(self);
+        let mut signed_zone =
+            signed_zone::update(&from.signed_zone.fork(), &from.plain, plain, Arc::clone(&self.signer));
+        plain.derived_from().into_iter().for_each(|overlay| signed_zone.set_derived_from(Arc::clone(overlay)));
+        SignedVersion { plain: Arc::clone(plain), signed_zone: Arc::new(signed_zone), ..self.clone() }
     }
 }
 

@@ -374,7 +374,7 @@ fn the_golden_answers_between_members() {
     golden.value("AskingClient", &found.queries[0].client);
     golden.value("KeptSpan", &found.kept);
     golden.value("QueryGap", &found.kept.gaps[0]);
-    variants!(golden, AnswerSource {
+    variants!(golden, AnswerSource { View("inside".parse().expect("a name")),
         Own,
         Cache,
         Upstream("192.0.2.53".into()),

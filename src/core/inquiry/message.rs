@@ -166,6 +166,8 @@ pub const SEVERAL_RECORDS: &str = "several-records";
 pub const ALIASES: &str = "aliases";
 /// The ability to derive zones from observations, and to run health checks.
 pub const OBSERVATIONS: &str = "observations";
+/// The member answers by view.
+pub const VIEWS: &str = "views";
 /// The ability to answer local names.
 pub const LOCAL_NAMES: &str = "local-names";
 /// The ability to sign zones.

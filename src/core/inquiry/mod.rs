@@ -11,6 +11,6 @@ mod requests;
 pub use edits::{By, EditId, KnownEdit};
 pub use message::{
     ALIASES, AskError, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, LOCAL_NAMES, OBSERVATIONS, Reply,
-    SEALED_URLS, SEVERAL_RECORDS, SIGNING, ServedVersion, WHOLE_CHANGES,
+    SEALED_URLS, SEVERAL_RECORDS, SIGNING, ServedVersion, VIEWS, WHOLE_CHANGES,
 };
 pub use requests::*;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::table::{DEFAULT_TTL, LocalDomain, LocalRecord};
 use crate::master::{MAX_TTL, rdata_to_text};
 use crate::tables::{Kind, RowChange, RowDelta, Tables};
-use crate::zone::{Change, Name, RecordKey, RecordType};
+use crate::zone::{Change, Name, RecordKey, RecordType, ViewName};
 
 /// The most bytes in the records of one name, so that each RRset fits into a response.
 const MAX_NAME_BYTES: usize = 60_000;
@@ -32,6 +32,9 @@ pub enum LocalRefusal {
     /// The name is the root, or the wildcard below it.
     #[error("{0} would affect all names; write a full name, such as nas.lan")]
     Root(Name),
+    /// The name is a URL, a mail address or a pattern.
+    #[error("{0} is not a domain name; write it like nas.lan or *.apps.lan")]
+    NoHostName(Name),
     /// A domain rule has a wildcard.
     #[error("{0} is a wildcard; write the domain without the asterisk, because its rule covers all names below it")]
     WildcardDomain(Name),
@@ -57,7 +60,7 @@ pub fn check_local_record(record: &RecordKey) -> Result<(), LocalRefusal> {
     use RecordType as T;
     let is_no_name = |to: &str| to.contains(':') || to.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
     match record.rtype {
-        rtype @ (T::SOA | T::NS | T::DS | T::DNAME | T::ALIAS | T::CHECK) => Err(LocalRefusal::Type(rtype)),
+        rtype @ (T::SOA | T::NS | T::DS | T::DNAME | T::ALIAS | T::CHECK | T::HIDE) => Err(LocalRefusal::Type(rtype)),
         rtype if rtype.is_meta() || rtype.belongs_to_signing() => Err(LocalRefusal::Type(rtype)),
         T::CNAME if is_no_name(&rdata_to_text(T::CNAME, record.rdata.as_wire())) => {
             Err(LocalRefusal::Target(record.owner.clone()))
@@ -70,6 +73,24 @@ pub fn check_local_record(record: &RecordKey) -> Result<(), LocalRefusal> {
 type NameDraft = BTreeMap<String, u32>;
 
 impl LocalEdit {
+    /// The edit that removes all local names of a view.
+    pub fn clearing(view: &ViewName, tables: &Tables) -> LocalEdit {
+        let in_view = |name: &Name| (name.view().as_ref() == Some(view)).then(|| name.clone());
+        let owners = BTreeSet::from_iter(tables.all::<LocalRecord>().filter_map(|row| in_view(&row.name)));
+        let removed_domains = tables.all::<LocalDomain>().filter_map(|row| in_view(&row.name)).collect();
+        LocalEdit {
+            records: owners.into_iter().map(|owner| Change::RemoveOwner { owner }).collect(),
+            domains: Vec::new(),
+            removed_domains,
+        }
+    }
+
+    /// The name of each record and each domain rule that the edit adds.
+    pub fn added_names(&self) -> impl Iterator<Item = &Name> {
+        let added = self.records.iter().filter(|change| matches!(change, Change::Add(_) | Change::AddDefault(_)));
+        added.filter_map(Change::owner).chain(self.domains.iter().map(|domain| &domain.name))
+    }
+
     /// The changes of rows. Records that are removed and added again are not touched.
     pub fn row_changes(&self, tables: &Tables) -> Result<Vec<RowChange>, LocalRefusal> {
         let mut by_name = BTreeMap::<&Name, Vec<&Change>>::new();
@@ -95,7 +116,7 @@ impl LocalEdit {
         rows.extend(self.removed_domains.iter().map(|name| RowChange::discard::<LocalDomain>(&name.to_string())));
         for domain in &self.domains {
             match &domain.name {
-                name if name.is_root() => return Err(LocalRefusal::Root(name.clone())),
+                name if name.without_view().is_root() => return Err(LocalRefusal::Root(name.clone())),
                 name if name.is_wildcard() => return Err(LocalRefusal::WildcardDomain(name.clone())),
                 _ => rows.push(RowChange::put(domain)),
             }
@@ -155,7 +176,9 @@ fn apply(draft: &mut NameDraft, before: &NameDraft, change: &Change) -> Result<(
 fn check(name: &Name, rows: impl Iterator<Item = LocalRecord>) -> Result<(), LocalRefusal> {
     let records = Vec::from_iter(rows.filter_map(|row| row.record()));
     let bytes: usize = records.iter().map(|record| RECORD_HEADER + record.rdata.as_wire().len()).sum();
-    if name.label_count() == usize::from(name.is_wildcard()) {
+    if name.without_view().labels().skip(usize::from(name.is_wildcard())).flatten().any(|byte| b":*@".contains(byte)) {
+        Err(LocalRefusal::NoHostName(name.clone()))
+    } else if name.without_view().label_count() == usize::from(name.is_wildcard()) {
         Err(LocalRefusal::Root(name.clone()))
     } else if records.len() > 1 && records.iter().any(|record| record.rtype == RecordType::CNAME) {
         Err(LocalRefusal::Cname(name.clone()))

@@ -8,7 +8,7 @@ use rpds::{RedBlackTreeMapSync as Map, RedBlackTreeSetSync as Set};
 use super::table::{DEFAULT_TTL, DomainMode, LocalDomain, LocalRecord};
 use crate::net::reverse_zones;
 use crate::tables::{RowId, Tables};
-use crate::zone::{Name, Rdata, Record, RecordType, RrsetBuf, Soa, Zone};
+use crate::zone::{Name, Rdata, Record, RecordType, RrsetBuf, Soa, ViewName, Zone};
 
 /// See the module.
 #[derive(Clone, Debug)]
@@ -21,12 +21,14 @@ pub struct LocalNames {
     /// By domain in wire form.
     pub(super) domains: Map<Box<[u8]>, DomainMode>,
     conflicts: Set<Name>,
+    /// The names of each view, without their qualification.
+    pub(super) views: Map<ViewName, LocalNames>,
 }
 
 impl Default for LocalNames {
     fn default() -> LocalNames {
-        let (names_by_address, domains, conflicts) = Default::default();
-        LocalNames { records: empty_zone(), reverse: empty_zone(), names_by_address, domains, conflicts }
+        let (names_by_address, domains, conflicts, views) = Default::default();
+        LocalNames { records: empty_zone(), reverse: empty_zone(), names_by_address, domains, conflicts, views }
     }
 }
 
@@ -40,27 +42,37 @@ impl LocalNames {
     pub(crate) fn update(&mut self, tables: &Tables, changed: &BTreeSet<RowId>) {
         let keys = changed.iter().filter(|id| LocalNames::depends_on(id));
         let names: BTreeSet<Name> = keys.filter_map(|id| id.key.split(' ').next()?.parse().ok()).collect();
-        for name in names.iter().filter(|name| !name.is_root()) {
-            match tables.get::<LocalDomain>(&name.to_string()) {
-                Some(domain) => self.domains.insert_mut(name.as_wire().into(), domain.mode),
-                None => drop(self.domains.remove_mut(name.as_wire())),
+        for name in names.iter().filter(|name| !name.without_view().is_root()) {
+            let Some(view) = name.view() else {
+                self.read(tables, name);
+                continue;
+            };
+            if !self.views.contains_key(&view) {
+                self.views.insert_mut(view.clone(), LocalNames::default());
             }
-            let rows = tables.with_prefix::<LocalRecord>(&format!("{name} "));
-            self.set(name, rows.iter().filter_map(|row| row.record()).collect());
+            self.views.get_mut(&view).into_iter().for_each(|names| names.read(tables, name));
         }
     }
 
     /// The names at which concurrent edits have left a CNAME beside another record. Other types win, and then the first CNAME.
     pub fn conflicts(&self) -> impl Iterator<Item = &Name> {
-        self.conflicts.iter()
+        self.conflicts.iter().chain(self.views.values().flat_map(|names| &names.conflicts))
     }
 
-    fn set(&mut self, name: &Name, mut records: Vec<Record>) {
-        self.conflicts.remove_mut(name);
+    /// Reads the rows of one name, which a view may qualify.
+    fn read(&mut self, tables: &Tables, key: &Name) {
+        let name = &key.without_view();
+        match tables.get::<LocalDomain>(&key.to_string()) {
+            Some(domain) => self.domains.insert_mut(name.as_wire().into(), domain.mode),
+            None => drop(self.domains.remove_mut(name.as_wire())),
+        }
+        let mut records =
+            Vec::from_iter(tables.with_prefix::<LocalRecord>(&format!("{key} ")).iter().filter_map(|row| row.record()));
+        self.conflicts.remove_mut(key);
         records.sort_by_key(|record| record.rtype == RecordType::CNAME);
         if let Some(cname) = records.iter().position(|it| it.rtype == RecordType::CNAME).filter(|_| records.len() > 1) {
             records.truncate(cname.max(1));
-            self.conflicts.insert_mut(name.clone());
+            self.conflicts.insert_mut(key.clone());
         }
         let addresses = |zone: &Zone| zone.get(name.as_wire()).map(|entry| entry.addresses()).unwrap_or_default();
         let before = addresses(&self.records);
@@ -79,8 +91,7 @@ impl LocalNames {
 
 /// A zone for names in any domain. Its apex is never answered.
 pub(super) fn empty_zone() -> Zone {
-    let [mname, rname] = [(); 2].map(|()| Rdata::new([0].as_slice()));
-    Zone::new(Name::root(), Soa { ttl: 0, mname, rname, serial: 0, refresh: 0, retry: 0, expire: 0, minimum: 0 }, 0)
+    Zone::new(Name::root(), Soa::inherited(), 0)
 }
 
 /// Groups the records of one name by type. Each RRset has its lowest TTL.

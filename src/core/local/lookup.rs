@@ -10,10 +10,7 @@ use smallvec::SmallVec;
 
 use super::index::LocalNames;
 use super::table::DomainMode;
-use crate::zone::{MAX_NAME, NameEntry, RecordType, WILDCARD, Zone, wire_parent};
-
-/// The types that lead to a server. If one is local, a public record of another must not lead around it.
-const ADDRESS_FAMILY: [RecordType; 3] = [RecordType::A, RecordType::AAAA, RecordType::HTTPS];
+use crate::zone::{ADDRESS_FAMILY, MAX_NAME, NameEntry, RecordType, ViewName, WILDCARD, Zone, wire_parent};
 
 /// The node's own input for local names.
 #[derive(Clone, Debug, Default)]
@@ -87,27 +84,36 @@ impl LocalSettings {
 
 impl LocalNames {
     /// The rules for a query. A wildcard covers all names below its parent, also those below other local names.
-    pub fn find<'a>(&'a self, settings: &'a LocalSettings, name: &[u8], rtype: RecordType) -> LocalMatch<'a> {
+    pub fn find<'a>(
+        &'a self,
+        settings: &'a LocalSettings,
+        view: Option<&ViewName>,
+        name: &[u8],
+        rtype: RecordType,
+    ) -> LocalMatch<'a> {
         let mut found = LocalMatch::default();
-        let has_records = self.records.name_count() > 1;
+        let own = view.and_then(|view| self.views.get(view));
+        let has_records = self.records.name_count() > 1 || own.is_some();
         if name.len() == 1 || !has_records && self.domains.is_empty() && settings.devices.is_none() {
             return found;
         }
-        let written = [(LocalSource::Written, &self.records), (LocalSource::Reverse, &self.reverse)];
-        for (source, zone) in written.into_iter().chain(settings.devices.as_deref().map(|it| (LocalSource::Device, it)))
+        let written = |name: &[u8]| [own.and_then(|own| own.records.get(name)), self.records.get(name)];
+        let reverse = [own.and_then(|own| own.reverse.get(name)), self.reverse.get(name)];
+        let device = [None, settings.devices.as_deref().and_then(|devices| devices.get(name))];
+        for (source, entries) in
+            [(LocalSource::Written, written(name)), (LocalSource::Reverse, reverse), (LocalSource::Device, device)]
         {
-            let entry = zone.get(name);
-            found.exists |= entry.is_some_and(NameEntry::has_children);
-            found.consider(source, entry, rtype);
+            found.exists |= entries.into_iter().flatten().any(NameEntry::has_children);
+            found.consider(source, deciding(entries, rtype), rtype);
         }
         for domain in domains_of(name) {
             let offset = name.len() - domain.len();
-            if offset > 0 && self.records.has_wildcards() {
+            if offset > 0 && own.into_iter().chain([self]).any(|names| names.records.has_wildcards()) {
                 let wildcard: SmallVec<[u8; MAX_NAME]> = WILDCARD.iter().chain(domain).copied().collect();
-                found.consider(LocalSource::Written, self.records.get(&wildcard), rtype);
+                found.consider(LocalSource::Written, deciding(written(&wildcard), rtype), rtype);
             }
             let route = settings.routes.contains(domain).then_some(&DomainMode::Forward);
-            if let Some(mode) = route.or(self.domains.get(domain)) {
+            if let Some(mode) = route.or_else(|| own?.domains.get(domain)).or(self.domains.get(domain)) {
                 found.only_from = (*mode == DomainMode::LocalOnly).then_some(offset);
                 break;
             }
@@ -118,9 +124,16 @@ impl LocalNames {
     }
 
     /// The generated PTR record at a reverse name.
-    pub fn reverse(&self, name: &[u8]) -> Option<NameEntry<'_>> {
-        self.reverse.get(name)
+    pub fn reverse(&self, view: Option<&ViewName>, name: &[u8]) -> Option<NameEntry<'_>> {
+        view.and_then(|view| self.views.get(view)?.reverse.get(name)).or(self.reverse.get(name))
     }
+}
+
+/// Of a name's records in a view and for all clients, those that decide about a type. They replace each other as in zones.
+fn deciding([own, common]: [Option<NameEntry<'_>>; 2], rtype: RecordType) -> Option<NameEntry<'_>> {
+    let Some(own) = own.filter(|own| own.rrsets().len() > 0) else { return common };
+    let remains = |common: &NameEntry<'_>| common.rrsets().any(|rrset| !own.displaces(rrset.rtype));
+    common.filter(|common| rtype != RecordType::ANY && !own.displaces(rtype) && remains(common)).or(Some(own))
 }
 
 /// Whether the records for a name are a CNAME to that name. It is resolved as usual then, as in AdGuard Home.

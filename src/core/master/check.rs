@@ -34,16 +34,17 @@ pub(super) fn check(parser: &mut Parser<'_>, zone: &Zone) {
         let message = format!("the file is of the zone {other}, not of {}", parser.origin);
         return report_at_start(parser, Level::Error, message);
     }
-    if complete && parser.soa.is_none() {
+    let is_overlay = parser.view.is_some();
+    if complete && !is_overlay && parser.soa.is_none() {
         let empty = if zone.record_count() <= 1 { "there are no records in the file: " } else { "" };
         let message = format!("{empty}the zone has no SOA; one is needed at its apex {}", parser.origin);
         report_at_start(parser, Level::Error, message);
     }
-    if complete && zone.apex().get(RecordType::NS).is_none() {
+    if complete && (!is_overlay || parser.soa.is_some()) && zone.apex().get(RecordType::NS).is_none() {
         let message = format!("the zone has no NS at its apex {}", parser.origin);
         report_at_start(parser, Level::Error, message);
     }
-    let found = Checks::of_all(zone, complete);
+    let found = Checks { is_overlay, ..Checks::new(zone) }.all(complete);
     if !found.is_empty() {
         locate(parser, found);
     }
@@ -66,7 +67,7 @@ const MAX_DOUBTS: usize = 20;
 /// What is probably not meant in the records that an edit has added to a zone, in the words that a check of the zone's file
 /// has for it.
 pub fn doubts(zone: &Zone, added: &[&Record]) -> Vec<String> {
-    let mut checks = Checks { zone, found: Vec::new() };
+    let mut checks = Checks::new(zone);
     let mut owners: Vec<&Name> = added.iter().map(|record| &record.owner).collect();
     owners.sort();
     owners.dedup();
@@ -81,7 +82,9 @@ pub fn doubts(zone: &Zone, added: &[&Record]) -> Vec<String> {
 
 /// The same for all records of a new zone.
 pub fn all_doubts(zone: &Zone) -> Vec<String> {
-    let found = Checks::of_all(zone, true).into_iter();
+    let unqualified = zone.is_overlay().then(|| zone.without_view());
+    let checks = Checks { is_overlay: zone.is_overlay(), ..Checks::new(unqualified.as_ref().unwrap_or(zone)) };
+    let found = checks.all(true).into_iter();
     found.map(|finding| finding.message + &finding.dot).take(MAX_DOUBTS).collect()
 }
 
@@ -102,14 +105,14 @@ pub(super) fn is_still_sound(before: &Zone, zone: &Zone, owners: &[Name]) -> boo
             && (has_address(new) || !has_address(old))
     };
     let found = if owners.iter().all(leaves_others_alone) {
-        let mut checks = Checks { zone, found: Vec::new() };
+        let mut checks = Checks::new(zone);
         for node in owners.iter().filter_map(|owner| zone.get(owner.as_wire())) {
             checks.types_of(node, true);
             checks.below_dname(node);
         }
         checks.found
     } else {
-        Checks::of_all(zone, true)
+        Checks::new(zone).all(true)
     };
     found.is_empty() && zone.apex().get(RecordType::NS).is_some() && signatures::still_fit(before, zone, owners)
 }
@@ -122,6 +125,8 @@ fn report_at_start(parser: &mut Parser<'_>, level: Level, message: String) {
 
 struct Checks<'a> {
     zone: &'a Zone,
+    /// Whether the zone has only a view's records, so that their targets may be in the base.
+    is_overlay: bool,
     found: Vec<Finding>,
 }
 
@@ -138,8 +143,12 @@ enum TargetStatus {
 }
 
 impl Checks<'_> {
-    fn of_all(zone: &Zone, complete: bool) -> Vec<Finding> {
-        let mut checks = Checks { zone, found: Vec::new() };
+    fn new(zone: &Zone) -> Checks<'_> {
+        Checks { zone, is_overlay: false, found: Vec::new() }
+    }
+
+    fn all(self, complete: bool) -> Vec<Finding> {
+        let (zone, mut checks) = (self.zone, self);
         if complete {
             checks.soa();
         }
@@ -219,6 +228,10 @@ impl Checks<'_> {
                     for flaw in node.check_flaws() {
                         self.find(node.name(), rrset.rtype, None, Level::Warning, flaw.to_string());
                     }
+                }
+                RecordType::HIDE if complete && !self.is_overlay => {
+                    let message = format!("HIDE at {} has no effect outside a view", node.name());
+                    self.find(node.name(), rrset.rtype, None, Level::Warning, message);
                 }
                 RecordType::LUA if complete => {
                     self.find(node.name(), rrset.rtype, None, Level::Warning, lua_warning(&node.name()))
@@ -565,7 +578,7 @@ impl Checks<'_> {
 
     fn target(&self, target: &Name) -> TargetStatus {
         let origin = self.zone.origin();
-        if target.is_root() || !target.is_at_or_below(origin) {
+        if self.is_overlay || target.is_root() || !target.is_at_or_below(origin) {
             return TargetStatus::Fine;
         }
         let has = |name: &Name, rtype| self.zone.get(name.as_wire()).is_some_and(|node| node.get(rtype).is_some());

@@ -17,7 +17,7 @@ use super::parser::{RecordHeader, explained, header, name};
 use super::rdata::{self, TextError};
 use super::{Diagnostic, Level, MAX_TTL, parse_ttl};
 use crate::zone::rdata::{Field, shape};
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, Soa, receivable};
+use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, ViewName, receivable};
 
 /// The number of errors after which reading stops.
 const MAX_REPORTED: usize = 100;
@@ -57,8 +57,16 @@ impl EditLines {
         verb: Option<Verb>,
         ttl: Option<u32>,
     ) -> Result<EditLines, Vec<Diagnostic>> {
-        let mut reader =
-            EditLineReader { zone: origin, origin: origin.clone(), verb, ttl, owner: None, edit: EditLines::default() };
+        let (view, origin) = (origin.view(), &origin.without_view());
+        let mut reader = EditLineReader {
+            view,
+            zone: origin,
+            origin: origin.clone(),
+            verb,
+            ttl,
+            owner: None,
+            edit: EditLines::default(),
+        };
         let (mut lexer, mut tokens, mut found) = (Lexer::new(text), Vec::new(), Vec::new());
         while let Some(entry) = lexer.next_entry(&mut tokens) {
             let failed = match entry {
@@ -85,6 +93,8 @@ impl EditLines {
 
 struct EditLineReader<'z> {
     zone: &'z Name,
+    /// The view that qualifies the owners.
+    view: Option<ViewName>,
     /// The origin for relative names.
     origin: Name,
     verb: Option<Verb>,
@@ -119,6 +129,10 @@ impl EditLineReader<'_> {
         match (verb, header.rtype) {
             (Verb::Replace, RecordType::SOA) if !data.is_empty() => {
                 self.soa(&owner, &header, data).map_err(|error| error.or_at(type_at))
+            }
+            (Verb::Delete, RecordType::SOA) if self.view.is_some() && owner.without_view() == *self.zone => {
+                self.edit.changes.push(Change::Soa(Soa::inherited()));
+                Ok(())
             }
             (_, RecordType::SOA) => {
                 let message = "a zone has one SOA: `replace` changes its fields, nothing adds or deletes it";
@@ -176,15 +190,24 @@ impl EditLineReader<'_> {
     }
 
     fn in_zone(&self, token: &Token<'_>) -> Result<Name, TextError> {
+        let qualified = name(token, &Name::root()).ok().filter(|name| self.view.is_some() && name.view() == self.view);
         let origin = if self.is_absolute(token) { &Name::root() } else { &self.origin };
-        let owner = name(token, origin)?;
+        let owner = qualified.map_or_else(|| name(token, origin), |name| Ok(name.without_view()))?;
         if !owner.is_at_or_below(self.zone) {
             return Err(TextError::new(format!("{owner} is not in the zone {}", self.zone)).or_at(token.at));
         }
-        Ok(owner)
+        owner
+            .in_view(self.view.as_ref())
+            .map_err(|error| TextError::new(format!("with its view, a {error}")).or_at(token.at))
     }
 
     fn record(&self, owner: Name, rtype: RecordType, data: &[Token<'_>], at: usize) -> Result<RecordKey, TextError> {
+        if data.is_empty() && rtype == RecordType::HIDE {
+            return match owner.has_view() {
+                true => Ok(RecordKey { owner, rtype, rdata: Rdata::new([]) }),
+                false => Err(TextError::new("HIDE has no effect outside a view").or_at(at)),
+            };
+        }
         if data.is_empty() {
             return Err(TextError::new(format!("the data of the {rtype} record is missing")).or_at(at));
         }
@@ -207,7 +230,7 @@ impl EditLineReader<'_> {
 
     /// The whole SOA is replaced. Its serial counts if it is newer than the zone's, as in a zone file.
     fn soa(&mut self, owner: &Name, header: &RecordHeader, data: &[Token<'_>]) -> Result<(), TextError> {
-        if owner != self.zone {
+        if owner.without_view() != *self.zone {
             let message = format!("the SOA is at {owner}, not at the zone's apex {}", self.zone);
             return Err(TextError::new(message));
         }

@@ -12,7 +12,7 @@ use super::rdata::{self, TextError};
 use super::ttl::{MAX_TTL, TtlState, parse_ttl};
 use super::zone_file::TextForm;
 use super::{Diagnostic, Level, Marker, ZoneFile, check};
-use crate::zone::{Name, Rdata, RecordType, Soa, Zone, ZoneBuilder, is_wire_at_or_below};
+use crate::zone::{Name, Rdata, RecordType, Soa, ViewName, Zone, ZoneBuilder, is_wire_at_or_below};
 
 /// The number of errors after which reading stops, and the most warnings that are kept. It is enough to repair a file,
 /// and limits the work for binary data.
@@ -25,6 +25,8 @@ const ASK_AFTER: usize = 1024;
 pub(super) struct Parser<'i> {
     /// The zone's apex.
     pub(super) origin: Name,
+    /// The view, if the text is an overlay. It needs neither SOA nor NS records then.
+    pub(super) view: Option<ViewName>,
     pub(super) include: &'i mut dyn FnMut(&str) -> Result<Vec<u8>, String>,
     /// Whether to go on after this many records. See [`ZoneFile::parse_while`].
     pub(super) goes_on: &'i dyn Fn(usize) -> bool,
@@ -92,7 +94,8 @@ pub(super) struct RecordHeader {
 impl<'i> Parser<'i> {
     pub(super) fn new(origin: Name, include: &'i mut dyn FnMut(&str) -> Result<Vec<u8>, String>) -> Parser<'i> {
         Parser {
-            origin,
+            origin: origin.without_view(),
+            view: origin.view(),
             include,
             goes_on: &|_| true,
             read: 0,
@@ -128,11 +131,11 @@ impl<'i> Parser<'i> {
         if self.is_stopped {
             return None;
         }
-        let soa = self.soa.clone().unwrap_or_else(no_soa);
+        let soa = self.soa.clone().unwrap_or_else(Soa::inherited);
         let zone = std::mem::take(&mut self.records).finish(self.origin.clone(), soa);
         check::check(&mut self, &zone);
         let diagnostics = self.sorted();
-        if self.soa.is_none() || self.errors > 0 {
+        if self.soa.is_none() && self.view.is_none() || self.errors > 0 {
             let text = &self.sources[0].text;
             // One cause explains all other errors.
             return Some(Err(match foreign_form(text) {
@@ -140,7 +143,11 @@ impl<'i> Parser<'i> {
                 None => diagnostics,
             }));
         }
-        Some(Ok(self.finish(zone, diagnostics)))
+        let overlay = self.view.as_ref().map(|view| zone.in_view(view)).transpose().map_err(|name| {
+            let message = format!("{name} is too long for this view; with the view's name, it may have 255 bytes");
+            vec![Diagnostic::new(path, &self.sources[0].text, (0, 1), 0, Level::Error, message)]
+        });
+        Some(overlay.map(|overlay| self.finish(zone, diagnostics).with_overlay(overlay)))
     }
 
     /// The file with its texts, its zone and the warnings.
@@ -156,6 +163,7 @@ impl<'i> Parser<'i> {
     /// for the owner.
     pub(super) fn is_plain(&self) -> bool {
         self.sources.len() == 1
+            && self.view.is_none()
             && self.generated == 0
             && !self.soa_repeats
             && !self.has_bare_return
@@ -459,13 +467,6 @@ impl<'i> Parser<'i> {
         sorted.sort_by_key(|found| (order.get(found.path.as_str()).copied(), found.line, found.column));
         sorted
     }
-}
-
-/// A substitute for a missing SOA, so that the rest of the zone can be checked. The zone is refused.
-fn no_soa() -> Soa {
-    let root = Rdata::new([0_u8].as_slice());
-    let (mname, rname) = (root.clone(), root);
-    Soa { ttl: 0, mname, rname, serial: 0, refresh: 0, retry: 0, expire: 0, minimum: 0 }
 }
 
 /// Writes an owner in lower-cased wire form into `wire`, completed by the origin.

@@ -23,8 +23,10 @@ pub(super) fn patch(
     marker: Option<Marker>,
     shared: &BTreeSet<String>,
 ) -> Vec<(String, Vec<u8>)> {
+    let unqualified = target.is_overlay().then(|| target.without_view());
+    let target = unqualified.as_ref().unwrap_or(target);
     let plan = Plan::new(file, target, shared);
-    let same_but_serial = file.zone().soa().is_same_but_serial(target.soa());
+    let same_but_serial = file.zone.soa().is_same_but_serial(target.soa());
     // In most cases only the serial differs. Then no entry after the SOA changes.
     let only_soa = plan.changes.is_empty() && same_but_serial && !file.form.soa_repeats && shared.is_empty();
     let to_soa = only_soa.then(|| file.entries_to_soa());
@@ -97,7 +99,7 @@ impl<'a> PatchWalk<'a> {
         shared_texts: &'a BTreeSet<String>,
     ) -> PatchWalk<'a> {
         let edits = file.sources.iter().map(|_| TextEdits::default()).collect();
-        let origin = file.zone().origin().clone();
+        let origin = file.zone.origin().clone();
         let (owner, ttl, outer, shared, begun) = (None, TtlState::default(), Vec::new(), None, HashSet::new());
         PatchWalk {
             file,
@@ -191,7 +193,7 @@ impl<'a> PatchWalk<'a> {
     fn wanted_ttl(&mut self, record: &RecordEntry) -> u32 {
         if record.rtype == RecordType::SOA {
             // A repeated SOA may have another TTL. It has no effect, so it stays.
-            let stays = self.target.soa().ttl == self.file.zone().soa().ttl;
+            let stays = self.target.soa().ttl == self.file.zone.soa().ttl;
             return if stays { record.ttl } else { self.target.soa().ttl.min(MAX_TTL) };
         }
         self.wanted_ttl_of(&record.owner, record.rtype, record.ttl)

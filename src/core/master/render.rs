@@ -18,13 +18,21 @@ pub fn render(zone: &Zone, marker: Option<Marker>) -> Vec<u8> {
 }
 
 fn write_zone(zone: &Zone, marker: Option<Marker>, out: &mut String) -> std::fmt::Result {
+    let (view, has_soa) = (zone.origin().view(), !zone.inherits_soa());
+    let unqualified = view.is_some().then(|| zone.without_view());
+    let zone = unqualified.as_ref().unwrap_or(zone);
     let origin = zone.origin();
     let default_ttl = most_common_ttl(zone);
     if let Some(marker) = marker {
         writeln!(out, "{marker}")?;
     }
+    if let Some(view) = view {
+        writeln!(out, "; The records of the view {view}.")?;
+    }
     writeln!(out, "$ORIGIN {origin}\n$TTL {default_ttl}")?;
-    write_soa(zone, default_ttl, out)?;
+    if has_soa {
+        write_soa(zone, default_ttl, out)?;
+    }
     let nodes = zone.sorted();
     let (mut column, mut types, mut any_ttl) = (7, 1, false);
     for node in &nodes {

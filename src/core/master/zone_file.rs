@@ -14,7 +14,10 @@ pub struct ZoneFile {
     /// All entries, read when they are first needed.
     pub(super) entries: OnceLock<Vec<Entry>>,
     pub(super) form: TextForm,
-    zone: Zone,
+    /// The records under the names in the text.
+    pub(super) zone: Zone,
+    /// The same under qualified names, if the file belongs to a view.
+    overlay: Option<Zone>,
     content: OnceLock<ZoneContent>,
     warnings: Vec<Diagnostic>,
     /// The marker and the position of its line in the main file.
@@ -47,17 +50,30 @@ impl ZoneFile {
         form: TextForm,
         warnings: Vec<Diagnostic>,
     ) -> ZoneFile {
-        ZoneFile { sources, entries: OnceLock::new(), form, zone, content: OnceLock::new(), warnings, marker }
+        ZoneFile {
+            sources,
+            entries: OnceLock::new(),
+            form,
+            zone,
+            overlay: None,
+            content: OnceLock::new(),
+            warnings,
+            marker,
+        }
     }
 
     /// The zone in the file.
     pub fn zone(&self) -> &Zone {
-        &self.zone
+        self.overlay.as_ref().unwrap_or(&self.zone)
+    }
+
+    pub(super) fn with_overlay(self, overlay: Option<Zone>) -> ZoneFile {
+        ZoneFile { overlay, ..self }
     }
 
     /// The zone in the file as a value. For a large zone it takes far more time and memory than the zone.
     pub fn content(&self) -> &ZoneContent {
-        self.content.get_or_init(|| self.zone.to_content())
+        self.content.get_or_init(|| self.zone().to_content())
     }
 
     /// Probable mistakes that do not prevent loading.

@@ -8,7 +8,7 @@ use ipnet::IpNet;
 use super::syntax::Statement;
 
 /// The deepest nesting of lists in lists.
-const MAX_DEPTH: usize = 16;
+pub(super) const MAX_DEPTH: usize = 16;
 
 /// The named lists of a configuration.
 pub(super) type Acls<'s> = BTreeMap<&'s str, &'s [Statement]>;
@@ -84,7 +84,7 @@ fn collect(list: &[Statement], acls: &Acls<'_>, found: &mut ClientList, depth: u
 }
 
 /// A network as BIND writes it: `10/8` stands for `10.0.0.0/8`.
-fn network(word: &str) -> Option<IpNet> {
+pub(super) fn network(word: &str) -> Option<IpNet> {
     if let Ok(address) = word.parse::<IpAddr>() {
         return Some(address.into());
     }

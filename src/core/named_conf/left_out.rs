@@ -50,6 +50,12 @@ pub enum LeftOutReason {
     OtherClass,
     /// Only this other view has the zones.
     OtherView(String),
+    /// A view differs from the base in a secondary zone.
+    SecondaryInView,
+    /// A view lacks a zone of the base.
+    InheritedZone,
+    /// The clients of an access rule can be in several views.
+    RuleInView,
     /// An included file cannot be read, for this reason.
     MissingInclude(String),
     /// It results in an invalid access rule.

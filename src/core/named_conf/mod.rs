@@ -11,10 +11,12 @@ mod server;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod views;
 mod zones;
 
 pub use key::{KeyFile, read_keys};
 pub use left_out::{LeftOut, LeftOutReason};
 pub use server::{BindServer, Choice};
 pub use syntax::{Load, Place, Statement, SyntaxError, expand, parse};
+pub use views::read_all_views;
 pub use zones::{BindZone, NoContent, ZoneSource};

@@ -31,11 +31,20 @@ pub struct BindServer {
 pub enum Choice {
     /// It has several views, which answer different clients differently.
     #[error(
-        "it has the views {}, and a cluster gives everybody the same answers: names that only some clients may see would become \
-         public. Choose the one to import with --view NAME",
+        "it has the views {}, which cannot be imported together this way. Choose one with --view NAME; all clients get its records then",
         .0.join(", ")
     )]
     Needed(Vec<String>),
+    /// A view selects its clients in a way that has no counterpart.
+    #[error(
+        "the view {view} has {what}, which cannot be converted; list its clients as networks, or import one view for all clients with --view NAME"
+    )]
+    Unsupported {
+        /// The view.
+        view: String,
+        /// The statement or the element.
+        what: String,
+    },
     /// It has no view with this name.
     #[error("it has no view {name}; its views are {}", .views.join(", "))]
     Unknown {
@@ -49,6 +58,19 @@ pub enum Choice {
 impl BindServer {
     /// Reads the statements of a configuration. If it has several views, one must be chosen.
     pub fn read(statements: &[Statement], view: Option<&str>) -> Result<BindServer, Choice> {
+        BindServer::read_with(statements, view, shortened)
+    }
+
+    /// The same without rules for all zones.
+    pub(super) fn read_zone_by_zone(statements: &[Statement], view: Option<&str>) -> Result<BindServer, Choice> {
+        BindServer::read_with(statements, view, |rules| rules.concat())
+    }
+
+    fn read_with(
+        statements: &[Statement],
+        view: Option<&str>,
+        join_rules: fn(Vec<Vec<AccessRule>>) -> Vec<AccessRule>,
+    ) -> Result<BindServer, Choice> {
         let view = choose(statements, view)?;
         let options = last(statements, &["options"]).map(Statement::block).unwrap_or_default();
         let of_view = view.map(Statement::block).unwrap_or_default();
@@ -112,7 +134,7 @@ impl BindServer {
         Ok(BindServer {
             directory: last(options, &["directory"]).and_then(|found| found.word(1)).map(str::to_owned),
             keys,
-            rules: shortened(found),
+            rules: join_rules(found),
             zones,
             left_out: left_out.finish(),
         })
@@ -145,7 +167,7 @@ fn notified(server: &Remote) -> String {
 }
 
 /// Whether a zone or view is of the Internet's class, as all that matter are. The class is the word after the name.
-fn is_internet(statement: &Statement, kind: &str) -> bool {
+pub(super) fn is_internet(statement: &Statement, kind: &str) -> bool {
     statement.name() == kind && statement.word(2).is_none_or(|class| class.eq_ignore_ascii_case("in"))
 }
 

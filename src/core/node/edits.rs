@@ -8,6 +8,7 @@ mod confirmation;
 mod decide;
 mod declare;
 mod file_notes;
+mod overlays;
 mod queue;
 mod records;
 mod stage;
@@ -99,6 +100,7 @@ impl Edits {
             }
             (_, command) => command,
         };
+        self.waiting.extend(state.overlay_creations(&command).into_iter().map(|creation| (None, creation)));
         if matches!(command, Command::Import(_)) {
             // Edits of these zones may wait already.
             self.waiting.push_front((ticket, command));
@@ -239,6 +241,8 @@ impl Edits {
                 state.durability.answer(zone, Effect::Done { ticket, result: Ok(applied) }, &mut state.out);
             }
             (Some(ticket), Err(error)) => state.out.push(Effect::Done { ticket, result: Err(error) }),
+            // Several first edits of an overlay have waited for its creation.
+            (None, Err(CommandError::ZoneExists(zone))) if zone.has_view() => {}
             (None, Err(error)) => {
                 state.out.report(Severity::Warn, format!("an edit that this node needs was refused: {error}"));
             }

@@ -133,7 +133,7 @@ impl Node {
         ZoneStatus {
             origin: origin.clone(),
             serial: served.soa().serial,
-            records: served.record_count(),
+            records: served.written_count(),
             digest: if is_current { state.digest().to_string() } else { String::new() },
             version: data_encoding::HEXLOWER.encode(&served.version()),
             incarnation: state.incarnation().to_string(),

@@ -55,6 +55,14 @@ pub struct NodeStatus {
 }
 
 impl NodeStatus {
+    /// A member whose release lacks a capability that came after observations, even if it is down.
+    pub fn member_lacking(&self, capability: &str) -> Option<String> {
+        let lacks = |member: &&MemberStatus| {
+            !member.is_forgotten() && member.report.as_ref().is_some_and(|it| !it.has(capability))
+        };
+        self.members.iter().find(lacks).map(|member| member.name.clone()).or_else(|| self.without_observations.clone())
+    }
+
     /// The names of the members that are alive and not suspected, this node included.
     pub fn names_alive(&self) -> impl Iterator<Item = &str> {
         let alive = self.members.iter().filter(|member| member.this_node || member.state == MemberState::Alive);

@@ -11,6 +11,7 @@ use crate::membership::{Identity, Member, MemberState};
 use crate::rendezvous::choose_member;
 use crate::replica::{ClientRequest, EditOrigin, EditSource, alias_notes};
 use crate::tables::{Author, Tables, Trouble};
+use crate::view::ViewRefusal;
 use crate::zone::{Change, Name, RecordKey, RecordType, Zone, ZoneSet, address_record};
 
 /// How long tombstones are kept. After that, a removal no longer wins over a concurrent undo or addition of the same row.
@@ -109,8 +110,11 @@ impl NodeState {
         })
     }
 
-    /// Refuses the content of a new or whole zone for its CHECK records.
+    /// Refuses the content of a new or whole zone for its CHECK records, or a pre-signed overlay.
     pub(super) fn refuses_new_zone(&self, content: &Zone) -> Option<CommandError> {
+        if content.is_overlay() && content.is_signed() {
+            return Some(CommandError::Decision(ViewRefusal::OnlyRecords(content.origin().clone()).into()));
+        }
         let is_checked = |name: &&Name| content.get(name.as_wire()).is_some_and(|entry| entry.check().is_some());
         if let Some(name) = content.checked_names().find(is_checked).filter(|_| content.is_signed()) {
             return Some(CommandError::Invalid(format!(

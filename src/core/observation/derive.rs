@@ -6,6 +6,9 @@ use std::sync::Arc;
 use super::NameAddresses;
 use crate::zone::{Block, Name, NameEntry, RecordType, Rrset, RrsetBuf, Zone, ZoneSet, address_record, service_target};
 
+/// The highest negative TTL in seconds of a signed zone that views change.
+const NEGATIVE_TTL_WITH_VIEWS: u32 = 60;
+
 /// The newest derived version of each zone that has one.
 #[derive(Debug, Default)]
 pub struct DerivedZones(HashMap<Name, Arc<Zone>>);
@@ -45,7 +48,11 @@ pub fn derive(written: &Arc<Zone>, other: Option<&Arc<Zone>>) -> Arc<Zone> {
     // The apex has the serial, and the marks that say how to sign the zone.
     let origin = written.origin();
     let marks = written.block(origin.as_wire()).map_or(&[][..], Block::extra);
-    derived.set_apex(written.soa().clone(), written.serial(), &rrsets_at(written, origin), marks);
+    let mut soa = written.soa().clone();
+    if written.has_views() {
+        soa.minimum = soa.minimum.min(NEGATIVE_TTL_WITH_VIEWS);
+    }
+    derived.set_apex(soa, written.serial(), &rrsets_at(written, origin), marks);
     names.remove(origin);
     names.iter().for_each(|owner| derived.set(owner, rrsets_at(written, owner)));
     derived.set_version(written.version());

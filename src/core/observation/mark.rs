@@ -20,6 +20,8 @@ pub enum Observation {
     Verdict(Verdict),
     /// This target of the name's MX or SRV records has no working address.
     DeadTarget(Name),
+    /// At the apex of a signed zone: views change the zone, so its negative TTL is limited.
+    HasViews,
 }
 
 /// The result of resolving an alias's target.
@@ -152,6 +154,11 @@ impl Zone {
     /// All observations of a name.
     pub fn observations(&self, owner: &Name) -> impl Iterator<Item = Observation> {
         self.observation_marks(owner).iter().filter_map(Observation::from_mark)
+    }
+
+    /// Whether the apex has the observation [`Observation::HasViews`].
+    pub fn has_views(&self) -> bool {
+        self.observations(self.origin()).any(|it| it == Observation::HasViews)
     }
 
     /// The observations of a name's alias. There are several after a network partition.

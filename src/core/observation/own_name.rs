@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::zone::{Name, NameEntry, RecordType, Zone, ZoneSet};
+use crate::zone::{Name, NameEntry, RecordType, ViewName, Zone, ZoneSet};
 
 /// The most CNAME, DNAME and ALIAS records that are followed. DNAMEs can form a loop that never repeats a name.
 pub const MAX_HOPS: usize = 32;
@@ -22,34 +22,42 @@ pub enum OwnName<'z> {
 }
 
 impl<'z> OwnName<'z> {
-    /// Looks up a name.
-    pub fn find(zones: &'z ZoneSet, name: &Name) -> OwnName<'z> {
-        let Some(zone) = zones.find(name.as_wire()).filter(|zone| !zone.is_hidden()) else { return OwnName::Outside };
-        let (wire, origin) = (name.as_wire(), zone.origin().as_wire());
-        let path: Vec<Name> = std::iter::successors(Some(name.clone()), Name::parent)
-            .take_while(|ancestor| ancestor.as_wire().len() >= origin.len())
-            .collect();
-        let mut encloser = zone.apex();
-        for entry in path.iter().rev().map_while(|ancestor| served_entry(zone, ancestor)) {
-            if entry.owner() != origin && entry.get(RecordType::NS).is_some() {
+    /// Looks up the addresses of a name in the written zones, for the clients of a view or for the others.
+    pub fn find(zones: &'z ZoneSet, view: Option<&ViewName>, name: &Name) -> OwnName<'z> {
+        let path = Vec::from_iter(std::iter::successors(Some(name.clone()), Name::parent));
+        let closest =
+            path.iter().enumerate().find_map(|(depth, origin)| Some((depth, Layers::at(zones, view, origin)?)));
+        let Some((depth, layers)) = closest.filter(|(_, it)| !it.zone.is_hidden() && !name.has_view()) else {
+            return OwnName::Outside;
+        };
+        let (wire, zone, mut encloser) = (name.as_wire(), layers.zone, &path[depth]);
+        for ancestor in path[..=depth].iter().rev() {
+            let Some((source, entry)) = layers.entry(ancestor, RecordType::A) else { break };
+            let rrset = |rtype| layers.entry(ancestor, rtype)?.1.get(rtype);
+            if *ancestor != path[depth] && rrset(RecordType::NS).is_some() {
                 return OwnName::Outside;
             }
-            if entry.owner() == wire {
-                return OwnName::Found(zone, entry);
+            if ancestor == name {
+                return OwnName::Found(source, entry);
             }
-            if let Some(target) = entry.get(RecordType::DNAME).and_then(|rrset| rrset.rdatas().next()) {
-                let redirected = Name::from_wire(&[&wire[..wire.len() - entry.owner().len()], target].concat());
+            if let Some(target) = rrset(RecordType::DNAME).and_then(|rrset| rrset.rdatas().next()) {
+                let redirected = Name::from_wire(&[&wire[..wire.len() - ancestor.as_wire().len()], target].concat());
                 return redirected.map_or(OwnName::Missing(zone), |name| OwnName::Redirected(zone, name));
             }
-            encloser = entry;
+            encloser = ancestor;
         }
-        let wildcard = encloser.name().child(b"*").ok().and_then(|wildcard| served_entry(zone, &wildcard));
-        wildcard.map_or(OwnName::Missing(zone), |entry| OwnName::Found(zone, entry))
+        let wildcard = encloser.child(b"*").ok().and_then(|wildcard| layers.entry(&wildcard, RecordType::A));
+        wildcard.map_or(OwnName::Missing(zone), |(source, entry)| OwnName::Found(source, entry))
     }
 
     /// Follows DNAMEs, and the CNAME or ALIAS of each name that `is_passed`. `None` for a loop.
-    pub fn follow(zones: &'z ZoneSet, name: &Name, is_passed: impl Fn(NameEntry<'_>) -> bool) -> Option<OwnName<'z>> {
-        let mut found = OwnName::find(zones, name);
+    pub fn follow(
+        zones: &'z ZoneSet,
+        view: Option<&ViewName>,
+        name: &Name,
+        is_passed: impl Fn(NameEntry<'_>) -> bool,
+    ) -> Option<OwnName<'z>> {
+        let mut found = OwnName::find(zones, view, name);
         for _ in 0..MAX_HOPS {
             let next = match &found {
                 OwnName::Found(_, entry) if is_passed(*entry) => next_name(*entry),
@@ -57,9 +65,37 @@ impl<'z> OwnName<'z> {
                 _ => None,
             };
             let Some(next) = next else { return Some(found) };
-            found = OwnName::find(zones, &next);
+            found = OwnName::find(zones, view, &next);
         }
         None
+    }
+}
+
+/// The written parts of a zone in one view.
+struct Layers<'z> {
+    /// The base zone, or else the overlay.
+    zone: &'z Arc<Zone>,
+    overlay: Option<&'z Arc<Zone>>,
+}
+
+impl<'z> Layers<'z> {
+    fn at(zones: &'z ZoneSet, view: Option<&ViewName>, origin: &Name) -> Option<Layers<'z>> {
+        let overlay = view.and_then(|_| zones.get(&origin.in_view(view).ok()?));
+        Some(Layers { zone: zones.get(origin).or(overlay.filter(|it| !it.inherits_soa()))?, overlay })
+    }
+
+    /// The part that decides about a type at a name, with its records there. `None` if the name does not exist.
+    fn entry(&self, name: &Name, rtype: RecordType) -> Option<(&'z Arc<Zone>, NameEntry<'z>)> {
+        let base = served_entry(self.zone, name);
+        let own = |overlay: &'z Arc<Zone>| served_entry(overlay, &name.in_view(overlay.origin().view().as_ref()).ok()?);
+        let Some((overlay, own)) = self.overlay.zip(self.overlay.and_then(own)) else {
+            return Some((self.zone, base?));
+        };
+        let remaining = base.filter(|base| base.rrsets().any(|rrset| !own.displaces(rrset.rtype)));
+        let exists = remaining.is_some()
+            || own.overlay_rrsets().next().is_some()
+            || base.into_iter().chain([own]).any(NameEntry::has_children);
+        exists.then(|| remaining.filter(|_| !own.displaces(rtype)).map_or((overlay, own), |base| (self.zone, base)))
     }
 }
 
@@ -83,8 +119,12 @@ fn served_entry<'z>(zone: &'z Zone, name: &Name) -> Option<NameEntry<'z>> {
 }
 
 /// The checked name that decides a name's addresses: the name itself, its wildcard, or one that its aliases lead to.
-pub fn checked_end<'z>(zones: &'z ZoneSet, name: &Name) -> Option<(&'z Arc<Zone>, NameEntry<'z>)> {
-    match OwnName::follow(zones, name, |entry| entry.applied_check().is_none() && entry.addresses().is_empty())? {
+pub fn checked_end<'z>(
+    zones: &'z ZoneSet,
+    view: Option<&ViewName>,
+    name: &Name,
+) -> Option<(&'z Arc<Zone>, NameEntry<'z>)> {
+    match OwnName::follow(zones, view, name, |entry| entry.applied_check().is_none() && entry.addresses().is_empty())? {
         OwnName::Found(zone, entry) => entry.applied_check().map(|_| (zone, entry)),
         _ => None,
     }

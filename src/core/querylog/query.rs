@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::blocking::{POLICY_ZONE, group_of, list_of};
 use crate::net::HardwareAddress;
-use crate::zone::{Name, RecordType};
+use crate::zone::{Name, RecordType, ViewName};
 
 /// The client of a query. The setting `queries.addresses` can omit parts of it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
@@ -33,12 +33,15 @@ pub enum AnswerSource {
     Blocked(Arc<str>),
     /// There was no answer, for this reason.
     Nowhere(Arc<str>),
+    /// Like `Own`, for a client of this view.
+    View(ViewName),
 }
 
 impl fmt::Display for AnswerSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             AnswerSource::Own => f.write_str("own zone"),
+            AnswerSource::View(view) => write!(f, "view {view}"),
             AnswerSource::Cache => f.write_str("cache"),
             AnswerSource::Upstream(address) => write!(f, "{address}"),
             AnswerSource::Nowhere(reason) => write!(f, "{reason}"),

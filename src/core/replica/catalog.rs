@@ -338,6 +338,32 @@ pub fn is_deleted(zones: &ZoneSet, origin: &Name) -> Option<bool> {
     Some(catalog.get(stub_owner(origin).as_wire()).is_some())
 }
 
+/// The notes about the deleted zones in a version of the catalog. They outlast the creation of another zone with the name.
+pub fn deleted_zones(catalog: &Zone) -> BTreeMap<Name, Stub> {
+    let mut stubs = BTreeMap::<Name, Stub>::new();
+    for entry in catalog.iter().filter(|entry| Catalog::concerns_zones(entry.owner())) {
+        let texts = entry.get(RecordType::TXT).into_iter().flat_map(|rrset| rrset.rdatas());
+        for (origin, stub) in texts.filter_map(|text| read_stub(&entry.name(), &Rdata::new(text))) {
+            stubs.entry(origin).and_modify(|known| *known = known.and(stub)).or_insert(stub);
+        }
+    }
+    stubs
+}
+
+/// A version of the catalog that does not list the overlays of views.
+pub fn without_overlays(catalog: &Zone) -> Zone {
+    let mut public = catalog.clone();
+    let listed = |entry: NameEntry<'_>| {
+        let origin = Rdata::new(entry.get(RecordType::PTR)?.rdatas().next()?);
+        ListedZone::read(&entry.name(), &origin)
+    };
+    for member in catalog.iter().filter_map(listed).filter(|member| member.origin.has_view()) {
+        public.set(&member.owner(), Vec::new());
+        public.set(&member.property(DEPLOYED).owner, Vec::new());
+    }
+    public
+}
+
 /// The generation and the incarnation in the owner name of a listed zone.
 fn read_owner(owner: &Name) -> Option<(u64, IncarnationId)> {
     if owner.parent()? != below("zones") {

@@ -78,7 +78,11 @@ impl ZoneState {
             }
         }
         self.retire_placeholder(&mut batch, &mut requested);
-        self.keep_apex_ns(&requested)?;
+        if self.zone.has_view() {
+            self.keep_overlay_ns(edit.changes, &requested)?
+        } else {
+            self.keep_apex_ns(&requested)?
+        }
         self.note_statements(whole, &requested, &mut batch);
         self.prepare_ttls(&mut batch, requested.rrsets);
         self.finish_batch(batch, edit.serial)
@@ -212,6 +216,18 @@ impl ZoneState {
             return Err(EditError::SerialJump { wanted, current });
         }
         Ok(None)
+    }
+
+    /// An overlay needs NS records only beside an SOA record of its own.
+    fn keep_overlay_ns(&self, changes: &[Change], requested: &RequestedRrsets) -> Result<(), EditError> {
+        let soa = changes.iter().rev().find_map(|change| if let Change::Soa(soa) = change { Some(soa) } else { None });
+        let (request, unchanged) =
+            (requested.rrsets.get(&(self.zone.clone(), RecordType::NS)), RequestedRrset::default());
+        let has_none = request.unwrap_or(&unchanged).empties(self.rrset(&self.zone, RecordType::NS).as_ref());
+        if has_none && (soa.is_some() || request.is_some()) && !soa.unwrap_or(&self.soa()).is_inherited() {
+            return Err(EditError::Invalid(format!("{} needs NS records of its own beside its SOA record", self.zone)));
+        }
+        Ok(())
     }
 
     fn keep_apex_ns(&self, requested: &RequestedRrsets) -> Result<(), EditError> {

@@ -70,7 +70,8 @@ pub use batch::{
 #[cfg(test)]
 pub(crate) use catalog::stub_owner;
 pub use catalog::{
-    Catalog, ListedZone, NoteKind, Stub, catalog_genesis, catalog_notes, catalog_notes_of, following_zones, is_deleted,
+    Catalog, ListedZone, NoteKind, Stub, catalog_genesis, catalog_notes, catalog_notes_of, deleted_zones,
+    following_zones, is_deleted, without_overlays,
 };
 pub use catalog_draft::{CatalogDraft, EntryEdit};
 pub use declare::{Declaration, Declared};

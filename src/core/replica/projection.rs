@@ -39,8 +39,8 @@ pub(super) fn project(live: &OwnerState, apex: Option<&Soa>) -> Projected {
             projected.rrsets.push(RrsetBuf::new(rtype, rrset.ttl().unwrap_or(NO_TTL), served));
         }
     }
-    if let Some(soa) = apex.filter(|_| !has_ns) {
-        // A zone must have an NS (RFC 1035 §5.2), so the SOA's primary server is used.
+    if let Some(soa) = apex.filter(|soa| !has_ns && !soa.is_inherited()) {
+        // A zone must have an NS (RFC 1035 §5.2), so the SOA's primary server is used. An overlay inherits both.
         projected.rrsets.push(RrsetBuf::new(RecordType::NS, soa.ttl, [&soa.mname]));
     }
     projected

@@ -472,7 +472,7 @@ pub fn check_content(content: &Zone) -> Result<(), EditError> {
     if *origin == catalog_name() {
         return invalid(format!("{origin} is reserved for the cluster's list of zones: give the zone another name"));
     }
-    if content.apex().get(RecordType::NS).is_none() {
+    if content.apex().get(RecordType::NS).is_none() && !content.is_overlay() {
         return invalid(format!("zone {origin} has no NS record at its apex"));
     }
     for node in content.iter() {

@@ -88,8 +88,8 @@ impl ZoneState {
                 draft.take(step)?;
             }
         }
-        // Clients cannot see CHECK records, so these outlast the deletion of their name.
-        draft.rrsets.retain(|(_, rtype), _| *rtype != RecordType::CHECK);
+        // Clients cannot see CHECK and HIDE records, so these outlast the deletion of their name.
+        draft.rrsets.retain(|(_, rtype), _| !rtype.is_directive());
         draft.check().map_err(EditError::Invalid)?;
         Ok(draft.difference())
     }
@@ -123,7 +123,7 @@ impl ZoneState {
     /// The written rdata, or else the addresses of an alias. Dead addresses count, because the update can delete them.
     fn for_prerequisite(&self, owner: &Name, rtype: RecordType) -> BTreeSet<Rdata> {
         let (zone, mut rdatas) = (self.served(), self.rdatas(owner, rtype));
-        rdatas.retain(|_| rtype != RecordType::CHECK);
+        rdatas.retain(|_| !rtype.is_directive());
         let alias = zone.get(owner.as_wire()).filter(|entry| rdatas.is_empty() && entry.alias().is_some());
         let addresses = alias.into_iter().flat_map(|entry| NameAddresses::of(zone, entry).answered());
         let records = addresses.map(|address| address_record(owner, address));
@@ -154,7 +154,7 @@ impl<'s> EditDraft<'s> {
                 let others = self
                     .types(owner)
                     .into_iter()
-                    .filter(|rtype| ![RecordType::CNAME, RecordType::CHECK, RecordType::ALIAS].contains(rtype));
+                    .filter(|rtype| ![RecordType::CNAME, RecordType::ALIAS].contains(rtype) && !rtype.is_directive());
                 let is_alone = others.into_iter().all(|rtype| self.count(owner, rtype) == 0);
                 if is_alone {
                     // A name has one alias, so the new one replaces it.

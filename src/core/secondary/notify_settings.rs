@@ -82,9 +82,11 @@ pub struct SecondarySettings {
 }
 
 impl SecondarySettings {
-    /// The name of the key for messages to a secondary.
-    pub fn key_for(&self, secondary: SocketAddr) -> Option<&Name> {
-        self.also_notify.iter().find(|known| known.address == secondary)?.key.as_ref()
+    /// The keys for messages to a secondary, which can have one for each view. `None` stands for unsigned messages.
+    pub fn keys_for(&self, secondary: SocketAddr) -> Vec<Option<Name>> {
+        let keys =
+            Vec::from_iter(self.also_notify.iter().filter(|it| it.address == secondary).map(|it| it.key.clone()));
+        if keys.is_empty() { vec![None] } else { keys }
     }
 
     /// The address from which a secondary is notified. `None` if this node does not reach it: a node that answers only

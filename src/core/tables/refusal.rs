@@ -3,6 +3,7 @@
 use super::draft::TableError;
 use crate::blocking::BlockingRefusal;
 use crate::local::LocalRefusal;
+use crate::view::ViewRefusal;
 use crate::zone::Name;
 
 /// Why a change is refused. Nothing has changed.
@@ -17,6 +18,9 @@ pub enum ChangeRefused {
     /// The local names cannot be changed.
     #[error(transparent)]
     Local(#[from] LocalRefusal),
+    /// A view or its records cannot be changed.
+    #[error(transparent)]
+    View(#[from] ViewRefusal),
     /// A zone to mirror exists already.
     #[error("zone {0} exists already; delete it first, or choose another")]
     ZoneExists(Name),

@@ -10,6 +10,7 @@ use crate::local::{Lease, LocalDomain, LocalRecord};
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::{Setting, SettingChange};
 use crate::users::{Logout, Token, User};
+use crate::view::View;
 
 pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<CatalogZone>(),
@@ -34,4 +35,5 @@ pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<Token>(),
     Schema::of::<TsigKey>(),
     Schema::of::<User>(),
+    Schema::of::<View>(),
 ];

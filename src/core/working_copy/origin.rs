@@ -8,6 +8,7 @@ const COPIES: [&[u8]; 12] =
 
 /// The reason why a file with this name is probably a copy of another and not a zone of its own, if there is one.
 pub fn unlikely(origin: &Name) -> Option<String> {
+    let origin = origin.without_view();
     let is_reverse = matches!(origin.labels().collect::<Vec<_>>()[..], [.., b"in-addr" | b"ip6", b"arpa"]);
     let is_usual = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_".contains(byte) || (is_reverse && *byte == b'/');
     if let Some(label) = origin.labels().find(|label| !label.iter().all(is_usual)) {

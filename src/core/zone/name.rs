@@ -339,7 +339,11 @@ impl Hasher for NameHasher {
 
 impl fmt::Display for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        Name::fmt_wire(&self.0, f)
+        let Some(view) = self.view_label() else { return Name::fmt_wire(&self.0, f) };
+        if self.label_count() > 1 {
+            Name::fmt_wire(self.without_view().as_wire(), f)?;
+        }
+        write!(f, "@{view}.")
     }
 }
 

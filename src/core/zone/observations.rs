@@ -71,6 +71,11 @@ impl Zone {
         self.written.as_ref()
     }
 
+    /// The written overlay, if this is the served zone of a view.
+    pub fn overlay(&self) -> Option<&Arc<Zone>> {
+        self.derived_from().filter(|written| written.is_overlay())
+    }
+
     /// Marks the zone as derived from another one.
     pub(crate) fn set_derived_from(&mut self, written: Arc<Zone>) {
         (self.observations, self.written) = (written.observations.clone(), Some(written));

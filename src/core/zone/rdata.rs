@@ -136,6 +136,7 @@ pub fn shape(rtype: RecordType) -> &'static [Field] {
         T::CERT => &[CertType, U16, Algorithm, Base64],
         T::A6 => &[A6],
         T::APL => &[AplItems],
+        T::HIDE => &[TypeBitmap],
         T::DS | T::CDS | T::TA | T::DLV => &[U16, Algorithm, U8, Hex],
         T::SSHFP => &[U8, U8, Hex],
         T::IPSECKEY => &[U8, IpsecGateway],
@@ -194,8 +195,8 @@ pub fn check(rtype: RecordType, rdata: &[u8]) -> Result<(), RdataError> {
     if rdata.len() > usize::from(u16::MAX) {
         return Err(RdataError { rtype, reason: "more than 65535 bytes" });
     }
-    // It has no standard, and stores of earlier releases can have any data under its number.
-    if rtype == RecordType::ALIAS {
+    // They have no standard, and stores of earlier releases can have any data under their numbers.
+    if matches!(rtype, RecordType::ALIAS | RecordType::HIDE) {
         return Ok(());
     }
     split(rtype, rdata, |_, _| {})

@@ -85,3 +85,9 @@ impl RrsetBuf {
         Rrset { rtype: self.rtype, ttl: self.ttl, wire: &self.wire }
     }
 }
+
+impl From<Rrset<'_>> for RrsetBuf {
+    fn from(Rrset { rtype, ttl, wire }: Rrset<'_>) -> RrsetBuf {
+        RrsetBuf { rtype, ttl, wire: wire.to_vec() }
+    }
+}

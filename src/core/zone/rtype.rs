@@ -47,7 +47,7 @@ record_types! {
     GID = 102, UNSPEC = 103, NID = 104, L32 = 105, L64 = 106, LP = 107,
     EUI48 = 108, EUI64 = 109, TKEY = 249, TSIG = 250, IXFR = 251, AXFR = 252, MAILB = 253, MAILA = 254, ANY = 255,
     URI = 256, CAA = 257, AVC = 258, DOA = 259, AMTRELAY = 260, RESINFO = 261, WALLET = 262,
-    CLA = 263, IPN = 264, TA = 32768, DLV = 32769, ALIAS = 65401, CHECK = 65470,
+    CLA = 263, IPN = 264, TA = 32768, DLV = 32769, ALIAS = 65401, CHECK = 65470, HIDE = 65471,
 }
 
 impl RecordType {
@@ -60,10 +60,23 @@ impl RecordType {
         self == RecordType::OPT || (128..=255).contains(&self.0) || self.0 == 0
     }
 
+    /// Whether records of this type control the answers, and are not served themselves.
+    pub fn is_directive(self) -> bool {
+        matches!(self, RecordType::CHECK | RecordType::HIDE)
+    }
+
     /// Whether a CNAME may stand beside this type (RFC 4034 §3, §4; RFC 2181 §10.1). KEY may not, as in NSD and Knot.
-    /// CHECK is never served, so it must not displace a CNAME.
+    /// CHECK and HIDE are never served, so they must not displace a CNAME.
     pub fn may_accompany_cname(self) -> bool {
-        matches!(self, RecordType::RRSIG | RecordType::NSEC | RecordType::NSEC3 | RecordType::SIG | RecordType::CHECK)
+        matches!(
+            self,
+            RecordType::RRSIG
+                | RecordType::NSEC
+                | RecordType::NSEC3
+                | RecordType::SIG
+                | RecordType::CHECK
+                | RecordType::HIDE
+        )
     }
 }
 

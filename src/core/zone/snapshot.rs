@@ -90,6 +90,13 @@ impl Zone {
         ZoneNodes { entries, ..nodes }.finish()
     }
 
+    /// A copy without observations that keeps sharing its memory while names are added.
+    pub fn fork(&self) -> Zone {
+        let mut fork = Zone { observations: ObservationMarks::default(), written: None, ..self.clone() };
+        fork.table.postpone_doubling();
+        fork
+    }
+
     /// The content of the zone.
     pub fn to_content(&self) -> ZoneContent {
         let mut content = ZoneContent::new(self.origin.clone(), self.soa.clone());
@@ -571,7 +578,10 @@ fn node(entry: &NameSlot) -> NameEntry<'_> {
 /// Zones are equal if they serve the same records.
 impl PartialEq for Zone {
     fn eq(&self, other: &Zone) -> bool {
-        self.origin == other.origin && self.names == other.names && self.differing(other).next().is_none()
+        // Without an SOA record, there is no serial to compare.
+        let is_same =
+            || if self.inherits_soa() { self.has_same_content(other) } else { self.differing(other).next().is_none() };
+        self.origin == other.origin && self.names == other.names && is_same()
     }
 }
 

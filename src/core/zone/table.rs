@@ -54,6 +54,8 @@ pub(super) struct NameTable {
     /// The number of shards less one. The number is a power of two.
     mask: u32,
     len: usize,
+    /// The load at which the shards double.
+    max_load: usize,
 }
 
 /// The number of shards, less one, for this many entries.
@@ -113,7 +115,12 @@ impl NameTable {
             ThinArc::from_header_and_iter((), members)
         });
         let groups = (0..shards.div_ceil(GROUP)).map(|_| made.by_ref().take(GROUP).collect()).collect();
-        NameTable { groups, mask, len }
+        NameTable { groups, mask, len, max_load: SHARD_LOAD }
+    }
+
+    /// Lets the table grow to twice the usual load, because doubling ends all sharing with its copies.
+    pub(super) fn postpone_doubling(&mut self) {
+        self.max_load = 2 * SHARD_LOAD;
     }
 
     /// The number of shards.
@@ -141,7 +148,7 @@ impl NameTable {
 
     /// Adds a name, or replaces it.
     pub(super) fn put(&mut self, entry: NameSlot) {
-        if self.len >= self.shard_count() * SHARD_LOAD {
+        if self.len >= self.shard_count() * self.max_load {
             self.double();
         }
         let shard = self.shard_mut(entry.hash);
@@ -191,7 +198,11 @@ impl NameTable {
         other: &'t NameTable,
     ) -> impl Iterator<Item = (Option<&'t NameSlot>, Option<&'t NameSlot>)> {
         let mask = self.mask.min(other.mask);
-        let indices = (0..=mask).filter(move |&index| !self.has_same_shard(other, index));
+        let is_shared =
+            move |group: &usize| self.mask == other.mask && Arc::ptr_eq(&self.groups[*group], &other.groups[*group]);
+        let groups = (0..=mask as usize / GROUP).filter(move |group| !is_shared(group));
+        let indices = groups.flat_map(move |group| ((group * GROUP) as u32..=mask).take(GROUP));
+        let indices = indices.filter(move |&index| !self.has_same_shard(other, index));
         indices.flat_map(move |index| {
             let (ours, theirs) = (move || self.residue(index, mask), move || other.residue(index, mask));
             let met = ours().map(move |our| (Some(our), theirs().find(|their| their.is_of_name_of(our))));

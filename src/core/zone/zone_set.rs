@@ -6,6 +6,7 @@ use hashbrown::HashTable;
 use hashbrown::hash_table::Entry;
 
 use super::labels::{Labels, label_at};
+use super::view_name::ViewName;
 use super::{Name, NameHash, Zone};
 
 /// An immutable set of zones. The replica publishes one after every change.
@@ -15,6 +16,8 @@ pub struct ZoneSet {
     zones: HashTable<Arc<Zone>>,
     /// One bit for each number of labels that an origin has. Suffixes with other numbers of labels are not looked up.
     lengths: u128,
+    /// In the set of a view: its name, and the base zones, which apply where it has none of its own.
+    view: Option<(ViewName, Arc<ZoneSet>)>,
 }
 
 impl ZoneSet {
@@ -25,6 +28,21 @@ impl ZoneSet {
             set.insert(zone);
         }
         set
+    }
+
+    /// The set of a view. Its cost does not depend on the number of base zones.
+    pub fn of_view(view: ViewName, base: &Arc<ZoneSet>) -> ZoneSet {
+        ZoneSet { zones: HashTable::new(), lengths: base.lengths, view: Some((view, Arc::clone(base))) }
+    }
+
+    /// The view whose clients get these zones.
+    pub fn view(&self) -> Option<&ViewName> {
+        self.view.as_ref().map(|(view, _)| view)
+    }
+
+    /// The zones for clients without a view.
+    pub fn base(&self) -> &ZoneSet {
+        self.view.as_ref().map_or(self, |(_, base)| base)
     }
 
     /// Adds a zone, or replaces the one with its origin.
@@ -66,7 +84,7 @@ impl ZoneSet {
         self.at(NameHash::of(origin.as_wire()), origin.as_wire())
     }
 
-    /// Every zone in no particular order.
+    /// Every zone in no particular order. In the set of a view, only those that differ from the base.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Zone>> {
         self.zones.iter()
     }
@@ -82,7 +100,8 @@ impl ZoneSet {
     }
 
     fn at(&self, hash: NameHash, origin: &[u8]) -> Option<&Arc<Zone>> {
-        self.zones.find(hash.bits(), |zone| zone.origin().as_wire() == origin)
+        let is_meant = |zone: &Arc<Zone>| zone.origin().as_wire() == origin;
+        self.zones.find(hash.bits(), is_meant).or_else(|| self.view.as_ref()?.1.zones.find(hash.bits(), is_meant))
     }
 }
 

@@ -115,9 +115,12 @@ pub(crate) async fn add_rule(State(shared): Ctx, caller: Caller, body: Bytes) ->
     let rule = parse_rule(&read::<String>(&body)?)?;
     shared.cluster.decide_for_all(EntryChange::add_rule(&rule), &caller).await?;
     let key = rule.key().filter(|name| shared.cluster.decisions().key(name).is_none());
-    let zone = rule.zone().filter(|zone| shared.cluster.zones.load().get(zone).is_none());
+    let zones = shared.cluster.zones.load();
+    let exists = |zone: &Name| zones.get(zone).is_some();
+    let zone = rule.zone().filter(|zone| !exists(zone) && !zone.in_view(rule.view()).is_ok_and(|it| exists(&it)));
+    let view = rule.view().filter(|view| zones.views().position(view).is_none()).map(|view| format!("view {view}"));
     let missing = key.map(|key| format!("key {key}")).into_iter().chain(zone.map(|zone| format!("zone {zone}")));
-    Ok(Json(AddedRule { rule: rule.to_string(), missing: missing.collect() }))
+    Ok(Json(AddedRule { rule: rule.to_string(), missing: missing.chain(view).collect() }))
 }
 
 pub(crate) const REMOVE_RULE: ApiRequest<String, String> = post_body("/v1/access/remove", "Remove a rule");

@@ -15,7 +15,7 @@ use crate::observation::OwnName;
 use crate::resolver::{FoundAddresses, ResolverSlot, by_system, real_addresses};
 use crate::serve::ClientAnswers;
 use crate::wall_clock::wall_ms;
-use crate::zone::{Alias, Name, RecordType};
+use crate::zone::{Alias, Name, RecordType, ViewName};
 
 /// The TTL of answers that carry none, such as those of the system resolver.
 const USUAL_TTL: Duration = Duration::from_secs(30);
@@ -35,8 +35,8 @@ pub(super) struct TargetResolver {
     resolver: Arc<ResolverSlot>,
     answers: ClientAnswers,
     permits: Semaphore,
-    /// The results by name and period.
-    recent: Cache<(Name, u64), Families>,
+    /// The results by view, name and period.
+    recent: Cache<(Option<ViewName>, Name, u64), Families>,
 }
 
 impl TargetResolver {
@@ -51,14 +51,17 @@ impl TargetResolver {
         (origin, alias): &(Name, Alias),
         mut name: Name,
     ) -> TargetLook {
-        let mut least_ttl = None;
+        let (mut least_ttl, view) = (None, origin.view());
         for _ in 0..MAX_SOURCES {
             // A name in a local-only domain is not forwarded, and its local addresses must not enter a public zone.
-            if self.answers.local_rules((&name, RecordType::A), None, |found| found.only_from).is_some() {
+            if self.answers.is_local_only(view.as_ref(), &name) {
                 return TargetLook::Missing;
             }
-            let lookup = async { Ok::<_, Infallible>(Box::pin(self.resolve(zones, &name)).await) };
-            let Ok(both) = self.recent.get_or_insert_async(&(name.clone(), wall_ms() / 1000 / SHARED_S), lookup).await;
+            let lookup = async { Ok::<_, Infallible>(Box::pin(self.resolve(zones, view.as_ref(), &name)).await) };
+            let Ok(both) = self
+                .recent
+                .get_or_insert_async(&(view.clone(), name.clone(), wall_ms() / 1000 / SHARED_S), lookup)
+                .await;
             least_ttl = both.iter().flatten().filter_map(|found| found.ttl).chain(least_ttl).min();
             let ttl = least_ttl.map_or(USUAL_TTL, |ttl| Duration::from_secs(ttl.into()));
             let Some(target) = both.iter().flatten().find_map(|found| found.next.clone()) else {
@@ -72,10 +75,10 @@ impl TargetResolver {
         TargetLook::Circular
     }
 
-    async fn resolve(&self, zones: &ClusterSnapshot, name: &Name) -> Families {
+    async fn resolve(&self, zones: &ClusterSnapshot, view: Option<&ViewName>, name: &Name) -> Families {
         let _permit = self.permits.acquire().await;
         let Some(resolver) = self.resolver.get() else { return by_system(name).await.map_or([None, None], of_system) };
-        let is_own = |name: &Name| !matches!(OwnName::find(zones, name), OwnName::Outside);
+        let is_own = |name: &Name| !matches!(OwnName::find(zones, view, name), OwnName::Outside);
         let lookup = |rtype| real_addresses(&resolver, name, rtype, &is_own);
         tokio::join!(lookup(RecordType::A), lookup(RecordType::AAAA)).into()
     }

@@ -71,8 +71,12 @@ pub(super) async fn show(
     let (name, zones) = (parse_origin(&name)?, Arc::clone(&shared.cluster.zones.load()));
     let zone = zones.find(name.as_wire()).filter(|zone| !zone.is_hidden() && caller.may_read(&zones, zone.origin()));
     let Some(zone) = zone else {
-        let message =
-            format!("{name} is in no zone of this cluster; write the full name, and see `grapevine zone list`");
+        let message = match name.view() {
+            Some(view) => {
+                format!("the view {view} has no records for {}; add its addresses there first", name.without_view())
+            }
+            None => format!("{name} is in no zone of this cluster; write the full name, and see `grapevine zone list`"),
+        };
         return Err(ApiError::new(StatusCode::NOT_FOUND, message));
     };
     let mut checks = shared.reports_in(zone, [&name], &following_zones(&zones));

@@ -104,14 +104,15 @@ pub(crate) async fn zones(
         "" | "all" => Box::new(|_| true),
         "signed" => Box::new(|zone| zone.signed || shared.dnssec.has_signatures(&zone.origin)),
         "mirrored" => Box::new(|zone| zone.mirrored),
-        "reverse" => Box::new(|zone| zone.origin.labels().last() == Some(b"arpa")),
+        "reverse" => Box::new(|zone| zone.origin.without_view().labels().last() == Some(b"arpa")),
         "attention" => Box::new(needs_somebody),
         other => {
             let message = format!("{other:?} is no kind of zones: signed, mirrored, reverse or attention");
             return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
         }
     };
-    let mut found: Vec<&ZoneStatus> = node_status.zones.iter().filter(|zone| is_wanted(zone)).collect();
+    let mut found: Vec<&ZoneStatus> =
+        node_status.zones.iter().filter(|zone| caller.may_list(&zone.origin) && is_wanted(zone)).collect();
     drop(is_wanted);
     found.retain(|zone| text.is_empty() || zone.origin.to_string().contains(text.text()));
     let mut last = HashMap::new();
@@ -130,7 +131,7 @@ pub(crate) async fn zones(
         }
     }
     let limit = query.limit.unwrap_or(USUAL_LIMIT).min(MAX_LIMIT);
-    let (count, total) = (found.len(), node_status.zones.len());
+    let (count, total) = (found.len(), node_status.zones.iter().filter(|zone| caller.may_list(&zone.origin)).count());
     let mut rows = Vec::new();
     for zone in found.into_iter().skip(query.skip.unwrap_or(0)).take(limit) {
         let last = match last.remove(&zone.origin) {
@@ -261,7 +262,11 @@ pub(crate) async fn find(
     let text = wanted.text().to_owned();
     let has_text = |name: &str| name.to_lowercase().contains(&text);
     let node_status = shared.recent_status().await;
-    let zones = node_status.zones.iter().map(|zone| zone.origin.clone()).filter(|zone| has_text(&zone.to_string()));
+    let zones = node_status
+        .zones
+        .iter()
+        .map(|zone| zone.origin.clone())
+        .filter(|zone| caller.may_list(zone) && has_text(&zone.to_string()));
     let zones = nearest(zones.collect(), &text, Name::to_string);
     let nodes = node_status.members.iter().map(|member| member.name.clone()).filter(|name| has_text(name));
     let nodes = nearest(nodes.collect(), &text, Clone::clone);

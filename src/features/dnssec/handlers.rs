@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::report::SignedZone;
 use super::state::DnssecFeature;
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, parse_origin};
+use crate::admin::{ApiError, Caller, parse_base_origin};
 use crate::cluster::TAKEN_OVER;
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::features::access::read;
@@ -74,7 +74,7 @@ pub(crate) async fn sign(
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<Json<SignedZone>, ApiError> {
-    let origin = parse_origin(&origin)?;
+    let origin = parse_base_origin(&origin)?;
     let request = read::<Option<SignZone>>(&body)?.unwrap_or_default();
     let problem = || unusable("denial of existence must be nsec or nsec3".to_owned());
     let denial = request.denial.as_deref().map(|text| text.parse::<Denial>().map_err(|()| problem())).transpose()?;
@@ -144,7 +144,7 @@ pub(crate) async fn roll(
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<Json<SignedZone>, ApiError> {
-    let origin = parse_origin(&origin)?;
+    let origin = parse_base_origin(&origin)?;
     let request = read::<Option<RollKey>>(&body)?.unwrap_or_default();
     let (plan, algorithm) = (dnssec.signed_plan(&origin)?, parse_algorithm(request.algorithm.as_deref())?);
     if let Some(days) = request.every_days {
@@ -196,7 +196,7 @@ pub(crate) async fn unsign(
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<Json<Option<SignedZone>>, ApiError> {
-    let origin = parse_origin(&origin)?;
+    let origin = parse_base_origin(&origin)?;
     let request = read::<Option<UnsignZone>>(&body)?.unwrap_or_default();
     // That is also possible without the keys.
     let is_closed = request.now && dnssec.present_plan(&origin).is_err();

@@ -11,6 +11,7 @@ use crate::encryption::KeySealer;
 use crate::observation::DerivedZones;
 use crate::ports::Published;
 use crate::replica::signing_plans;
+use crate::view::ViewZones;
 
 /// How often to check for signatures to generate, and the pause between batches, which limits this to a quarter of a
 /// core.
@@ -26,17 +27,18 @@ pub(crate) fn source(sealer: &Arc<KeySealer>) -> PlanSource {
 /// The zones as served to clients. They follow `zones` from now on.
 pub(crate) fn served(zones: &Published, signing: Arc<Signer>) -> Arc<Published> {
     let served = Arc::new(Published::default());
-    let (signed_zones, state) = (Arc::clone(&served), Mutex::new((None, DerivedZones::default())));
+    let (signed_zones, state) =
+        (Arc::clone(&served), Mutex::new((None, DerivedZones::default(), ViewZones::default())));
     zones.follow(move |snapshot| {
         let decisions = snapshot.state().decisions();
-        let (known, derived) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
+        let (known, derived, views) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
         if !known.as_ref().is_some_and(|known| Arc::ptr_eq(known, decisions)) {
             let texts: Vec<String> = decisions.tables().all::<SigningKeys>().map(|keys| keys.plan.clone()).collect();
             signing.set_plans(signing.read(&texts).into_iter().flatten().collect());
             *known = Some(Arc::clone(decisions));
         }
         let before = signing.failed();
-        signed_zones.publish_snapshot(snapshot.with_zones(signing.signed_zones(&derived.of(snapshot.zones()))));
+        signed_zones.publish_snapshot(snapshot.served(views.of(&derived.of(snapshot.zones()), snapshot.views(), &signing)));
         for zone in signing.failed().iter().filter(|zone| !before.contains(zone)) {
             tracing::error!(%zone, "the program fails to sign this zone, which is a bug; all others are served as usual");
         }

@@ -17,7 +17,7 @@ use crate::master::record_to_text;
 use crate::report::OwnAnswer;
 use crate::resolver::{blocked_by, explained};
 use crate::update::read_record;
-use crate::zone::{Name, RecordType};
+use crate::zone::{Name, RecordType, ViewName};
 
 /// How long a member may take. It may have to query upstreams.
 const ASK_TIME: std::time::Duration = std::time::Duration::from_secs(6);
@@ -36,6 +36,9 @@ pub struct AskReport {
     /// The members that are down. They were not queried.
     #[serde(default)]
     pub down: Vec<String>,
+    /// The client's view, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub view: Option<ViewName>,
 }
 
 /// The answer of one member.
@@ -111,7 +114,14 @@ pub(crate) async fn ask(
     answers.sort_by(|a, b| a.node.cmp(&b.node));
     let is_same = answers.windows(2).all(|pair| pair[0].is_like(&pair[1]));
     let down = node_status.missing().map(|member| member.name.clone()).collect();
-    Ok(Json(AskReport { name, rtype: rtype.to_string(), answers, is_same, down }))
+    Ok(Json(AskReport {
+        name,
+        rtype: rtype.to_string(),
+        answers,
+        is_same,
+        down,
+        view: shared.zones_for(client).view().cloned(),
+    }))
 }
 
 impl MemberAnswer {

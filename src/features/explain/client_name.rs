@@ -1,6 +1,6 @@
 //! Identifies the client of a diagnostic query, by address or name.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use axum::http::StatusCode;
 
@@ -8,6 +8,7 @@ use super::ask::{AskQuery, read};
 use super::state::ExplainFeature;
 use crate::admin::{ApiError, Caller, Needs};
 use crate::answer::clients_named;
+use crate::cluster_state::ClusterSnapshot;
 use crate::zone::{Name, RecordType};
 
 impl ExplainFeature {
@@ -18,7 +19,11 @@ impl ExplainFeature {
             Some(_) if caller.is_public_reader() => {
                 Err(self.permissions.lacks(caller, "the answer for another client", "read"))
             }
-            None if caller.is_public_reader() => Ok(caller.address().map(|address| address.to_canonical())),
+            None if caller.is_public_reader() => {
+                // The address may be that of a reverse proxy inside a view. The unspecified one is in none.
+                let address = caller.address().map(|address| address.to_canonical());
+                Ok(if self.zones_for(address).view().is_some() { Some(Ipv4Addr::UNSPECIFIED.into()) } else { address })
+            }
             // Not everybody may know the devices.
             Some(text)
                 if caller.may(Needs::QueryReader, None)
@@ -29,6 +34,11 @@ impl ExplainFeature {
             Some(text) => self.client_address(text).await.map(Some),
             None => Ok(None),
         }
+    }
+
+    /// The zones that a client gets. Without one, they are those for this machine.
+    pub(crate) fn zones_for(&self, client: Option<IpAddr>) -> ClusterSnapshot {
+        self.served.0.load().of_client(client.unwrap_or(Ipv4Addr::LOCALHOST.into())).clone()
     }
 
     async fn client_address(&self, text: &str) -> Result<IpAddr, ApiError> {

@@ -9,7 +9,7 @@ use crate::features::checks::render_check;
 use crate::features::history::origin_of;
 use crate::resolution::CachedAnswer;
 use crate::text::asked_name;
-use crate::zone::{Name, RecordType};
+use crate::zone::{Name, RecordType, ViewName};
 
 /// The most members whose names are shown for one answer.
 const AT_A_GLANCE: usize = 12;
@@ -93,7 +93,7 @@ fn render(report: &AskReport, explaining: &str) -> String {
         }
     }
     groups.sort_by_key(|(_, members)| std::cmp::Reverse(members.len()));
-    let mut text = String::new();
+    let mut text = view_line(report.view.as_ref());
     for (answer, members) in &groups {
         text.push_str(&format!("{}\n", who(members)));
         text.push_str(&answered(answer));
@@ -115,6 +115,10 @@ fn render(report: &AskReport, explaining: &str) -> String {
         }
     }
     text
+}
+
+fn view_line(view: Option<&ViewName>) -> String {
+    view.map(|view| format!("the client is in the view {view}\n")).unwrap_or_default()
 }
 
 /// The members with their times. Of many, only how many.
@@ -156,7 +160,8 @@ fn answered(answer: &MemberAnswer) -> String {
 }
 
 fn render_steps(report: &ExplainReport, rtype: RecordType) -> String {
-    let mut text = format!("{} answers about {rtype}:\n{}", timed(&report.answer), answered(&report.answer));
+    let mut text = view_line(report.view.as_ref())
+        + &format!("{} answers about {rtype}:\n{}", timed(&report.answer), answered(&report.answer));
     for step in &report.steps {
         let zone = match (&step.zone, step.serial) {
             (Some(zone), Some(serial)) => format!(" (zone {zone} serial {serial})"),

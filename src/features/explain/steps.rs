@@ -21,7 +21,7 @@ use crate::local::{LocalMatch, LocalSource};
 use crate::node::{Inspection, InspectionResult};
 use crate::observation::{checked_end, next_name};
 use crate::resolution::CachedAnswer;
-use crate::zone::{MAX_NAME, Name, RecordType, service_target};
+use crate::zone::{MAX_NAME, Name, RecordType, ViewName, ZoneSet, service_target};
 
 /// The maximum number of steps reported.
 const MAX_STEPS: usize = 16;
@@ -40,6 +40,9 @@ pub struct ExplainReport {
     pub steps: Vec<ExplainStep>,
     /// The cached answers about the name, if it is outside the cluster's zones.
     pub cached: Vec<CachedAnswer>,
+    /// The client's view, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub view: Option<ViewName>,
 }
 
 /// One step of a lookup.
@@ -94,12 +97,12 @@ pub(crate) async fn explain(
     let node = shared.cluster.node_status().await.name.clone();
     let answer = read(node, shared.ask_itself(&name, rtype, client).await);
     let (mut steps, mut names, mut first_outside) = (Vec::<ExplainStep>::new(), VecDeque::from([name]), None);
-    let mut is_subject = true;
+    let (mut is_subject, served) = (true, shared.zones_for(client));
     'names: while let Some(name) = names.pop_front() {
         if steps.len() >= MAX_STEPS || steps.iter().any(|step| step.name == name) {
             break;
         }
-        let traced = trace(&shared.served.0.load(), &name, rtype);
+        let traced = trace(&served, &name, rtype);
         for step in traced {
             // An alias, even one in a zone that the caller may read, can lead to any name.
             let is_withheld = match &step.zone {
@@ -114,7 +117,7 @@ pub(crate) async fn explain(
                 // The cluster has this name itself, so aliases from upstream servers are not followed further.
                 names.clear();
                 let is_missing = matches!(step.found, Match::Missing(_));
-                let mut step = shared.own_step(&caller, step, rtype).await?;
+                let mut step = shared.own_step(&caller, &served, step, rtype).await?;
                 let generated = |found: LocalMatch<'_>| match found.records? {
                     (LocalSource::Device | LocalSource::Reverse, _) if is_missing => {
                         local_reason(&step.name, rtype, &found)
@@ -147,7 +150,7 @@ pub(crate) async fn explain(
     }
     let resolver = shared.resolver.get();
     let cached = first_outside.zip(resolver).map(|(name, resolver)| resolver.cached(&name)).unwrap_or_default();
-    Ok(Json(ExplainReport { answer, steps, cached }))
+    Ok(Json(ExplainReport { answer, steps, cached, view: served.view().cloned() }))
 }
 
 /// A step to a name that no zone of the cluster has.
@@ -233,7 +236,7 @@ impl ExplainFeature {
         rtype: RecordType,
         client: Option<IpAddr>,
     ) -> (String, Option<PolicyRule>) {
-        match trace(&self.served.0.load(), name, rtype).first() {
+        match trace(&self.zones_for(client), name, rtype).first() {
             Some(step) if step.zone.is_some() => (describe(step, rtype).2, None),
             _ => {
                 let step = self.outside_step(name.clone(), rtype, client, (true, true));
@@ -273,19 +276,30 @@ fn describe(step: &TraceStep, rtype: RecordType) -> (Option<Name>, RecordType, S
 
 impl ExplainFeature {
     /// A step in one of the cluster's zones.
-    async fn own_step(&self, caller: &Caller, step: TraceStep, rtype: RecordType) -> Result<ExplainStep, ApiError> {
+    async fn own_step(
+        &self,
+        caller: &Caller,
+        served: &ZoneSet,
+        step: TraceStep,
+        rtype: RecordType,
+    ) -> Result<ExplainStep, ApiError> {
         let (owner, used, mut why) = describe(&step, rtype);
-        if let Some(target) =
-            step.zone.as_ref().zip(owner.as_ref()).and_then(|(zone, owner)| self.followed(zone, owner))
-        {
+        let zone = step.zone.as_ref().and_then(|zone| served.get(zone));
+        let in_overlay = zone.and_then(|zone| zone.overlay()).and_then(|overlay| {
+            let entry = overlay.get(owner.as_ref().unwrap_or(&step.name).in_view(served.view()).ok()?.as_wire())?;
+            entry.displaces(used).then(|| (overlay.origin().clone(), entry.name()))
+        });
+        why.extend(in_overlay.as_ref().and(served.view()).map(|view| format!("; the view {view} decides that")));
+        let source = in_overlay.or(step.zone.clone().filter(|zone| served.base().get(zone).is_some()).zip(owner));
+        if let Some(target) = source.as_ref().and_then(|(zone, owner)| self.followed(zone, owner)) {
             why.push_str(&format!(", and its ALIAS record gives it the addresses of {target}"));
         }
         let (mut records, mut checks) = (Vec::new(), Vec::new());
-        if let Some((zone, owner)) = step.zone.as_ref().zip(owner) {
+        if let Some((ref zone, owner)) = source {
             checks = self.checks.checks_of(caller, &self.checked_names(zone, &owner, used)).await;
             records = self.written_by(zone, owner, used).await?;
         }
-        let serial = step.zone.as_ref().and_then(|zone| Some(self.cluster.zones.load().get(zone)?.soa().serial));
+        let serial = zone.map(|zone| zone.soa().serial);
         Ok(ExplainStep { name: step.name, zone: step.zone, serial, why, records, rule: None, checks })
     }
 
@@ -294,8 +308,8 @@ impl ExplainFeature {
         let zones = self.cluster.zones.load();
         let rrset = zones.get(zone).and_then(|zone| zone.get(owner.as_wire())?.get(rtype));
         let targets = rrset.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(|it| service_target(rtype, it));
-        let own = matches!(rtype, RecordType::A | RecordType::AAAA | RecordType::ANY).then(|| owner.clone());
-        targets.chain(own).filter_map(|name| Some(checked_end(&zones, &name)?.1.name())).collect()
+        let own = matches!(rtype, RecordType::A | RecordType::AAAA | RecordType::ANY).then(|| owner.without_view());
+        targets.chain(own).filter_map(|name| Some(checked_end(&zones, zone.view().as_ref(), &name)?.1.name())).collect()
     }
 
     /// The ALIAS target that a name's addresses come from.
@@ -358,6 +372,7 @@ impl ExplainFeature {
             return Err(ApiError::stopping());
         };
         let is_used = |other| match rtype {
+            _ if other == RecordType::HIDE => true,
             RecordType::A | RecordType::AAAA => [rtype, RecordType::ALIAS, RecordType::CHECK].contains(&other),
             _ => other == rtype || rtype == RecordType::ANY,
         };

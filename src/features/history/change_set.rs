@@ -11,11 +11,12 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::sync::MutexGuard;
 
-use crate::cluster::{blocking, request_of, set_of};
+use crate::cluster::{blocking, request_of, set_of, source_of};
 use crate::features::access::read;
 use crate::features::blocking::{GroupRequest, HoursRequest, ListRequest, NamesRequest};
 use crate::features::devices::NameDevice;
 use crate::features::settings::ChangeSetting;
+use crate::features::views::ViewRequest;
 use crate::features::zones::{Edited, RecordVerb, RecordsRequest, parse_wait, parse_zone, refusal, report, who};
 
 use super::state::{Ctx, HistoryFeature};
@@ -77,6 +78,8 @@ pub enum OneChange {
     Device(NameDevice),
     /// Changes local names.
     Local(LocalRequest),
+    /// Creates, changes or removes a view.
+    View(ViewRequest),
     /// Changes a setting on all nodes.
     Setting(ChangeSetting),
     /// Adds an access rule.
@@ -177,10 +180,11 @@ pub(crate) async fn change(
     if request.changes.is_empty() || request.changes.len() > MAX_CHANGES {
         return Err(bad(format!("a request has 1 to {MAX_CHANGES} changes")));
     }
+    let of_larger_change = source_of(&caller).request.filter(|_| request.request.is_none());
     let source = EditSource {
         who: who(request.who.as_deref(), caller.who()),
         note: request.note.unwrap_or_default(),
-        request: Some(request_of(request.request, &body)?),
+        request: of_larger_change.or(Some(request_of(request.request, &body)?)),
         ..EditSource::new(EditOrigin::Api)
     };
     shared.prepare_policy_changes(&request.changes, &caller).await?;
@@ -221,7 +225,7 @@ impl HistoryFeature {
         change: OneChange,
         caller: &Caller,
         warnings: &mut Vec<String>,
-    ) -> Result<Option<Part>, ApiError> {
+    ) -> Result<Vec<Part>, ApiError> {
         let names = |of: NamesFor, action| async move {
             let place = of.group.map_or(ForWhom::Everybody, ForWhom::Group);
             let request = NamesRequest { names: of.names, hours: of.hours };
@@ -230,28 +234,34 @@ impl HistoryFeature {
             Ok::<_, ApiError>(BlockingChange::Names { place, names, action, hours })
         };
         let change = match change {
-            OneChange::Records(edit) => return self.records_part(edit, caller, warnings).await.map(Some),
-            OneChange::Declare(declare) => return self.declare_part(declare, caller, warnings).await.map(Some),
+            OneChange::Records(edit) => return self.records_part(edit, caller, warnings).await.map(|part| vec![part]),
+            OneChange::Declare(declare) => {
+                return self.declare_part(declare, caller, warnings).await.map(|part| vec![part]);
+            }
             OneChange::Delete(zone) => {
                 self.permissions.check_right(caller, Needs::Editor, Some(&zone))?;
-                return Ok(Some(Part::Delete(zone)));
+                return Ok(vec![Part::Delete(zone)]);
             }
             OneChange::Setting(change) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
                 let wanted = self.settings.wanted_setting(&change)?;
                 let checked = self.settings.check_setting(wanted, change.accept_loss, caller).await?;
                 warnings.extend(checked.warning);
-                return Ok(checked.entry.map(|change| Part::Decide(change.into())));
+                return Ok(checked.entry.map(|change| Part::Decide(change.into())).into_iter().collect());
+            }
+            OneChange::View(request) => {
+                self.permissions.check_right(caller, Needs::Admin, None)?;
+                return self.views.parts(request, warnings).await;
             }
             OneChange::Local(request) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
-                return Ok(Some(Part::Decide(EntryChange::Local(self.local.edit(request, warnings).await?).into())));
+                return Ok(vec![Part::Decide(EntryChange::Local(self.local.edit(request, warnings).await?).into())]);
             }
             OneChange::Rule(rule) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
                 let wrong = |error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{error}"));
                 let rule: AccessRule = rule.parse().map_err(wrong)?;
-                return Ok(Some(Part::Decide(EntryChange::add_rule(&rule).into())));
+                return Ok(vec![Part::Decide(EntryChange::add_rule(&rule).into())]);
             }
             OneChange::Block(of) => names(of, Some(ListPurpose::Block)).await?,
             OneChange::Allow(of) => names(of, Some(ListPurpose::Allow)).await?,
@@ -265,7 +275,7 @@ impl HistoryFeature {
             OneChange::Device(request) => self.devices.device_name(&request)?,
         };
         self.permissions.check_right(caller, Needs::Editor, Some(&change.zone()))?;
-        Ok(Some(Part::Decide(change.into())))
+        Ok(vec![Part::Decide(change.into())])
     }
 
     async fn records_part(&self, edit: EditOne, caller: &Caller, warnings: &mut Vec<String>) -> Result<Part, ApiError> {

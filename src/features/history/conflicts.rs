@@ -27,7 +27,7 @@ pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json
         return Err(ApiError::stopping());
     };
     let mut zones = Vec::new();
-    for conflicts in found {
+    for conflicts in found.into_iter().filter(|it| caller.may_list(&it.origin)) {
         let mut report = report(&shared, conflicts).await?;
         if !caller.may_read(&shared.cluster.zones.load(), &report.origin) {
             report.shadowed.clear();

@@ -148,7 +148,9 @@ pub(crate) async fn show(
     Query(query): Query<ShowQuery>,
 ) -> Result<Json<VersionReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    if let Some(signed) = shared.dnssec.signing.signed(&origin).filter(|_| query.signed) {
+    let signed =
+        if origin.has_view() { shared.views.served_zone(&origin) } else { shared.dnssec.signing.signed(&origin) };
+    if let Some(signed) = signed.filter(|_| query.signed) {
         return blocking(move || {
             let lines = signed_lines(&signed);
             Json(VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text: lines.concat() })
@@ -164,7 +166,7 @@ pub(crate) async fn show(
         let current = zones.get(&origin).filter(|current| current.serial() == zone.serial());
         let comments = current.map(|current| alias_comments(&zones, current)).unwrap_or_default();
         let text = String::from_utf8_lossy(&render(&zone, None)).into_owned() + &comments;
-        Json(VersionReport { origin, serial: zone.soa().serial, records: zone.record_count(), text })
+        Json(VersionReport { origin, serial: zone.soa().serial, records: zone.written_count(), text })
     })
     .await
 }

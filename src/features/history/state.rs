@@ -14,6 +14,7 @@ use crate::features::dnssec::DnssecFeature;
 use crate::features::encryption::UrlSealer;
 use crate::features::local::LocalFeature;
 use crate::features::settings::SettingsFeature;
+use crate::features::views::ViewsFeature;
 use crate::features::zones::ZonesFeature;
 
 pub(crate) struct HistoryFeature {
@@ -28,6 +29,7 @@ pub(crate) struct HistoryFeature {
     pub(super) devices: Arc<DevicesFeature>,
     pub(super) dnssec: Arc<DnssecFeature>,
     pub(super) local: Arc<LocalFeature>,
+    pub(super) views: Arc<ViewsFeature>,
     pub(super) settings: Arc<SettingsFeature>,
     pub(super) zones: Arc<ZonesFeature>,
 }
@@ -48,6 +50,7 @@ impl Component for HistoryFeature {
             devices: parts.component(),
             dnssec: parts.component(),
             local: parts.component(),
+            views: parts.component(),
             settings: parts.component(),
             zones: parts.component(),
         }

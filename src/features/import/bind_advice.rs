@@ -63,7 +63,10 @@ pub(super) fn with_advice(left_out: &LeftOut) -> String {
             format!("`grapevine settings set dns.also-notify {}`, for all zones", servers.join(" "))
         }
         LeftOutReason::OtherClass => "nodes serve only zones of the class IN".to_owned(),
-        LeftOutReason::OtherView(view) => {
+        LeftOutReason::SecondaryInView => "a secondary zone cannot differ between views; save it as a file, and `grapevine apply` that".to_owned(),
+LeftOutReason::InheritedZone => "the view's clients get every zone of the base; HIDE records hide single names".to_owned(),
+LeftOutReason::RuleInView => "its clients can be in other views too; give this view's clients a key or a narrower network with `grapevine access add --view`".to_owned(),
+LeftOutReason::OtherView(view) => {
             format!("import them with `--view {view}` as well, if everybody may see them")
         }
         LeftOutReason::MissingInclude(why) => {

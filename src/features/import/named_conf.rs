@@ -1,11 +1,13 @@
 //! `grapevine zone import`: imports the zones, keys and ACLs of a BIND server.
 
+use std::collections::HashMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, bail};
 
 use super::bind_advice::{is_solved_by_transfer, why_skipped, with_advice};
+use super::bind_views;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ask, print};
 use crate::client::ControlClient;
 use crate::features::access::{ADD_RULE, ADD_TSIG_KEYS, AddKeys, SharedKey};
@@ -13,8 +15,9 @@ use crate::features::history::commands::apply;
 use crate::features::secondary::{MIRROR, MirrorRequest};
 use crate::features::zones::{DECLARE_ZONE, DeclareRequest, read};
 use crate::master::ZoneFile;
-use crate::named_conf::{BindServer, BindZone, LeftOut, ZoneSource, expand, parse};
+use crate::named_conf::{BindServer, BindZone, LeftOut, ZoneSource, expand, parse, read_all_views};
 use crate::text::{plural, text_of};
+use crate::view::View;
 use crate::zone::{Name, RecordType, Zone};
 
 /// Imports the zones, TSIG keys and ACLs of a BIND configuration
@@ -26,7 +29,7 @@ use crate::zone::{Name, RecordType, Zone};
 pub(crate) struct ZoneImportArgs {
     /// named.conf, or the output of `named-checkconf -p`
     file: PathBuf,
-    /// The view to import, if there are several
+    /// Import only this view of BIND, for all clients [default: all views]
     #[arg(long, value_name = "NAME")]
     view: Option<String>,
     /// The address of the running server, to transfer its zones from
@@ -44,14 +47,15 @@ pub(crate) struct ZoneImportArgs {
 
 /// The import action for a zone.
 enum ImportStep {
-    Create(PathBuf),
+    /// Reads a file. For a view, the second one is that of the base zone.
+    Create(PathBuf, Option<PathBuf>),
     Mirror(MirrorRequest),
     Skip(String),
 }
 
 pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     let home = args.file.parent().map(PathBuf::from).unwrap_or_default();
-    let server = args.read(&home)?;
+    let (server, views) = args.read(&home)?;
     if server.zones.is_empty() && server.keys.keys.is_empty() && server.keys.unusable.is_empty() {
         return Err(args.unusable("there is no zone and no key in it"));
     }
@@ -60,13 +64,14 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     let is_news = |left_out: &&LeftOut| args.from.is_none() || !is_solved_by_transfer(left_out);
     let mut left_out: Vec<String> = server.left_out.iter().filter(is_news).map(with_advice).collect();
     left_out.extend(server.zones.iter().filter_map(|zone| args.unfinished(zone)));
-    let steps: Vec<(Name, ImportStep)> = server.zones.into_iter().map(|zone| args.step(zone, &directory)).collect();
+    let steps = with_bases(server.zones.into_iter().map(|zone| args.step(zone, &directory)).collect());
     let mut table = TextTable::new(&[("ZONE", Alignment::Left), ("ACTION", Alignment::Left)]);
     for (origin, step) in &steps {
         table.row([origin.to_string(), step.describe()]);
     }
     let (keys, rules) = (&server.keys.keys, &server.rules);
     print(&format!("{}{} in the configuration\n", table.render(), plural(keys.len(), "key")))?;
+    print(&views.iter().map(bind_views::describe).collect::<String>())?;
     rules.iter().try_for_each(|rule| print(&format!("rule: {rule}\n")))?;
     left_out.extend(server.keys.unusable.iter().map(|(name, why)| format!("key {name}: {why}")));
     let mut exit = Exit::Ok;
@@ -74,6 +79,7 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
         left_out.extend(steps.iter().filter_map(|(origin, step)| step.problem(origin)));
     } else {
         let client = args.control.client()?.in_one_change();
+        bind_views::create(&client, &views)?;
         let mut done = 0;
         for key in keys {
             let request = AddKeys { keys: vec![SharedKey::from(key)], ..AddKeys::default() };
@@ -94,6 +100,25 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
         print(&format!("\nnot imported:\n  {}\n", left_out.join("\n  ")))?;
     }
     Ok(exit)
+}
+
+/// Gives each zone of a view the file of its base zone, which precedes it.
+fn with_bases(mut steps: Vec<(Name, ImportStep)>) -> Vec<(Name, ImportStep)> {
+    let mut files = HashMap::new();
+    for (origin, step) in &mut steps {
+        match step {
+            ImportStep::Create(_, base) if origin.has_view() => *base = files.get(&origin.without_view()).cloned(),
+            ImportStep::Create(file, _) => drop(files.insert(origin.clone(), file.clone())),
+            _ => {}
+        }
+    }
+    steps
+}
+
+/// The text to import, and why it lacks the comments of the file, if it does.
+fn zone_text(origin: &Name, file: &Path, base: Option<&Path>) -> anyhow::Result<(String, Option<&'static str>)> {
+    let Some(base) = base else { return apply::text_of(file, origin) };
+    Ok((bind_views::overlay_text(origin, base, file)?, Some("a view keeps only its differences")))
 }
 
 /// Reports a refusal and continues, because the other parts are independent. Other failures end the import.
@@ -118,14 +143,18 @@ impl ZoneImportArgs {
         CommandFailure::say(Exit::Usage, format!("{}: {error}", self.file.display()))
     }
 
-    fn read(&self, home: &Path) -> Result<BindServer, CommandFailure> {
+    fn read(&self, home: &Path) -> Result<(BindServer, Vec<View>), CommandFailure> {
         let wrong = |error: String| CommandFailure::say(Exit::Usage, error);
         let text = read_words(&self.file).map_err(|error| self.unusable(error))?;
         let statements = parse(&self.file.display().to_string(), &text).map_err(|error| wrong(error.to_string()))?;
         let mut load =
             |name: &str, directory: Option<&str>| included(home, directory, name).map_err(|error| error.to_string());
         let statements = expand(statements, &mut load).map_err(|error| wrong(error.to_string()))?;
-        BindServer::read(&statements, self.view.as_deref()).map_err(|error| self.unusable(error))
+        let server = match (&self.view, &self.from) {
+            (None, None) => read_all_views(&statements),
+            (view, _) => BindServer::read(&statements, view.as_deref()).map(|server| (server, Vec::new())),
+        };
+        server.map_err(|error| self.unusable(error))
     }
 
     /// The manual steps that an imported secondary zone still needs.
@@ -162,7 +191,7 @@ impl ZoneImportArgs {
                 mirror(primaries, key)
             }
             (_, Some(address)) => mirror(vec![address.clone()], self.key.clone()),
-            (ZoneSource::File(file), None) => ImportStep::Create(directory.join(file)),
+            (ZoneSource::File(file), None) => ImportStep::Create(directory.join(file), None),
             (ZoneSource::Primaries(primaries, key), None) => mirror(primaries, key),
         };
         (zone.origin, step)
@@ -200,7 +229,8 @@ fn included(home: &Path, directory: Option<&str>, name: &str) -> anyhow::Result<
 impl ImportStep {
     fn describe(&self) -> String {
         match self {
-            ImportStep::Create(file) => format!("read {}", file.display()),
+            ImportStep::Create(file, None) => format!("read {}", file.display()),
+            ImportStep::Create(file, Some(_)) => format!("read the differences in {}", file.display()),
             ImportStep::Mirror(request) => format!("follow {}", request.primaries.join(", ")),
             ImportStep::Skip(why) => format!("skip, because {why}"),
         }
@@ -208,14 +238,14 @@ impl ImportStep {
 
     /// The reason why this step would fail, if there is one.
     fn problem(&self, origin: &Name) -> Option<String> {
-        let ImportStep::Create(file) = self else { return None };
-        apply::text_of(file, origin).err().map(|why| format!("zone {origin}: {why}"))
+        let ImportStep::Create(file, base) = self else { return None };
+        zone_text(origin, file, base.as_deref()).err().map(|why| format!("zone {origin}: {why}"))
     }
 
     /// Runs the step. Returns whether the zone was imported.
     fn take(self, client: &ControlClient, origin: &Name, left_out: &mut Vec<String>) -> Result<bool, CommandFailure> {
         match self {
-            ImportStep::Create(file) => {
+            ImportStep::Create(file, base) => {
                 let journal = file.with_added_extension("jnl");
                 if journal.exists() {
                     left_out.push(format!(
@@ -224,7 +254,8 @@ impl ImportStep {
                         journal.display()
                     ));
                 }
-                let text = apply::text_of(&file, origin).map_err(|problem| CommandFailure::say(Exit::No, problem))?;
+                let text = zone_text(origin, &file, base.as_deref())
+                    .map_err(|problem| CommandFailure::say(Exit::No, problem))?;
                 let (mut content, without_comments) = text;
                 if let Some(rest) = without_signing_state(&content, origin) {
                     content = rest;

@@ -1,18 +1,24 @@
 //! `grapevine local`.
 
 use super::handlers::{LOCAL, LocalReport, LocalRequest};
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json};
 use crate::features::history::commands::change_set;
 use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange};
 use crate::features::zones::{RecordVerb, compose, person};
 use crate::local::{DEFAULT_TTL, DomainMode, LocalDomain};
-use crate::zone::{Name, RecordType};
+use crate::zone::{Name, RecordType, ViewName};
 
 /// Manages local names: records for names outside the cluster's zones
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum LocalCommand {
     /// Lists the local records, the domain rules and the names of devices
-    List(OutputArgs),
+    List {
+        /// Only those of this view
+        #[arg(long)]
+        view: Option<ViewName>,
+        #[command(flatten)]
+        output: OutputArgs,
+    },
     /// Shows the local records of a name
     Show(NameArgs),
     /// Adds a record, such as: nas.lan A 192.168.1.9
@@ -50,8 +56,8 @@ pub(crate) struct OutputArgs {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct NameArgs {
-    /// The full name
-    name: Name,
+    #[command(flatten)]
+    name: NameArg,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -83,7 +89,10 @@ pub(crate) struct RemoveArgs {
 pub(crate) fn run(command: &LocalCommand) -> Result<Exit, CommandFailure> {
     let empty = LocalRequest::default();
     match command {
-        LocalCommand::List(args) => args.print(&args.control.ask(LOCAL)?),
+        LocalCommand::List { view, output } => {
+            let text = view.as_ref().map(|view| format!(".@{view}."));
+            output.print(&output.control.ask(LOCAL.call().maybe("text", text))?)
+        }
         LocalCommand::Show(args) => show(args),
         LocalCommand::Add(args) => args.send(RecordVerb::Add),
         LocalCommand::Set(args) => args.send(RecordVerb::Replace),
@@ -94,18 +103,18 @@ pub(crate) fn run(command: &LocalCommand) -> Result<Exit, CommandFailure> {
         }),
         LocalCommand::Domain(DomainCommand::Add { domain: NameArgs { name, output }, forward }) => {
             let mode = if *forward { DomainMode::Forward } else { DomainMode::LocalOnly };
-            output.send(LocalRequest { domains: vec![LocalDomain { name: name.clone(), mode }], ..empty })
+            output.send(LocalRequest { domains: vec![LocalDomain { name: Name::clone(name), mode }], ..empty })
         }
         LocalCommand::Domain(DomainCommand::Remove(NameArgs { name, output })) => {
-            output.send(LocalRequest { remove_domains: vec![name.clone()], ..empty })
+            output.send(LocalRequest { remove_domains: vec![Name::clone(name)], ..empty })
         }
     }
 }
 
 fn show(NameArgs { name, output }: &NameArgs) -> Result<Exit, CommandFailure> {
     let mut report = output.control.ask(LOCAL.call().maybe("text", Some(name)))?;
-    report.records.retain(|record| record.name == *name);
-    report.domains.retain(|domain| domain.name == *name);
+    report.records.retain(|record| record.name == **name);
+    report.domains.retain(|domain| domain.name == **name);
     let host = name.labels().next().filter(|_| name.parent() == report.device_domain);
     report.devices.iter_mut().for_each(|all| all.retain(|device| Some(device.host.as_bytes()) == host));
     if rows(&report).is_empty() {

@@ -14,9 +14,9 @@ use crate::cluster::blocking;
 use crate::features::zones::{RecordVerb, RecordsRequest};
 use crate::inquiry::LOCAL_NAMES;
 use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalRecord, NameRefusal};
-use crate::node::NodeStatus;
+
 use crate::observation::OwnName;
-use crate::zone::{Change, Name, ZoneSet};
+use crate::zone::{Name, ZoneSet};
 
 /// The most records and domains that one change adds. Other edits of the node wait for it.
 pub(crate) const MAX_RECORDS: usize = 20_000;
@@ -29,7 +29,7 @@ const MAX_WARNINGS: usize = 10;
 pub struct LocalRequest {
     /// The action for the lines.
     pub verb: RecordVerb,
-    /// Records as in a zone file. All names are absolute.
+    /// Records as in a zone file. All names are absolute. Those of a view end in its name: `nas.lan.@inside`.
     pub lines: String,
     /// The TTL in seconds for records without one. The default is that of their RRset, or 60.
     pub ttl: Option<u32>,
@@ -75,7 +75,7 @@ pub(super) async fn list(
     caller: Caller,
     Query(query): Query<LocalQuery>,
 ) -> Result<Json<LocalReport>, ApiError> {
-    let old_member = old_member(&*shared.cluster.node_status().await);
+    let old_member = shared.cluster.node_status().await.member_lacking(LOCAL_NAMES);
     blocking(move || {
         let (decisions, text) = (shared.cluster.decisions(), query.text.unwrap_or_default().to_ascii_lowercase());
         let (tables, is_wanted) = (decisions.tables(), |name: &Name| name.to_string().contains(&text));
@@ -114,20 +114,21 @@ impl LocalFeature {
             true => Vec::new(),
             false => blocking(move || lines.edit(&Name::root(), "")).await??.0.changes,
         };
-        let added = records.iter().filter(|change| matches!(change, Change::Add(_) | Change::AddDefault(_)));
-        let added: Vec<&Name> = added.filter_map(Change::owner).chain(domains.iter().map(|it| &it.name)).collect();
+        let edit = LocalEdit { records, domains, removed_domains };
+        let added = Vec::from_iter(edit.added_names());
         if added.len() > MAX_RECORDS {
             let message = format!("one change adds at most {MAX_RECORDS} local names; split it, or use a zone");
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
-        if let Some(member) = old_member(&*self.cluster.node_status().await).filter(|_| !added.is_empty()) {
+        if let Some(member) = self.cluster.node_status().await.member_lacking(LOCAL_NAMES).filter(|_| !added.is_empty())
+        {
             let message = format!(
                 "{member} runs a release without local names; upgrade and start it, or run `grapevine member remove {member}`"
             );
             return Err(ApiError::new(StatusCode::CONFLICT, message));
         }
         warnings.extend(hidden(&self.cluster.zones.load(), added.into_iter()));
-        Ok(LocalEdit { records, domains, removed_domains })
+        Ok(edit)
     }
 
     /// The local names that are not answered as written.
@@ -136,7 +137,7 @@ impl LocalFeature {
         let names = decisions.tables().all::<LocalRecord>().map(|row| &row.value.name);
         let mut names = names.chain(decisions.tables().all::<LocalDomain>().map(|row| &row.value.name)).peekable();
         let is_used = names.peek().is_some() || self.domain.borrow().is_some();
-        let old = old_member(&self.cluster.status_handle.last()).filter(|_| is_used);
+        let old = self.cluster.status_handle.last().member_lacking(LOCAL_NAMES).filter(|_| is_used);
         let old = old.map(|member| format!("{member} runs a release that ignores local names; upgrade it"));
         let conflicts = decisions.local().conflicts().take(MAX_WARNINGS).map(|name| {
             format!(
@@ -153,21 +154,18 @@ impl LocalFeature {
     }
 }
 
-/// A member that would not answer local names, even if it is down.
-fn old_member(status: &NodeStatus) -> Option<String> {
-    let old = status
-        .members
-        .iter()
-        .find(|member| !member.is_forgotten() && member.report.as_ref().is_some_and(|it| !it.has(LOCAL_NAMES)));
-    old.map(|member| member.name.clone()).or_else(|| status.without_observations.clone())
-}
-
 /// One warning for each zone of the cluster that hides some of these local names.
 fn hidden<'n>(zones: &ZoneSet, names: impl Iterator<Item = &'n Name>) -> Vec<String> {
     let mut reported = BTreeSet::new();
     let warnings = names.filter_map(|name| {
-        let zone = zones.find(name.as_wire())?.origin();
-        (!matches!(OwnName::find(zones, name), OwnName::Outside) && reported.insert(zone)).then(|| {
+        let view = name.view();
+        let (OwnName::Found(zone, _) | OwnName::Missing(zone) | OwnName::Redirected(zone, _)) =
+            OwnName::find(zones, view.as_ref(), &name.without_view())
+        else {
+            return None;
+        };
+        let zone = zone.origin().without_view().in_view(view.as_ref()).ok()?;
+        reported.insert(zone.clone()).then(|| {
             format!(
                 "local names in the zone {zone}, such as {name}, are not answered; add them with `grapevine record add \
                  {zone}` instead"

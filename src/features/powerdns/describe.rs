@@ -37,7 +37,9 @@ pub(crate) async fn list(State(shared): Ctx, Query(query): Query<ListQuery>) -> 
     let zones = shared.cluster.zones.load();
     let invalid = |name| refusal(format!("DNS Name '{name}' is not valid"));
     let wanted = query.zone.map(|name| name.parse::<Name>().map_err(|_| invalid(name))).transpose()?;
-    let is_wanted = |zone: &Zone| !zone.is_hidden() && wanted.as_ref().is_none_or(|wanted| wanted == zone.origin());
+    let is_wanted = |zone: &Zone| {
+        !zone.is_hidden() && !zone.is_overlay() && wanted.as_ref().is_none_or(|wanted| wanted == zone.origin())
+    };
     let mirrors = mirrors(&zones);
     let described = zones.iter().filter(|zone| is_wanted(zone)).map(|zone| {
         let mut described = describe(zone, &zones, &mirrors);
@@ -151,7 +153,11 @@ impl PowerDnsFeature {
     pub(super) fn power_zone(&self, id: &str) -> Result<Arc<Zone>, ApiError> {
         let name = name_of(id);
         let zones = self.cluster.zones.load();
-        let found = name.parse().ok().and_then(|origin| zones.get(&origin)).filter(|zone| !zone.is_hidden());
+        let found = name
+            .parse()
+            .ok()
+            .and_then(|origin| zones.get(&origin))
+            .filter(|zone| !zone.is_hidden() && !zone.is_overlay());
         let missing = || ApiError::new(StatusCode::NOT_FOUND, format!("Could not find domain '{name}'"));
         // Its clients deploy aliases, and not the addresses that these have.
         found.map(|zone| without_alias_addresses(&zones, zone)).ok_or_else(missing)

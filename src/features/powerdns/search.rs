@@ -27,7 +27,7 @@ pub(crate) async fn search(State(shared): Ctx, caller: Caller, Query(query): Que
     let wants = |kind: &str| query.object_type.as_ref().is_none_or(|wanted| wanted == "all" || wanted == kind);
     let mut found = Vec::new();
     let zones = shared.cluster.zones.load();
-    for zone in zones.iter().filter(|zone| !zone.is_hidden()) {
+    for zone in zones.iter().filter(|zone| !zone.is_hidden() && !zone.is_overlay()) {
         let zone_name = zone.origin().to_string();
         let zone_id = id_of(&zone_name);
         if wants("zone") && matches(&wanted, &zone_name) {

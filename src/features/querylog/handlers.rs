@@ -23,7 +23,7 @@ use crate::querylog::{
 };
 use crate::text::{QueryNameError, asked_name};
 use crate::wall_clock::wall_ms;
-use crate::zone::Name;
+use crate::zone::{Name, ViewName};
 
 /// How long a node may search. A large store on a slow disk takes a while.
 const SEARCH_TIME: Duration = Duration::from_secs(8);
@@ -103,6 +103,9 @@ pub struct QueryLine {
     pub from: String,
     /// The source in detail: the upstream's address, the list that blocks the name, or the error.
     pub source: String,
+    /// The client's view, if the node answered from its own zones or local names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub view: Option<ViewName>,
     /// The reason for the answer, as `explain` gives it now.
     pub why: String,
     /// How long the answer took, in microseconds.
@@ -500,7 +503,7 @@ impl QueryLogFeature {
 
     fn line(&self, query: KeptQuery, count: u64, node: String, names: &DeviceNames) -> QueryLine {
         let from = match &query.source {
-            AnswerSource::Own => "own",
+            AnswerSource::Own | AnswerSource::View(_) => "own",
             AnswerSource::Cache => "cache",
             AnswerSource::Upstream(_) => "upstream",
             AnswerSource::Blocked(_) => "blocked",
@@ -516,6 +519,7 @@ impl QueryLogFeature {
             rcode: domain::base::iana::Rcode::masked_from_int(query.rcode).to_string(),
             from: from.to_owned(),
             source: query.source.to_string(),
+            view: if let AnswerSource::View(view) = &query.source { Some(view.clone()) } else { None },
             why: self.why(&query),
             took_us: query.took_us,
             node,

@@ -81,14 +81,16 @@ fn command_for(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZones)
         access.allows(reader, ClientAction::Transfer, zone) && !is_restricted
     };
     let is_listed = |zone: &&Arc<Zone>| {
-        let zone = (!zone.is_hidden()).then(|| zone.origin()).filter(|zone| !catalogs.contains(zone));
-        zone.is_some_and(|zone| reader.as_ref().is_none_or(|reader| is_for_reader(reader, zone)))
+        let origin = zone.origin().without_view();
+        let view = reader.as_ref().and_then(|reader| access.rule_for(reader, ClientAction::Transfer, &origin)?.view());
+        let is_served = !zone.is_overlay() || !zone.inherits_soa() && zone.origin().view().as_ref() == view;
+        is_served
+            && !zone.is_hidden()
+            && !catalogs.contains(&origin)
+            && reader.as_ref().is_none_or(|reader| is_for_reader(reader, &origin))
     };
-    let members: BTreeMap<Name, Name> = zones
-        .iter()
-        .filter(is_listed)
-        .filter_map(|zone| Some((member_owner(origin, zone.origin())?, zone.origin().clone())))
-        .collect();
+    let listed = zones.iter().filter(is_listed).map(|zone| zone.origin().without_view());
+    let members: BTreeMap<Name, Name> = listed.filter_map(|zone| Some((member_owner(origin, &zone)?, zone))).collect();
     let record =
         |owner: Name, rtype: RecordType, rdata: &[u8]| Record { owner, rtype, ttl: TTL, rdata: Rdata::new(rdata) };
     let Some(present) = zones.get(origin) else {

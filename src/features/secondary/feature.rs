@@ -12,7 +12,7 @@ use super::{commands, handlers};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::CommandSpec;
-use crate::cluster::{ClusterFacts, Notices, Parts, Reports, Responders, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notices, Parts, Reports, Responders, ServedZones, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::FailingSecondaries;
@@ -46,7 +46,7 @@ impl Feature for SecondaryFeature {
             status_handle: self.cluster.status_handle.clone(),
             resolver: parts.get(),
             settings: self.settings.subscribe(),
-            decided: self.cluster.zones.clone(),
+            served: parts.get::<ServedZones>().0,
             metrics: parts.get(),
             audit: parts.get(),
         };

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::notices::long_silent;
 use super::state::{Ctx, SecondaryFeature};
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, parse_origin};
+use crate::admin::{ApiError, Caller, parse_base_origin};
 use crate::cluster::Cluster;
 use crate::cluster_state::EntryChange;
 use crate::features::access::read;
@@ -64,7 +64,7 @@ pub(crate) async fn mirror(
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<Json<()>, ApiError> {
-    let (origin, request): (Name, MirrorRequest) = (parse_origin(&origin)?, read(&body)?);
+    let (origin, request): (Name, MirrorRequest) = (parse_base_origin(&origin)?, read(&body)?);
     let key = request.key.map(|key| format!(" key={key}")).unwrap_or_default();
     let catalog = if request.catalog { " catalog" } else { "" };
     let text = format!("{origin} {}{key}{catalog}", request.primaries.join(","));
@@ -84,7 +84,7 @@ pub(crate) async fn catalog(
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<Json<()>, ApiError> {
-    let (origin, is_kept): (Name, bool) = (parse_origin(&origin)?, read(&body)?);
+    let (origin, is_kept): (Name, bool) = (parse_base_origin(&origin)?, read(&body)?);
     if is_kept && member_owner(&origin, &origin).is_none() {
         let message = format!("{origin} is too long for a catalog: the names in it would have more than 255 bytes");
         return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));

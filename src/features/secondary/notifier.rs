@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::name_servers::{self, NameServers};
 use super::notify_message::{code_of, exchange, notify_message, serial_in, soa_query};
-use crate::access::CredentialKind;
+use crate::access::{ClientAction, CredentialKind, Requester};
 use crate::audit::AuditJournal;
 use crate::metrics::Metrics;
 use crate::node::NodeStatus;
@@ -36,7 +36,7 @@ const MAX_TROUBLED: usize = 1000;
 /// The task that notifies secondaries.
 #[derive(Debug)]
 pub struct Notifier {
-    /// The served zones.
+    /// The written zones.
     pub zones: watch::Receiver<Arc<ZoneSet>>,
     /// The members.
     pub status_handle: StatusHandle,
@@ -44,8 +44,8 @@ pub struct Notifier {
     pub resolver: Arc<ResolverSlot>,
     /// The settings, which may change.
     pub settings: watch::Receiver<SecondarySettings>,
-    /// The TSIG keys for messages.
-    pub decided: Arc<Published>,
+    /// The zones of the base and of each view, with the TSIG keys and the access rules.
+    pub served: Arc<Published>,
     /// Counts messages.
     pub metrics: Arc<Metrics>,
     /// Records the use of keys.
@@ -70,8 +70,8 @@ struct Work {
     notifier: Notifier,
     name_servers: NameServers,
     notifications: Notifications,
-    /// The serials by the hashes of the origins.
-    serials: HashMap<u64, u64>,
+    /// The serials by origin. Here and in each recipient, the origin of a view's zone is qualified.
+    serials: HashMap<Name, u64>,
     /// Changed zones whose name servers are not looked up yet.
     unresolved: BTreeSet<Name>,
     lookups: JoinSet<FoundServers>,
@@ -154,18 +154,29 @@ impl Work {
 
     /// The zones whose serials have changed since the last call.
     fn changed_zones(&mut self) -> Vec<Name> {
-        let zones = self.notifier.zones.borrow_and_update().clone();
-        let mut changed = Vec::new();
-        for zone in zones.iter().filter(|zone| !zone.is_hidden()) {
-            if self.serials.insert(zone.origin_hash().bits(), zone.serial()) != Some(zone.serial()) {
-                changed.push(zone.origin().clone());
-            }
-        }
-        if self.serials.len() > 2 * zones.len() {
-            // Most of them belong to deleted zones.
-            self.serials = zones.iter().map(|zone| (zone.origin_hash().bits(), zone.serial())).collect();
-        }
-        changed
+        self.notifier.zones.mark_unchanged();
+        let served = self.notifier.served.load();
+        let zones =
+            served.iter().chain(served.of_views().iter().flat_map(|view| view.iter())).filter(|zone| !zone.is_hidden());
+        let serials = zones.map(|zone| (zone.overlay().unwrap_or(zone).origin().clone(), zone.serial()));
+        let before = std::mem::replace(&mut self.serials, serials.collect());
+        self.serials
+            .iter()
+            .filter(|(zone, serial)| before.get(zone) != Some(serial))
+            .map(|(zone, _)| zone.clone())
+            .collect()
+    }
+
+    /// The TSIG key for a recipient, if it has one. `None` if its transfer rule selects another view's zone.
+    fn key_for(&self, Recipient { zone, secondary }: &Recipient) -> Option<Option<Name>> {
+        let (served, origin) = (self.notifier.served.load(), zone.without_view());
+        let gets_zone = |key: &Option<Name>| {
+            let requester = Requester { key: key.clone(), address: secondary.ip() };
+            let rule = served.state().decisions().access().rule_for(&requester, ClientAction::Transfer, &origin);
+            let own = served.of_view(rule.and_then(|rule| rule.view())).and_then(|zones| zones.get(&origin));
+            own.is_some_and(|own| own.overlay().unwrap_or(own).origin() == zone)
+        };
+        self.notifier.settings.borrow().keys_for(*secondary).into_iter().find(gets_zone)
     }
 
     fn note_changes(&mut self) {
@@ -181,8 +192,8 @@ impl Work {
     }
 
     fn note(&mut self, zone: &Name, secondary: SocketAddr) {
-        let now = self.now();
-        if !self.notifications.note(Recipient { zone: zone.clone(), secondary }, now) {
+        let (recipient, now) = (Recipient { zone: zone.clone(), secondary }, self.now());
+        if self.key_for(&recipient).is_some() && !self.notifications.note(recipient, now) {
             self.notifier.metrics.notifies_unanswered.inc();
         }
     }
@@ -193,10 +204,12 @@ impl Work {
             && let Some(origin) = self.unresolved.pop_first()
         {
             let zones = self.notifier.zones.borrow().clone();
-            let Some(names) = zones.get(&origin).map(|zone| name_servers::names(zone)) else { continue };
+            let served = self.notifier.served.load();
+            let Some(names) = served.served_zone(&origin).map(|zone| name_servers::names(zone)) else { continue };
+            let zones = origin.view().and_then(|view| served.of_view(Some(&view))).map_or(&zones, |view| view.zones());
             let (mut found, mut outside) = (Vec::new(), Vec::new());
             for name in names {
-                match name_servers::own_addresses(&zones, &name) {
+                match name_servers::own_addresses(zones, &name) {
                     own if own.is_empty() => outside.push(name),
                     own => found.extend(own),
                 }
@@ -247,16 +260,16 @@ impl Work {
         }
         let now = self.now();
         let due = self.notifications.take_due(now);
-        let zones = self.notifier.zones.borrow().clone();
+        let served = self.notifier.served.load();
         for recipient in due.notify {
-            if let Some(zone) = zones.get(&recipient.zone) {
+            if let Some(zone) = served.served_zone(&recipient.zone) {
                 let message = notify_message(rand::random(), zone);
                 self.notifier.metrics.notifies_sent.inc();
                 self.exchange(recipient, message, now, false);
             }
         }
         for recipient in due.check {
-            let message = soa_query(rand::random(), &recipient.zone);
+            let message = soa_query(rand::random(), &recipient.zone.without_view());
             self.exchange(recipient, message, now, true);
         }
         for Recipient { zone, secondary } in due.given_up {
@@ -268,10 +281,10 @@ impl Work {
     fn exchange(&mut self, recipient: Recipient, message: Vec<u8>, sent: Duration, is_check: bool) {
         let settings = self.notifier.settings.borrow().clone();
         let Some(source) = settings.source_for(recipient.secondary.ip()) else { return };
-        let message = match settings.key_for(recipient.secondary) {
+        let message = match &self.key_for(&recipient).flatten() {
             // `status` reports a missing key.
             Some(key) => {
-                let signed = self.notifier.decided.load().state().decisions().access().sign(key, &message);
+                let signed = self.notifier.served.load().state().decisions().access().sign(key, &message);
                 if signed.is_some() {
                     self.notifier.audit.used(CredentialKind::Key, &key.to_string(), recipient.secondary.ip());
                 }
@@ -287,7 +300,7 @@ impl Work {
 
     fn note_result(&mut self, Exchanged { recipient, sent, is_check, answer }: Exchanged) {
         if is_check {
-            let served = self.notifier.zones.borrow().get(&recipient.zone).map(|zone| zone.soa().serial);
+            let served = self.notifier.served.load().served_zone(&recipient.zone).map(|zone| zone.soa().serial);
             let has = answer.ok().and_then(|answer| serial_in(&answer));
             // A secondary that does not answer queries of this node was notified, and that has to be enough.
             let is_behind = served.zip(has).is_some_and(|(served, has)| serial_gt(served, has));

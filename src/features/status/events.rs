@@ -151,7 +151,7 @@ pub(crate) async fn changes(
         let is_last = page.len() < count;
         // Nobody finds out by a search what is hidden.
         found.extend(shared.shown_changes(&caller, page).into_iter().filter(|change| query.is_wanted(change)));
-        if is_last || found.len() >= limit || query.is_any() {
+        if is_last || found.len() >= limit {
             found.truncate(limit);
             return Ok(Json(found));
         }
@@ -169,8 +169,8 @@ impl StatusFeature {
         let changes = self.changes(DEFAULT_CHANGES, None).await.unwrap_or_default();
         let mut zones: Vec<&ZoneStatus> = status.node_status.zones.iter().collect();
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);
-        zones.truncate(MAX_ZONES);
         let text_for = |caller: &Caller| {
+            let zones = Vec::from_iter(zones.iter().copied().filter(|zone| caller.may_list(&zone.origin)));
             let held = status.held.iter().chain(&status.held_elsewhere).cloned();
             let state = PageState {
                 node: &status.node_status.name,
@@ -178,9 +178,9 @@ impl StatusFeature {
                 at_ms: status.node_status.at_ms,
                 overview: if caller.is_public_reader() { &public } else { &status.overview },
                 members: &status.node_status.members,
-                zones: &zones,
-                zone_count: status.node_status.zones.len(),
-                held: held.map(|held| self.shown_held(caller, held)).collect(),
+                zones: &zones[..zones.len().min(MAX_ZONES)],
+                zone_count: zones.len(),
+                held: held.filter_map(|held| self.shown_held(caller, held)).collect(),
                 changes: &self.shown_changes(caller, changes.clone()),
             };
             Arc::from(serde_json::to_string(&state).unwrap_or_default())
@@ -200,7 +200,7 @@ impl StatusFeature {
     fn shown_changes(&self, caller: &Caller, changes: Vec<ZoneChange>) -> Vec<ZoneChange> {
         let zones = self.cluster.zones.load();
         let shown = |ZoneChange { origin, entry }| ZoneChange { entry: caller.shown(&zones, &origin, entry), origin };
-        changes.into_iter().map(shown).collect()
+        changes.into_iter().filter(|change| caller.may_list(&change.origin)).map(shown).collect()
     }
 
     /// The newest changes before the one with this number.

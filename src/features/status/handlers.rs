@@ -14,6 +14,7 @@ use crate::admin::Caller;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{Overview, Refresh, Status};
 use crate::working_copy::{HeldFile, HeldOn};
+use crate::zone::ViewName;
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct StatusQuery {
@@ -31,17 +32,20 @@ pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Que
     if caller.is_public_reader() {
         status.overview = public;
     }
+    status.node_status.zones.retain(|zone| caller.may_list(&zone.origin));
     for held in [&mut status.held, &mut status.held_elsewhere] {
-        *held = std::mem::take(held).into_iter().map(|held| shared.shown_held(&caller, held)).collect();
+        *held = std::mem::take(held).into_iter().filter_map(|held| shared.shown_held(&caller, held)).collect();
     }
     Json(status)
 }
 
-pub(crate) async fn metrics(State(shared): Ctx) -> Response {
+pub(crate) async fn metrics(State(shared): Ctx, caller: Caller) -> Response {
+    let (mut status, _) = shared.whole_status(Refresh::Nobody).await;
+    status.node_status.zones.retain(|zone| caller.may_list(&zone.origin));
     let resolver = shared.resolver.get().map(|resolver| resolver.report());
     let page = exposition::render(
         &shared.metrics,
-        &shared.whole_status(Refresh::Nobody).await.0,
+        &status,
         &shared.dnssec.present_plans(),
         resolver.as_ref(),
         shared.reports.gauges(),
@@ -65,11 +69,15 @@ pub(crate) async fn ready(State(shared): Ctx) -> (StatusCode, String) {
 
 impl StatusFeature {
     /// A held file as a client may see it. Its diagnostics can quote its lines.
-    pub(crate) fn shown_held(&self, caller: &Caller, mut held: HeldOn) -> HeldOn {
-        if !caller.may_read(&self.cluster.zones.load(), &held.held.origin) {
+    pub(crate) fn shown_held(&self, caller: &Caller, mut held: HeldOn) -> Option<HeldOn> {
+        let zones = self.cluster.zones.load();
+        if !caller.may_read(&zones, &held.held.origin) {
             held.held.diagnostics.clear();
         }
-        held
+        // A file that is ignored has no origin.
+        let is_in = |view: &ViewName| held.held.path.ancestors().take(2).any(|path| path.ends_with(view.as_str()));
+        let is_hidden = caller.is_public_reader() && zones.views().names().iter().any(is_in);
+        (caller.may_list(&held.held.origin) && !is_hidden).then_some(held)
     }
 
     /// The status of the cluster, and its overview for callers without the scope `read`.

@@ -13,6 +13,7 @@ use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus, ZoneStatus};
 use crate::text::{plural, span};
 use crate::wall_clock::wall_ms;
+use crate::zone::ViewName;
 
 impl StatusFeature {
     /// The overview of an otherwise complete status, and its variant for callers without the scope `read`.
@@ -22,7 +23,7 @@ impl StatusFeature {
         let of_features = self.reports.notices(status, &facts);
         let (service, clocks) = (self.service_address.addresses(node_status, &facts), facts.clocks());
         let ClusterFacts { health, lags, unreachable, .. } = facts;
-        let reserved: BTreeSet<String> = unused.iter().chain(&of_features.restricted).cloned().collect();
+        let mut reserved: BTreeSet<String> = unused.iter().chain(&of_features.restricted).cloned().collect();
         let mut notices = Vec::new();
         for (node, report) in &health {
             notices.extend(report.health.problems.iter().map(|problem| format!("{node}: {problem}")));
@@ -40,6 +41,7 @@ impl StatusFeature {
             notices.extend(report.health.warnings.iter().map(|warning| format!("{node}: {warning}")));
         }
         notices.extend(versions(&health));
+        reserved.extend(notices.iter().filter(|notice| ViewName::is_mentioned_in(notice)).cloned());
         let held = status.held.len() + status.held_elsewhere.len();
         let is_silent = others(node_status).any(|member| !health.contains_key(&member.name));
         let is_well = notices.is_empty() && lags.is_empty() && held == 0 && node_status.initialised && !is_silent;
@@ -56,7 +58,7 @@ impl StatusFeature {
             lags,
             service,
         };
-        let mut public = Overview { settings: Vec::new(), ..whole.clone() };
+        let mut public = without_views(Overview { settings: Vec::new(), ..whole.clone() });
         public.notices.retain(|notice| !reserved.contains(notice));
         if !reserved.is_empty() {
             let count = plural(reserved.len(), "problem");
@@ -93,6 +95,20 @@ impl StatusFeature {
     }
 }
 
+/// Removes the reports of members that concern an overlay.
+fn without_views(mut overview: Overview) -> Overview {
+    for report in overview.health.values_mut() {
+        for messages in [&mut report.health.problems, &mut report.health.warnings] {
+            messages.retain(|message| !ViewName::is_mentioned_in(message));
+        }
+    }
+    overview.lags.retain(|lag| !lag.zone.has_view());
+    if ViewName::is_mentioned_in(&overview.summary) {
+        "a zone differs between the nodes".clone_into(&mut overview.summary);
+    }
+    overview
+}
+
 /// The one-sentence summary of the cluster.
 fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, lag: Option<&Lag>) -> String {
     if !node_status.initialised {
@@ -118,7 +134,9 @@ fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, la
         return lag.describe() + &missing;
     }
     // Blocklists and groups of clients are zones too, but users do not know them as such.
-    let is_own = |zone: &&ZoneStatus| list_of(&zone.origin).is_none() && group_of(&zone.origin).is_none();
+    let is_own = |zone: &&ZoneStatus| {
+        list_of(&zone.origin).is_none() && group_of(&zone.origin).is_none() && !zone.origin.has_view()
+    };
     let zones = node_status.zones.iter().filter(is_own).count();
     let counted = match zones {
         0 => return format!("there are no zones yet{missing}"),

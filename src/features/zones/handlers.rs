@@ -16,12 +16,14 @@ use crate::features::secondary::{follow_command, stop_following};
 use crate::node::{Command, CommandError, ZoneStatus};
 use crate::secondary::{all_mirrored_zones, mirrored_catalog_of};
 use crate::working_copy::HeldOn;
-use crate::zone::{NameEntry, served_serial};
+use crate::zone::{NameEntry, RecordType, served_serial};
 
 pub(crate) const ZONES: ApiRequest<(), Vec<ZoneStatus>> = get("/v1/zones", "The zones");
 
-pub(crate) async fn zones(State(shared): Ctx) -> Json<Vec<ZoneStatus>> {
-    Json(shared.cluster.node_status().await.zones.clone())
+pub(crate) async fn zones(State(shared): Ctx, caller: Caller) -> Json<Vec<ZoneStatus>> {
+    Json(
+        shared.cluster.node_status().await.zones.iter().filter(|zone| caller.may_list(&zone.origin)).cloned().collect(),
+    )
 }
 
 /// One zone.
@@ -36,7 +38,9 @@ pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Resu
         return Err(CommandError::NoSuchZone(origin).into());
     };
     let mut types = BTreeMap::new();
-    for rrset in served.iter().flat_map(NameEntry::rrsets) {
+    for rrset in
+        served.iter().flat_map(NameEntry::rrsets).filter(|it| it.rtype != RecordType::SOA || !served.inherits_soa())
+    {
         *types.entry(rrset.rtype.to_string()).or_default() += rrset.count();
     }
     let soa = served.soa();
@@ -87,5 +91,9 @@ pub(crate) async fn delete(
         None if origin == policy_zone() => "grapevine undo".to_owned(),
         None => format!("grapevine zone show {origin} --at {serial} | grapevine apply {origin} -"),
     };
-    Ok(Json(Deleted { origin, serial, still_served, restore: Some(restore), warning: expected }))
+    let warning = expected
+        .into_iter()
+        .chain(shared.views.remaining_overlays(&origin))
+        .reduce(|one, other| format!("{one}; {other}"));
+    Ok(Json(Deleted { origin, serial, still_served, restore: Some(restore), warning }))
 }

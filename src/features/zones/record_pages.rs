@@ -81,6 +81,8 @@ pub struct RecordRow {
 struct Wanted {
     text: TextSearch,
     types: Vec<RecordType>,
+    /// Whether the SOA record is only the placeholder of an overlay.
+    omits_soa: bool,
     /// The records that the wanted author has written.
     written: Option<HashSet<RecordKey>>,
     after: Option<Name>,
@@ -121,7 +123,10 @@ impl Wanted {
     /// The matching records of a name, the SOA first.
     fn of<'z>(&self, entry: NameEntry<'z>) -> Vec<(Rrset<'z>, &'z [u8])> {
         let is_named = self.text.is_empty() || self.text.is_in_name(entry);
-        let has_type = |rrset: &Rrset<'_>| self.types.is_empty() || self.types.contains(&rrset.rtype);
+        let has_type = |rrset: &Rrset<'_>| {
+            (self.types.is_empty() || self.types.contains(&rrset.rtype))
+                && !(self.omits_soa && rrset.rtype == RecordType::SOA)
+        };
         let mut rrsets: Vec<Rrset<'z>> = entry.rrsets().filter(has_type).collect();
         rrsets.sort_by_key(|rrset| (rrset.rtype != RecordType::SOA, rrset.rtype));
         let has_text = |rtype, rdata: &[u8]| is_named || self.text.is_in_data(rtype, rdata);
@@ -165,7 +170,7 @@ impl Wanted {
 
     /// Whether the filter matches all records.
     fn is_any(&self) -> bool {
-        self.text.is_empty() && self.types.is_empty() && self.written.is_none()
+        self.text.is_empty() && self.types.is_empty() && self.written.is_none() && !self.omits_soa
     }
 }
 
@@ -185,6 +190,7 @@ pub(crate) async fn records(
     let types = types.map(|rtype| rtype.parse().map_err(|_| bad(format!("{rtype:?} is not a type"))));
     let by = query.by.filter(|by| !by.is_empty());
     let wanted = Wanted {
+        omits_soa: zone.inherits_soa(),
         text: TextSearch::new(&query.text.unwrap_or_default()),
         types: types.collect::<Result<_, _>>()?,
         written: match by {
@@ -207,7 +213,7 @@ pub(crate) async fn records(
         RecordRow { name: key.owner, ttl, rtype: key.rtype.to_string(), data, by, written_ms }
     };
     let rows = keys.into_iter().map(row).collect();
-    Ok(Json(RecordsPage { origin, serial: zone.soa().serial, records: zone.record_count(), found, rows, after }))
+    Ok(Json(RecordsPage { origin, serial: zone.soa().serial, records: zone.written_count(), found, rows, after }))
 }
 
 /// The author of each record, and the time in milliseconds since 1970.

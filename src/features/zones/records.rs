@@ -163,6 +163,12 @@ pub(crate) async fn edit(
         .map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
     let readable = shared.urls.seal_urls(&origin, &mut edit.changes).await;
     let terms = EditTerms { whole, expect: request.expect, seen: request.seen_records(&origin)? };
+    let removals = Vec::from_iter(
+        edit.changes
+            .iter()
+            .filter(|it| origin.has_view() && !matches!(it, Change::Add(_) | Change::AddDefault(_)))
+            .cloned(),
+    );
     let direct = DirectEdit { edit, wait, dry_run: request.dry_run, prerequisites: None, terms };
     let held = apply_saves(&shared, &origin, wait.filter(|_| !request.dry_run)).await?;
     let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
@@ -172,7 +178,9 @@ pub(crate) async fn edit(
         error => error.into(),
     })?;
     let aliases = shared.alias.await_aliases(&origin, &applied, request.dry_run).await;
-    let warnings = shared.doubts(&origin, &applied).into_iter().chain(readable).chain(aliases).collect();
+    let inherited = shared.views.still_inherited(&origin, &removals).filter(|_| !applied.changed);
+    let warnings =
+        shared.doubts(&origin, &applied).into_iter().chain(readable).chain(inherited).chain(aliases).collect();
     let edited = Edited { held, warnings, ..report(&origin, &applied, request.dry_run) };
     if edited.changed && !edited.dry_run {
         tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "records were edited");
@@ -185,6 +193,8 @@ fn no_zone(shared: &ZonesFeature, origin: &Name) -> Option<ApiError> {
     let zones = shared.cluster.zones.load();
     let nearest = match zones.find(origin.as_wire()) {
         Some(zone) if zone.origin() == origin => return None,
+        // The first edit creates an overlay.
+        _ if origin.has_view() => return None,
         nearest => nearest,
     };
     Some(match nearest {
@@ -206,7 +216,10 @@ impl ZonesFeature {
         let (Some(zone), Some(detail)) = (zones.get(origin), &applied.detail) else { return Vec::new() };
         let added = |change: &Change| if let Change::Add(record) = change { Some(record.clone()) } else { None };
         let added: Vec<Record> = detail.changes.iter().filter_map(added).collect();
-        let mut found = doubts(zone, &added.iter().collect::<Vec<_>>());
+        let mut found = self.views.doubts(zone, &added);
+        if !zone.is_overlay() {
+            found.extend(doubts(zone, &added.iter().collect::<Vec<_>>()));
+        }
         found.extend(self.checks.unprobed(zone, &added));
         if let Ok(Some(plan)) = self.dnssec.present_plan(origin) {
             let mut of_signing = added.iter().filter(|record| record.rtype.belongs_to_signing());
@@ -364,6 +377,7 @@ fn change(change: &Change) -> String {
             format!("- {} IN {} {}", key.owner, key.rtype, rdata_to_text(key.rtype, key.rdata.as_wire()))
         }
         Change::Ttl { owner, rtype, ttl } => format!("~ {owner} {ttl} IN {rtype}"),
+        Change::Soa(soa) if soa.is_inherited() => "- SOA".to_owned(),
         Change::Soa(soa) => {
             let rdata = soa.to_rdata();
             format!("~ SOA {} {}", soa.ttl, rdata_to_text(crate::zone::RecordType::SOA, rdata.as_wire()))

@@ -11,6 +11,7 @@ use crate::features::blocking::EditGuard;
 use crate::features::checks::ChecksFeature;
 use crate::features::dnssec::DnssecFeature;
 use crate::features::encryption::UrlSealer;
+use crate::features::views::ViewsFeature;
 use crate::ports::FilesHandle;
 
 pub(crate) struct ZonesFeature {
@@ -24,6 +25,7 @@ pub(crate) struct ZonesFeature {
     pub(super) alias: Arc<AliasFeature>,
     pub(super) dnssec: Arc<DnssecFeature>,
     pub(super) checks: Arc<ChecksFeature>,
+    pub(super) views: Arc<ViewsFeature>,
 }
 
 pub(super) type Ctx = State<Arc<ZonesFeature>>;
@@ -41,6 +43,7 @@ impl Component for ZonesFeature {
             alias: parts.component(),
             dnssec: parts.component(),
             checks: parts.component(),
+            views: parts.component(),
         }
     }
 }

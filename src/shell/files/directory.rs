@@ -16,6 +16,7 @@ use super::held::HeldFiles;
 use super::link::LinkTarget;
 use super::read::Includable;
 use super::remarks::Remarks;
+use super::scan::view_of_directory;
 use super::schedule::Schedule;
 use super::survey::{FoundIn, Survey, Surveys, ZonesFound, ZonesWanted};
 use super::watcher::FileChange as Touch;
@@ -24,10 +25,11 @@ use super::workers::Workers;
 use super::write_pace::WritePace;
 use super::{FilesError, lock, origin};
 use crate::metrics::Metrics;
+use crate::ports::Published;
 use crate::replica::FileNote;
 use crate::secret_files::SecretFiles;
 use crate::working_copy::{Arrival, DirectoryKind, HoldReason, WorkingCopy, is_replicated};
-use crate::zone::{Name, ZoneSet};
+use crate::zone::{Name, ViewName, ZoneSet};
 
 /// The delay after a file was closed or renamed. The other steps of an editor's save can follow in this time.
 pub(super) const QUIET: Duration = Duration::from_millis(20);
@@ -65,6 +67,8 @@ pub struct DirectoryOptions<'a> {
     pub stored: &'a ZoneSet,
     /// Whether the node has never had zones. Then the directory is created if it is missing.
     pub is_new: bool,
+    /// The cluster's configuration, for its views.
+    pub cluster: Arc<Published>,
     /// The counters.
     pub metrics: Arc<Metrics>,
     /// Counts the files while they are listed.
@@ -75,6 +79,9 @@ pub struct DirectoryOptions<'a> {
 pub struct ZoneFiles {
     /// The directory as configured. If it is a link, its target can change.
     named: PathBuf,
+    cluster: Arc<Published>,
+    /// The views whose directories the last scan has listed.
+    pub(super) views: BTreeSet<ViewName>,
     pub(super) around: Arc<Surroundings>,
     /// Decides what to do about each file. A worker borrows the part of its zone.
     pub(super) copy: WorkingCopy,
@@ -113,7 +120,8 @@ impl ZoneFiles {
     /// Opens a directory of zone files and lists it. On a node that has had zones, a missing directory is reported, and no
     /// zone is deleted. This can take long.
     pub fn open(options: DirectoryOptions<'_>) -> Result<ZoneFiles, FilesError> {
-        let DirectoryOptions { zones, kind, include, secrets, cache, notes, stored, is_new, metrics, listed } = options;
+        let DirectoryOptions { zones, kind, include, secrets, cache, notes, stored, is_new, cluster, metrics, listed } =
+            options;
         let unusable = |source| FilesError::Directory { path: zones.to_owned(), source };
         let cache = Cache::open(cache.to_owned()).map_err(|source| FilesError::Cache { path: cache.into(), source })?;
         let named = std::path::absolute(zones).map_err(unusable)?;
@@ -125,6 +133,8 @@ impl ZoneFiles {
         let (includable, started) = (Includable::new(include, secrets), Instant::now());
         let mut files = ZoneFiles {
             named,
+            cluster,
+            views: BTreeSet::new(),
             around: Arc::new(Surroundings { directory, kind, includable, cache, metrics, started }),
             copy: WorkingCopy::new(kind, notes, stored),
             entries: Entries::default(),
@@ -177,6 +187,17 @@ impl ZoneFiles {
         }
     }
 
+    /// The views that exist, or whose overlays still do.
+    pub(super) fn wanted_views(&self) -> BTreeSet<ViewName> {
+        let cluster = self.cluster.load();
+        cluster.iter().filter_map(|zone| zone.origin().view()).chain(cluster.views().names().iter().cloned()).collect()
+    }
+
+    /// The view whose directory this is.
+    pub(super) fn view_at(&self, directory: &Path) -> Option<ViewName> {
+        view_of_directory(directory, &self.views).filter(|_| directory.parent() == Some(&self.around.directory))
+    }
+
     pub(super) fn zones_wanted(&self) -> ZonesWanted {
         let long_names = self.copy.known().filter(|zone| origin::is_too_long(zone)).cloned().collect();
         let files = self.entries.origins().filter_map(|zone| Some((self.entries.path(zone)?.to_owned(), zone.clone())));
@@ -186,6 +207,7 @@ impl ZoneFiles {
             long_names,
             zones: self.copy.known().cloned().collect(),
             listed: Arc::default(),
+            views: self.wanted_views(),
         }
     }
 
@@ -214,7 +236,7 @@ impl ZoneFiles {
         for origin in &survey.changed {
             self.due.set_if_none(origin, at);
         }
-        let Some(ZonesFound { path, listing, links }) = survey.zones else { return };
+        let Some(ZonesFound { path, listing, links, views }) = survey.zones else { return };
         self.follow_link(path, at);
         let is_first = self.scanned_at.replace(survey.began).is_none();
         self.scan_took = survey.began.elapsed();
@@ -229,6 +251,7 @@ impl ZoneFiles {
             tracing::warn!(file = %path.display(), why = listing.ignored[&path], "a file in the zone directory is not \
                 used");
         }
+        let listed_before = std::mem::replace(&mut self.views, views);
         let cause = |origin: &Name| self.copy.held(origin).map(|hold| &hold.cause);
         for origin in self.entries.origins().filter(|origin| !listing.files.contains_key(*origin)) {
             if cause(origin) != Some(&HoldReason::Missing) {
@@ -244,7 +267,9 @@ impl ZoneFiles {
                 Some((true, is_unread)) if !is_unread && !is_back => continue,
                 Some((true, _)) => {}
                 Some((false, _)) => self.entries.move_to(&origin, path, Arrival::Written),
-                None if is_first => self.entries.add_found(&origin, &path, self.around.kind == DirectoryKind::Edited),
+                None if is_first || origin.view().is_some_and(|view| !listed_before.contains(&view)) => {
+                    self.entries.add_found(&origin, &path, self.around.kind == DirectoryKind::Edited)
+                }
                 None => self.entries.add(&origin, &path, Arrival::Written),
             }
             self.due.set_if_none(&origin, at);
@@ -305,9 +330,13 @@ impl ZoneFiles {
             }
             return;
         }
-        if path.parent() == Some(&self.around.directory) && self.entries.at(path).next().is_none() {
+        if self.view_at(path).is_some() {
+            self.surveys.want(&self.around.directory, UNSEEN);
+        }
+        let view = path.parent().and_then(|directory| self.view_at(directory));
+        if (view.is_some() || path.parent() == Some(&self.around.directory)) && self.entries.at(path).next().is_none() {
             // Its content shows whether it is a zone file, and of which zone.
-            return self.surveys.identify(path, change);
+            return self.surveys.identify(path, view, change);
         }
         for origin in self.entries.at(path) {
             let has_one_text = self.entries.get(origin).is_some_and(|entry| entry.sources.len() < 2);

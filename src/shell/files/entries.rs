@@ -90,6 +90,7 @@ impl Entries {
     /// Moves a file to another directory, to which the directory's link points now.
     pub(super) fn switch_to(&mut self, origin: &Name, directory: &Path) {
         if let Some(name) = self.path(origin).and_then(Path::file_name) {
+            let directory = origin.view().map_or_else(|| directory.to_owned(), |view| directory.join(view.as_str()));
             self.move_to(origin, directory.join(name), Arrival::Switched);
         }
     }

@@ -113,6 +113,7 @@ impl FileWork {
         };
         if let Ok(file) = &reading.parsed
             && let Some(marker) = file.marker()
+            && !file.zone().inherits_soa()
             && serial_gt(marker.serial, file.zone().soa().serial)
         {
             tracing::warn!(

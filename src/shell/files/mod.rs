@@ -57,4 +57,4 @@ pub use naming::OriginError;
 pub use old_texts::OldTexts;
 pub use origin::{file_name, origin_of, stated_origin};
 pub use read::{MAX_FILE_BYTES, read_text};
-pub use scan::{Listing, list};
+pub use scan::{Listing, has_soa, list, view_of_directory};

@@ -110,6 +110,9 @@ pub enum OriginError {
     /// This file name is abbreviated, and the content gives no origin.
     #[error("{0} is the short form of a long name: begin the file with $ORIGIN and the whole name of its zone")]
     ShortName(String),
+    /// Its origin cannot be qualified by its view.
+    #[error("the names of its zone and its view exceed 255 bytes together")]
+    TooLongForView,
     /// It is a dangling symbolic link.
     #[error("it is a link that leads to no file")]
     BrokenLink,
@@ -141,7 +144,7 @@ pub(super) fn zone_of_file(file: &str, head: &[u8], plain: impl Fn(&str) -> Opti
         if zone.is_root() && by_name().is_some_and(|named| !named.is_root()) {
             return Err(OriginError::RootOrigin);
         }
-        return Ok(zone);
+        return Ok(by_name().filter(|named| named.without_view() == zone).unwrap_or(zone));
     }
     let Some(zone) = by_name() else {
         return Err(OriginError::Unknown(file.to_owned()));

@@ -25,9 +25,9 @@ pub(super) const EXTENSION: &str = ".zone";
 /// The file name of the root zone, whose own name is empty.
 const ROOT: &str = "root";
 
-/// The name of the file of a zone.
+/// The path of a zone's file in the zone directory. That of an overlay is in its view's subdirectory.
 pub fn file_name(origin: &Name) -> String {
-    stem(origin) + EXTENSION
+    origin.view().map(|view| format!("{view}/")).unwrap_or_default() + &stem(&origin.without_view()) + EXTENSION
 }
 
 /// The longest name without its extension for which the file can be written.

@@ -168,6 +168,9 @@ impl ZoneFiles {
         for (origin, event) in self.copy.serve(zones) {
             self.tell(&origin, event, false);
         }
+        if self.wanted_views() != self.views {
+            self.surveys.want(&self.around.directory, QUIET);
+        }
         // A zone that was made and deleted between two looks is in neither of them.
         for origin in std::mem::take(&mut self.unseen) {
             if self.copy.is_deleted(&origin) {
@@ -187,7 +190,10 @@ impl ZoneFiles {
             self.pace.forget_old(now);
             self.show_slow(TOLD_AFTER);
             let directory = &self.around.directory;
-            inputs.watcher.directories.keep(|path| path == directory || self.entries.use_directory(path));
+            inputs
+                .watcher
+                .directories
+                .keep(|path| path == directory || self.entries.use_directory(path) || self.view_at(path).is_some());
             inputs.next_rescan = now + pause_after(self.scan_took, RESCAN);
         }
         self.dispatch(now, inputs.requests.has_room());

@@ -1,6 +1,6 @@
 //! Lists the zone directory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -9,7 +9,7 @@ use super::file_head::head;
 use super::naming::{OriginError, likely_zone};
 use super::origin::{FileNameKind, file_name, form_of, origin_before, origin_of, stated_origin};
 use crate::master::is_binary_zone;
-use crate::zone::Name;
+use crate::zone::{Name, ViewName};
 
 /// The most files of a subdirectory that are looked at for zone files.
 const MAX_MISPLACED: usize = 100;
@@ -44,17 +44,26 @@ impl KnownZones for NoneKnown {
     }
 }
 
-/// Lists the directory. After an error nothing is known about its files.
-pub fn list(directory: &Path) -> io::Result<Listing> {
-    list_with(directory, &NoneKnown)
+/// Lists the directory, and the subdirectories of these views. After an error nothing is known about its files.
+pub fn list(directory: &Path, views: &BTreeSet<ViewName>) -> io::Result<Listing> {
+    list_with(directory, views, &NoneKnown)
 }
 
 /// Like [`list`], with what the node knows already.
-pub(super) fn list_with(directory: &Path, known: &dyn KnownZones) -> io::Result<Listing> {
+pub(super) fn list_with(directory: &Path, views: &BTreeSet<ViewName>, known: &dyn KnownZones) -> io::Result<Listing> {
     let mut listing = Listing::default();
     let mut found = Vec::new();
     for entry in fs::read_dir(directory)? {
         let entry = entry?;
+        if let Some(view) = view_of_directory(&entry.path(), views).filter(|_| entry.path().is_dir()) {
+            match fs::read_dir(entry.path()).and_then(Iterator::collect::<io::Result<Vec<_>>>) {
+                Ok(files) => found.extend(files.iter().filter_map(|file| overlay_in(file.path(), &view, known))),
+                Err(error) => {
+                    drop(listing.ignored.insert(entry.path(), format!("the directory cannot be read: {error}")))
+                }
+            }
+            continue;
+        }
         // Links are not followed here, because their target may be on a file system that does not answer.
         if entry.file_type()?.is_dir() {
             misplaced(&entry.path(), &mut listing);
@@ -64,7 +73,7 @@ pub(super) fn list_with(directory: &Path, known: &dyn KnownZones) -> io::Result<
     }
     // If a zone has two files, the one with the name that this node would use has precedence, whatever the order in the
     // directory.
-    let is_canonical = |path: &Path, zone: &Name| path.file_name().is_some_and(|name| name == file_name(zone).as_str());
+    let is_canonical = |path: &Path, zone: &Name| path.ends_with(file_name(zone));
     found.sort_by_cached_key(|(path, zone)| (!zone.as_ref().is_ok_and(|zone| is_canonical(path, zone)), path.clone()));
     for (path, zone) in found {
         match zone {
@@ -129,6 +138,21 @@ fn zone_in(path: PathBuf, known: &dyn KnownZones) -> Option<(PathBuf, Result<Nam
     Some((path, zone))
 }
 
+/// The view that a directory is named after.
+pub fn view_of_directory(directory: &Path, views: &BTreeSet<ViewName>) -> Option<ViewName> {
+    let name = directory.file_name()?.to_str()?;
+    name.parse().ok().filter(|view: &ViewName| view.as_str() == name && views.contains(view))
+}
+
+/// Like [`zone_in`], in the directory of a view. A file needs no SOA record if it is named after an existing zone.
+fn overlay_in(path: PathBuf, view: &ViewName, known: &dyn KnownZones) -> Option<(PathBuf, Result<Name, OriginError>)> {
+    let (path, zone) = match known.of_file(&path).or_else(|| origin_before(&path).filter(|zone| known.exists(zone))) {
+        Some(zone) => (path, Ok(zone)),
+        None => zone_in(path, &NoneKnown)?,
+    };
+    Some((path, zone.and_then(|zone| zone.without_view().in_view(Some(view)).map_err(|_| OriginError::TooLongForView))))
+}
+
 /// Reports zone files in a subdirectory, where nobody reads them. Some people have other files there, such as included ones.
 fn misplaced(directory: &Path, listing: &mut Listing) {
     if directory.file_name().is_none_or(|name| name.to_string_lossy().starts_with('.')) {
@@ -137,19 +161,19 @@ fn misplaced(directory: &Path, listing: &mut Listing) {
     let Ok(entries) = fs::read_dir(directory) else { return };
     for path in entries.flatten().take(MAX_MISPLACED).map(|entry| entry.path()) {
         if matches!(form_of(&path), FileNameKind::Usual | FileNameKind::Named) && has_soa(&path) {
-            let why = "zone files in subdirectories are not read: move it up, or add its directory with `--declared`";
+            let why = "zone files in subdirectories are not read: move it up, add its directory with `--declared`, or create a view with the directory's name";
             listing.ignored.insert(path, why.to_owned());
         }
     }
 }
 
 /// The zone of this file, if it is a zone file.
-pub(super) fn zone_of(path: &Path) -> Option<Name> {
-    zone_in(path.to_owned(), &NoneKnown)?.1.ok()
+pub(super) fn zone_of(path: &Path, view: Option<&ViewName>) -> Option<Name> {
+    zone_in(path.to_owned(), &NoneKnown)?.1.ok()?.in_view(view).ok()
 }
 
 /// Whether a file has the SOA record of a zone in its first lines, as a master file does, or is a zone in a binary format.
-fn has_soa(path: &Path) -> bool {
+pub fn has_soa(path: &Path) -> bool {
     let head = head(path).unwrap_or_default();
     is_binary_zone(&head)
         || lines_of(&head).any(|code| {
@@ -224,7 +248,7 @@ mod tests {
         fs::write(directory.path().join("g.example.db"), raw).expect("a file");
         let wide: Vec<u8> = RELATIVE.encode_utf16().flat_map(u16::to_le_bytes).collect();
         fs::write(directory.path().join("f.example.dns"), wide).expect("a file");
-        let listing = list(directory.path()).expect("it can be read");
+        let listing = list(directory.path(), &BTreeSet::new()).expect("it can be read");
         let zones: Vec<String> = listing.files.keys().map(Name::to_string).collect();
         let expected = [
             "2.0.192.in-addr.arpa.",
@@ -251,7 +275,7 @@ mod tests {
     fn a_zone_that_an_earlier_release_made_keeps_its_file() {
         let directory = directory(&[("db.192.0.2", RELATIVE)]);
         let before: Name = "192.0.2.".parse().expect("a name");
-        let listing = list_with(directory.path(), &Before(before.clone())).expect("it can be read");
+        let listing = list_with(directory.path(), &BTreeSet::new(), &Before(before.clone())).expect("it can be read");
         assert_eq!(listing.files.keys().collect::<Vec<_>>(), [&before]);
     }
 }

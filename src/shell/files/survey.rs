@@ -17,7 +17,7 @@ use super::origin::file_name;
 use super::read::SourceFile;
 use super::scan::{self, KnownZones, Listing};
 use super::watcher::{FileChange, WatchedDirectories};
-use crate::zone::Name;
+use crate::zone::{Name, ViewName};
 
 /// The texts of some zones.
 pub(super) type TextsOfZones = Vec<(Name, Arc<[SourceFile]>)>;
@@ -53,6 +53,8 @@ pub(super) struct ZonesFound {
     pub listing: io::Result<Listing>,
     /// The files that were not known and are links, by their zones.
     pub links: Vec<(Name, LinkTarget)>,
+    /// The views whose directories were listed.
+    pub views: BTreeSet<ViewName>,
 }
 
 /// How to look at the directory of zone files.
@@ -65,6 +67,8 @@ pub(super) struct ZonesWanted {
     pub long_names: Vec<Name>,
     /// The zones that exist.
     pub zones: BTreeSet<Name>,
+    /// The views whose directories to list.
+    pub views: BTreeSet<ViewName>,
     /// Counts the files, so that others see the progress in a very large directory.
     pub listed: Arc<AtomicUsize>,
 }
@@ -104,14 +108,17 @@ impl Survey {
         // Changes after this moment are notified.
         watched.iter().for_each(|watched| watched.watch(&path));
         let zones = zones.map(|wanted| {
-            let listing = scan::list_with(&path, &wanted);
+            for view in &wanted.views {
+                watched.iter().for_each(|watched| watched.watch(&path.join(view.as_str())));
+            }
+            let listing = scan::list_with(&path, &wanted.views, &wanted);
             let new =
                 listing.iter().flat_map(|listing| &listing.files).filter(|(_, file)| !wanted.files.contains_key(*file));
             let links = new
                 .inspect(|_| wanted.count())
                 .filter_map(|(zone, file)| Some((zone.clone(), LinkTarget::of(file)?)))
                 .collect();
-            ZonesFound { path, listing, links }
+            ZonesFound { path, listing, links, views: wanted.views }
         });
         let has_changed = |text: &SourceFile| text.directory() == directory && text.may_have_changed();
         let changed = texts.into_iter().filter(|(_, texts)| texts.iter().any(has_changed)).map(|(origin, _)| origin);
@@ -157,11 +164,11 @@ impl Surveys {
     }
 
     /// Looks whether a file that has changed is a zone file.
-    pub(super) fn identify(&mut self, path: &Path, change: FileChange) {
+    pub(super) fn identify(&mut self, path: &Path, view: Option<ViewName>, change: FileChange) {
         if self.files.insert(path.to_owned(), change).is_none() {
             let path = path.to_owned();
             self.running.spawn_blocking(move || {
-                let (zone, link) = (scan::zone_of(&path), LinkTarget::of(&path));
+                let (zone, link) = (scan::zone_of(&path, view.as_ref()), LinkTarget::of(&path));
                 FoundIn::File { zone, link, path, change }
             });
         }

@@ -157,6 +157,12 @@ impl FileWork {
         let around = Arc::clone(&self.around);
         let Composed { texts, before, reading, .. } = composed;
         let Ok(file) = &reading.parsed else { return Ok(None) };
+        if let Some(directory) = path.parent().filter(|_| self.origin.has_view())
+            && let Err(error) = std::fs::create_dir(directory)
+            && !directory.is_dir()
+        {
+            return Err(error);
+        }
         around.cache.put_rewrites(&self.origin, &rewrites(&reading.sources, &before, &texts))?;
         let written = write_texts(&reading, &before, &texts);
         self.find_caught(reading.sources.iter().map(|source| &*source.path));

@@ -9,7 +9,7 @@ use super::outside::OwnSources;
 use super::responder::Responder;
 use crate::answer::{Outcome, PolicyRule, Server, Transport, local_match};
 use crate::local::LocalMatch;
-use crate::zone::{Name, RecordType, Zone};
+use crate::zone::{Name, RecordType, ViewName, Zone};
 
 /// The answers of the node's own servers, without a query over the network. They are neither counted nor logged.
 #[derive(Clone, Debug)]
@@ -51,8 +51,16 @@ impl ClientAnswers {
     ) -> Option<T> {
         let now = self.0.now();
         let OwnSources { zones, server } = now.sources();
+        let zones = zones.of_client(client.unwrap_or(Ipv4Addr::LOCALHOST.into()));
         let is_allowed = client.is_none_or(|client| server.local.allows(client));
         is_allowed.then(|| local_match(zones, zones.state(), server, name.as_wire(), rtype)).and_then(visit)
+    }
+
+    /// Whether a name is in a local-only domain for the clients of a view, or for the others.
+    pub fn is_local_only(&self, view: Option<&ViewName>, name: &Name) -> bool {
+        let now = self.0.now();
+        let OwnSources { zones, server } = now.sources();
+        zones.state().decisions().local().find(&server.local, view, name.as_wire(), RecordType::A).only_from.is_some()
     }
 
     /// The node's settings for answers, without the names of devices.

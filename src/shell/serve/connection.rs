@@ -297,7 +297,7 @@ impl<S: ClientStream> Connection<S> {
             }
         };
         let permit = self.clients.admit_transfer().filter(|_| self.responder.admits_transfer(&checked));
-        let (query, mut signer) = (checked.message.into_owned(), checked.signer);
+        let (query, mut signer, key) = (checked.message.into_owned(), checked.signer, checked.requester.key);
         let responder = Arc::clone(&self.responder);
         let mut response = std::mem::take(&mut self.response);
         let may_transfer = permit.is_some();
@@ -306,6 +306,7 @@ impl<S: ClientStream> Connection<S> {
         // Preparing a transfer takes time in proportion to the zone, and other connections must not wait for it. The
         // permits also limit the threads that do it.
         let prepare = move || {
+            let client = Client { key: key.as_ref(), ..client };
             let mut outcome = responder.respond(&responder.now(), &query, client, &mut response);
             if let Outcome::Transfer(transfer) = &mut outcome {
                 responder.prepare(transfer);

@@ -28,7 +28,7 @@ pub(super) struct CheckedMessage<'m> {
     pub(super) message: Cow<'m, [u8]>,
     /// Signs the response, if the message was signed.
     pub(super) signer: Option<ResponseSigner>,
-    requester: Requester,
+    pub(super) requester: Requester,
 }
 
 impl Responder {
@@ -66,7 +66,10 @@ impl Responder {
     fn may_transfer(&self, checked: &CheckedMessage<'_>, has_rule: impl Fn(&Updates, &Name) -> bool) -> bool {
         let name = Message::from_slice(&checked.message).ok().and_then(question_name);
         let zones = self.zones.load();
-        let zone = name.map(|name| zones.find(name.as_wire()).map_or(name, |zone| zone.origin().clone()));
+        let is_origin = |name: &Name| zones.of_views().iter().any(|view| view.get(name).is_some());
+        let zone = name.map(|name| {
+            zones.find(name.as_wire()).filter(|_| !is_origin(&name)).map_or(name, |zone| zone.origin().clone())
+        });
         self.rights(checked.requester.address).may_transfer
             || self.updates().zip(zone).is_some_and(|(updates, zone)| has_rule(&updates, &zone))
     }
@@ -127,7 +130,7 @@ impl Responder {
             self.may_transfer(checked, |updates, zone| updates.access().allows(requester, ClientAction::Transfer, zone))
         };
         let rights = Rights { may_transfer, ..self.rights(client.ip()) };
-        let client = Client { rights, ..Client::new(transport, client.ip()) };
+        let client = Client { rights, key: checked.requester.key.as_ref(), ..Client::new(transport, client.ip()) };
         let mut response = Vec::new();
         match self.respond(&self.now(), &checked.message, client, &mut response) {
             // Over UDP a transfer begins with the SOA, which is in the response already.

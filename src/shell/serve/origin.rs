@@ -27,7 +27,7 @@ impl AnswerOrigin {
     /// An answer from the node itself.
     pub(super) fn new(now: &AnswerData, query: &[u8], sender: IpAddr, asked: Instant) -> AnswerOrigin {
         let (client, hardware) = now.asking_client(query, sender);
-        AnswerOrigin { client, hardware, source: AnswerSource::Own, at_ms: now.unix_ms, asked: Some(asked) }
+        AnswerOrigin { client, hardware, source: now.own_source(query, sender), at_ms: now.unix_ms, asked: Some(asked) }
     }
 
     /// The answer to a question about a name outside the node's zones.

@@ -56,6 +56,10 @@ impl<'q> OutsidePath<'q> {
 
     /// Adds the resolver's answer to the last question. Returns the next one, if there is one.
     pub(super) fn add(&mut self, sources: &OwnSources<'_>, answer: Arc<Answer>) -> Option<Deferred> {
+        let sources = &OwnSources {
+            zones: sources.zones.of_view(self.question.view.as_ref()).unwrap_or(sources.zones),
+            ..*sources
+        };
         let answer = self.without_overridden_cname(sources, answer);
         let Some(turn) = self.turn(sources, &answer) else {
             let answer = self.without_false_denial(sources, answer);

@@ -25,7 +25,7 @@ use super::updates::Updates;
 use crate::access::{ClientAction, Requester};
 use crate::answer::{
     Context, Cookies, Deferred, FindsDevices, Limited, Outcome, Policies, PolicyRule, Server, Transfer, TransferRights,
-    Transport, answer, client_behind,
+    Transport, answer, client_behind, client_view,
 };
 use crate::devices::ClientDevice;
 use crate::metrics::{AnswerTable, Metrics};
@@ -157,9 +157,26 @@ impl AnswerData {
         (address.unwrap_or(sender), hardware)
     }
 
+    /// The source of an answer from the node's own data.
+    pub(super) fn own_source(&self, query: &[u8], sender: IpAddr) -> AnswerSource {
+        if self.zones.of_views().is_empty() {
+            return AnswerSource::Own;
+        }
+        client_view(&self.zones, query, &self.policy.server, sender)
+            .view()
+            .cloned()
+            .map_or(AnswerSource::Own, AnswerSource::View)
+    }
+
     /// The rule of a policy zone that decides about a name outside the node's zones for a client.
     pub(super) fn policy_rule(&self, name: &Name, client: IpAddr) -> Option<PolicyRule> {
-        self.policy.policies().rule(&self.zones, name, client, self.device_of(client).as_deref(), self.unix_s)
+        self.policy.policies().rule(
+            self.zones.of_client(client),
+            name,
+            client,
+            self.device_of(client).as_deref(),
+            self.unix_s,
+        )
     }
 
     /// Whether a zone can block names for some client.
@@ -185,9 +202,11 @@ impl AnswerData {
 
 /// The source of a query, and the rights of its sender.
 #[derive(Clone, Copy)]
-pub(super) struct Client {
+pub(super) struct Client<'k> {
     pub(super) transport: Transport,
     pub(super) address: IpAddr,
+    /// The TSIG key that has signed its query.
+    pub(super) key: Option<&'k Name>,
     pub(super) rights: Rights,
     pub(super) limited: Option<Limited>,
     /// Whether nobody has asked: a person wants to know what this client would get.
@@ -196,10 +215,18 @@ pub(super) struct Client {
     pub(super) may_wait: bool,
 }
 
-impl Client {
+impl Client<'_> {
     /// A client that is not limited and has no special rights.
-    pub(super) fn new(transport: Transport, address: IpAddr) -> Client {
-        Client { transport, address, rights: Rights::default(), limited: None, is_trial: false, may_wait: false }
+    pub(super) fn new(transport: Transport, address: IpAddr) -> Client<'static> {
+        Client {
+            transport,
+            address,
+            key: None,
+            rights: Rights::default(),
+            limited: None,
+            is_trial: false,
+            may_wait: false,
+        }
     }
 }
 
@@ -324,7 +351,7 @@ impl Responder {
     }
 
     /// A client on a stream. It may resolve other names if its address allows that. Transfers are admitted separately.
-    pub(super) fn stream_client(&self, transport: Transport, address: IpAddr) -> Client {
+    pub(super) fn stream_client(&self, transport: Transport, address: IpAddr) -> Client<'static> {
         let rights = Rights { may_transfer: false, may_resolve: self.rights(address).may_resolve };
         Client { rights, ..Client::new(transport, address) }
     }
@@ -407,7 +434,13 @@ impl Responder {
     }
 
     /// Writes the response to one query into `response`, and notes who asked for what.
-    pub(super) fn respond(&self, now: &AnswerData, query: &[u8], client: Client, response: &mut Vec<u8>) -> Outcome {
+    pub(super) fn respond(
+        &self,
+        now: &AnswerData,
+        query: &[u8],
+        client: Client<'_>,
+        response: &mut Vec<u8>,
+    ) -> Outcome {
         let outcome = self.look_up(now, query, client, response);
         if let Outcome::Blocked(zone) = &outcome {
             self.metrics.blocked.count(&zone.to_string());
@@ -422,9 +455,22 @@ impl Responder {
 
     /// Writes the response to one query into `response`. A panic in the lookup only costs that query its answer.
     #[inline]
-    pub(super) fn look_up(&self, now: &AnswerData, query: &[u8], client: Client, response: &mut Vec<u8>) -> Outcome {
-        let Client { transport, address, rights: Rights { may_transfer, may_resolve }, limited, is_trial, may_wait } =
-            client;
+    pub(super) fn look_up(
+        &self,
+        now: &AnswerData,
+        query: &[u8],
+        client: Client<'_>,
+        response: &mut Vec<u8>,
+    ) -> Outcome {
+        let Client {
+            transport,
+            address,
+            key,
+            rights: Rights { may_transfer, may_resolve },
+            limited,
+            is_trial,
+            may_wait,
+        } = client;
         let devices = now.policy.devices.as_deref();
         let at_rest = devices.map(DevicesAtRest);
         let devices = devices.map(|devices| devices as &dyn FindsDevices).filter(|_| !is_trial);
@@ -435,6 +481,7 @@ impl Responder {
             server,
             transport,
             client: address,
+            key,
             may_transfer,
             transfer_rights: Some(&**now.policy),
             devices: devices.or(at_rest.as_ref().map(|devices| devices as &dyn FindsDevices)),

@@ -263,6 +263,8 @@ impl Worker {
                     if let Some((batch, _)) = &mut noted {
                         if let Outcome::Blocked(zone) = &outcome {
                             source = blocked_by(zone);
+                        } else if matches!(source, AnswerSource::Own) {
+                            source = now.own_source(datagram.bytes, address);
                         }
                         let (client, hardware) = now.asking_client(datagram.bytes, address);
                         AnswerOrigin { client, hardware, source, at_ms: now.unix_ms, asked: None }

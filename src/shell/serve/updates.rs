@@ -14,12 +14,14 @@ use crate::access::{Access, ClientAction, CredentialKind, PermittedUpdate, Refus
 use crate::audit::{AuditJournal, RefusedClient};
 use crate::metrics::Metrics;
 use crate::node::{Applied, Command, CommandError, DirectEdit, Edit, Wait};
+use crate::observation::derive;
 use crate::ports::{CommandRequest, Published};
 use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms};
 use crate::secondary::all_mirrored_zones;
 use crate::text::shell_words;
 use crate::update::{ZoneUpdate, ZoneUpdateError};
-use crate::zone::{Name, Prerequisite, catalog_name, served_serial};
+use crate::view::overlay_prerequisites;
+use crate::zone::{Change, Name, Prerequisite, Zone, catalog_name, served_serial};
 
 /// How long the node may take for an edit, besides waiting for members. Clients give up earlier.
 const EDIT_TIME: Duration = Duration::from_secs(30);
@@ -129,18 +131,45 @@ impl Updates {
         self.audit.refused(RefusedClient { reason, client, credential: key, wanted, advice });
     }
 
-    async fn edit(&self, update: ZoneUpdate, requester: &Requester, id: String) -> Result<(), (Rcode, String)> {
-        let ZoneUpdate { zone, prerequisites, changes, serial } = update;
-        let PermittedUpdate { changes, rules } = {
-            let zones = self.zones.load();
-            let served = zones.get(&zone).filter(|_| zone != catalog_name());
-            let served = served.ok_or_else(|| (Rcode::NOTAUTH, format!("{zone} is not a zone of this server")))?;
-            zones.state().decisions().access().check_update(requester, served, changes).map_err(|missing| {
+    /// Checks an update against the rules. If they select a view, the result is an update of its overlay.
+    fn authorize(&self, update: ZoneUpdate, requester: &Requester) -> Result<ZoneUpdate, (Rcode, String)> {
+        let (ZoneUpdate { zone, mut prerequisites, mut changes, serial }, zones) = (update, self.zones.load());
+        let access = zones.state().decisions().access();
+        let view = access.view_for_update(requester, &zone, &changes);
+        let unknown = || (Rcode::NOTAUTH, format!("{zone} is not a zone of this server"));
+        let origin =
+            zone.in_view(view).ok().filter(|_| zone != catalog_name() && !zone.has_view()).ok_or_else(unknown)?;
+        let base = zones.get(&zone);
+        let written = zones
+            .get(&origin)
+            .cloned()
+            .or_else(|| base.map(|_| Arc::new(Zone::empty_overlay(origin.clone()))))
+            .ok_or_else(unknown)?;
+        if let Some(view) = view {
+            if changes.iter().any(|change| matches!(change, Change::Soa(_))) {
+                return Err((Rcode::REFUSED, "an update cannot change the SOA record of a view".to_owned()));
+            }
+            changes
+                .iter_mut()
+                .try_for_each(|change| change.move_to_view(view))
+                .map_err(|error| (Rcode::REFUSED, error.to_string()))?;
+        }
+        let PermittedUpdate { changes, rules } =
+            access.check_update(requester, &written, changes).map_err(|missing| {
                 self.refuse(requester, ClientAction::Update, &missing.0);
                 (Rcode::REFUSED, missing.to_string())
-            })?
-        };
+            })?;
         rules.iter().for_each(|rule| self.audit.used(CredentialKind::Rule, rule, requester.address));
+        if let Some(view) = view.filter(|_| !prerequisites.is_empty()) {
+            let open =
+                overlay_prerequisites(prerequisites, view, base.map(|base| derive(base, None)).as_deref(), &written);
+            prerequisites = open.map_err(CommandError::Unmet).map_err(|error| (rcode_of(&error), error.to_string()))?;
+        }
+        Ok(ZoneUpdate { zone: origin, prerequisites, changes, serial })
+    }
+
+    async fn edit(&self, update: ZoneUpdate, requester: &Requester, id: String) -> Result<(), (Rcode, String)> {
+        let ZoneUpdate { zone, prerequisites, changes, serial } = self.authorize(update, requester)?;
         let source = EditSource {
             who: requester.to_string(),
             // The node fills in the hash.
@@ -227,7 +256,10 @@ fn rcode_of(error: &CommandError) -> Rcode {
             Prerequisite::RrsetMissing(..) => Rcode::YXRRSET,
         },
         CommandError::NoSuchZone(_) => Rcode::NOTAUTH,
-        CommandError::Whole(_) | CommandError::Invalid(_) | CommandError::SerialJump { .. } => Rcode::REFUSED,
+        CommandError::Whole(_)
+        | CommandError::Decision(_)
+        | CommandError::Invalid(_)
+        | CommandError::SerialJump { .. } => Rcode::REFUSED,
         _ => Rcode::SERVFAIL,
     }
 }

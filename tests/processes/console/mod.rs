@@ -10,6 +10,7 @@ mod pictures;
 mod revocation;
 mod sessions;
 mod tasks;
+mod views;
 
 use std::io::Write;
 use std::process::Stdio;

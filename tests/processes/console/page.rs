@@ -13,7 +13,7 @@ use crate::support::harness::*;
 use super::{add_person, cluster_with_pages, page_of, type_password};
 
 /// The views.
-const VIEWS: [&str; 9] = [
+const VIEWS: [&str; 10] = [
     "now",
     "zones",
     "zones/example.test.",
@@ -23,6 +23,7 @@ const VIEWS: [&str; 9] = [
     "cluster",
     "checks",
     "local",
+    "views",
 ];
 /// How soon the page is usable on a processor that is six times slower, in milliseconds. It takes a third of that if no other test runs
 /// beside this one.

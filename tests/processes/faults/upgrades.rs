@@ -361,6 +361,9 @@ fn aliases_become_observations_and_checks_are_accepted_once_the_last_node_is_upg
         await_alias(&cluster, "192.0.2.80");
         let checked = cluster.nodes[0].ctl(&check);
         assert_eq!(checked.status.success(), index == 1, "{}", said(&checked));
+        until("views to depend on the upgrade", || {
+            cluster.nodes[0].ctl(&["view", "add", "inside"]).status.success() == (index == 1)
+        });
         if index == 0 {
             let node = &cluster.nodes[0];
             let refused = said(&node.ctl(&["record", "batch", ORIGIN, "remove app ALIAS\nadd app A 192.0.2.80"]));

@@ -13,6 +13,7 @@ use crate::operation::shared_settings::outsider;
 use crate::support::client::{dig, resolve};
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
+use crate::zones::views::clients::command;
 
 /// The sorted data of an answer, or its response code.
 fn answer(node: &Node, question: &str) -> String {
@@ -33,10 +34,6 @@ fn expect(node: &Node, answers: &[(&str, &str)]) {
             found => Err(found),
         });
     }
-}
-
-fn command(node: &Node, lines: &str) -> String {
-    lines.lines().map(|line| node.told(&Vec::from_iter(line.split_whitespace()))).collect()
 }
 
 /// The upstream has records for all names in the first domain, and none in the second.
@@ -82,6 +79,16 @@ impl Model {
         }
     }
 
+    /// The rules for the clients of a view.
+    fn with_view(&self, view: &Model) -> Model {
+        let mut all = self.clone();
+        all.records
+            .retain(|it| !view.records.iter().any(|own| own[0] == it[0] && (own[1] == "TXT") == (it[1] == "TXT")));
+        all.records.extend(view.records.clone());
+        all.domains.extend(view.domains.clone());
+        all
+    }
+
     fn answer(&self, name: &str, [rtype, outside, _]: [&str; 3]) -> String {
         let rules = self.domains.clone().into_iter().chain(DOMAINS.map(|it| (format!("routed.{it}"), false)));
         let rules = rules.filter(|(domain, _)| format!(".{name}").ends_with(&format!(".{domain}")));
@@ -109,7 +116,8 @@ impl Model {
 #[test]
 fn random_edits_undos_and_restarts_give_the_answers_of_the_model() {
     let mut cluster = Cluster::start(2);
-    let (outside, mut rng, mut model) = (outsider(&cluster.scene), StdRng::seed_from_u64(69), Model::default());
+    let (outside, mut rng, mut models) = (outsider(&cluster.scene), StdRng::seed_from_u64(69), <[Model; 3]>::default());
+    command(&cluster.nodes[0], "view add wide 127.0.0.0/8\nview add narrow 127.9.0.0/16");
     for [rtype, data, _] in TYPES {
         outside.told(&["record", "add", "corp.example", &format!("public {rtype} {data}\n*.public {rtype} {data}")]);
     }
@@ -118,13 +126,21 @@ fn random_edits_undos_and_restarts_give_the_answers_of_the_model() {
         &cluster.nodes[0],
         &format!("settings set resolver.upstreams {}\nsettings set resolver.routes {routes}", outside.dns),
     );
-    for step in 0..60 {
+    for step in 0..120 {
+        let (index, is_narrow) = (rng.random_range(0..3), step / 20 % 2 == 1);
+        // The client moves between the views.
+        command(
+            &cluster.nodes[0],
+            if is_narrow { "view set narrow 127.0.0.1" } else { "view set narrow 127.9.0.0/16" },
+        );
+        let (model, flag) = (&mut models[index], ["", " --view wide", " --view narrow"][index]);
         let before = model.clone();
-        println!("{}", command(&cluster.nodes[0], &model.change(&mut rng)));
-        if model != before && rng.random_bool(0.2) {
+        println!("{}", command(&cluster.nodes[0], &(model.change(&mut rng) + flag)));
+        if *model != before && rng.random_bool(0.2) {
             command(&cluster.nodes[0], "undo --yes");
-            model = before;
+            *model = before;
         }
+        let model = models[0].with_view(&models[1 + usize::from(is_narrow)]);
         if step % 30 == 29 {
             cluster.nodes[1].kill();
             cluster.nodes[1].start();

@@ -10,3 +10,4 @@ pub(crate) mod reverse_names;
 pub(crate) mod secondaries;
 pub(crate) mod signed;
 pub(crate) mod signing;
+pub(crate) mod views;

@@ -42,13 +42,20 @@ pub(super) struct Plan {
     pub(super) actions: HashMap<usize, Action>,
     pub(super) after: HashMap<usize, Vec<NewRecord>>,
     pub(super) at_end: Vec<NewRecord>,
+    /// Whether the target is an overlay without an SOA record.
+    drops_soa: bool,
 }
 
 impl Plan {
     /// The texts in `shared` belong to other zones too.
     pub(super) fn new(file: &ZoneFile, target: &Zone, shared: &BTreeSet<String>) -> Plan {
         let mut plan = Plan::default();
-        plan.collect_changes(file.zone(), target);
+        plan.collect_changes(&file.zone, target);
+        plan.drops_soa = file.zone().is_overlay() && target.soa().is_inherited();
+        if file.zone().inherits_soa() && !plan.drops_soa {
+            let (owner, soa) = (target.origin().clone(), target.soa());
+            plan.at_end.push(NewRecord { owner, rtype: RecordType::SOA, ttl: soa.ttl, rdata: soa.to_rdata() });
+        }
         if !plan.changes.is_empty() {
             plan.place(file, shared);
         }
@@ -140,6 +147,7 @@ impl Plan {
     pub(super) fn soa_action(&self, target: &Zone, record: &RecordEntry) -> Action {
         let wanted = target.soa().to_rdata();
         match Soa::from_rdata(0, record.rdata.as_wire()) {
+            _ if self.drops_soa => Action::Remove,
             Some(_) if record.rdata == wanted => Action::Keep,
             _ if record.repeats.is_some() => Action::Remove,
             _ => Action::Replace(wanted),

@@ -71,7 +71,11 @@ fn write_known(rtype: RecordType, rdata: &[u8], origin: Option<&Name>, out: &mut
         if index > 0 && !last_and_none && !matches!(field, Field::TypeBitmap | Field::SvcParams) {
             out.push(' ');
         }
+        let start = out.len();
         write_field(field, bytes, origin, out)?;
+        if index == 0 && field == Field::TypeBitmap && out.len() > start {
+            out.remove(start);
+        }
     }
     Some(())
 }

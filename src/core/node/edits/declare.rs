@@ -74,7 +74,9 @@ impl NodeState {
     /// Checks that a zone could be created with this content.
     pub(super) fn may_create(&self, content: &Zone) -> Result<(), CommandError> {
         self.replica.may_create(content).map_err(|error| refusal(error, content.origin()))?;
-        self.refuses_new_zone(content).map_or(Ok(()), Err)
+        self.refuses_new_zone(content)
+            .or_else(|| self.refuses_overlay(content.origin(), content.inherits_soa()))
+            .map_or(Ok(()), Err)
     }
 
     /// What a declaration states, if its client waits for members.
@@ -111,6 +113,7 @@ impl NodeState {
         let declared = declared.map_err(|error| refusal(error, content.origin()))?;
         self.refuses_new_forms(&declared.changes).map_or(Ok(()), Err)?;
         self.refuses_legacy_address(content.origin(), &declared.changes, |key| content.has(key)).map_or(Ok(()), Err)?;
+        self.refuses_overlay_edit(content.origin(), &declared.changes).map_or(Ok(()), Err)?;
         let lost = records_lost(&declared.changes);
         let records = self.replica.serving(content.origin()).map_or(0, |zone| zone.snapshot().record_count());
         if is_cut_short(lost, records) && !declare.may_shrink {

@@ -3,10 +3,13 @@
 //! Commands for one zone keep their order. Edits of one zone are stored with one write, and so are new zones.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
+use super::overlays::first_edit;
 use super::waiter::Waiter;
 use super::{Edits, applied};
 use crate::cluster_state::ClusterChange;
+use crate::node::command::Applied;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, Decide, Declare, DirectEdit, Edit, Part, Ticket, Together};
 use crate::replica::{EditMode, EditSource, EditTerms};
@@ -152,6 +155,11 @@ impl Edits {
             Command::Edit(edit) => {
                 sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Together });
             }
+            Command::Direct(direct) if direct.dry_run && state.is_new_overlay(&zone) => {
+                let detail = first_edit(&direct.edit.changes);
+                let applied = applied(state, &zone, !detail.changes.is_empty());
+                self.done(state, ticket, Ok(Applied { detail: Some(Arc::new(detail)), ..applied }));
+            }
             Command::Direct(direct) => {
                 let queued = self.answer_without_edit(state, ticket, direct);
                 sorted.edits.entry(zone).or_default().extend(queued);
@@ -230,7 +238,10 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
     let is_zone_free = !state.replica.is_staged(zone);
     match command {
         Command::Edit(edit) | Command::Direct(DirectEdit { edit, .. }) => {
-            sorted.has_room(edit) && !is_created && is_zone_free
+            sorted.has_room(edit)
+                && !is_created
+                && is_zone_free
+                && (!state.replica.is_catalog_staged() || !state.is_new_overlay(zone))
         }
         Command::Declare(declare) if !state.is_new(zone) || declare.dry_run => {
             !is_edited && !is_created && is_zone_free

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::overlays::first_edit;
 use super::waiter::Waiter;
 use super::{Edits, Expected, applied, refusal};
 use crate::blocking::{BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, policy_zone};
@@ -144,8 +145,10 @@ impl Draft<'_> {
                 }
                 Part::Declare(declare) if !self.state.is_new(&zone) => self.declare(declare),
                 Part::Declare(Declare { content, .. }) => {
-                    let deployed = BTreeSet::from([zone.clone()]);
-                    self.create(&mut catalog, content, &deployed)
+                    let needs_base =
+                        content.inherits_soa() && !parts.iter().any(|part| part.zone() == zone.without_view());
+                    let refused = self.state.refuses_overlay(&zone, needs_base);
+                    refused.map_or_else(|| self.create(&mut catalog, content, &BTreeSet::from([zone.clone()])), Err)
                 }
                 Part::Create(content) => self.create(&mut catalog, content, &BTreeSet::new()),
                 Part::Restore(content) => {
@@ -250,6 +253,11 @@ impl Draft<'_> {
     ) -> Result<(), CommandError> {
         if let Some(refused) = self.state.refuses_edit(zone.clone(), changes) {
             return Err(refused);
+        }
+        if self.dry_run && self.state.is_new_overlay(zone) {
+            let detail = first_edit(changes);
+            self.results.push(PartResult { zone: zone.clone(), changed: !detail.changes.is_empty(), detail });
+            return Ok(());
         }
         let (actor, now_ms) = (self.state.actor(), self.state.out.now().wall_ms);
         let request = EditRequest { changes, mode, serial, source };

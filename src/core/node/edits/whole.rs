@@ -43,8 +43,10 @@ impl NodeState {
                     || matches!(change, Change::AddDefault(it) if it == key)
             })
         };
-        if let Some(refused) =
-            self.refuses_new_forms(changes).or_else(|| self.refuses_legacy_address(&zone, changes, is_added))
+        if let Some(refused) = self
+            .refuses_new_forms(changes)
+            .or_else(|| self.refuses_overlay_edit(&zone, changes))
+            .or_else(|| self.refuses_legacy_address(&zone, changes, is_added))
         {
             return Some(refused);
         }

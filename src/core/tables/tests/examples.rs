@@ -250,8 +250,8 @@ fn fields_and_tables_of_a_later_release_are_kept_and_never_misread() {
         node.change(&RowChange::remove::<User>("eve"));
         assert_eq!(node.tables.with_trouble(Trouble::Later).count(), 0, "it can be revoked");
     }
-    let later = write_later(&mut one, "view", &eve, "networks", "[]");
-    assert_eq!(Vec::from_iter(one.tables.later_tables()), ["view"]);
+    let later = write_later(&mut one, "site", &eve, "networks", "[]");
+    assert_eq!(Vec::from_iter(one.tables.later_tables()), ["site"]);
     assert_eq!(one.undo(&later), Err(TableError::LaterChange));
 }
 

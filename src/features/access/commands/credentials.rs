@@ -2,12 +2,10 @@
 
 use crate::access::CredentialKind;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, now_ms, print_json};
-use crate::client::ClientError;
+use crate::client::if_known;
 use crate::features::access::credentials::{
     CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember,
 };
-
-const NOT_FOUND: u16 = 404;
 
 /// The flags of a list whose JSON is older than authors and last uses.
 #[derive(clap::Args, Debug)]
@@ -26,15 +24,6 @@ pub(crate) fn find(args: &ControlArgs, kind: CredentialKind) -> Result<Option<Cr
     let mut report = ask(async { if_known(client.send(CREDENTIALS).await) })?;
     report.iter_mut().for_each(|report| report.credentials.retain(|entry| entry.kind == kind));
     Ok(report)
-}
-
-/// An answer, or `None` if the node runs a release that does not know the request.
-pub(super) fn if_known<T>(answer: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
-    match answer {
-        Ok(answer) => Ok(Some(answer)),
-        Err(ClientError::Refused { status: NOT_FOUND, .. }) => Ok(None),
-        Err(error) => Err(error),
-    }
 }
 
 /// The node runs a release without what was asked.

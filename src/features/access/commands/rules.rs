@@ -1,11 +1,13 @@
 //! `grapevine access`: what clients may do with the zones.
 
-use super::credentials::{self, LongArgs, if_known, too_old, unknown};
+use super::credentials::{self, LongArgs, too_old, unknown};
 use super::revocation::revoke;
 use crate::access::{CredentialKind, RefusalReason, RefusedAttempts};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, ask, now_ms, print, print_json};
+use crate::client::if_known;
 use crate::features::access::credentials::{REFUSED, RefusedOn};
 use crate::features::access::handlers::{ADD_RULE, AddedRule, REMOVE_RULE, RULES};
+use crate::zone::ViewName;
 
 /// Manages access rules (ACLs) for dynamic updates, zone transfers and NOTIFY; the default is to deny
 #[derive(clap::Subcommand, Debug)]
@@ -36,6 +38,9 @@ pub(crate) struct RuleArgs {
     /// The rule, as separate arguments
     #[arg(required = true, value_name = "WORD")]
     rule: Vec<String>,
+    /// Let the client transfer or update this view, and not the base; the same as the last word view=VIEW
+    #[arg(long)]
+    view: Option<ViewName>,
     #[command(flatten)]
     control: ControlArgs,
 }
@@ -56,10 +61,16 @@ pub(crate) struct AccessRefusedArgs {
     json: JsonArgs,
 }
 
+impl RuleArgs {
+    fn text(&self) -> String {
+        self.rule.join(" ") + &self.view.as_ref().map(|view| format!(" view={view}")).unwrap_or_default()
+    }
+}
+
 pub(crate) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
     match command {
         AccessCommand::Add(args) => {
-            let AddedRule { rule, missing } = args.control.ask(ADD_RULE.with(&args.rule.join(" ")))?;
+            let AddedRule { rule, missing } = args.control.ask(ADD_RULE.with(&args.text()))?;
             print(&format!("added on all nodes: {rule}\n"))?;
             if !missing.is_empty() {
                 print(&format!("it has no effect yet: there is no {}\n", missing.join(", and no ")))?;
@@ -67,7 +78,7 @@ pub(crate) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
         }
         AccessCommand::Remove(args) => {
             let done = |rule, nodes: &str| format!("removed on {nodes}: {rule}");
-            return revoke(&args.control, REMOVE_RULE.with(&args.rule.join(" ")), done);
+            return revoke(&args.control, REMOVE_RULE.with(&args.text()), done);
         }
         AccessCommand::List(args) => list(args)?,
         AccessCommand::Refused(args) => refused(args)?,

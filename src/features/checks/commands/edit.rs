@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, ask};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, NameArg, OrExit, ask};
 use crate::client::ControlClient;
 use crate::features::checks::handlers::CHECK;
 use crate::features::checks::report::CheckReport;
@@ -11,7 +11,7 @@ use crate::features::settings::{CHANGE_SETTING, ChangeSetting};
 use crate::features::zones::records::EDIT_RECORDS;
 use crate::features::zones::{Edited, RecordsRequest, level, parse_timeout, person, print_edit};
 use crate::node::WaitFor;
-use crate::zone::{CheckRecord, Name};
+use crate::zone::CheckRecord;
 
 /// With a higher TTL, in seconds, caches delay a failover far longer than the probes do.
 const SLOW_TTL: u32 = 300;
@@ -25,8 +25,8 @@ Examples:
 /// The name, and the options of every change.
 #[derive(clap::Args, Debug)]
 pub(crate) struct CheckEditArgs {
-    /// The full name, such as www.corp.example
-    name: Name,
+    #[command(flatten)]
+    name: NameArg,
     /// Return when the edit is on disk on this node, on a majority of the live members, or on all
     #[arg(long, value_name = "WHERE", default_value = "local", value_parser = level())]
     wait: WaitFor,

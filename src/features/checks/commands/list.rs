@@ -1,6 +1,8 @@
 //! `grapevine check list` and `grapevine check show`.
 
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, now_ms, print, print_json, span};
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, now_ms, print, print_json, span,
+};
 use crate::features::checks::handlers::{CHECK, CHECKS};
 use crate::features::checks::report::{AddressHealth, CheckReport, CheckedAddress};
 use crate::zone::Name;
@@ -19,8 +21,8 @@ pub(crate) struct CheckListArgs {
 /// Shows the health check of a name, with the state of each address
 #[derive(clap::Args, Debug)]
 pub(crate) struct CheckShowArgs {
-    /// The full name, such as www.corp.example
-    name: Name,
+    #[command(flatten)]
+    name: NameArg,
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]

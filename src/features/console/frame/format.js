@@ -14,6 +14,9 @@ export const plural = (number, word, many) => `${count(number)}\u00a0${number ==
 /** A name without its final dot. @param {string} name */
 export const plain = name => (name === "." ? name : name.replace(/\.$/, ""));
 
+/** An absolute name without the view that qualifies it. @param {string} name */
+export const withoutView = name => name.replace(/(^|\.)@[\w-]+\.$/, ".");
+
 /** A name within a zone, as people write it there. @param {string} name @param {string} zone */
 export function within(name, zone) {
   if (name === zone) return "@";

@@ -11,13 +11,14 @@ use super::change_set;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::client::ControlClient;
 use crate::features::history::change_set::{CHANGE_TOGETHER, ChangeSet, DeclareOne, OneChange};
+use crate::features::views::known_views;
 use crate::features::zones::{
-    DECLARE_ZONE, DeclareRequest, Edited, ZoneFileArgs, exit_of, include, level, origin_by_name, outcome,
-    parse_timeout, person, read, render_changes, unsettled,
+    DECLARE_ZONE, DeclareRequest, Edited, ZoneFileArgs, exit_of, include, level, outcome, parse_timeout, person, read,
+    render_changes, unsettled,
 };
 use crate::master::{Level, ZoneFile, render};
 use crate::node::WaitFor;
-use crate::zone::Name;
+use crate::zone::{Name, ViewName};
 
 /// Deploys zone files declaratively
 ///
@@ -78,13 +79,17 @@ struct ApplyReport {
 }
 
 pub(crate) fn run(args: &ApplyArgs) -> Result<Exit, CommandFailure> {
-    let deployments = read_all(&args.files)?;
+    // Errors in the files are reported even if no node answers.
+    let views = args.control.client().and_then(|client| known_views(&client));
+    let mut deployments =
+        read_all(&args.files, &views.as_ref().ok().cloned().flatten().unwrap_or_else(|| args.files.apparent_views()))?;
+    deployments.sort_by_key(|deployment| deployment.origin.has_view());
     let is_deployed = |origin: &Name| deployments.iter().any(|deployment| deployment.origin == *origin);
     if let Some((origin, _)) = args.expect.iter().find(|(origin, _)| !is_deployed(origin)) {
         let message = format!("--expect is about {origin}, and none of the files is of that zone");
         return Err(CommandFailure::say(Exit::Usage, message));
     }
-    let client = args.control.client()?;
+    let client = views.and_then(|_| args.control.client())?;
     if args.together {
         return args.deploy_together(&client, deployments);
     }
@@ -212,11 +217,10 @@ fn expected(text: &str) -> anyhow::Result<(Name, u32)> {
 }
 
 /// Reads all files and the files that they include. If one has errors, the errors of all files are reported.
-fn read_all(files: &ZoneFileArgs) -> Result<Vec<Deployment>, CommandFailure> {
-    let (origin, paths) = files.expand()?;
+fn read_all(files: &ZoneFileArgs, views: &BTreeSet<ViewName>) -> Result<Vec<Deployment>, CommandFailure> {
     let (mut deployments, mut wrong, mut seen) = (Vec::new(), Vec::new(), BTreeSet::new());
-    for path in paths {
-        match read_file(&path, origin.as_ref()) {
+    for (path, origin) in files.expand(views)? {
+        match read_file(&path, origin) {
             Ok((origin, ..)) if !seen.insert(origin.clone()) => {
                 let message = format!("{} is a second file of zone {origin}", path.display());
                 return Err(CommandFailure::say(Exit::Usage, message));
@@ -234,7 +238,7 @@ fn read_all(files: &ZoneFileArgs) -> Result<Vec<Deployment>, CommandFailure> {
 /// The text of a zone's file, with its comments. A file that includes others, or that is not UTF-8, has a new text without
 /// them, and the second value says so.
 pub(crate) fn text_of(path: &Path, origin: &Name) -> anyhow::Result<(String, Option<&'static str>)> {
-    let (_, file, text) = read_file(path, Some(origin))?;
+    let (_, file, text) = read_file(path, Ok(origin.clone()))?;
     let why = match (file.texts().count(), String::from_utf8(text)) {
         (1, Ok(text)) => return Ok((text, None)),
         (1, Err(_)) => "it is not encoded as UTF-8",
@@ -248,9 +252,9 @@ fn whole_text(file: &ZoneFile) -> String {
 }
 
 /// A zone file without errors, with its zone and its bytes.
-fn read_file(path: &Path, origin: Option<&Name>) -> anyhow::Result<(Name, ZoneFile, Vec<u8>)> {
+pub(crate) fn read_file(path: &Path, origin: anyhow::Result<Name>) -> anyhow::Result<(Name, ZoneFile, Vec<u8>)> {
     let shown = path.display();
-    let origin = origin.map_or_else(|| origin_by_name(path), |origin| Ok(origin.clone()));
+
     let origin = origin.map_err(|reason| anyhow!("{shown}: {reason}"))?;
     let text = read(path).map_err(|error| anyhow!("{shown}: cannot read it: {error}"))?;
     let file = ZoneFile::parse(&path.to_string_lossy(), &text, &origin, &mut include);

@@ -3,11 +3,10 @@
 use std::fmt::Write;
 
 use super::log::{by, moment};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json};
 use crate::features::history::log::BLAME;
 use crate::features::history::reports::BlamedRecord;
 use crate::features::zones::in_zone;
-use crate::zone::Name;
 
 /// How many characters of an author's id are shown. They are enough to distinguish authors.
 const ACTOR_SHOWN: usize = 8;
@@ -15,8 +14,8 @@ const ACTOR_SHOWN: usize = 8;
 /// Shows for each record who added it, when, where, and in which serial
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneBlameArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// Only the records of this name, which may be relative to the zone
     name: Option<String>,
     #[command(flatten)]

@@ -1,14 +1,13 @@
 //! `grapevine zone diff`: shows the differences between two versions of a zone.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json};
 use crate::features::history::log::DIFF;
-use crate::zone::Name;
 
 /// Shows the differences between two versions of a zone, record by record
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneDiffArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// The serial of the first version
     #[arg(value_name = "SERIAL")]
     from: u32,

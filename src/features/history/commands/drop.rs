@@ -1,16 +1,15 @@
 //! `grapevine zone incarnation remove`: resolves a conflict between incarnations of a zone by dropping one that is not served.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json};
 use crate::features::history::conflicts::DROP_INCARNATION;
-use crate::zone::Name;
 
 /// Removes an incarnation that is not served from every node
 ///
 /// First copy the records that you want to keep: `grapevine zone show ORIGIN --incarnation ID` prints them.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneDropArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// The incarnation's id, or a unique prefix of it; `grapevine conflict list` lists them
     incarnation: String,
     #[command(flatten)]

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::time::{Duration, UNIX_EPOCH};
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json};
 use crate::client::{ClientError, ControlClient};
 use crate::features::history::log::ZONE_LOG;
 use crate::features::history::reports::{LogEntry, LogReport};
@@ -18,8 +18,8 @@ const PAGE: usize = 500;
 /// Lists the changes of a zone on this node, newest first
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneLogArgs {
-    /// The zone, which may be a deleted one
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// The number of entries to show
     #[arg(short, long, value_name = "N", default_value_t = 20)]
     number: usize,

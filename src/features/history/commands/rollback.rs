@@ -3,9 +3,8 @@
 use std::io::{self, Write};
 
 use super::diff::lines;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json};
 use crate::features::history::log::ROLL_BACK;
-use crate::zone::Name;
 
 /// Reverts a zone to the version with an earlier serial
 ///
@@ -13,8 +12,8 @@ use crate::zone::Name;
 /// command prints the changes, and asks for confirmation on a terminal.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneRollbackArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// The serial of the version to restore; `grapevine zone log` lists them
     serial: u32,
     /// Show the changes without making them

@@ -1,21 +1,20 @@
 //! `grapevine zone show`: prints a version of a zone as a master file.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json};
 use crate::features::history::log::SHOW;
-use crate::zone::Name;
 
 /// Prints a zone as a master file: the served version, an earlier one, or another incarnation
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneShowArgs {
-    /// The zone; earlier versions of a deleted one can be shown too
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// The version with this serial on this node; `grapevine zone log` lists them
     #[arg(long, value_name = "SERIAL")]
     at: Option<u32>,
     /// The id of an incarnation, served or not; `grapevine conflict list` lists them
     #[arg(long, value_name = "ID", conflicts_with = "at")]
     incarnation: Option<String>,
-    /// Include the DNSSEC signatures that the cluster generates (served version only)
+    /// Include the DNSSEC signatures that the cluster generates (served version only). With --view, print the whole zone as its clients get it
     #[arg(long, conflicts_with_all = ["at", "incarnation"])]
     signed: bool,
     #[command(flatten)]

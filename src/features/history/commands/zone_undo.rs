@@ -1,17 +1,16 @@
 //! `grapevine zone undo`: undoes one edit.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json};
 use crate::features::history::undo::zone_edit::UNDO;
 use crate::features::zones::{Edited, outcome, render_changes};
-use crate::zone::Name;
 
 /// Undoes one edit of a zone, and keeps later edits
 ///
 /// This is a new edit like any other. To restore a whole earlier version, use `grapevine zone rollback`.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneUndoArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// The serial that the edit produced; `grapevine zone log` lists them
     serial: u32,
     /// The node whose log has the serial; needed only if partitioned nodes used it for different edits

@@ -4,7 +4,8 @@ use std::net::{IpAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, print, wrap};
+use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print, wrap};
+use crate::client::if_known;
 use crate::features::history::commands::change_set;
 use crate::features::history::{ChangeSet, DeclareOne, OneChange, SHOW};
 use crate::features::local::LOCAL;
@@ -54,8 +55,9 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("cannot read {shown}: {error}")))?;
     let mut imported = imported(&args.file, &bytes).map_err(wrong)?;
     let existing = policy_zone(&args.control)?;
+    let client = args.control.client()?;
     // A node of an earlier release does not have this route.
-    let report = args.control.ask(LOCAL).ok().filter(|report| report.old_member.is_none());
+    let report = ask(async { if_known(client.send(LOCAL).await) })?.filter(|report| report.old_member.is_none());
     if report.is_none() && !imported.names.is_empty() {
         eprintln!(
             "warning: local names go into the policy zone `imported`; repeat the import once all members are upgraded"

@@ -235,6 +235,7 @@ mod tests {
 
     fn line(name: &str, from: &str, source: &str) -> QueryLine {
         QueryLine {
+            view: None,
             at_ms: 1_700_000_000_000,
             count: 1,
             client: "192.0.2.17".parse().ok(),

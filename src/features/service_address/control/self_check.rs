@@ -102,7 +102,8 @@ impl SelfChecks {
     /// A zone that every client may query.
     fn zone(&self) -> Option<Name> {
         let zones = self.zones.load();
-        let answers_all = |zone: &&Arc<Zone>| !zone.is_hidden() && !zones.state().is_restricted(zone);
+        let answers_all =
+            |zone: &&Arc<Zone>| !zone.is_hidden() && !zone.is_overlay() && !zones.state().is_restricted(zone);
         zones.iter().find(answers_all).map(|zone| zone.origin().clone())
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use super::files::{ZoneFileArgs, include, origin_by_name, read};
+use super::files::{ZoneFileArgs, include, read};
 use crate::cli::{CommandFailure, Exit, JsonArgs, print, print_json};
 use crate::master::{Diagnostic, Level, ZoneFile};
 use crate::text::plural;
@@ -34,8 +34,8 @@ struct Checked {
 }
 
 pub(crate) fn run(args: &ZoneCheckArgs) -> Result<Exit, CommandFailure> {
-    let (origin, files) = args.files.expand()?;
-    let checked: Vec<Checked> = files.iter().map(|path| check(path, origin.as_ref())).collect();
+    let files = args.files.expand(&args.files.apparent_views())?;
+    let checked: Vec<Checked> = files.into_iter().map(|(path, origin)| check(&path, origin)).collect();
     if args.json.json {
         print_json(&checked)?;
     } else {
@@ -44,17 +44,17 @@ pub(crate) fn run(args: &ZoneCheckArgs) -> Result<Exit, CommandFailure> {
     Ok(if checked.iter().all(|file| file.ok) { Exit::Ok } else { Exit::No })
 }
 
-fn check(path: &Path, origin: Option<&Name>) -> Checked {
+fn check(path: &Path, origin: anyhow::Result<Name>) -> Checked {
     let mut checked = Checked {
         path: path.to_owned(),
         ok: false,
-        origin: origin.cloned(),
+        origin: None,
         serial: None,
         records: None,
         unreadable: None,
         diagnostics: Vec::new(),
     };
-    let origin = match origin.map_or_else(|| origin_by_name(path), |origin| Ok(origin.clone())) {
+    let origin = match origin {
         Ok(origin) => origin,
         Err(reason) => return Checked { unreadable: Some(reason.to_string()), ..checked },
     };
@@ -68,7 +68,7 @@ fn check(path: &Path, origin: Option<&Name>) -> Checked {
             checked.ok = file.warnings().iter().all(|found| found.level != Level::Fault);
             if checked.ok {
                 checked.serial = Some(file.zone().soa().serial);
-                checked.records = Some(file.zone().record_count());
+                checked.records = Some(file.zone().written_count());
             }
             checked.diagnostics = file.warnings().to_vec();
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 
 use super::record::{exit_of, outcome, person, unsettled};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json};
 use crate::cluster::Status;
 use crate::features::status::STATUS;
 use crate::features::zones::declare::{DECLARE_ZONE, DeclareRequest};
@@ -28,8 +28,8 @@ const TIMERS: &str = "86400 7200 3600000 3600";
 /// into the zone directory of any node, or use `grapevine apply`.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneCreateArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// A name server of the zone; a single label is relative to the zone [default: ns1]
     #[arg(long = "ns", value_name = "NAME")]
     servers: Vec<String>,
@@ -43,7 +43,7 @@ pub(crate) struct ZoneCreateArgs {
 }
 
 pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
-    let (client, origin) = (args.control.client()?, &args.origin);
+    let (client, zone, origin) = (args.control.client()?, &*args.origin, &args.origin.without_view());
     if let Some(zones) = network_meant(origin).map(zones_of) {
         let message = format!("{} is a network; {zones}", origin.to_string().trim_end_matches('.'));
         return Err(CommandFailure::say(Exit::Usage, message));
@@ -51,8 +51,13 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
     if let Some(name) = name_meant(&origin.to_string()) {
         return Err(CommandFailure::say(Exit::Usage, format!("{origin} is not a zone name; write {name}")));
     }
-    if ask(client.send(ZONES))?.iter().any(|zone| zone.origin == *origin) {
-        let message = format!("zone {origin} exists already; `grapevine zone show {origin}` prints it");
+    if let Some(known) = ask(client.send(ZONES))?.iter().map(|it| &it.origin).find(|it| [origin, zone].contains(it)) {
+        let message = match zone.view().filter(|_| known == origin) {
+            Some(view) => format!(
+                "zone {origin} exists for all clients; `grapevine record add {origin} --view {view}` overrides records"
+            ),
+            None => format!("zone {zone} exists already; `grapevine zone show {zone}` prints it"),
+        };
         return Err(CommandFailure::say(Exit::Refused, message));
     }
     // A name server in the zone needs an address. Without any given, it is the node that creates the zone.
@@ -66,7 +71,7 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
         timeout: Some(format!("{}s", WAIT.as_secs())),
         ..DeclareRequest::default()
     };
-    let created = ask(client.send(DECLARE_ZONE.with(&request).of(origin).longer_by(WAIT)))?;
+    let created = ask(client.send(DECLARE_ZONE.with(&request).of(zone).longer_by(WAIT)))?;
     if args.json.json {
         print_json(&created)?;
         return Ok(exit_of(&created));
@@ -80,19 +85,19 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
     for server in servers.iter().filter(|server| server.is_at_or_below(origin)) {
         match address {
             Some(address) => print(&format!(
-                "its name server is {server} at {address}; for another address: `grapevine record set {origin} \
+                "its name server is {server} at {address}; for another address: `grapevine record set {zone} \
                  {server} {} ADDRESS`\n",
                 if address.is_ipv4() { "A" } else { "AAAA" }
             ))?,
             None => print(&format!(
-                "its name server has no address yet: `grapevine record add {origin} {server} A ADDRESS`\n"
+                "its name server has no address yet: `grapevine record add {zone} {server} A ADDRESS`\n"
             ))?,
         }
     }
     if let Some(label) = origin.labels().find(|label| label.is_ascii() && !is_usual(label)) {
         let label = String::from_utf8_lossy(label);
         eprintln!(
-            "warning: {label:?} is not a usual part of a domain name; to undo this: `grapevine zone remove '{origin}'`"
+            "warning: {label:?} is not a usual part of a domain name; to undo this: `grapevine zone remove '{zone}'`"
         );
     }
     Ok(Exit::Ok)

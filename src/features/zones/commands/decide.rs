@@ -1,17 +1,16 @@
 //! `grapevine zone approve` and `grapevine zone reject`: decide about a held file, on this node or another.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json};
 use crate::client::{ClientError, WOULD_DELETE};
 use crate::cluster::DecisionReport;
 use crate::features::zones::decide::decision_request;
 use crate::working_copy::Decision;
-use crate::zone::Name;
 
 /// A zone with a held file; `grapevine status` lists them
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneDecideArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// The node that has the file, if several nodes hold one [default: this node, or the only one]
     #[arg(long, value_name = "NAME")]
     node: Option<String>,

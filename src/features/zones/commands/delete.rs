@@ -1,9 +1,8 @@
 //! `grapevine zone remove`: deletes a zone on every node.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json, wrap};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, wrap};
 use crate::cluster::{Deleted, ZoneReport};
 use crate::features::zones::handlers::{DELETE_ZONE, ZONE};
-use crate::zone::Name;
 
 /// Removes a zone from every node
 ///
@@ -11,8 +10,8 @@ use crate::zone::Name;
 /// command does. On a terminal it asks for confirmation.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneDeleteArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     #[command(flatten)]
     confirm: ConfirmArgs,
     #[command(flatten)]

@@ -1,14 +1,15 @@
 //! Zone files on the command line.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{anyhow, bail};
 
 use crate::cli::{CommandFailure, Exit};
-use crate::files::{MAX_FILE_BYTES, list, origin_of, read_text, stated_origin};
+use crate::files::{MAX_FILE_BYTES, has_soa, list, origin_of, read_text, stated_origin, view_of_directory};
 use crate::named_file;
-use crate::zone::Name;
+use crate::zone::{Name, ViewName};
 
 /// The zone files.
 #[derive(clap::Args, Debug)]
@@ -20,11 +21,17 @@ pub(crate) struct ZoneFileArgs {
     /// The zone's origin [default: from the file's name, <origin>.zone]
     #[arg(long, value_name = "NAME")]
     origin: Option<Name>,
+    /// The view that the files belong to [default: the view that their directory is named after]
+    #[arg(long)]
+    view: Option<ViewName>,
 }
 
 impl ZoneFileArgs {
-    /// The origin, if one is given, and the files.
-    pub(crate) fn expand(&self) -> Result<(Option<Name>, Vec<PathBuf>), CommandFailure> {
+    /// The files, each with its origin or the reason why it has none. `views` are those whose directories have overlays.
+    pub(crate) fn expand(
+        &self,
+        views: &BTreeSet<ViewName>,
+    ) -> Result<Vec<(PathBuf, anyhow::Result<Name>)>, CommandFailure> {
         let (origin, paths) = origin_first(&self.files).unwrap_or((self.origin.clone(), &self.files));
         if origin.is_some() && self.origin.as_ref().is_some_and(|stated| origin.as_ref() != Some(stated)) {
             return Err(CommandFailure::say(
@@ -32,14 +39,33 @@ impl ZoneFileArgs {
                 "two origins are given: one before the file and one with --origin",
             ));
         }
-        let files = expand(paths)?;
+        let files = expand(paths, views)?;
         if origin.is_some() && files.len() > 1 {
             return Err(CommandFailure::say(
                 Exit::Usage,
                 "--origin is for one file; the names of several give their origins",
             ));
         }
-        Ok((origin, files))
+        let origin_of = |path: &Path| -> anyhow::Result<Name> {
+            let origin = origin.clone().map_or_else(|| origin_by_name(path), Ok)?;
+            let of_directory = directory_of(path).and_then(|directory| view_of_directory(&directory, views));
+            let view = origin.view().or(self.view.clone()).or(of_directory);
+            Ok(origin.without_view().in_view(view.as_ref())?)
+        };
+        Ok(files.iter().map(|path| (path.clone(), origin_of(path))).collect())
+    }
+
+    /// The views as far as the files alone show them: subdirectories with a file without an SOA record, named like one above.
+    pub(crate) fn apparent_views(&self) -> BTreeSet<ViewName> {
+        let children =
+            |directory: &Path| fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
+        let is_overlay = |file: &PathBuf| {
+            let base = directory_of(file).zip(file.file_name()).map(|(directory, name)| directory.with_file_name(name));
+            base.is_some_and(|base| base.is_file() && has_soa(&base)) && !has_soa(file)
+        };
+        let near = self.files.iter().flat_map(|path| children(path).chain([path.clone()]));
+        let overlays = near.flat_map(|path| children(&path).chain([path])).filter(is_overlay);
+        overlays.filter_map(|file| directory_of(&file)?.file_name()?.to_str()?.parse().ok()).collect()
     }
 }
 
@@ -58,6 +84,10 @@ fn origin_first(paths: &[PathBuf]) -> Option<(Option<Name>, &[PathBuf])> {
     Some((Some(origin), std::slice::from_ref(&paths[1])))
 }
 
+fn directory_of(file: &Path) -> Option<PathBuf> {
+    Some(std::path::absolute(file).ok().filter(|_| !is_stdin(file))?.parent()?.to_owned())
+}
+
 fn is_stdin(path: &Path) -> bool {
     path.as_os_str() == "-"
 }
@@ -68,14 +98,14 @@ pub(crate) fn read(path: &Path) -> io::Result<Vec<u8>> {
 }
 
 /// Replaces each directory by its zone files.
-fn expand(paths: &[PathBuf]) -> Result<Vec<PathBuf>, CommandFailure> {
+fn expand(paths: &[PathBuf], views: &BTreeSet<ViewName>) -> Result<Vec<PathBuf>, CommandFailure> {
     let mut files = Vec::new();
     for path in paths {
         if !path.is_dir() {
             files.push(path.clone());
             continue;
         }
-        let listing = list(path).map_err(|error| {
+        let listing = list(path, views).map_err(|error| {
             CommandFailure::say(Exit::No, format_args!("cannot read the directory {}: {error}", path.display()))
         })?;
         for (path, why) in &listing.ignored {

@@ -8,7 +8,7 @@ use anyhow::Context;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::wait::parse_timeout;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, ZoneArg, print, print_json};
 use crate::features::history::BLAME;
 use crate::features::status::save_is_held;
 use crate::features::zones::records::{EDIT_RECORDS, Edited, RecordVerb, RecordsRequest};
@@ -44,8 +44,8 @@ pub(crate) enum RecordCommand {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct RecordListArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// Only the records of this name, which may be relative to the zone
     name: Option<String>,
     #[command(flatten)]
@@ -56,8 +56,8 @@ pub(crate) struct RecordListArgs {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct RecordArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// NAME [TTL] TYPE DATA, as one argument or several; names are relative to the zone. `remove` needs only NAME, and
     /// the lines of `batch` begin with a verb. `-` reads lines from standard input
     #[arg(value_name = "RECORD")]
@@ -161,6 +161,7 @@ fn list(args: &RecordListArgs) -> Result<Exit, CommandFailure> {
 /// A name that a person wrote, relative to the zone or whole.
 pub(crate) fn in_zone(text: &str, zone: &Name) -> Result<Name, CommandFailure> {
     let whole = Name::parse(text.as_bytes(), Some(&Name::root())).or_exit(Exit::Usage)?;
+    let whole = if whole.has_view() { whole } else { whole.in_view(zone.view().as_ref()).or_exit(Exit::Usage)? };
     if whole.is_at_or_below(zone) && text != "@" {
         return Ok(whole);
     }

@@ -5,10 +5,9 @@ use std::time::Duration;
 use anyhow::{anyhow, ensure};
 
 use super::list::same_on;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json};
 use crate::features::status::save_is_held;
 use crate::features::zones::wait::{Condition, MAX_WAIT};
-use crate::zone::Name;
 
 /// Waits until a zone meets all given conditions at once
 ///
@@ -18,8 +17,8 @@ use crate::zone::Name;
 #[derive(clap::Args, Debug)]
 #[command(group = clap::ArgGroup::new("condition").required(true).multiple(true).args(["converged", "serial", "live"]))]
 pub(crate) struct ZoneWaitArgs {
-    /// The zone
-    origin: Name,
+    #[command(flatten)]
+    origin: ZoneArg,
     /// Until every live member serves the same version
     #[arg(long)]
     converged: bool,

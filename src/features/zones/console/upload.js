@@ -13,7 +13,10 @@ export function originOf(name, content) {
   const lines = content.split("\n").map(line => line.replace(/;.*/, ""));
   const stated = lines.map(line => /^\s*\$ORIGIN\s+(\S+)/i.exec(line)?.[1]).find(Boolean);
   const owner = lines.map(line => /^(\S+\.)\s+(?:\d+\S*\s+)?(?:IN\s+)?(?:\d+\S*\s+)?SOA\s/i.exec(line)?.[1]).find(Boolean);
-  return stated ?? owner ?? name.replace(/^db\./, "").replace(/\.(zone|db|txt|hosts?)$/i, "");
+  // The records of a view must not be offered to the base zone.
+  const ofView = /^(.*@[\w-]+)( ?\(\d+\))?\.zone$/.exec(name)?.[1];
+  const view = /^; The records of the view ([\w-]+)\./m.exec(content)?.[1];
+  return ofView ?? (view && stated && `${stated}@${view}`) ?? stated ?? owner ?? name.replace(/^db\./, "").replace(/\.(zone|db|txt|hosts?)$/i, "");
 }
 
 /** The zones in a configuration of BIND, by the names of their files. @param {string} config */
@@ -32,6 +35,7 @@ function zonesIn(config) {
 export async function offerFiles(files) {
   const texts = await Promise.all(files.map(async file => ({ name: file.name, content: await file.text() })));
   const configs = texts.filter(({ content }) => /^\s*zone\s+"?[^\s"{]+"?[^{;]*\{/m.test(content));
+  if (configs.some(({ content }) => (content.match(/^\s*view\s/gm) ?? []).length > 1)) return refuse("This configuration has views. Import it with `grapevine zone import`.");
   const known = new Map(configs.flatMap(({ content }) => [...zonesIn(content)]));
   const zones = texts.filter(it => !configs.includes(it));
   if (configs.length && !zones.length) return refuse(words.dropZonesToo([...known.keys()].join(", ")));

@@ -3,7 +3,7 @@
 import { Refused, get, live, now, onChange, post, query } from "./api.js";
 import { bold, make, prose, renew } from "./dom.js";
 import { difference } from "./diary.js";
-import { ago, path, plain, within } from "./format.js";
+import { ago, path, plain, within, withoutView } from "./format.js";
 import { act, ask, close, confirm, refuse } from "./login.js";
 import { hide, save, say } from "./tray.js";
 import { offerFiles } from "./upload.js";
@@ -20,7 +20,7 @@ const keyOf = (/** @type {Row} */ row) => `${row.name} ${row.rtype} ${row.data}`
 
 /** The data as people write it in the zone. @param {Row} row @param {string} zone */
 const shortData = (row, zone) =>
-  NAMED.has(row.rtype) ? row.data.split(" ").map((word, index, all) => (index === all.length - 1 ? within(word, zone) : word)).join(" ") : row.data;
+  NAMED.has(row.rtype) ? row.data.split(" ").map((word, index, all) => (index === all.length - 1 ? within(word, withoutView(zone)) : word)).join(" ") : row.data;
 
 /** A record in a line, with the whole name: the zone of the edit would otherwise be added to it. @param {Row} row */
 const lineOf = row => `${row.name} ${row.rtype} ${row.data}`;
@@ -284,7 +284,7 @@ export function open(main, place) {
         make("div", { class: "actions" }, make("a", { href: `#changes?text=${encodeURIComponent(plain(origin))}` }, words.history), make("button", { type: "button", onclick: download }, words.download),
           make("button", { type: "button", onclick: editText }, words.asText),
           zone?.mirrored || zone?.signed ? make("button", { type: "button", onclick: adopt }, words.takeOver)
-            : zone?.has_signatures ? make("button", { type: "button", onclick: unsign }, words.unsign) : make("button", { type: "button", onclick: sign }, words.sign),
+            : zone?.has_signatures ? make("button", { type: "button", onclick: unsign }, words.unsign) : origin === withoutView(origin) && make("button", { type: "button", onclick: sign }, words.sign),
           make("button", { type: "button", class: "bad", onclick: remove }, words.deleteZone))),
       make("p", { class: "lead" }, zone && (zone.same_on >= zone.live ? words.sameEverywhere(zone.live) : words.sameOn(zone.same_on, zone.live)), " ",
         zone?.last && words.changedIt(bold(zone.last.who.replace(/^token /, "") || words.theNodes), ago(zone.last.at_ms, now()))),

@@ -74,6 +74,7 @@ pub(super) async fn open(
     let (kind, metrics) = (DirectoryKind::Edited, Arc::<Metrics>::default());
     let include = &[];
     let mut files = ZoneFiles::open(DirectoryOptions {
+        cluster: Arc::default(),
         secrets: Default::default(),
         zones,
         kind,

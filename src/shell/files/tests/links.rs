@@ -147,7 +147,14 @@ async fn a_link_that_was_replaced_during_a_scan_is_looked_at_again() {
     fs::write(&main, EXAMPLE).expect("a file");
     symlink(&main, &own).expect("a link");
     let (files, long_names, known) = (HashMap::new(), Vec::new(), BTreeSet::new());
-    let wanted = ZonesWanted { named: zones.clone(), files, long_names, zones: known, listed: Default::default() };
+    let wanted = ZonesWanted {
+        views: Default::default(),
+        named: zones.clone(),
+        files,
+        long_names,
+        zones: known,
+        listed: Default::default(),
+    };
     let late = Survey::new(zones.clone(), Duration::ZERO, Vec::new(), Some(wanted), None);
     fs::remove_file(&own).expect("a link");
     fs::write(&own, EXAMPLE).expect("a file");

@@ -1,0 +1,244 @@
+//! Converts BIND's views. There the first view that matches a client applies, and here the one with the narrowest network.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
+
+use ipnet::IpNet;
+
+use super::clients::{Acls, MAX_DEPTH, network};
+use super::left_out::{LeftOut, LeftOutReason};
+use super::server::{BindServer, Choice, is_internet};
+use super::syntax::{Place, Statement, last};
+use super::zones::{BindZone, ZoneSource};
+use crate::access::{AccessRule, ClientAction};
+use crate::view::{View, Views};
+use crate::zone::{Name, ViewName};
+
+const ANY: &[&str] = &["0.0.0.0/0", "::/0"];
+
+/// One view of the configuration.
+struct BindView {
+    name: ViewName,
+    place: Place,
+    clients: MatchClients,
+    server: BindServer,
+}
+
+/// A `match-clients` list without nesting.
+#[derive(Default)]
+struct MatchClients {
+    /// Each network with its position, and whether it is included. The first one that contains a client counts.
+    networks: BTreeMap<IpNet, (usize, bool)>,
+    /// Each key with whether it is included.
+    keys: BTreeMap<Name, bool>,
+}
+
+/// Reads a configuration with all its views. The first view that matches any client becomes the base. The zones of the others have
+/// qualified origins, unless they share their source with the base.
+pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>), Choice> {
+    let names = match BindServer::read(statements, None) {
+        Err(Choice::Needed(names)) => names,
+        single => return Ok((single?, Vec::new())),
+    };
+    let views = statements.iter().filter(|statement| is_internet(statement, "view"));
+    let views = views.map(|view| BindView::read(statements, view)).collect::<Result<Vec<_>, _>>()?;
+    let for_all =
+        views.iter().filter(|view| view.clients.include(IpNet::default()) && view.clients.networks.len() == ANY.len());
+    if BTreeSet::from_iter(views.iter().map(|view| &view.name)).len() < views.len()
+        || for_all.filter(|view| view.clients.keys.is_empty()).count() > 1
+    {
+        return Err(Choice::Needed(names));
+    }
+    let first_for = |network: IpNet| views.iter().find(|view| view.clients.include(network));
+    let base = first_for(IpNet::default());
+    let mut converted: BTreeMap<ViewName, Vec<IpNet>> =
+        views.iter().map(|view| (view.name.clone(), Vec::new())).collect();
+    let name =
+        |view: Option<&BindView>| view.map_or_else(|| "unmatched".parse().expect("a valid name"), |it| it.name.clone());
+    for network in BTreeSet::from_iter(views.iter().flat_map(|view| view.clients.networks.keys())) {
+        // A network that is excluded from a wider one needs a view, even if that has no records.
+        if name(first_for(*network)) != name(network.supernet().map_or(base, first_for)) {
+            converted.entry(name(first_for(*network))).or_default().push(*network);
+        }
+    }
+    converted.retain(|view, networks| *view != name(base) || !networks.is_empty());
+    let converted = Vec::from_iter(converted.into_iter().map(|(name, networks)| View { name, networks }));
+    let (zones, rules, left_out) = Default::default();
+    let mut server = BindServer { zones, rules, left_out, ..BindServer::read(statements, Some(&names[0]))? };
+    for view in &views {
+        view.add_zones(base, &mut server);
+        view.add_rules(base, &views, &converted, &mut server);
+    }
+    server.zones.sort_by_key(|zone| zone.origin.has_view());
+    Ok((server, converted))
+}
+
+impl BindView {
+    fn read(statements: &[Statement], view: &Statement) -> Result<BindView, Choice> {
+        let (written, mut clients) = (view.word(1).unwrap_or_default(), MatchClients::default());
+        let unsupported = |what: String| Choice::Unsupported { view: written.to_owned(), what };
+        let lists = statements.iter().chain(view.block()).filter(|statement| statement.name() == "acl");
+        let acls: Acls<'_> = lists.filter_map(|list| Some((list.word(1)?, list.block()))).collect();
+        let restricts = |it: &&Statement| match it.name() {
+            "match-destinations" => it.block().first().is_none_or(|first| first.name() != "any"),
+            "match-recursive-only" => matches!(it.word(1), Some("yes" | "true" | "1")),
+            _ => false,
+        };
+        if let Some(other) = view.block().iter().find(restricts) {
+            return Err(unsupported(other.name().to_owned()));
+        }
+        match last(view.block(), &["match-clients"]) {
+            Some(list) => {
+                clients.add_list(list.block(), &acls, 0).map_err(|it| unsupported(format!("{it} in match-clients")))?
+            }
+            None => clients.add(ANY, true),
+        }
+        let name = written.replace(['.', ' '], "-").parse().map_err(|_| unsupported("an unusual name".to_owned()))?;
+        let mut server = BindServer::read_zone_by_zone(statements, Some(written))?;
+        server
+            .left_out
+            .retain(|it| !matches!(it.reason, LeftOutReason::OtherView(_)) && !it.what.starts_with("match-"));
+        Ok(BindView { name, place: view.place.clone(), clients, server })
+    }
+
+    fn source_of(&self, origin: &Name) -> Option<&ZoneSource> {
+        self.server.zones.iter().find(|zone| zone.origin == *origin).map(|zone| &zone.source)
+    }
+
+    fn leave_out(&self, what: String, reason: LeftOutReason, server: &mut BindServer) {
+        server.left_out.push(LeftOut {
+            place: self.place.clone(),
+            what: format!("{what} in the view {}", self.name),
+            zones: Vec::new(),
+            reason,
+        });
+    }
+
+    fn add_zones(&self, base: Option<&BindView>, server: &mut BindServer) {
+        server
+            .left_out
+            .extend(Vec::from_iter(self.server.left_out.iter().filter(|it| !server.left_out.contains(it)).cloned()));
+        if base.is_some_and(|base| base.name == self.name) {
+            return server.zones.extend(self.server.zones.iter().cloned());
+        }
+        for zone in &self.server.zones {
+            match (
+                &zone.source,
+                base.and_then(|base| base.source_of(&zone.origin)),
+                zone.origin.in_view(Some(&self.name)),
+            ) {
+                (own, Some(shared), _) if own == shared => {}
+                (ZoneSource::Nothing(_), ..) => server.zones.push(zone.clone()),
+                (ZoneSource::File(_), None | Some(ZoneSource::File(_) | ZoneSource::Nothing(_)), Ok(origin)) => {
+                    server.zones.push(BindZone { origin, ..zone.clone() })
+                }
+                _ => self.leave_out(format!("the zone {}", zone.origin), LeftOutReason::SecondaryInView, server),
+            }
+        }
+        let served =
+            base.iter().flat_map(|base| &base.server.zones).filter(|it| !matches!(it.source, ZoneSource::Nothing(_)));
+        for zone in served.filter(|zone| matches!(self.source_of(&zone.origin), None | Some(ZoneSource::Nothing(_)))) {
+            self.leave_out(format!("the absence of {}", zone.origin), LeftOutReason::InheritedZone, server);
+        }
+    }
+
+    /// Adds the view's access rules, for those of their clients that BIND sends to this view.
+    fn add_rules(&self, base: Option<&BindView>, all: &[BindView], converted: &[View], server: &mut BindServer) {
+        let (is_base, index) = (base.is_some_and(|base| base.name == self.name), Views::new(converted));
+        let networks = || converted.iter().flat_map(|view| &view.networks).copied();
+        let is_own = |network: &IpNet| index.of_network(*network).is_some_and(|view| index.names()[view] == self.name);
+        for rule in &self.server.rules {
+            let is_shared =
+                rule.zone().is_some_and(|zone| base.and_then(|base| base.source_of(zone)) == self.source_of(zone));
+            let view = (!is_base && (!is_shared || rule.action() == ClientAction::Transfer)).then_some(&self.name);
+            let of_key = rule.key().and_then(|key| all.iter().find(|view| view.clients.keys.get(key) == Some(&true)));
+            let clients = match (rule.network(), of_key) {
+                (None, Some(selected)) if selected.name != self.name => continue,
+                (None, None)
+                    if view.is_some() && all.iter().filter(|it| it.server.rules.contains(rule)).count() > 1 =>
+                {
+                    None
+                }
+                (Some(allowed), _) if !is_base => {
+                    let own =
+                        Vec::from_iter(networks().filter(|it| allowed.contains(it)).chain([allowed]).filter(is_own));
+                    let has_holes = networks().any(|other| !is_own(&other) && own.iter().any(|it| it.contains(&other)));
+                    (!has_holes).then(|| Vec::from_iter(own.into_iter().map(Some)))
+                }
+                _ => Some(vec![None]),
+            };
+            let Some(clients) = clients else {
+                self.leave_out(format!("the rule `{rule}`"), LeftOutReason::RuleInView, server);
+                continue;
+            };
+            let rules = clients.into_iter().filter_map(|network| rule.for_view(network, view));
+            server.rules.extend(Vec::<AccessRule>::from_iter(rules.filter(|rule| !server.rules.contains(rule))));
+            server.rules.dedup();
+        }
+    }
+}
+
+impl MatchClients {
+    fn include(&self, network: IpNet) -> bool {
+        let matching = successors(Some(network), IpNet::supernet).filter_map(|it| self.networks.get(&it));
+        matching.min().is_some_and(|(_, is_included)| *is_included)
+    }
+
+    fn add(&mut self, networks: &[&str], is_included: bool) {
+        for network in networks.iter().filter_map(|text| network(text)) {
+            let position = self.networks.len();
+            self.networks.entry(network).or_insert((position, is_included));
+        }
+    }
+
+    /// The error is an element that cannot be converted.
+    fn add_list(&mut self, list: &[Statement], acls: &Acls<'_>, depth: usize) -> Result<(), String> {
+        for element in list {
+            let is_included = !element.name().starts_with('!');
+            let words = Vec::from_iter(
+                element.words().map(|word| word.trim_start_matches('!')).filter(|word| !word.is_empty()),
+            );
+            let nested = if element.has_block() {
+                Some(element.block())
+            } else {
+                words.first().and_then(|name| acls.get(name).copied())
+            };
+            match (&words[..], nested) {
+                (_, Some(list)) if depth < MAX_DEPTH => {
+                    let mut inner = MatchClients::default();
+                    inner.add_list(list, acls, depth + 1)?;
+                    self.add_nested(&inner, is_included);
+                }
+                (["none"], _) => self.add(ANY, false),
+                (["any"], _) => self.add(ANY, is_included),
+                (["localhost"], _) => self.add(&["127.0.0.1", "::1"], is_included),
+                (["key", name], _) => {
+                    self.keys.entry(name.parse().map_err(|_| words.join(" "))?).or_insert(is_included);
+                }
+                ([word], _) if network(word).is_some() => self.add(&[word], is_included),
+                _ => return Err(words.join(" ")),
+            }
+        }
+        Ok(())
+    }
+
+    /// A nested list matches only the clients that it includes. Those that it excludes go on to the next element.
+    fn add_nested(&mut self, inner: &MatchClients, is_included: bool) {
+        let mut open = Vec::from_iter(ANY.iter().filter_map(|text| network(text)));
+        while let Some(network) = open.pop() {
+            if inner
+                .networks
+                .range(network..)
+                .find(|(it, _)| **it != network)
+                .is_some_and(|(it, _)| network.contains(it))
+            {
+                open.extend(network.subnets(network.prefix_len() + 1).into_iter().flatten());
+            } else if inner.include(network) {
+                self.add(&[&network.to_string()], is_included);
+            }
+        }
+        for (key, _) in inner.keys.iter().filter(|(_, is_listed)| **is_listed) {
+            self.keys.entry(key.clone()).or_insert(is_included);
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! Edits of the overlays of views. An overlay is created for its first edit, if its view and its base zone permit it.
+
+use std::collections::BTreeSet;
+
+use crate::blocking::{is_generated, policy_zone};
+use crate::node::command::{Command, CommandError, Detail, Part};
+use crate::node::state::NodeState;
+use crate::replica::{EditOrigin, EditSource};
+use crate::view::{View, ViewRefusal};
+use crate::zone::{Change, Name, Record, RecordKey, Soa, Zone, catalog_name};
+
+impl NodeState {
+    /// Whether this is the origin of an overlay that does not exist yet.
+    pub(super) fn is_new_overlay(&self, origin: &Name) -> bool {
+        origin.has_view() && self.is_new(origin)
+    }
+
+    /// The commands that create the overlays which a command edits.
+    pub(super) fn overlay_creations(&self, command: &Command) -> Vec<Command> {
+        let edited: BTreeSet<Name> = match command {
+            Command::Direct(direct)
+                if !direct.dry_run && (!direct.edit.changes.is_empty() || direct.prerequisites.is_some()) =>
+            {
+                [command.zone()].into()
+            }
+            Command::Together(together) if !together.dry_run => {
+                together.parts.iter().filter(|part| matches!(part, Part::Records { .. })).map(Part::zone).collect()
+            }
+            _ => return Vec::new(),
+        };
+        let source = || EditSource { who: "view".to_owned(), ..EditSource::new(EditOrigin::System) };
+        let missing =
+            edited.into_iter().filter(|it| self.is_new_overlay(it) && self.refuses_overlay(it, true).is_none());
+        missing.map(|it| Command::Create { content: Box::new(Zone::empty_overlay(it)), source: source() }).collect()
+    }
+
+    /// Refuses an edit whose records could not be served. Records can always be removed.
+    pub(super) fn refuses_overlay_edit(&self, origin: &Name, changes: &[Change]) -> Option<CommandError> {
+        let adds = |change: &Change| matches!(change, Change::Add(_) | Change::AddDefault(_) | Change::Soa(_));
+        if !origin.has_view() || changes.is_empty() || !self.is_new(origin) && !changes.iter().any(adds) {
+            return None;
+        }
+        let soa = changes.iter().rev().find_map(|change| if let Change::Soa(soa) = change { Some(soa) } else { None });
+        let soa = self.replica.serving(origin).map(|zone| soa.unwrap_or(zone.snapshot().soa()));
+        self.refuses_overlay(origin, soa.is_none_or(Soa::is_inherited))
+    }
+
+    /// Refuses an overlay that could not be served. Other zones pass.
+    pub(super) fn refuses_overlay(&self, origin: &Name, needs_base: bool) -> Option<CommandError> {
+        let (view, base, mut tables) = (origin.view()?, origin.without_view(), self.tables.clone());
+        tables.advance(Some(self.replica.catalog_snapshot()));
+        let is_internal = base.has_view() || [catalog_name(), policy_zone()].contains(&base);
+        let refusal = match self.replica.serving(&base) {
+            _ if tables.get::<View>(view.as_str()).is_none() => ViewRefusal::NoSuchView(view),
+            zone if is_internal || zone.is_some_and(|zone| is_generated(zone.snapshot())) => {
+                ViewRefusal::InternalBase(base)
+            }
+            _ if self.replica.is_whole(&base) => ViewRefusal::WholeBase(base),
+            _ if needs_base && self.is_new(&base) => ViewRefusal::NoBase(base),
+            _ => return None,
+        };
+        Some(CommandError::Decision(refusal.into()))
+    }
+}
+
+/// The result of a dry run of an overlay's first edit.
+pub(super) fn first_edit(changes: &[Change]) -> Detail {
+    let added = changes.iter().cloned().filter_map(|change| match change {
+        Change::AddDefault(RecordKey { owner, rtype, rdata }) => {
+            Some(Change::Add(Record { owner, rtype, ttl: Soa::inherited().ttl, rdata }))
+        }
+        Change::Add(_) | Change::Soa(_) => Some(change),
+        _ => None,
+    });
+    Detail { changes: added.collect(), ..Detail::default() }
+}

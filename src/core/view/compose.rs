@@ -1,0 +1,107 @@
+//! Lays an overlay over its base zone, and finds the overlay between two full zones.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use crate::zone::{
+    ADDRESS_FAMILY, Name, NameEntry, Rdata, RecordType, Rrset, RrsetBuf, Soa, Zone, serial_gt, type_bitmap,
+};
+
+/// The unsigned zone of one view, with the derived zones that it is made of. It shares its memory with the base.
+#[derive(Debug)]
+pub(super) struct Composition {
+    pub(super) base: Option<Arc<Zone>>,
+    pub(super) overlay: Arc<Zone>,
+    pub(super) zone: Arc<Zone>,
+    /// The number of names that were copied since the zone was forked from the base. Each takes memory of its own.
+    copied: usize,
+}
+
+impl Composition {
+    /// Composes a zone. `earlier` is another version of it, which saves work and does not affect the result.
+    pub(super) fn new(
+        base: Option<&Arc<Zone>>,
+        overlay: &Arc<Zone>,
+        (soa, serial): (Soa, u64),
+        earlier: Option<&Composition>,
+    ) -> Composition {
+        let (origin, view) = (overlay.origin().without_view(), overlay.origin().view());
+        let (mut zone, names, copied) = match earlier.and_then(|it| Some((it, it.changed_names(base, overlay)?))) {
+            Some((earlier, names)) => {
+                let copied = earlier.copied + names.len().max(1);
+                (Zone::clone(&earlier.zone), names, copied)
+            }
+            None => {
+                let zone = base.map_or_else(|| Zone::new(origin, soa.clone(), serial), |base| base.fork());
+                (zone, overlay.iter().map(|entry| entry.name().without_view()).collect(), 0)
+            }
+        };
+        for name in names {
+            let own = name.in_view(view.as_ref()).ok().and_then(|name| overlay.get(name.as_wire()));
+            let inherited = inherited(base.and_then(|base| base.get(name.as_wire())), own);
+            zone.set(
+                &name,
+                own.into_iter().flat_map(NameEntry::overlay_rrsets).chain(inherited).map(RrsetBuf::from).collect(),
+            );
+        }
+        zone.set_soa(soa, serial);
+        zone.set_derived_from(Arc::clone(overlay.derived_from().unwrap_or(overlay)));
+        Composition { base: base.cloned(), overlay: Arc::clone(overlay), zone: Arc::new(zone), copied }
+    }
+
+    /// Whether the zone was forked from the present base, and not updated from an earlier version.
+    pub(super) fn is_fresh(&self) -> bool {
+        self.copied == 0
+    }
+
+    /// The names that differ in other versions of the parts. `None` once the copies would outnumber the overlay's names: a new
+    /// fork then costs no more than the updates did, and frees the copies.
+    fn changed_names(&self, base: Option<&Arc<Zone>>, overlay: &Zone) -> Option<HashSet<Name>> {
+        let name = |(old, new): (Option<NameEntry<'_>>, Option<NameEntry<'_>>)| Some(old.or(new)?.name());
+        let of_base = self.base.iter().zip(base).flat_map(|(old, new)| old.differing(new)).filter_map(name);
+        let of_overlay = self.overlay.differing(overlay).filter_map(name).map(|name| name.without_view());
+        let (mut all, budget) = (of_base.chain(of_overlay), overlay.name_count().checked_sub(self.copied)?);
+        let names = all.by_ref().take(budget).collect();
+        (all.next().is_none() && self.base.is_some() == base.is_some()).then_some(names)
+    }
+}
+
+/// The RRsets of a name in the base that remain beside the records of an overlay.
+pub(super) fn inherited<'z>(
+    base: Option<NameEntry<'z>>,
+    own: Option<NameEntry<'z>>,
+) -> impl Iterator<Item = Rrset<'z>> {
+    base.into_iter().flat_map(NameEntry::rrsets).filter(move |rrset| own.is_none_or(|own| !own.displaces(rrset.rtype)))
+}
+
+/// The records that a view needs so that its clients get `full`, with at least its serial. The names are not qualified yet.
+pub fn differences(base: &Zone, full: &Zone) -> Zone {
+    let (from, to) = (base.soa().serial, full.soa().serial);
+    let serial = if serial_gt(to, from) { to.wrapping_sub(from) } else { 1 };
+    let has_soa = serial > 1 || !base.soa().is_same_but_serial(full.soa());
+    let mut overlay =
+        Zone::new(base.origin().clone(), if has_soa { full.soa().clone() } else { Soa::inherited() }, serial.into());
+    for (old, new) in base.differing(full) {
+        let Some(name) = old.or(new).map(NameEntry::name) else { continue };
+        let differs = |rtype: RecordType| old.and_then(|it| it.get(rtype)) != new.and_then(|it| it.get(rtype));
+        let is_needed = |rrset: &Rrset<'_>| match rrset.rtype {
+            RecordType::NS if has_soa && name == *base.origin() => true,
+            rtype if ADDRESS_FAMILY.contains(&rtype) => ADDRESS_FAMILY.into_iter().any(differs),
+            rtype => differs(rtype),
+        };
+        let wanted = new.into_iter().flat_map(NameEntry::rrsets);
+        let mut rrsets: Vec<RrsetBuf> = wanted.clone().filter(is_needed).map(RrsetBuf::from).collect();
+        overlay.set(&name, rrsets.clone());
+        let surplus = Vec::from_iter(
+            inherited(old, overlay.get(name.as_wire()))
+                .map(|it| it.rtype)
+                .filter(|it| *it != RecordType::SOA && differs(*it)),
+        );
+        if !surplus.is_empty() {
+            let types = if wanted.count() == 0 { Vec::new() } else { type_bitmap(surplus) };
+            rrsets.push(RrsetBuf::new(RecordType::HIDE, overlay.soa().ttl, [&Rdata::new(types)]));
+            overlay.set(&name, rrsets);
+        }
+    }
+    overlay
+}

@@ -1,0 +1,20 @@
+//! Views (split horizon): sets of client networks with records of their own.
+//!
+//! `table` has the replicated rows, and `networks` finds a client's view. `compose` lays an overlay over its base zone, `served`
+//! keeps the results for all views, and `negative_ttl` limits how long a denial is cached. `update` adapts dynamic updates.
+
+mod compose;
+mod negative_ttl;
+mod networks;
+mod served;
+mod table;
+#[cfg(test)]
+mod tests;
+mod update;
+
+pub use compose::differences;
+pub use negative_ttl::negative_ttl_changes;
+pub use networks::Views;
+pub use served::{ViewZones, overlay_obstacle};
+pub use table::{View, ViewEdit, ViewRefusal};
+pub use update::overlay_prerequisites;

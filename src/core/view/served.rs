@@ -1,0 +1,132 @@
+//! Separates the overlays from the zones that DNS clients get, and keeps the composed and signed zones of all views.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+use super::compose::Composition;
+use super::networks::Views;
+use super::table::ViewRefusal;
+use crate::dnssec::{SignedVersion, Signer};
+use crate::replica::{Stub, deleted_zones, following_zones, without_overlays};
+use crate::zone::{Name, Soa, Zone, ZoneSet, catalog_name};
+
+/// The newest zones of all views.
+#[derive(Debug, Default)]
+pub struct ViewZones {
+    catalog: Option<CatalogFacts>,
+    /// By the origin of the overlay.
+    zones: HashMap<Name, ViewZone>,
+}
+
+#[derive(Debug)]
+struct ViewZone {
+    composition: Composition,
+    signed: Option<SignedVersion>,
+}
+
+/// The results of a scan of the catalog.
+#[derive(Debug)]
+struct CatalogFacts {
+    source: Arc<Zone>,
+    public: Arc<Zone>,
+    secondary: BTreeSet<Name>,
+    deleted: BTreeMap<Name, Stub>,
+    /// An empty overlay for each deleted one, so that the view's serial does not fall.
+    emptied: Vec<Arc<Zone>>,
+}
+
+/// Why an overlay is not served. `secondary` has the origins of the secondary zones.
+pub fn overlay_obstacle(
+    overlay: &Zone,
+    zones: &ZoneSet,
+    views: &Views,
+    secondary: &BTreeSet<Name>,
+) -> Option<ViewRefusal> {
+    let (view, origin) = (overlay.origin().view()?, overlay.origin().without_view());
+    match zones.get(&origin) {
+        _ if views.position(&view).is_none() => Some(ViewRefusal::NoSuchView(view)),
+        None if overlay.inherits_soa() => Some(ViewRefusal::NoBase(origin)),
+        Some(base) if base.is_signed() || secondary.contains(&origin) => Some(ViewRefusal::WholeBase(origin)),
+        _ => None,
+    }
+}
+
+impl ViewZones {
+    /// Signs the derived zones. Returns those for clients without a view, and those of each view in the order of `views`.
+    pub fn of(&mut self, derived: &Arc<ZoneSet>, views: &Views, signer: &Signer) -> (Arc<ZoneSet>, Vec<ZoneSet>) {
+        let signed = signer.signed_zones(derived);
+        let ViewZones { catalog, zones: mut earlier } = std::mem::take(self);
+        let source = derived.get(&catalog_name());
+        let catalog = catalog.filter(|known| source.is_some_and(|source| Arc::ptr_eq(&known.source, source)));
+        if views.names().is_empty() && !derived.iter().any(|zone| zone.is_overlay()) {
+            return (signed, Vec::new());
+        }
+        self.catalog = catalog.or_else(|| Some(CatalogFacts::new(source?, derived)));
+        let base = signed.iter().filter(|zone| !zone.is_overlay()).chain(self.catalog.iter().map(|it| &it.public));
+        let base = Arc::new(ZoneSet::new(base.cloned()));
+        let mut sets = Vec::from_iter(views.names().iter().map(|view| ZoneSet::of_view(view.clone(), &base)));
+        let Some(catalog) = &self.catalog else { return (base, sets) };
+        let emptied = catalog.emptied.iter().filter(|overlay| derived.get(overlay.origin()).is_none());
+        for overlay in derived.iter().chain(emptied) {
+            let Some(position) = overlay.origin().view().and_then(|view| views.position(&view)) else { continue };
+            if overlay_obstacle(overlay, derived, views, &catalog.secondary).is_some() {
+                continue;
+            }
+            let origin = overlay.origin().without_view();
+            let signed_base = signer.version(&origin);
+            let base = signed_base.as_ref().map(SignedVersion::plain).or(derived.get(&origin));
+            let serial =
+                catalog.serial_of(&origin, base) + catalog.serial_of(overlay.origin(), derived.get(overlay.origin()));
+            let zone = ViewZone::new((base, signed_base.as_ref()), overlay, serial, earlier.remove(overlay.origin()));
+            sets[position].insert(Arc::clone(zone.signed.as_ref().map_or(&zone.composition.zone, SignedVersion::zone)));
+            self.zones.insert(overlay.origin().clone(), zone);
+        }
+        (base, sets)
+    }
+}
+
+impl ViewZone {
+    fn new(
+        (base, signed_base): (Option<&Arc<Zone>>, Option<&SignedVersion>),
+        overlay: &Arc<Zone>,
+        serial: u64,
+        earlier: Option<ViewZone>,
+    ) -> ViewZone {
+        let is_current = |it: &ViewZone| {
+            Arc::ptr_eq(&it.composition.overlay, overlay)
+                && it.composition.base.as_ref().map(Arc::as_ptr) == base.map(Arc::as_ptr)
+                && it.composition.zone.serial() == serial
+                && it.signed.is_some() == signed_base.is_some()
+                && it.signed.iter().zip(signed_base).all(|(own, base)| own.has_signer_of(base))
+        };
+        let earlier = match earlier {
+            Some(earlier) if is_current(&earlier) => return earlier,
+            earlier => earlier,
+        };
+        let soa = match base.map(|base| base.soa()) {
+            Some(soa) if overlay.inherits_soa() => soa.clone(),
+            // The NSEC records that the view shares with the base have its negative TTL.
+            Some(soa) if signed_base.is_some() => Soa { ttl: soa.ttl, minimum: soa.minimum, ..overlay.soa().clone() },
+            _ => overlay.soa().clone(),
+        };
+        let composition = Composition::new(base, overlay, (soa, serial), earlier.as_ref().map(|it| &it.composition));
+        let earlier = earlier.and_then(|it| it.signed).filter(|_| !composition.is_fresh());
+        ViewZone { signed: signed_base.map(|base| base.variant(&composition.zone, earlier.as_ref())), composition }
+    }
+}
+
+impl CatalogFacts {
+    fn new(source: &Arc<Zone>, zones: &ZoneSet) -> CatalogFacts {
+        let deleted = deleted_zones(source);
+        let emptied =
+            deleted.keys().filter(|it| it.has_view()).map(|it| Arc::new(Zone::empty_overlay(it.clone()))).collect();
+        let public = Arc::new(without_overlays(source));
+        CatalogFacts { source: Arc::clone(source), public, secondary: following_zones(zones), deleted, emptied }
+    }
+
+    /// The contribution of a base zone or an overlay to a view's serial. It rises with each edit, deletion and creation.
+    fn serial_of(&self, origin: &Name, zone: Option<&Arc<Zone>>) -> u64 {
+        let deleted = self.deleted.get(origin).copied().unwrap_or_default();
+        zone.map_or(deleted.serial, |zone| zone.serial()) + deleted.generation
+    }
+}

@@ -1,0 +1,36 @@
+//! Registers views.
+
+use std::sync::Arc;
+
+use super::negative_ttl::NegativeTtlJob;
+use super::state::ViewsFeature;
+use super::{commands, handlers};
+use crate::admin::Needs::PolicyReader;
+use crate::admin::routes::{ApiRoute, on};
+use crate::cli::{CommandSpec, HelpGroup};
+use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
+use crate::config::Config;
+use crate::features::Feature;
+use crate::features::console::{ConsoleFile, console_file};
+
+impl Feature for ViewsFeature {
+    fn routes() -> Vec<ApiRoute> {
+        vec![on(handlers::LIST_VIEWS, PolicyReader, handlers::list)]
+    }
+
+    fn commands() -> Vec<CommandSpec> {
+        vec![CommandSpec::subcommands("view", commands::run).group(HelpGroup::Zones)]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![console_file!("views.js").view(90, "Views", None)]
+    }
+
+    fn start(self: Arc<Self>, _: &Config, parts: &mut Parts, tasks: &mut Tasks) {
+        tasks.spawn_job(NegativeTtlJob { cluster: parts.get(), signer: parts.get() });
+    }
+
+    fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
+        notices.restricted.extend(self.warnings(&status.node_status));
+    }
+}

@@ -1,0 +1,87 @@
+//! Warnings about views, for `status` and after edits.
+
+use std::collections::BTreeSet;
+
+use super::state::ViewsFeature;
+use crate::admin::Remedy;
+use crate::inquiry::VIEWS;
+use crate::master::doubts;
+use crate::node::NodeStatus;
+use crate::replica::following_zones;
+use crate::view::overlay_obstacle;
+use crate::zone::{ADDRESS_FAMILY, Change, Name, Record, RecordType, Zone, is_wire_occluded};
+
+/// The most warnings of one kind.
+const MAX_WARNINGS: usize = 10;
+
+impl ViewsFeature {
+    /// The views that do not apply as written.
+    pub(super) fn warnings(&self, status: &NodeStatus) -> Vec<String> {
+        let zones = self.cluster.zones.load();
+        let overlays = Vec::from_iter(zones.iter().filter(|zone| zone.is_overlay() && zone.written_count() > 0));
+        if overlays.is_empty() && zones.views().names().is_empty() {
+            return Vec::new();
+        }
+        let old = status
+            .member_lacking(VIEWS)
+            .filter(|name| status.members.iter().any(|it| it.name == *name && it.state.is_active()));
+        let old = old.map(|member| {
+            format!("{member} runs a release that ignores views and does not protect their records; upgrade it")
+        });
+        let conflicts = zones.views().conflicts().take(MAX_WARNINGS).map(|(network, [first, other])| {
+format!("{network} is in the views {first} and {other}, and {first} applies; run `grapevine view remove VIEW {network}` for one") });
+        let secondary = following_zones(&zones);
+        let unserved = BTreeSet::from_iter(overlays.into_iter().filter_map(|overlay| {
+            let (origin, reason) =
+                (overlay.origin(), overlay_obstacle(overlay, &zones, zones.views(), &secondary)?.with_remedy());
+            Some(format!(
+                "the records of {origin} are not served: {reason}; `grapevine zone remove {origin}` deletes them"
+            ))
+        }));
+        old.into_iter().chain(conflicts).chain(unserved.into_iter().take(MAX_WARNINGS)).collect()
+    }
+
+    /// A warning if the deletion of a base zone leaves overlays.
+    pub(crate) fn remaining_overlays(&self, origin: &Name) -> Option<String> {
+        let zones = self.cluster.zones.load();
+        let overlays = zones.views().names().iter().filter_map(|view| zones.get(&origin.in_view(Some(view)).ok()?));
+        let names =
+            Vec::from_iter(overlays.filter(|it| it.written_count() > 0).map(|it| it.origin().to_string())).join(", ");
+        (!names.is_empty())
+            .then(|| format!("the records of {names} are kept, and are served only if they include an SOA record"))
+    }
+
+    /// Likely mistakes in records that were added to an overlay, judged by the view's whole zone.
+    pub(crate) fn doubts(&self, overlay: &Zone, added: &[Record]) -> Vec<String> {
+        let Some(served) = self.served_zone(overlay.origin()).filter(|_| overlay.is_overlay()) else {
+            return Vec::new();
+        };
+        let (zones, mut found) = (self.cluster.zones.load(), BTreeSet::new());
+        let base = zones.get(served.origin());
+        for Record { owner, rtype, .. } in added {
+            let (name, own) = (owner.without_view(), overlay.get(owner.as_wire()));
+            let in_base = base.and_then(|base| base.get(name.as_wire()));
+            let is_address = ADDRESS_FAMILY.contains(rtype);
+            found.extend(match *rtype {
+RecordType::CHECK => own.and_then(|own| Some(own.check_flaws().first()?.to_string())),
+RecordType::HIDE if in_base.is_none() => Some(format!("the base zone has no records at {name} to hide")),
+_ if is_wire_occluded(&served, name.as_wire()) && !is_wire_occluded(overlay, owner.as_wire()) => Some(format!("{name} is below a delegation or a DNAME of the base zone, so it can only be glue")),
+_ if is_address && in_base.is_some_and(|it| it.check().is_some()) && own.is_none_or(|it| it.check().is_none()) => Some(format!("the health check of {name} covers only the base's addresses; `grapevine check add {owner}` checks these")),
+_ => None, });
+        }
+        let added = Vec::from_iter(added.iter().map(|it| Record { owner: it.owner.without_view(), ..it.clone() }));
+        found.into_iter().take(MAX_WARNINGS).chain(doubts(&served, &Vec::from_iter(&added))).collect()
+    }
+
+    /// A warning if a removal from an overlay had no effect because the records are in the base.
+    pub(crate) fn still_inherited(&self, origin: &Name, removals: &[Change]) -> Option<String> {
+        let served = self.served_zone(origin)?;
+        removals.iter().find_map(|change| {
+let (owner, overlay) = (change.owner()?, served.overlay()?);
+let (name, own) = (owner.without_view(), overlay.get(owner.as_wire()));
+let mut types = served.get(name.as_wire())?.rrsets().map(|rrset| rrset.rtype);
+types.find(|it| change.rtype().is_none_or(|rtype| rtype == *it) && own.is_none_or(|own| !own.displaces(*it)))?;
+let rtype = change.rtype().map(|rtype| format!(" {rtype}")).unwrap_or_default();
+Some(format!("the view inherits {name}{rtype} from the base; `grapevine record add {origin} '{name}' HIDE{rtype}` hides it")) })
+    }
+}

@@ -1,0 +1,94 @@
+//! The records of views in files, the history and dynamic updates.
+
+use std::fs;
+
+use super::clients::*;
+use crate::support::cluster::Cluster;
+use crate::support::harness::*;
+
+const WWW: &str = "www.example.test";
+
+#[test]
+fn files_and_commands_edit_a_view_and_its_serial_never_falls() {
+    let cluster = Cluster::start(2);
+    let [one, two] = &cluster.nodes[..] else { unreachable!() };
+    let read = |node: &Node| fs::read_to_string(node.file("inside/example.test")).unwrap_or_default();
+    fs::create_dir(one.file("x").with_file_name("inside")).expect("the directory is ours");
+    fs::write(one.file("inside/example.test"), "$TTL 60\nwww A 10.0.0.1 ; by hand\n").expect("the directory is ours");
+    command(one, ADD_INSIDE);
+    until("the other node's file", || read(two).contains("10.0.0.1"));
+    two.sed("inside/example.test", "s/10.0.0.1/10.0.0.2/");
+    until("the patched line", || read(one).contains("www A 10.0.0.2 ; by hand"));
+    let mut last = serial(two.dns, INSIDE);
+    for (edit, address) in [
+        ("record set example.test www A 10.0.0.3 --view inside", "10.0.0.3"),
+        ("undo --yes", "10.0.0.2"),
+        ("record add example.test new TXT x", "10.0.0.2"),
+        ("zone remove example.test --view inside", "192.0.2.80"),
+        ("undo --yes", "10.0.0.2"),
+        ("zone remove example.test\nundo --yes", "10.0.0.2"),
+        ("view remove inside\nundo --yes", "10.0.0.2"),
+        ("view remove inside\nview add inside 127.1.0.1", "192.0.2.80"),
+        ("record add example.test www HIDE --view inside", ""),
+    ] {
+        command(one, edit);
+        until(edit, || serial(two.dns, INSIDE) > last && serial(two.dns, INSIDE) == serial(one.dns, INSIDE));
+        expect(two.dns, INSIDE, WWW, address);
+        expect(two.dns, OUTSIDE, WWW, "192.0.2.80");
+        last = serial(two.dns, INSIDE);
+    }
+    let explained = command(one, "explain www.example.test --client 127.1.0.1");
+    assert!(explained.contains("view inside") && explained.contains("HIDE"), "{explained}");
+}
+
+#[test]
+fn records_that_could_not_be_served_are_refused_or_reported() {
+    let scene = Scene::new();
+    let (primary, node) = (scene.serving_node("primary"), scene.serving_node("one"));
+    command(&primary, "zone add far.test");
+    command(&node, &format!("{ADD_INSIDE}\nblock ads.example\nzone mirror far.test {}", primary.dns));
+    expect(node.dns, INSIDE, "far.test NS", "ns1.far.test.");
+    for (line, reason) in [
+        ("view add other 127.1.0.0/16", "belongs to the view inside"),
+        ("view add ../x 10.0.0.0/8", "not a view name"),
+        ("view remove inside 127.1.2.0/24", "does not list"),
+        ("record add example.test a TXT x --view none", "no view none"),
+        ("local add a.lan TXT x --view none", "no view none"),
+        ("record add none.test a TXT x --view inside", "no zone none.test"),
+        ("record add far.test a TXT x --view inside", "secondary"),
+        ("record add rpz a TXT x --view inside", "internal"),
+        ("record add example.test a HIDE", "outside a view"),
+        ("dnssec sign example.test.@inside", "belongs to a view"),
+    ] {
+        assert_refused(&node, line, reason);
+    }
+    assert!(command(&node, "record add example.test a TXT x --view inside --dry-run").contains("+ a."));
+    assert!(!command(&node, "zone list").contains('@'));
+    command(&node, "record add example.test www A 10.0.0.1 --view inside\nzone remove example.test");
+    expect(node.dns, INSIDE, WWW, "");
+    assert!(node.status()["overview"]["notices"].to_string().contains("example.test.@inside. are not served"));
+}
+
+#[test]
+fn an_update_changes_the_view_of_its_rule_and_sees_inherited_records() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    command(
+        &node,
+        &format!(
+            "{ADD_INSIDE}\naccess add {INSIDE} update all all TXT\naccess add {INSIDE} update all all A --view inside"
+        ),
+    );
+    let update = |lines: &str| {
+        let script = format!("server 127.0.0.1 {}\nlocal {INSIDE}\nzone {ORIGIN}\n{lines}\nsend\n", node.dns.port());
+        fs::write(scene.path("update"), script).expect("the directory is ours");
+        said(&run("nsupdate", &[text(&scene.path("update"))]))
+    };
+    assert!(update("prereq nxdomain www.example.test\nadd www.example.test 60 A 10.0.0.1").contains("YXDOMAIN"));
+    let replace = "prereq yxrrset www.example.test A 192.0.2.80\nadd www.example.test 60 A 10.0.0.2";
+    assert_eq!(update(replace) + &update("add www.example.test 60 TXT acme"), "");
+    assert!(update(replace).contains("NXRRSET"));
+    expect(node.dns, INSIDE, WWW, "10.0.0.2");
+    expect(node.dns, OUTSIDE, WWW, "192.0.2.80");
+    expect(node.dns, OUTSIDE, "www.example.test TXT", "\"acme\"");
+}
