@@ -108,11 +108,11 @@ impl RecordLimits {
 
     /// Whether these limits cover an owner.
     fn covers_name(&self, own: Option<&Name>, owner: &Name) -> bool {
-        let owner = &owner.without_view();
+        let (qualified, owner) = (owner, &owner.without_view());
         match &self.names {
             NameLimit::All => true,
-            NameLimit::Exactly(name) => owner == name,
-            NameLimit::Below(name) => owner != name && owner.is_at_or_below(name),
+            NameLimit::Exactly(name) => owner == name || qualified == name,
+            NameLimit::Below(name) => [owner, qualified].into_iter().any(|it| it != name && it.is_at_or_below(name)),
             NameLimit::Label { label, .. } => {
                 let wanted = label.as_ref().and_then(|label| label.labels().next());
                 wanted.zip(owner.labels().next()).is_some_and(|(wanted, first)| first.eq_ignore_ascii_case(wanted))

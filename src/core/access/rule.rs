@@ -195,6 +195,11 @@ impl AccessRule {
         })
     }
 
+    /// This rule for the holders of a key.
+    pub fn for_key(&self, key: &Name) -> AccessRule {
+        AccessRule { client: RuleClient::Key(key.clone()), ..self.clone() }
+    }
+
     /// This rule for all zones. `None` if it names records, which belong to one zone.
     pub fn for_all_zones(&self) -> Option<AccessRule> {
         (self.records == RecordLimits::ALL).then(|| AccessRule { zone: None, ..self.clone() })

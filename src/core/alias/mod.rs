@@ -6,4 +6,4 @@ mod target;
 
 pub use choice::TargetLook;
 pub use follower::{AliasFollower, AliasStep, stale_alias_observations};
-pub use target::{AliasEnd, alias_end};
+pub use target::{AliasEnd, alias_end, is_of_other_view};

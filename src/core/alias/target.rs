@@ -1,12 +1,15 @@
 //! Follows an alias through the cluster's own zones.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use super::TargetLook;
+use crate::checks::is_public;
 use crate::cluster_state::ClusterSnapshot;
+use crate::local::LocalSettings;
 use crate::observation::{MAX_HOPS, NameAddresses, OwnName, next_name};
-use crate::zone::{Alias, Name, Zone};
+use crate::zone::{Alias, Name, RecordType, ViewName, Zone};
 
 /// The end of an alias chain.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,6 +46,20 @@ pub fn alias_end(zones: &ClusterSnapshot, origin: &Name, alias: &Alias) -> Alias
         };
     }
     AliasEnd::Inside(TargetLook::Circular)
+}
+
+/// Whether only other views give a name this private address. An upstream that queries the cluster from inside such a view returns
+/// it, and an alias must not publish it.
+pub fn is_of_other_view(zones: &ClusterSnapshot, view: Option<&ViewName>, name: &Name, address: IpAddr) -> bool {
+    let (local, settings) = (zones.state().decisions().local(), LocalSettings::default());
+    let has_it = |view: Option<&ViewName>| {
+        let entry = match OwnName::follow(zones, view, name, |entry| entry.addresses().is_empty()) {
+            Some(OwnName::Found(_, entry)) => Some(entry),
+            _ => local.find(&settings, view, name.as_wire(), RecordType::A).records.map(|(_, entry)| entry),
+        };
+        entry.is_some_and(|entry| entry.addresses().contains(&address))
+    };
+    !is_public(address) && zones.views().names().iter().map(Some).any(has_it) && !has_it(view)
 }
 
 #[cfg(test)]

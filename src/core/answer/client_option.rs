@@ -25,6 +25,8 @@ pub(super) struct NamedClient {
     pub(super) subnet: Option<ClientSubnet>,
     /// Whether there is such an option, even one without an address.
     pub(super) has_subnet_option: bool,
+    /// The option to return, even one without an address.
+    pub(super) echo: Option<ClientSubnet>,
     pub(super) hardware: Option<HardwareAddress>,
 }
 
@@ -40,7 +42,9 @@ impl NamedClient {
     pub(super) fn read(&mut self, code: u16, data: &[u8]) {
         match code {
             OPTION_CLIENT_SUBNET => {
-                (self.subnet, self.has_subnet_option) = (ClientSubnet::parse(data).or(self.subnet), true)
+                (self.echo, self.has_subnet_option) = (ClientSubnet::parse(data).or(self.echo), true);
+                // A forwarder sends a prefix of 0 to withhold the client's address (RFC 7871 §7.1.2).
+                self.subnet = self.echo.filter(|subnet| subnet.prefix > 0);
             }
             OPTION_HARDWARE => self.hardware = HardwareAddress::of_device(data).or(self.hardware),
             OPTION_HARDWARE_TEXT => self.hardware = hardware_of_text(data).or(self.hardware),
@@ -62,8 +66,7 @@ impl ClientSubnet {
             return None;
         }
         bytes[..address.len()].copy_from_slice(address);
-        // A forwarder sends a prefix of 0 for clients whose address it does not tell (RFC 7871 §7.1.2).
-        (prefix > 0).then(|| ClientSubnet { address: of_family(bytes), prefix })
+        Some(ClientSubnet { address: of_family(bytes), prefix })
     }
 
     pub(super) fn network(self) -> IpNet {
@@ -82,7 +85,11 @@ impl ClientSubnet {
             IpAddr::V4(address) => (IPV4, address.octets().to_vec()),
             IpAddr::V6(address) => (IPV6, address.octets().to_vec()),
         };
-        let scope = view_scope.max(if is_tailored { self.prefix } else { 0 });
+        let scope = match self.prefix {
+            0 => 0,
+            prefix if is_tailored => view_scope.max(prefix),
+            _ => view_scope,
+        };
         let [f0, f1] = family.to_be_bytes();
         let mut data = vec![f0, f1, self.prefix, scope];
         data.extend_from_slice(&address[..usize::from(self.prefix.div_ceil(8))]);

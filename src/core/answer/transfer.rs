@@ -3,6 +3,7 @@
 //! An IXFR query names the client's serial. The caller looks for the version that had it, and without one the client
 //! gets the whole zone.
 
+use std::iter::successors;
 use std::sync::Arc;
 
 use super::cookie::ResponseCookie;
@@ -14,7 +15,7 @@ use super::query::{Query, QueryHeader, Question};
 use super::rcode::Rcode;
 use super::resolve::Remaining;
 use crate::cluster_state::ClusterSnapshot;
-use crate::zone::{Block, Class, Record, RecordType, Zone, serial_gt};
+use crate::zone::{Block, Class, NameEntry, Record, RecordType, Zone, serial_gt, wire_parent};
 
 /// The length at which a message is sent. Compression pointers cannot reach beyond 16 KiB (RFC 1035 §4.1.4).
 const MESSAGE_TARGET: usize = 16 * 1024;
@@ -233,8 +234,21 @@ impl Transfer {
 fn whole(zone: &Zone) -> TransferContent {
     let nodes = if zone.name_count() > MAX_SORTED { zone.iter().collect() } else { zone.sorted() };
     TransferContent::Whole(
-        nodes.into_iter().filter(|node| !zone.is_internal(node.owner())).map(|node| node.block().clone()).collect(),
+        nodes
+            .into_iter()
+            .filter(|node| !zone.is_internal(node.owner()) && !is_redirected_in_view(zone, *node))
+            .map(|node| node.block().clone())
+            .collect(),
     )
+}
+
+/// Whether a name is below a DNAME from the other part of a view's zone. Secondaries refuse such names (RFC 6672 §2.4).
+fn is_redirected_in_view(zone: &Zone, node: NameEntry<'_>) -> bool {
+    let mut above = successors(wire_parent(node.owner()), |name| wire_parent(name)).map_while(|name| zone.get(name));
+    zone.has_cuts()
+        && zone.overlay().is_some()
+        && node.get(RecordType::NSEC3).is_none()
+        && above.any(|it| it.get(RecordType::DNAME).is_some())
 }
 
 /// Writes the record at a position and returns the next position.

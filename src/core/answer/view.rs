@@ -1,5 +1,6 @@
 //! Selects the view that answers a query.
 
+use std::iter::successors;
 use std::net::IpAddr;
 use std::sync::LazyLock;
 
@@ -16,7 +17,7 @@ static NO_ZONES: LazyLock<ClusterSnapshot> = LazyLock::new(ClusterSnapshot::defa
 #[inline]
 pub(super) fn select<'z>(zones: &'z ClusterSnapshot, query: &Query<'_>, context: &Context<'_>) -> &'z ClusterSnapshot {
     if matches!(query.question.rtype, RecordType::SOA | RecordType::AXFR | RecordType::IXFR)
-        && let Some(zones) = of_secondary(zones, query, context)
+        && let Some(zones) = of_secondary(zones, query, context).or_else(|| of_updater(zones, query, context))
     {
         return zones;
     }
@@ -67,4 +68,18 @@ fn of_secondary<'z>(
     let is_secondary = rule.is_some() || may_transfer && !query.header.wants_recursion();
     let is_refresh = is_secondary && selected.unwrap_or(zones).get(&origin).is_some();
     (is_refresh || query.question.rtype != RecordType::SOA).then(|| selected.unwrap_or(&NO_ZONES))
+}
+
+/// The snapshot that an update rule selects. Its client finds the zone of a name by an SOA query, wherever it is.
+#[cold]
+fn of_updater<'z>(zones: &'z ClusterSnapshot, query: &Query<'_>, context: &Context<'_>) -> Option<&'z ClusterSnapshot> {
+    let (access, requester) =
+        (zones.state().decisions().access(), Requester { key: context.key.cloned(), address: context.client });
+    let mut origins = successors(Some(Name::from_valid_wire(query.question.name)), Name::parent);
+    origins.find_map(|origin| {
+        let rule = access
+            .rule_for(&requester, ClientAction::Update, &origin)
+            .filter(|it| it.key().is_some() || it.view().is_some())?;
+        zones.of_view(rule.view()).filter(|selected| selected.get(&origin).is_some())
+    })
 }

@@ -59,7 +59,8 @@ fn reached_by(address: IpAddr) -> IpAddr {
     }
 }
 
-fn is_public(address: IpAddr) -> bool {
+/// Whether an address can be reached from the Internet.
+pub(crate) fn is_public(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(v4) => {
             // Shared address space (RFC 6598), protocol assignments (RFC 6890), benchmarking (RFC 2544) and class E.

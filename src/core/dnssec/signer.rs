@@ -46,6 +46,8 @@ struct DeskState {
     generation: u64,
     signed_zones: HashMap<Name, SignedVersion>,
     failed: HashMap<Name, FailedVersion>,
+    /// The number of names in the overlays of each zone. Views share its cache of signatures.
+    overlay_names: HashMap<Name, usize>,
 }
 
 /// A version of a zone with its signed version.
@@ -130,13 +132,19 @@ impl Signer {
         let mut state = self.state();
         let origins: HashSet<Name> = state.plans.keys().chain(state.signed_zones.keys()).cloned().collect();
         let mut served = None;
+        state.overlay_names.clear();
+        for overlay in zones.iter().take_while(|_| !origins.is_empty()).filter(|zone| zone.is_overlay()) {
+            *state.overlay_names.entry(overlay.origin().without_view()).or_default() += overlay.name_count();
+        }
         for origin in origins {
             let (known, failed) = (state.signed_zones.remove(&origin), state.failed.remove(&origin));
             let Some(zone) = zones.get(&origin) else { continue };
             // Most edits are of other zones.
-            let is_same = known
-                .as_ref()
-                .is_some_and(|known| Arc::ptr_eq(&known.plain, zone) && known.generation == state.generation);
+            let is_same = known.as_ref().is_some_and(|known| {
+                Arc::ptr_eq(&known.plain, zone)
+                    && known.generation == state.generation
+                    && known.signer.table.suffices_for(state.signatures(zone))
+            });
             let version = match (!is_same).then(|| state.plan(zone, &self.source)) {
                 None => known,
                 // After a restart there is no earlier version.
@@ -190,7 +198,7 @@ impl Signer {
         let newest = state.signed_zones.get(earlier.origin())?;
         // Only if serials tell which plan counted.
         state.plan_for_serial(&newest.plain).filter(|plan| newest.signer.is_for(plan))?;
-        let signer = signer(&earlier, plan?, Some(newest));
+        let signer = signer(0, plan?, Some(newest));
         newest
             .signer
             .is_like(&signer)
@@ -254,6 +262,11 @@ impl Preparation {
 }
 
 impl DeskState {
+    /// The expected number of signatures in a zone and its views. Most names have one RRset and an NSEC record.
+    fn signatures(&self, zone: &Zone) -> usize {
+        2 * (zone.name_count() + self.overlay_names.get(zone.origin()).unwrap_or(&0))
+    }
+
     /// The plan for a version of a zone that is served now, if it is signed.
     fn plan(&self, zone: &Zone, source: &PlanSource) -> Result<Option<SigningPlan>, ClosedPlan> {
         let in_zone = (source.in_zone)(zone);
@@ -296,7 +309,7 @@ impl DeskState {
 
     /// A version of a zone with its signed version. `known` is the last one.
     fn signed(&self, zone: &Arc<Zone>, plan: SigningPlan, known: Option<SignedVersion>) -> SignedVersion {
-        let signer = signer(zone, plan, known.as_ref());
+        let signer = signer(self.signatures(zone), plan, known.as_ref());
         let generation = self.generation;
         let signed_zone = match known {
             Some(known) if Arc::ptr_eq(&known.plain, zone) && Arc::ptr_eq(&known.signer, &signer) => {
@@ -313,13 +326,12 @@ impl DeskState {
 }
 
 /// The signer for a version of a zone. `known` is the last version, whose signatures can be reused.
-fn signer(zone: &Zone, plan: SigningPlan, known: Option<&SignedVersion>) -> Arc<ZoneSigner> {
-    let known = known.map(|version| &version.signer);
-    if let Some(known) = known.filter(|known| known.is_for(&plan)) {
-        return Arc::clone(known);
-    }
-    // Most names have one RRset and an NSEC record.
-    let new_table = || Arc::new(SignatureTable::new(2 * zone.name_count()));
-    let table = known.map_or_else(new_table, |known| Arc::clone(&known.table));
+fn signer(signatures: usize, plan: SigningPlan, known: Option<&SignedVersion>) -> Arc<ZoneSigner> {
+    let table = match known.map(|version| &version.signer) {
+        None => Arc::new(SignatureTable::new(signatures)),
+        Some(known) if !known.table.suffices_for(signatures) => Arc::new(known.table.grown(signatures)),
+        Some(known) if known.is_for(&plan) => return Arc::clone(known),
+        Some(known) => Arc::clone(&known.table),
+    };
     Arc::new(ZoneSigner::new(plan, table))
 }

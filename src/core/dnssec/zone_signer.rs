@@ -32,6 +32,21 @@ impl SignatureTable {
         SignatureTable((0..slots).map(|_| ArcSwapOption::empty()).collect())
     }
 
+    /// Whether this many signatures would hardly evict each other, or the table cannot be larger.
+    pub(super) fn suffices_for(&self, signatures: usize) -> bool {
+        self.room() >= MAX_REMEMBERED.min(2 * signatures)
+    }
+
+    /// A larger table with the same entries.
+    pub(super) fn grown(&self, signatures: usize) -> SignatureTable {
+        let table = SignatureTable::new(signatures);
+        self.0
+            .iter()
+            .filter_map(ArcSwapOption::load_full)
+            .for_each(|known| drop(table.get(known.0, || known.1.clone())));
+        table
+    }
+
     /// The entry cached under this hash, or else the result of `make`.
     fn get(&self, hash: u128, make: impl FnOnce() -> Signatures) -> Signatures {
         let known = |place: &ArcSwapOption<Remembered>| {

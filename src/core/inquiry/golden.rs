@@ -21,7 +21,7 @@ use crate::secondary::{MirrorState, MirroredZone};
 use crate::service_address::{Impairment, OtherMachine, RouterSession, RouterState, ServiceReport, ServiceState};
 use crate::settings::{ClusterSetting, NodeSetting, ValueSource};
 use crate::working_copy::{HeldDiagnostic, HeldFile};
-use crate::zone::{Name, RecordType};
+use crate::zone::{Name, RecordType, ViewName};
 
 fn zone() -> Name {
     "corp.example.".parse().expect("a name")
@@ -374,7 +374,10 @@ fn the_golden_answers_between_members() {
     golden.value("AskingClient", &found.queries[0].client);
     golden.value("KeptSpan", &found.kept);
     golden.value("QueryGap", &found.kept.gaps[0]);
-    variants!(golden, AnswerSource { View("inside".parse().expect("a name")),
+    let view: ViewName = "inside".parse().expect("a name");
+    golden.value("ViewName", &view);
+    variants!(golden, AnswerSource {
+        View(view),
         Own,
         Cache,
         Upstream("192.0.2.53".into()),

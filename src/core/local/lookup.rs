@@ -98,7 +98,7 @@ impl LocalNames {
             return found;
         }
         let written = |name: &[u8]| [own.and_then(|own| own.records.get(name)), self.records.get(name)];
-        let reverse = [own.and_then(|own| own.reverse.get(name)), self.reverse.get(name)];
+        let reverse = [own.and_then(|own| own.reverse.get(name)), self.inherited_reverse(own, name)];
         let device = [None, settings.devices.as_deref().and_then(|devices| devices.get(name))];
         for (source, entries) in
             [(LocalSource::Written, written(name)), (LocalSource::Reverse, reverse), (LocalSource::Device, device)]
@@ -125,7 +125,15 @@ impl LocalNames {
 
     /// The generated PTR record at a reverse name.
     pub fn reverse(&self, view: Option<&ViewName>, name: &[u8]) -> Option<NameEntry<'_>> {
-        view.and_then(|view| self.views.get(view)?.reverse.get(name)).or(self.reverse.get(name))
+        let own = view.and_then(|view| self.views.get(view));
+        own.and_then(|own| own.reverse.get(name)).or_else(|| self.inherited_reverse(own, name))
+    }
+
+    /// The generated PTR record for all clients, unless a view replaces the addresses of its target.
+    fn inherited_reverse(&self, own: Option<&LocalNames>, name: &[u8]) -> Option<NameEntry<'_>> {
+        let entry = self.reverse.get(name)?;
+        let target = own.and_then(|own| own.records.get(entry.get(RecordType::PTR)?.rdatas().next()?));
+        (!target.is_some_and(has_addresses)).then_some(entry)
     }
 }
 

@@ -56,6 +56,8 @@ pub enum LeftOutReason {
     InheritedZone,
     /// The clients of an access rule can be in several views.
     RuleInView,
+    /// A key is accepted in a view only from some addresses.
+    KeyInView,
     /// An included file cannot be read, for this reason.
     MissingInclude(String),
     /// It results in an invalid access rule.

@@ -230,3 +230,17 @@ fn the_key_that_controls_bind_is_no_key_of_the_cluster() {
         assert_eq!(told, expected == "acme.", "{text}");
     }
 }
+
+#[test]
+fn a_secondary_with_one_address_keeps_the_view_of_each_key() {
+    let text = r#"key ext { algorithm hmac-sha256; secret "c2VjcmV0c2VjcmV0c2VjcmV0"; };
+        options { allow-transfer { 10.0.0.2; }; };
+        view in { match-clients { !key ext; 10/8; }; zone a { type primary; file "in"; }; };
+        view out { zone a { type primary; file "out"; }; };"#;
+    let (server, _) = super::read_all_views(&parse("named.conf", text).expect("it is well-formed")).expect("views");
+    assert_eq!(
+        Vec::from_iter(server.rules.iter().map(ToString::to_string)),
+        ["10.0.0.2/32 transfer a. view=in", "ext. transfer a."]
+    );
+    assert!(server.left_out.iter().any(|it| it.what.contains("restriction of the key ext.")));
+}

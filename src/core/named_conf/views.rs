@@ -146,35 +146,58 @@ impl BindView {
     fn add_rules(&self, base: Option<&BindView>, all: &[BindView], converted: &[View], server: &mut BindServer) {
         let (is_base, index) = (base.is_some_and(|base| base.name == self.name), Views::new(converted));
         let networks = || converted.iter().flat_map(|view| &view.networks).copied();
-        let is_own = |network: &IpNet| index.of_network(*network).is_some_and(|view| index.names()[view] == self.name);
+        let is_own =
+            |network: &IpNet| index.of_network(*network).map_or(is_base, |view| index.names()[view] == self.name);
+        let selectors = BTreeSet::from_iter(all.iter().flat_map(|view| view.clients.keys.keys()));
+        // A key that views only exclude selects the base.
+        let selects = |key: &Name| {
+            all.iter()
+                .find(|view| view.clients.keys.get(key) == Some(&true))
+                .map_or(is_base, |view| view.name == self.name)
+        };
+        let (mut rules, mut widened) = (Vec::new(), BTreeSet::new());
         for rule in &self.server.rules {
+            let is_transfer = rule.action() == ClientAction::Transfer;
             let is_shared =
                 rule.zone().is_some_and(|zone| base.and_then(|base| base.source_of(zone)) == self.source_of(zone));
-            let view = (!is_base && (!is_shared || rule.action() == ClientAction::Transfer)).then_some(&self.name);
-            let of_key = rule.key().and_then(|key| all.iter().find(|view| view.clients.keys.get(key) == Some(&true)));
-            let clients = match (rule.network(), of_key) {
-                (None, Some(selected)) if selected.name != self.name => continue,
-                (None, None)
+            let view = (!is_base && (!is_shared || is_transfer)).then_some(&self.name);
+            let clients = match (rule.key(), rule.network()) {
+                (Some(key), _) if selectors.contains(key) => Some(Vec::from_iter(selects(key).then_some(None))),
+                (Some(_), _)
                     if view.is_some() && all.iter().filter(|it| it.server.rules.contains(rule)).count() > 1 =>
                 {
                     None
                 }
-                (Some(allowed), _) if !is_base => {
+                (key, None) => {
+                    widened.extend(view.and(key));
+                    Some(vec![None])
+                }
+                (_, Some(allowed)) => {
+                    // One secondary can transfer several views, with a key for each.
+                    for key in selectors.iter().copied().filter(|key| is_transfer && selects(key)) {
+                        rules.extend(rule.for_key(key).for_view(None, view));
+                        widened.insert(key);
+                    }
                     let own =
                         Vec::from_iter(networks().filter(|it| allowed.contains(it)).chain([allowed]).filter(is_own));
                     let has_holes = networks().any(|other| !is_own(&other) && own.iter().any(|it| it.contains(&other)));
-                    (!has_holes).then(|| Vec::from_iter(own.into_iter().map(Some)))
+                    (is_base || !has_holes).then(|| Vec::from_iter(own.into_iter().map(Some)))
                 }
-                _ => Some(vec![None]),
             };
-            let Some(clients) = clients else {
-                self.leave_out(format!("the rule `{rule}`"), LeftOutReason::RuleInView, server);
-                continue;
-            };
-            let rules = clients.into_iter().filter_map(|network| rule.for_view(network, view));
-            server.rules.extend(Vec::<AccessRule>::from_iter(rules.filter(|rule| !server.rules.contains(rule))));
-            server.rules.dedup();
+            match clients {
+                Some(clients) => rules.extend(clients.into_iter().filter_map(|network| rule.for_view(network, view))),
+                None => self.leave_out(format!("the rule `{rule}`"), LeftOutReason::RuleInView, server),
+            }
         }
+        for key in widened {
+            self.leave_out(
+                format!("the restriction of the key {key} to some addresses"),
+                LeftOutReason::KeyInView,
+                server,
+            );
+        }
+        let mut known = BTreeSet::from_iter(server.rules.iter().map(AccessRule::to_string));
+        server.rules.extend(rules.into_iter().filter(|rule| known.insert(rule.to_string())));
     }
 }
 

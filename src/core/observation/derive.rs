@@ -83,7 +83,7 @@ fn rrsets_at(written: &Zone, owner: &Name) -> Vec<RrsetBuf> {
 }
 
 /// An RRset without the MX or SRV records that have these targets. If no record would remain, all do.
-fn without_targets(rrset: Rrset<'_>, targets: &BTreeSet<Name>) -> RrsetBuf {
+pub(crate) fn without_targets(rrset: Rrset<'_>, targets: &BTreeSet<Name>) -> RrsetBuf {
     let is_dead = |rdata: &[u8]| {
         !targets.is_empty() && service_target(rrset.rtype, rdata).is_some_and(|it| targets.contains(&it))
     };

@@ -40,6 +40,8 @@ pub struct Recipient {
     pub secondary: SocketAddr,
     /// The zone.
     pub zone: Name,
+    /// The TSIG key. A secondary with several views has one for each.
+    pub key: Option<Name>,
 }
 
 /// A change that a secondary may not have.
@@ -215,7 +217,7 @@ mod tests {
 
     fn recipient(zone: u32, secondary: u8) -> Recipient {
         let zone = format!("zone{zone}.example.").parse().expect("a name");
-        Recipient { zone, secondary: SocketAddr::from(([192, 0, 2, secondary], 53)) }
+        Recipient { zone, key: None, secondary: SocketAddr::from(([192, 0, 2, secondary], 53)) }
     }
 
     fn member(name: &str, live: &[&str]) -> Notifications {

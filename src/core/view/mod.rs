@@ -15,6 +15,6 @@ mod update;
 pub use compose::differences;
 pub use negative_ttl::negative_ttl_changes;
 pub use networks::Views;
-pub use served::{ViewZones, overlay_obstacle};
+pub use served::{SERIAL_OFFSET, ViewZones, overlay_obstacle};
 pub use table::{View, ViewEdit, ViewRefusal};
-pub use update::overlay_prerequisites;
+pub use update::{overlay_changes, overlay_prerequisites};

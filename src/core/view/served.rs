@@ -3,12 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use super::compose::Composition;
+use super::compose::{Base, Composition};
 use super::networks::Views;
 use super::table::ViewRefusal;
 use crate::dnssec::{SignedVersion, Signer};
 use crate::replica::{Stub, deleted_zones, following_zones, without_overlays};
 use crate::zone::{Name, Soa, Zone, ZoneSet, catalog_name};
+
+/// The distance between the serials of a base zone and of its views. An IXFR query with a view's serial then finds no version of the
+/// base. With an overlay whose serial is a date, the step from the base is still an increase (RFC 1982 §3.1).
+pub const SERIAL_OFFSET: u32 = 100_000_000;
 
 /// The newest zones of all views.
 #[derive(Debug, Default)]
@@ -67,6 +71,7 @@ impl ViewZones {
         let mut sets = Vec::from_iter(views.names().iter().map(|view| ZoneSet::of_view(view.clone(), &base)));
         let Some(catalog) = &self.catalog else { return (base, sets) };
         let emptied = catalog.emptied.iter().filter(|overlay| derived.get(overlay.origin()).is_none());
+        let mut bases = HashMap::new();
         for overlay in derived.iter().chain(emptied) {
             let Some(position) = overlay.origin().view().and_then(|view| views.position(&view)) else { continue };
             if overlay_obstacle(overlay, derived, views, &catalog.secondary).is_some() {
@@ -75,8 +80,8 @@ impl ViewZones {
             let origin = overlay.origin().without_view();
             let signed_base = signer.version(&origin);
             let base = signed_base.as_ref().map(SignedVersion::plain).or(derived.get(&origin));
-            let serial =
-                catalog.serial_of(&origin, base) + catalog.serial_of(overlay.origin(), derived.get(overlay.origin()));
+            let serial = sum_of_serials(&catalog.deleted, overlay.origin(), [base, derived.get(overlay.origin())]);
+            let base = base.map(|zone| &*bases.entry(origin).or_insert_with(|| Base::new(zone)));
             let zone = ViewZone::new((base, signed_base.as_ref()), overlay, serial, earlier.remove(overlay.origin()));
             sets[position].insert(Arc::clone(zone.signed.as_ref().map_or(&zone.composition.zone, SignedVersion::zone)));
             self.zones.insert(overlay.origin().clone(), zone);
@@ -87,14 +92,14 @@ impl ViewZones {
 
 impl ViewZone {
     fn new(
-        (base, signed_base): (Option<&Arc<Zone>>, Option<&SignedVersion>),
+        (base, signed_base): (Option<&Base>, Option<&SignedVersion>),
         overlay: &Arc<Zone>,
         serial: u64,
         earlier: Option<ViewZone>,
     ) -> ViewZone {
         let is_current = |it: &ViewZone| {
             Arc::ptr_eq(&it.composition.overlay, overlay)
-                && it.composition.base.as_ref().map(Arc::as_ptr) == base.map(Arc::as_ptr)
+                && it.composition.base.as_ref().map(Arc::as_ptr) == base.map(|base| Arc::as_ptr(&base.zone))
                 && it.composition.zone.serial() == serial
                 && it.signed.is_some() == signed_base.is_some()
                 && it.signed.iter().zip(signed_base).all(|(own, base)| own.has_signer_of(base))
@@ -103,7 +108,7 @@ impl ViewZone {
             Some(earlier) if is_current(&earlier) => return earlier,
             earlier => earlier,
         };
-        let soa = match base.map(|base| base.soa()) {
+        let soa = match base.map(|base| base.zone.soa()) {
             Some(soa) if overlay.inherits_soa() => soa.clone(),
             // The NSEC records that the view shares with the base have its negative TTL.
             Some(soa) if signed_base.is_some() => Soa { ttl: soa.ttl, minimum: soa.minimum, ..overlay.soa().clone() },
@@ -123,10 +128,23 @@ impl CatalogFacts {
         let public = Arc::new(without_overlays(source));
         CatalogFacts { source: Arc::clone(source), public, secondary: following_zones(zones), deleted, emptied }
     }
+}
 
-    /// The contribution of a base zone or an overlay to a view's serial. It rises with each edit, deletion and creation.
-    fn serial_of(&self, origin: &Name, zone: Option<&Arc<Zone>>) -> u64 {
-        let deleted = self.deleted.get(origin).copied().unwrap_or_default();
-        zone.map_or(deleted.serial, |zone| zone.serial()) + deleted.generation
+/// The serial that the clients of an overlay get, from the written zones.
+pub(super) fn view_serial(zones: &ZoneSet, overlay: &Name) -> u64 {
+    let deleted = zones.get(&catalog_name()).map(|catalog| deleted_zones(catalog)).unwrap_or_default();
+    match [zones.get(&overlay.without_view()), zones.get(overlay)] {
+        [Some(base), None] if !deleted.contains_key(overlay) => base.serial(),
+        parts => sum_of_serials(&deleted, overlay, parts),
     }
+}
+
+/// A view's serial. It rises with each edit, deletion and creation of either part.
+fn sum_of_serials(deleted: &BTreeMap<Name, Stub>, origin: &Name, [base, overlay]: [Option<&Arc<Zone>>; 2]) -> u64 {
+    let of_part = |origin: &Name, zone: Option<&Arc<Zone>>| {
+        let stub = deleted.get(origin);
+        Some(zone.map(|zone| zone.serial()).or(stub.map(|it| it.serial))? + stub.map_or(0, |it| it.generation))
+    };
+    let of_base = of_part(&origin.without_view(), base).map_or(0, |serial| serial + u64::from(SERIAL_OFFSET));
+    of_base + of_part(origin, overlay).unwrap_or_default()
 }

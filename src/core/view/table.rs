@@ -6,7 +6,7 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use crate::tables::{Field, Kind, Permission, Role, RowChange, Tables};
-use crate::zone::{Name, ViewName};
+use crate::zone::{Name, RecordType, ViewName};
 
 /// The most views. Each edit of a zone is applied to all views that have records in it.
 const MAX_VIEWS: usize = 1000;
@@ -69,6 +69,12 @@ pub enum ViewRefusal {
     /// The base zone is the catalog, or belongs to blocking.
     #[error("{0} is an internal zone, so a view cannot change it")]
     InternalBase(Name),
+    /// A new overlay would raise the view's serial by half of its range or more.
+    #[error("with the serial {0}, the view's serial would fall, because the base's is added; use 1")]
+    SerialTooHigh(u32),
+    /// A dynamic update would change records of the base.
+    #[error("the view inherits {0} {1} from the base zone, so an update in the view cannot change it")]
+    Inherited(Name, RecordType),
     /// An overlay was to be signed, transferred in or generated.
     #[error(
         "{0} belongs to a view, so it cannot be a pre-signed, secondary or catalog zone, or have its own DNSSEC keys"

@@ -74,7 +74,7 @@ fn the_differences_to_any_zone_compose_to_that_zone_and_its_chain() {
                     NAMES.iter().zip(data).filter(|it| !it.1.is_empty()).map(|(name, data)| format!("{name} {data}\n")),
                 )
             };
-            let head = if step % 20 < 3 { HEAD.replace("7 1", "12 5") } else { HEAD.replace('7', "8") };
+            let head = if step % 20 < 3 { HEAD.replace("7 1", "100000012 5") } else { HEAD.replace('7', "100000008") };
             let (base, full) =
                 (zone("example.", &(HEAD.to_owned() + &lines(data[0]))), zone("example.", &(head + &lines(data[1]))));
             let overlay = differences(&base, &full).in_view(&"in".parse().expect("a name")).expect("short names");
@@ -136,4 +136,13 @@ fn qualified_names_are_printed_as_they_are_parsed() {
         let name: Name = text.parse().expect("a name");
         assert_eq!([name.to_string(), name.without_view().to_string()], [text, plain]);
     }
+}
+
+#[test]
+fn the_cache_of_signatures_grows_with_an_overlay() {
+    let (mut state, signer, base) = (ViewZones::default(), signer(Some(Denial::Nsec)), zone("example.", HEAD));
+    serve(&mut state, &signer, &base, &zone("example.@in", ""));
+    let [_, own] = serve(&mut state, &signer, &base, &zone("example.@in", "$GENERATE 1-100 h$ A 10.0.0.1\n"));
+    let sign = || Vec::from_iter(own.iter().filter_map(|it| own.made_signatures(it, it.rrsets().next()?).pop()));
+    assert!(sign().iter().zip(sign()).filter(|(first, second)| Arc::ptr_eq(first, second)).count() > 95);
 }

@@ -81,9 +81,12 @@ impl<'z> NameEntry<'z> {
                 || [own, rtype].iter().all(|it| ADDRESS_FAMILY.contains(it))
         };
         let is_required = matches!(rtype, RecordType::SOA | RecordType::NS) && self.get(RecordType::SOA).is_some();
+        // A DS record exists only at a delegation (RFC 4035 §2.4).
+        let hides = |types: &[u8]| {
+            types.is_empty() || lists(types, rtype) || rtype == RecordType::DS && lists(types, RecordType::NS)
+        };
         let mut hidden = self.get(RecordType::HIDE).into_iter().flat_map(Rrset::rdatas);
-        self.overlay_rrsets().any(|rrset| replaces(rrset.rtype))
-            || !is_required && hidden.any(|types| types.is_empty() || lists(types, rtype))
+        self.overlay_rrsets().any(|rrset| replaces(rrset.rtype)) || !is_required && hidden.any(hides)
     }
 }
 

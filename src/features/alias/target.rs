@@ -9,7 +9,7 @@ use std::time::Duration;
 use quick_cache::sync::Cache;
 use tokio::sync::Semaphore;
 
-use crate::alias::{AliasEnd, TargetLook, alias_end};
+use crate::alias::{AliasEnd, TargetLook, alias_end, is_of_other_view};
 use crate::cluster_state::ClusterSnapshot;
 use crate::observation::OwnName;
 use crate::resolver::{FoundAddresses, ResolverSlot, by_system, real_addresses};
@@ -58,10 +58,13 @@ impl TargetResolver {
                 return TargetLook::Missing;
             }
             let lookup = async { Ok::<_, Infallible>(Box::pin(self.resolve(zones, view.as_ref(), &name)).await) };
-            let Ok(both) = self
+            let Ok(mut both) = self
                 .recent
                 .get_or_insert_async(&(view.clone(), name.clone(), wall_ms() / 1000 / SHARED_S), lookup)
                 .await;
+            for found in both.iter_mut().flatten() {
+                found.addresses.retain(|address| !is_of_other_view(zones, view.as_ref(), &name, *address));
+            }
             least_ttl = both.iter().flatten().filter_map(|found| found.ttl).chain(least_ttl).min();
             let ttl = least_ttl.map_or(USUAL_TTL, |ttl| Duration::from_secs(ttl.into()));
             let Some(target) = both.iter().flatten().find_map(|found| found.next.clone()) else {

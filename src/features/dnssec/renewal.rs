@@ -172,10 +172,12 @@ impl DnssecFeature {
             return Memory::default();
         }
         let zones = self.cluster.zones.load();
-        let Some(zone) = zones.get(&plan.origin) else { return Memory::default() };
-        let ttls = zone.iter().flat_map(|entry| entry.rrsets().map(|rrset| rrset.ttl));
-        let caches_s = ttls.max().unwrap_or_default().min(MAX_TTL);
-        Memory { caches_s, secondaries_s: zone.soa().refresh.min(MAX_REFRESH) }
+        let overlays =
+            zones.views().names().iter().filter_map(|view| zones.get(&plan.origin.in_view(Some(view)).ok()?));
+        let parts = Vec::from_iter(overlays.chain(zones.get(&plan.origin)));
+        let ttls = parts.iter().flat_map(|zone| zone.iter()).flat_map(|entry| entry.rrsets().map(|rrset| rrset.ttl));
+        let refresh = parts.iter().map(|zone| zone.soa().refresh).max().unwrap_or_default();
+        Memory { caches_s: ttls.max().unwrap_or_default().min(MAX_TTL), secondaries_s: refresh.min(MAX_REFRESH) }
     }
 
     /// An error if this node's clock differs from most others. Its signatures could be invalid.

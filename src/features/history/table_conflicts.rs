@@ -65,7 +65,7 @@ impl TableConflicts {
         problems.extend(locked(tables));
         let active = old_members(node_status).filter(|member| member.state.is_active());
         let active = Vec::from_iter(active.map(|member| member.name.as_str())).join(", ");
-        if !active.is_empty() && !tables.suits_old_nodes() {
+        if !active.is_empty() && tables.hidden_from_old_nodes().next().is_some() {
             // Credentials are not named here, because readers see the status.
             let name =
                 |id: RowId| if id.schema().is::<Setting>() { id.key } else { format!("some {}s", id.schema().noun) };

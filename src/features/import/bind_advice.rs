@@ -13,7 +13,8 @@ const ENCRYPTED: &str = "give the certificate and addresses in [dns.tls] of grap
 const ADVICE: &[(&[&str], &str)] = &[
     (
         &["allow-query", "allow-query-on", "blackhole", "match-clients", "match-destinations"],
-        "everybody who reaches a node gets answers: let it listen on internal addresses only (`--dns`), or use a firewall",
+        "everybody who reaches a node gets answers: let it listen on internal addresses only (`--dns`), use a \
+         firewall, or keep the zones in a view (`grapevine view add`)",
     ),
     (&["forward"], UPSTREAMS),
     (&["recursion", "allow-recursion-on"], RESOLVING),
@@ -63,10 +64,17 @@ pub(super) fn with_advice(left_out: &LeftOut) -> String {
             format!("`grapevine settings set dns.also-notify {}`, for all zones", servers.join(" "))
         }
         LeftOutReason::OtherClass => "nodes serve only zones of the class IN".to_owned(),
-        LeftOutReason::SecondaryInView => "a secondary zone cannot differ between views; save it as a file, and `grapevine apply` that".to_owned(),
-LeftOutReason::InheritedZone => "the view's clients get every zone of the base; HIDE records hide single names".to_owned(),
-LeftOutReason::RuleInView => "its clients can be in other views too; give this view's clients a key or a narrower network with `grapevine access add --view`".to_owned(),
-LeftOutReason::OtherView(view) => {
+        LeftOutReason::SecondaryInView => {
+            "a secondary zone cannot differ between views; save it as a file, and apply that".to_owned()
+        }
+        LeftOutReason::InheritedZone => "a view has every zone of the base; HIDE hides single names".to_owned(),
+        LeftOutReason::RuleInView => {
+            "its clients can be in other views too; give this view's clients a key or a narrower network with \
+             `grapevine access add --view`"
+                .to_owned()
+        }
+        LeftOutReason::KeyInView => "the key works from any address; keep it secret, or remove its rules".to_owned(),
+        LeftOutReason::OtherView(view) => {
             format!("import them with `--view {view}` as well, if everybody may see them")
         }
         LeftOutReason::MissingInclude(why) => {

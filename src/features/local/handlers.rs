@@ -1,6 +1,7 @@
 //! The list of local names, and their part of a change set.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
 
 use axum::Json;
 use axum::extract::{Query, State};
@@ -11,9 +12,11 @@ use super::state::{Ctx, LocalFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, Needs};
 use crate::cluster::blocking;
+use crate::cluster_state::ClusterSnapshot;
 use crate::features::zones::{RecordVerb, RecordsRequest};
 use crate::inquiry::LOCAL_NAMES;
 use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalRecord, NameRefusal};
+use crate::tables::Tables;
 
 use crate::observation::OwnName;
 use crate::zone::{Name, ZoneSet};
@@ -134,8 +137,7 @@ impl LocalFeature {
     /// The local names that are not answered as written.
     pub(super) fn warnings(&self) -> Vec<String> {
         let (zones, decisions) = (self.cluster.zones.load(), self.cluster.decisions());
-        let names = decisions.tables().all::<LocalRecord>().map(|row| &row.value.name);
-        let mut names = names.chain(decisions.tables().all::<LocalDomain>().map(|row| &row.value.name)).peekable();
+        let mut names = local_names(decisions.tables()).peekable();
         let is_used = names.peek().is_some() || self.domain.borrow().is_some();
         let old = self.cluster.status_handle.last().member_lacking(LOCAL_NAMES).filter(|_| is_used);
         let old = old.map(|member| format!("{member} runs a release that ignores local names; upgrade it"));
@@ -154,11 +156,32 @@ impl LocalFeature {
     }
 }
 
+/// The owners of all local records and domain rules.
+pub(crate) fn local_names(tables: &Tables) -> impl Iterator<Item = &Name> {
+    let of_records = tables.all::<LocalRecord>().map(|row| &row.value.name);
+    of_records.chain(tables.all::<LocalDomain>().map(|row| &row.value.name))
+}
+
+/// A warning if a new zone hides local names.
+pub(crate) fn hidden_by(zones: &ClusterSnapshot, origin: &Name) -> Vec<String> {
+    let plain = origin.without_view();
+    let mut names = local_names(zones.state().tables())
+        .filter(|it| it.is_at_or_below(origin) || it.is_at_or_below(&plain))
+        .peekable();
+    if names.peek().is_some() { hidden(zones, names) } else { Vec::new() }
+}
+
 /// One warning for each zone of the cluster that hides some of these local names.
 fn hidden<'n>(zones: &ZoneSet, names: impl Iterator<Item = &'n Name>) -> Vec<String> {
     let mut reported = BTreeSet::new();
+    let view_zones = zones.iter().filter(|zone| zone.is_overlay() && !zone.inherits_soa()).map(|zone| zone.origin());
+    let view_zones = BTreeMap::from_iter(
+        view_zones.filter(|it| zones.get(&it.without_view()).is_none()).map(|it| (it.without_view(), it)),
+    );
     let warnings = names.filter_map(|name| {
-        let view = name.view();
+        let of_zone =
+            || successors(Some(name.clone()), Name::parent).find_map(|origin| view_zones.get(&origin))?.view();
+        let view = name.view().or_else(of_zone);
         let (OwnName::Found(zone, _) | OwnName::Missing(zone) | OwnName::Redirected(zone, _)) =
             OwnName::find(zones, view.as_ref(), &name.without_view())
         else {

@@ -61,16 +61,25 @@ impl Job for CatalogJob {
         let zones = Arc::clone(&self.0.zones.load());
         *seen = Some((zones.generation(), Instant::now()));
         let catalogs = zones.state().decisions().catalogs();
-        if let Some(command) = command_for(origin, &catalogs, &zones).filter(|_| catalogs.contains(origin)) {
-            self.0.execute(command).await?;
+        if !catalogs.contains(origin) {
+            return Ok(LONGEST_PAUSE);
+        }
+        let members = members_by_part(origin, &catalogs, &zones);
+        let overlays = zones.views().names().iter().filter_map(|view| origin.in_view(Some(view)).ok());
+        for part in Vec::from_iter([origin.clone()].into_iter().chain(overlays)) {
+            if let Some(command) = command_for(&part, &members, &zones) {
+                self.0.execute(command).await?;
+            }
         }
         Ok(LONGEST_PAUSE)
     }
 }
 
-/// The command that brings a catalog up to date. `None` if it already is.
-fn command_for(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZones) -> Option<Command> {
-    let source = EditSource { who: "catalog".to_owned(), ..EditSource::new(EditOrigin::System) };
+/// The member zones of a catalog, by the owners of their records.
+type Members = BTreeMap<Name, Name>;
+
+/// The members of a catalog and of its overlays, by origin. An overlay lists the zones that exist only in its view.
+fn members_by_part(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZones) -> BTreeMap<Name, Members> {
     let access = zones.state().decisions().access();
     // Its holder gets no other zones.
     let reader = access
@@ -82,24 +91,34 @@ fn command_for(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZones)
     };
     let is_listed = |zone: &&Arc<Zone>| {
         let origin = zone.origin().without_view();
-        let view = reader.as_ref().and_then(|reader| access.rule_for(reader, ClientAction::Transfer, &origin)?.view());
-        let is_served = !zone.is_overlay() || !zone.inherits_soa() && zone.origin().view().as_ref() == view;
+        let is_served = !zone.is_overlay() || !zone.inherits_soa() && zones.get(&origin).is_none();
         is_served
             && !zone.is_hidden()
             && !catalogs.contains(&origin)
             && reader.as_ref().is_none_or(|reader| is_for_reader(reader, &origin))
     };
-    let listed = zones.iter().filter(is_listed).map(|zone| zone.origin().without_view());
-    let members: BTreeMap<Name, Name> = listed.filter_map(|zone| Some((member_owner(origin, &zone)?, zone))).collect();
-    let record =
-        |owner: Name, rtype: RecordType, rdata: &[u8]| Record { owner, rtype, ttl: TTL, rdata: Rdata::new(rdata) };
+    let mut parts = BTreeMap::<Name, Members>::new();
+    for zone in zones.iter().filter(is_listed).map(|zone| zone.origin()) {
+        let (Ok(part), zone) = (origin.in_view(zone.view().as_ref()), zone.without_view()) else { continue };
+        let member = member_owner(&part, &zone).map(|owner| (owner, zone));
+        parts.entry(part).or_default().extend(member);
+    }
+    parts
+}
+
+/// The command that brings a catalog or one of its overlays up to date. `None` if it already is.
+fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &PublishedZones) -> Option<Command> {
+    let source = EditSource { who: "catalog".to_owned(), ..EditSource::new(EditOrigin::System) };
+    let (members, in_base) = (parts.get(origin).cloned().unwrap_or_default(), parts.get(&origin.without_view()));
+    let is_listed =
+        |owner: &Name| members.contains_key(owner) || in_base.is_some_and(|it| it.contains_key(&owner.without_view()));
+
     let Some(present) = zones.get(origin) else {
-        let invalid = Name::parse_to_wire(b"invalid.", None).ok()?;
-        let [mname, rname] = [(); 2].map(|()| Rdata::new(invalid.as_slice()));
-        let soa = Soa { ttl: TTL, mname, rname, serial: 1, refresh: 60, retry: 60, expire: 2_419_200, minimum: 0 };
-        let mut content = ZoneContent::new(origin.clone(), soa);
-        content.add(record(origin.clone(), RecordType::NS, &invalid));
-        content.add(record(origin.child(b"version").ok()?, RecordType::TXT, b"\x012"));
+        let mut content = match origin.has_view() {
+            true if members.is_empty() => return None,
+            true => ZoneContent::new(origin.clone(), Soa::inherited()),
+            false => empty_catalog(origin)?,
+        };
         for (owner, zone) in members {
             content.add(record(owner, RecordType::PTR, zone.as_wire()));
         }
@@ -125,7 +144,7 @@ fn command_for(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZones)
         let is_property = owner.is_at_or_below(&above)
             && std::iter::successors(owner.parent(), Name::parent)
                 .take_while(|name| *name != above)
-                .any(|name| name.parent().as_ref() == Some(&above) && !members.contains_key(&name));
+                .any(|name| name.parent().as_ref() == Some(&above) && !is_listed(&name));
         if is_gone || is_property {
             let keys = entry.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.rtype, rdata)));
             changes.extend(keys.map(|(rtype, rdata)| {
@@ -139,4 +158,18 @@ fn command_for(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZones)
         }
     }
     (!changes.is_empty()).then(|| Command::Edit(Edit { zone: origin.clone(), changes, serial: None, source }))
+}
+
+fn empty_catalog(origin: &Name) -> Option<ZoneContent> {
+    let invalid = Name::parse_to_wire(b"invalid.", None).ok()?;
+    let [mname, rname] = [(); 2].map(|()| Rdata::new(invalid.as_slice()));
+    let soa = Soa { ttl: TTL, mname, rname, serial: 1, refresh: 60, retry: 60, expire: 2_419_200, minimum: 0 };
+    let mut content = ZoneContent::new(origin.clone(), soa);
+    content.add(record(origin.clone(), RecordType::NS, &invalid));
+    content.add(record(origin.child(b"version").ok()?, RecordType::TXT, b"\x012"));
+    Some(content)
+}
+
+fn record(owner: Name, rtype: RecordType, rdata: &[u8]) -> Record {
+    Record { owner, rtype, ttl: TTL, rdata: Rdata::new(rdata) }
 }

@@ -167,16 +167,13 @@ impl Work {
             .collect()
     }
 
-    /// The TSIG key for a recipient, if it has one. `None` if its transfer rule selects another view's zone.
-    fn key_for(&self, Recipient { zone, secondary }: &Recipient) -> Option<Option<Name>> {
+    /// Whether a recipient's transfer rule selects this view's zone.
+    fn gets_zone(&self, Recipient { zone, secondary, key }: &Recipient) -> bool {
         let (served, origin) = (self.notifier.served.load(), zone.without_view());
-        let gets_zone = |key: &Option<Name>| {
-            let requester = Requester { key: key.clone(), address: secondary.ip() };
-            let rule = served.state().decisions().access().rule_for(&requester, ClientAction::Transfer, &origin);
-            let own = served.of_view(rule.and_then(|rule| rule.view())).and_then(|zones| zones.get(&origin));
-            own.is_some_and(|own| own.overlay().unwrap_or(own).origin() == zone)
-        };
-        self.notifier.settings.borrow().keys_for(*secondary).into_iter().find(gets_zone)
+        let requester = Requester { key: key.clone(), address: secondary.ip() };
+        let rule = served.state().decisions().access().rule_for(&requester, ClientAction::Transfer, &origin);
+        let own = served.of_view(rule.and_then(|rule| rule.view())).and_then(|zones| zones.get(&origin));
+        own.is_some_and(|own| own.overlay().unwrap_or(own).origin() == zone)
     }
 
     fn note_changes(&mut self) {
@@ -192,9 +189,11 @@ impl Work {
     }
 
     fn note(&mut self, zone: &Name, secondary: SocketAddr) {
-        let (recipient, now) = (Recipient { zone: zone.clone(), secondary }, self.now());
-        if self.key_for(&recipient).is_some() && !self.notifications.note(recipient, now) {
-            self.notifier.metrics.notifies_unanswered.inc();
+        let (keys, now) = (self.notifier.settings.borrow().keys_for(secondary), self.now());
+        for recipient in keys.into_iter().map(|key| Recipient { zone: zone.clone(), secondary, key }) {
+            if self.gets_zone(&recipient) && !self.notifications.note(recipient, now) {
+                self.notifier.metrics.notifies_unanswered.inc();
+            }
         }
     }
 
@@ -272,7 +271,7 @@ impl Work {
             let message = soa_query(rand::random(), &recipient.zone.without_view());
             self.exchange(recipient, message, now, true);
         }
-        for Recipient { zone, secondary } in due.given_up {
+        for Recipient { zone, secondary, .. } in due.given_up {
             self.notifier.metrics.notifies_unanswered.inc();
             tracing::info!(%zone, %secondary, "the secondary does not have the zone's changes; it will refresh by itself");
         }
@@ -281,7 +280,7 @@ impl Work {
     fn exchange(&mut self, recipient: Recipient, message: Vec<u8>, sent: Duration, is_check: bool) {
         let settings = self.notifier.settings.borrow().clone();
         let Some(source) = settings.source_for(recipient.secondary.ip()) else { return };
-        let message = match &self.key_for(&recipient).flatten() {
+        let message = match &recipient.key {
             // `status` reports a missing key.
             Some(key) => {
                 let signed = self.notifier.served.load().state().decisions().access().sign(key, &message);

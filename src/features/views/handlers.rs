@@ -14,8 +14,8 @@ use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::blocking;
 use crate::cluster_state::EntryChange;
+use crate::features::local::local_names;
 use crate::inquiry::VIEWS;
-use crate::local::{LocalDomain, LocalRecord};
 use crate::net::network;
 use crate::node::Part;
 use crate::view::{View, ViewEdit};
@@ -106,8 +106,7 @@ impl ViewsFeature {
                 self.served_zone(&origin).filter(|zone| zone.overlay().is_some()).map(|zone| zone.soa().serial);
             view.zones.push(OverlayReport { origin, records: overlay.written_count(), serial });
         }
-        let of_records = tables.all::<LocalRecord>().filter_map(|row| row.name.view());
-        for view in of_records.chain(tables.all::<LocalDomain>().filter_map(|row| row.name.view())) {
+        for view in local_names(tables).filter_map(Name::view) {
             views.entry(view).and_modify(|view| view.local_names += 1);
         }
         views.into_values().collect()
@@ -129,6 +128,11 @@ impl ViewsFeature {
         }
         let decisions = self.cluster.decisions();
         let before = decisions.tables().get::<View>(name.as_str()).map_or(0, |row| row.networks.len());
+        if verb == ViewVerb::Add && self.leftovers().contains(&name) {
+            warnings.push(format!(
+                "the view gets records of an earlier view {name}; `grapevine view show {name}` lists them"
+            ));
+        }
         let (is_empty, edit) = match verb {
             ViewVerb::Add => (before + view.networks.len() == 0, ViewEdit::Add(view)),
             ViewVerb::Set => (view.networks.is_empty(), ViewEdit::Set(view)),

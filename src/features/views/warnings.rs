@@ -4,12 +4,15 @@ use std::collections::BTreeSet;
 
 use super::state::ViewsFeature;
 use crate::admin::Remedy;
+use crate::features::local::local_names;
 use crate::inquiry::VIEWS;
 use crate::master::doubts;
 use crate::node::NodeStatus;
 use crate::replica::following_zones;
 use crate::view::overlay_obstacle;
-use crate::zone::{ADDRESS_FAMILY, Change, Name, Record, RecordType, Zone, is_wire_occluded};
+use crate::zone::{
+    ADDRESS_FAMILY, Change, Name, NameEntry, Rdata, Record, RecordType, Rrset, ViewName, Zone, is_wire_occluded,
+};
 
 /// The most warnings of one kind.
 const MAX_WARNINGS: usize = 10;
@@ -19,9 +22,15 @@ impl ViewsFeature {
     pub(super) fn warnings(&self, status: &NodeStatus) -> Vec<String> {
         let zones = self.cluster.zones.load();
         let overlays = Vec::from_iter(zones.iter().filter(|zone| zone.is_overlay() && zone.written_count() > 0));
+        let orphans = local_names(zones.state().tables())
+            .filter(|name| name.view().is_some_and(|view| zones.views().position(&view).is_none()));
+        let orphans = orphans
+            .take(MAX_WARNINGS)
+            .map(|name| format!("the view of the local name {name} does not exist; add the view, or remove the name"));
         if overlays.is_empty() && zones.views().names().is_empty() {
-            return Vec::new();
+            return orphans.collect();
         }
+        let flaws = BTreeSet::from_iter(overlays.iter().flat_map(|overlay| self.flaws(overlay.origin())));
         let old = status
             .member_lacking(VIEWS)
             .filter(|name| status.members.iter().any(|it| it.name == *name && it.state.is_active()));
@@ -38,7 +47,39 @@ format!("{network} is in the views {first} and {other}, and {first} applies; run
                 "the records of {origin} are not served: {reason}; `grapevine zone remove {origin}` deletes them"
             ))
         }));
-        old.into_iter().chain(conflicts).chain(unserved.into_iter().take(MAX_WARNINGS)).collect()
+        let of_zones = [unserved, flaws].into_iter().flat_map(|all| all.into_iter().take(MAX_WARNINGS));
+        old.into_iter().chain(conflicts).chain(of_zones).chain(orphans).collect()
+    }
+
+    /// The removed views that still have records or local names, which were added concurrently.
+    pub(super) fn leftovers(&self) -> BTreeSet<ViewName> {
+        let zones = self.cluster.zones.load();
+        let origins = zones.iter().filter(|zone| zone.written_count() > 0).map(|zone| zone.origin());
+        let views = origins.chain(local_names(zones.state().tables())).filter_map(Name::view);
+        views.filter(|view| zones.views().position(view).is_none()).collect()
+    }
+
+    /// The reasons why secondaries or validating resolvers reject the whole zone of an overlay's view.
+    pub(crate) fn flaws(&self, overlay: &Name) -> Vec<String> {
+        let (all, origin) = (self.served.0.load(), overlay.without_view());
+        let Some((view, zone)) = overlay.view().zip(all.served_zone(overlay)) else { return Vec::new() };
+        if let Some(base) = all.get(&origin) {
+            let of_base = name_server_doubts(base);
+            let own = name_server_doubts(zone).into_iter().filter(|it| !of_base.contains(it));
+            return own.map(|doubt| format!("in the view {view}, {doubt}")).collect();
+        }
+        let parent = origin.parent().and_then(|name| all.of_view(Some(&view))?.find(name.as_wire()));
+        let is_delegated = |parent: &Zone| {
+            is_wire_occluded(parent, origin.as_wire())
+                || parent.get(origin.as_wire()).is_some_and(|it| it.get(RecordType::NS).is_some())
+        };
+        let parent = parent.filter(|it| it.signer().is_some() && !is_delegated(it)).map(|it| it.origin());
+        Vec::from_iter(parent.map(|parent| {
+            format!(
+                "validating resolvers reject {origin}, because the signed zone {parent} does not delegate it; run \
+                 `grapevine record add {parent} {origin} NS SERVER --view {view}`"
+            )
+        }))
     }
 
     /// A warning if the deletion of a base zone leaves overlays.
@@ -56,18 +97,29 @@ format!("{network} is in the views {first} and {other}, and {first} applies; run
         let Some(served) = self.served_zone(overlay.origin()).filter(|_| overlay.is_overlay()) else {
             return Vec::new();
         };
-        let (zones, mut found) = (self.cluster.zones.load(), BTreeSet::new());
+        let (zones, mut found) = (self.cluster.zones.load(), BTreeSet::from_iter(self.flaws(overlay.origin())));
         let base = zones.get(served.origin());
         for Record { owner, rtype, .. } in added {
             let (name, own) = (owner.without_view(), overlay.get(owner.as_wire()));
             let in_base = base.and_then(|base| base.get(name.as_wire()));
-            let is_address = ADDRESS_FAMILY.contains(rtype);
+            let is_unchecked =
+                in_base.is_some_and(|it| it.check().is_some()) && own.is_none_or(|it| it.check().is_none());
+            let is_occluded = is_wire_occluded(&served, name.as_wire()) && !is_wire_occluded(overlay, owner.as_wire());
             found.extend(match *rtype {
-RecordType::CHECK => own.and_then(|own| Some(own.check_flaws().first()?.to_string())),
-RecordType::HIDE if in_base.is_none() => Some(format!("the base zone has no records at {name} to hide")),
-_ if is_wire_occluded(&served, name.as_wire()) && !is_wire_occluded(overlay, owner.as_wire()) => Some(format!("{name} is below a delegation or a DNAME of the base zone, so it can only be glue")),
-_ if is_address && in_base.is_some_and(|it| it.check().is_some()) && own.is_none_or(|it| it.check().is_none()) => Some(format!("the health check of {name} covers only the base's addresses; `grapevine check add {owner}` checks these")),
-_ => None, });
+                RecordType::CHECK => own.and_then(|own| Some(own.check_flaws().first()?.to_string())),
+                RecordType::HIDE if in_base.is_none() => Some(format!("the base has no records at {name} to hide")),
+                RecordType::DNAME if in_base.is_some_and(NameEntry::has_children) => {
+                    Some(format!("the DNAME hides the base's names below {name}"))
+                }
+                _ if is_occluded => {
+                    Some(format!("{name} is below a delegation or a DNAME of the base, so it can only be glue"))
+                }
+                _ if is_unchecked && ADDRESS_FAMILY.contains(rtype) => Some(format!(
+                    "the health check of {name} covers only the base's addresses; `grapevine check add {owner}` \
+                     checks these"
+                )),
+                _ => None,
+            });
         }
         let added = Vec::from_iter(added.iter().map(|it| Record { owner: it.owner.without_view(), ..it.clone() }));
         found.into_iter().take(MAX_WARNINGS).chain(doubts(&served, &Vec::from_iter(&added))).collect()
@@ -84,4 +136,15 @@ types.find(|it| change.rtype().is_none_or(|rtype| rtype == *it) && own.is_none_o
 let rtype = change.rtype().map(|rtype| format!(" {rtype}")).unwrap_or_default();
 Some(format!("the view inherits {name}{rtype} from the base; `grapevine record add {origin} '{name}' HIDE{rtype}` hides it")) })
     }
+}
+
+fn name_server_doubts(zone: &Zone) -> Vec<String> {
+    let rdatas = zone.apex().get(RecordType::NS).into_iter().flat_map(Rrset::rdatas);
+    let records = Vec::from_iter(rdatas.map(|it| Record {
+        owner: zone.origin().clone(),
+        rtype: RecordType::NS,
+        ttl: 0,
+        rdata: Rdata::new(it),
+    }));
+    doubts(zone, &Vec::from_iter(&records))
 }

@@ -18,6 +18,7 @@ use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::policy_zone;
 use crate::cluster::{blocking, source_of};
 use crate::cluster_state::EntryChange;
+use crate::features::local::hidden_by;
 use crate::master::{ZoneFile, all_doubts, signature_doubts};
 use crate::node::{
     Applied, Command, CommandError, Decide, Declare, DirectEdit, Edit, NodeStatus, Spread, Wait, WaitFor,
@@ -81,9 +82,11 @@ pub(crate) async fn declare(
         shared.permissions.refuse_mere_editor(&caller, &origin, "the creation")?;
         // The new file keeps the comments of the text.
         shared.first_text(&origin, Some(request.content.into_bytes().into())).await;
-        let warnings = all_doubts(&content).into_iter().chain(readable).collect();
-        let created =
-            shared.create_zone(&caller, content, source, wait).await.map(|created| Edited { warnings, ..created });
+        let warnings = all_doubts(&content).into_iter().chain(readable);
+        let created = shared.create_zone(&caller, content, source, wait).await.map(|created| Edited {
+            warnings: warnings.chain(shared.side_effects(&caller, &origin)).collect(),
+            ..created
+        });
         if created.is_err() {
             shared.first_text(&origin, None).await;
         }
@@ -135,6 +138,14 @@ impl ZonesFeature {
         if tokio::time::timeout(TEXT_TIME, keep).await.is_err() {
             tracing::warn!(zone = %origin, "the task of the zone files is busy: a new file has no comments");
         }
+    }
+
+    /// Warnings about the effects of a new zone on local names and views.
+    fn side_effects(&self, caller: &Caller, origin: &Name) -> Vec<String> {
+        if caller.is_public_reader() {
+            return Vec::new();
+        }
+        [hidden_by(&self.cluster.zones.load(), origin), self.views.flaws(origin)].concat()
     }
 
     /// Creates a zone, and waits for other members.

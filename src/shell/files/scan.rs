@@ -161,7 +161,8 @@ fn misplaced(directory: &Path, listing: &mut Listing) {
     let Ok(entries) = fs::read_dir(directory) else { return };
     for path in entries.flatten().take(MAX_MISPLACED).map(|entry| entry.path()) {
         if matches!(form_of(&path), FileNameKind::Usual | FileNameKind::Named) && has_soa(&path) {
-            let why = "zone files in subdirectories are not read: move it up, add its directory with `--declared`, or create a view with the directory's name";
+            let why = "zone files in subdirectories are not read: move it up, add its directory with \
+                       `--declared`, or create a view with the directory's name";
             listing.ignored.insert(path, why.to_owned());
         }
     }

@@ -14,13 +14,12 @@ use crate::access::{Access, ClientAction, CredentialKind, PermittedUpdate, Refus
 use crate::audit::{AuditJournal, RefusedClient};
 use crate::metrics::Metrics;
 use crate::node::{Applied, Command, CommandError, DirectEdit, Edit, Wait};
-use crate::observation::derive;
 use crate::ports::{CommandRequest, Published};
 use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms};
 use crate::secondary::all_mirrored_zones;
 use crate::text::shell_words;
 use crate::update::{ZoneUpdate, ZoneUpdateError};
-use crate::view::overlay_prerequisites;
+use crate::view::{overlay_changes, overlay_prerequisites};
 use crate::zone::{Change, Name, Prerequisite, Zone, catalog_name, served_serial};
 
 /// How long the node may take for an edit, besides waiting for members. Clients give up earlier.
@@ -160,11 +159,16 @@ impl Updates {
                 (Rcode::REFUSED, missing.to_string())
             })?;
         rules.iter().for_each(|rule| self.audit.used(CredentialKind::Rule, rule, requester.address));
-        if let Some(view) = view.filter(|_| !prerequisites.is_empty()) {
-            let open =
-                overlay_prerequisites(prerequisites, view, base.map(|base| derive(base, None)).as_deref(), &written);
+        if view.is_some() && !prerequisites.is_empty() {
+            let open = overlay_prerequisites(prerequisites, &zones, &written);
             prerequisites = open.map_err(CommandError::Unmet).map_err(|error| (rcode_of(&error), error.to_string()))?;
         }
+        let changes = match view.and(base) {
+            Some(base) => {
+                overlay_changes(changes, base, &written).map_err(|error| (Rcode::REFUSED, error.to_string()))?
+            }
+            None => changes,
+        };
         Ok(ZoneUpdate { zone: origin, prerequisites, changes, serial })
     }
 

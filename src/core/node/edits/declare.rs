@@ -74,9 +74,7 @@ impl NodeState {
     /// Checks that a zone could be created with this content.
     pub(super) fn may_create(&self, content: &Zone) -> Result<(), CommandError> {
         self.replica.may_create(content).map_err(|error| refusal(error, content.origin()))?;
-        self.refuses_new_zone(content)
-            .or_else(|| self.refuses_overlay(content.origin(), content.inherits_soa()))
-            .map_or(Ok(()), Err)
+        self.refuses_new_zone(content).or_else(|| self.refuses_new_overlay(content)).map_or(Ok(()), Err)
     }
 
     /// What a declaration states, if its client waits for members.

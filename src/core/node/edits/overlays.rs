@@ -6,8 +6,8 @@ use crate::blocking::{is_generated, policy_zone};
 use crate::node::command::{Command, CommandError, Detail, Part};
 use crate::node::state::NodeState;
 use crate::replica::{EditOrigin, EditSource};
-use crate::view::{View, ViewRefusal};
-use crate::zone::{Change, Name, Record, RecordKey, Soa, Zone, catalog_name};
+use crate::view::{SERIAL_OFFSET, View, ViewRefusal};
+use crate::zone::{Change, Name, Record, RecordKey, Soa, Zone, catalog_name, serial_gt};
 
 impl NodeState {
     /// Whether this is the origin of an overlay that does not exist yet.
@@ -43,6 +43,18 @@ impl NodeState {
         let soa = changes.iter().rev().find_map(|change| if let Change::Soa(soa) = change { Some(soa) } else { None });
         let soa = self.replica.serving(origin).map(|zone| soa.unwrap_or(zone.snapshot().soa()));
         self.refuses_overlay(origin, soa.is_none_or(Soa::is_inherited))
+    }
+
+    /// Refuses the first content of an overlay. Other zones pass.
+    pub(super) fn refuses_new_overlay(&self, content: &Zone) -> Option<CommandError> {
+        let (origin, serial) = (content.origin(), content.soa().serial);
+        if origin.has_view()
+            && !self.is_new(&origin.without_view())
+            && !serial_gt(serial.wrapping_add(SERIAL_OFFSET), 0)
+        {
+            return Some(CommandError::Decision(ViewRefusal::SerialTooHigh(serial).into()));
+        }
+        self.refuses_overlay(origin, content.inherits_soa())
     }
 
     /// Refuses an overlay that could not be served. Other zones pass.

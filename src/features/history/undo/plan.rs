@@ -201,6 +201,9 @@ impl Planner<'_> {
                 }
                 Ok(())
             }
+            (Cause::Created(_), ..) if zone.has_view() => Err(refused(format_args!(
+                "the change created the overlay {zone}; `grapevine zone remove {zone}` deletes it"
+            ))),
             (Cause::Created(_), ..) => Err(refused(format_args!(
                 "the change created zone {zone} from a file or a transfer; `grapevine zone remove {zone}` deletes it"
             ))),

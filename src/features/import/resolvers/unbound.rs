@@ -70,7 +70,7 @@ pub(super) fn read(text: &str, look_up: LookUp<'_>, include: Include<'_>) -> Res
             }
             "view" => {
                 let what = format!("the view {}", clause.one("name").unwrap_or("?"));
-                imported.leave_out(what, "a group has names and lists of its own: `grapevine group add`");
+                imported.leave_out(what, "recreate it with `grapevine view add` and `grapevine local add --view`");
             }
             kind => imported.leave_out(kind, "nodes have settings of their own for this, or need none"),
         }

@@ -21,7 +21,7 @@ function create() {
     const lines = line.value.trim().replace(/^(\S+\s+(?:\d\w*\s+)?(?:IN\s+)?TXT\s+)([^"\s].*)/i, (_, head, text) => head + JSON.stringify(text));
     if (await change({ verb: "add", lines }, `${lines} is added.`)) close();
   };
-  ask("Local name", make("form", { onsubmit }, make("label", { class: "field more" }, "Name, type and data", line),
+  ask("Local name", make("form", { onsubmit }, make("label", { class: "field more" }, "Name (NAME.@VIEW for one view), type and data", line),
     make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt))));
   line.focus();
 }

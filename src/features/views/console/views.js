@@ -41,7 +41,7 @@ function row({ name, networks, zones, local_names }) {
     [words.remove]: async () => await confirm(`Remove the view ${name} with its records and local names?`, words.remove)
       && change({ view: { verb: "delete", name, networks: [] } }, `The view ${name} is removed.`),
   };
-  const links = zones.map(zone => make("div", {}, make("a", { href: `#zone/${path(zone.origin)}` }, withoutView(zone.origin)), ` (${zone.records})`));
+  const links = zones.map(zone => make("div", {}, make("a", { href: `#zones/${path(zone.origin)}` }, withoutView(zone.origin)), ` (${zone.records})`));
   return make("tr", { "data-key": name }, make("th", { scope: "row", class: "name" }, name), make("td", { class: "break" }, networks.join(" ")),
     make("td", {}, links, local_names > 0 && make("a", { href: "#local" }, `local names (${local_names})`)),
     make("td", {}, make("div", { class: "actions" }, Object.entries(actions).map(([label, onclick]) => make("button", { type: "button", class: "small", onclick }, label, unseen(name))))));

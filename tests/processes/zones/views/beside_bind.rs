@@ -74,8 +74,14 @@ fn write(scene: &Scene, path: &str, content: &str) {
 }
 
 fn start_named(scene: &Scene, at: SocketAddr, statements: &str) -> StockProgram {
-    let options = format!("options {{ directory {:?}; pid-file none; session-keyfile none; lock-file none; recursion no; notify no; check-names primary ignore;
-dnssec-validation no; minimal-responses yes; listen-on port {} {{ 127.0.0.1; }}; listen-on-v6 {{ none; }}; }}; controls {{ }};", text(&scene.path("bind")), at.port());
+    let options = format!(
+        "options {{ directory {:?}; pid-file none; session-keyfile none;
+lock-file none; recursion no; notify no; check-names primary ignore;
+dnssec-validation no; minimal-responses yes; listen-on port {} {{ 127.0.0.1; }};
+listen-on-v6 {{ none; }}; }}; controls {{ }};",
+        text(&scene.path("bind")),
+        at.port()
+    );
     write(scene, "bind/conf", &(options + statements));
     StockProgram::start("named", &scene.path("bind"), &["-g", "-4", "-n", "1", "-c", "conf"], &[])
 }
@@ -180,8 +186,19 @@ fn bind_and_knot_each_follow_the_view_of_their_key() {
     let (scene, at) = (Scene::new(), [free_address(), free_address()]);
     let node = scene.serving_node("one");
     let secrets = [("a", at[0]), ("b", at[1])].map(|(view, at)| {
-command(&node, &format!("view add {view}\ntsig add {view}\naccess add {view} transfer {ORIGIN} --view {view}\nsettings add dns.also-notify {at}#{view}"));
-command(&node, &format!("tsig show {view}")).split('"').find(|word| word.ends_with('=')).expect("a secret").to_owned() });
+        command(
+            &node,
+            &format!(
+                "view add {view}\ntsig add {view}\naccess add {view} transfer {ORIGIN} --view {view}
+settings add dns.also-notify {at}#{view}"
+            ),
+        );
+        command(&node, &format!("tsig show {view}"))
+            .split('"')
+            .find(|word| word.ends_with('='))
+            .expect("a secret")
+            .to_owned()
+    });
     command(
         &node,
         "view add near 127.0.0.1\nrecord add example.test www TXT near --view near\ndnssec sign example.test",
@@ -196,9 +213,20 @@ zone {ORIGIN} {{ type secondary; primaries {{ 127.0.0.1 port {port} key a; }}; }
             secrets[0]
         ),
     );
-    write(&scene, "knot/conf", &format!("server:\n  listen: 127.0.0.1@{}\n  rundir: {home}\ndatabase:\n  storage: {home}
-key:\n  - id: b\n    algorithm: hmac-sha256\n    secret: {}\nremote:\n  - id: node\n    address: 127.0.0.1@{port}\n    key: b
-acl:\n  - id: node\n    key: b\n    action: notify\nzone:\n  - domain: {ORIGIN}\n    storage: {home}\n    master: node\n    acl: node\n", at[1].port(), secrets[1], home = text(&home)));
+    write(
+        &scene,
+        "knot/conf",
+        &format!(
+            "server:\n  listen: 127.0.0.1@{}\n  rundir: {home}\ndatabase:\n  storage: {home}
+key:\n  - id: b\n    algorithm: hmac-sha256\n    secret: {}
+remote:\n  - id: node\n    address: 127.0.0.1@{port}\n    key: b
+acl:\n  - id: node\n    key: b\n    action: notify
+zone:\n  - domain: {ORIGIN}\n    storage: {home}\n    master: node\n    acl: node\n",
+            at[1].port(),
+            secrets[1],
+            home = text(&home)
+        ),
+    );
     let _knot = StockProgram::start("knotd", &home, &["-c", "conf"], &[]);
     for (edit, texts) in [
         ("record add example.test www TXT 0", "00"),

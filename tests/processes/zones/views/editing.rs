@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use super::clients::dig_from;
 use super::clients::*;
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
@@ -79,11 +80,7 @@ fn an_update_changes_the_view_of_its_rule_and_sees_inherited_records() {
             "{ADD_INSIDE}\naccess add {INSIDE} update all all TXT\naccess add {INSIDE} update all all A --view inside"
         ),
     );
-    let update = |lines: &str| {
-        let script = format!("server 127.0.0.1 {}\nlocal {INSIDE}\nzone {ORIGIN}\n{lines}\nsend\n", node.dns.port());
-        fs::write(scene.path("update"), script).expect("the directory is ours");
-        said(&run("nsupdate", &[text(&scene.path("update"))]))
-    };
+    let update = |lines: &str| nsupdate(&scene, &node, INSIDE, &format!("zone {ORIGIN}\n{lines}"));
     assert!(update("prereq nxdomain www.example.test\nadd www.example.test 60 A 10.0.0.1").contains("YXDOMAIN"));
     let replace = "prereq yxrrset www.example.test A 192.0.2.80\nadd www.example.test 60 A 10.0.0.2";
     assert_eq!(update(replace) + &update("add www.example.test 60 TXT acme"), "");
@@ -91,4 +88,68 @@ fn an_update_changes_the_view_of_its_rule_and_sees_inherited_records() {
     expect(node.dns, INSIDE, WWW, "10.0.0.2");
     expect(node.dns, OUTSIDE, WWW, "192.0.2.80");
     expect(node.dns, OUTSIDE, "www.example.test TXT", "\"acme\"");
+}
+
+fn nsupdate(scene: &Scene, node: &Node, client: &str, lines: &str) -> String {
+    let script = format!("server 127.0.0.1 {}\nlocal {client}\n{lines}\nsend\n", node.dns.port());
+    fs::write(scene.path("update"), script).expect("the directory is ours");
+    said(&run("nsupdate", &[text(&scene.path("update"))]))
+}
+
+#[test]
+fn an_update_from_outside_finds_its_zone_and_does_not_displace_other_types() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    command(&node, &format!("{ADD_INSIDE}\naccess add {OUTSIDE} update all --view inside"));
+    command(&node, "zone add lab.example.test --view inside\nrecord add example.test c CNAME www");
+    let update = |lines: &str| nsupdate(&scene, &node, OUTSIDE, lines);
+    for (lines, name, address) in [
+        ("add d.lab.example.test 60 A 10.0.0.1", "d.lab.example.test", "10.0.0.1"),
+        ("add c.example.test 60 TXT x", "c.example.test", "192.0.2.80 www.example.test."),
+        ("add www.example.test 60 CNAME other.", WWW, "192.0.2.80"),
+        ("delete c.example.test\nadd c.example.test 60 A 10.0.0.2", "c.example.test", "10.0.0.2"),
+    ] {
+        assert_eq!(update(lines), "");
+        expect(node.dns, INSIDE, name, address);
+    }
+    for lines in ["delete www.example.test A", "add example.test 60 NS other."] {
+        assert!(update(lines).contains("REFUSED"), "{lines}");
+    }
+    let soa = dig_from(node.dns, OUTSIDE, "+rec +short example.test SOA");
+    let guarded = format!("prereq yxrrset example.test SOA {soa}add g.example.test 60 TXT x");
+    assert_eq!(update(&guarded), "");
+    assert!(update(&guarded).contains("NXRRSET"));
+}
+
+#[test]
+fn edits_that_break_a_view_are_reported() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    command(&node, &format!("{ADD_INSIDE}\ndnssec sign example.test\nlocal add p.lan A 10.0.0.1"));
+    for (edit, warning) in [
+        ("zone add lab.example.test", "does not delegate"),
+        ("zone add lan", "such as p.lan., are not answered"),
+        ("record add example.test ns2 HIDE", "has no A or AAAA"),
+    ] {
+        let output = command(&node, &format!("{edit} --view inside"));
+        assert!(output.contains(warning), "{output}");
+        until(warning, || node.status()["overview"]["notices"].to_string().contains(warning));
+    }
+}
+
+#[test]
+fn derived_records_follow_the_addresses_of_the_view() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    command(&node, &format!("{ADD_INSIDE}\nlocal add p.lan A 10.0.0.1\nlocal add p.lan A 10.0.0.2 --view inside"));
+    expect(node.dns, OUTSIDE, "+rec -x 10.0.0.1", "p.lan.");
+    expect(node.dns, INSIDE, "+rec -x 10.0.0.1", "");
+    command(&node, "settings set checks.networks 127.0.0.0/8");
+    for record in ["m MX 1 m1", "m MX 2 www", "m1 A 127.0.0.1", "m1 CHECK tcp:1", "m1 A 10.0.0.1 --view inside"] {
+        command(&node, &format!("record add {ORIGIN} {record}"));
+    }
+    expect(node.dns, OUTSIDE, "m.example.test MX", "2 www.example.test.");
+    expect(node.dns, INSIDE, "m.example.test MX", "1 m1.example.test. 2 www.example.test.");
+    command(&node, "undo --yes");
+    expect(node.dns, INSIDE, "m.example.test MX", "2 www.example.test.");
 }

@@ -83,7 +83,7 @@ fn no_query_and_no_transfer_from_outside_finds_the_marker() {
         ("127.1.5.0/24", "10.66.66.66", "/24/16"),
         ("127.2.0.0/24", "192.0.2.2", "/24/15"),
         ("127.0.0.0/24", "192.0.2.2", "/24/32"),
-        ("0/0", "192.0.2.2", ""),
+        ("0/0", "192.0.2.2", "/0/0"),
     ] {
         let response = dig_from(node.dns, "127.1.0.53", &format!("+subnet={subnet} ns2.example.test"));
         assert!(response.contains(address) && response.contains(scope), "{response}");
@@ -130,4 +130,34 @@ fn no_http_route_shows_the_marker_without_the_scope_read() {
             assert_no_marker(path, &curl(&url, path, &["-g", "--max-time", "3", "-H", header]).1);
         }
     }
+}
+
+#[test]
+fn a_secondary_gets_a_valid_zone_and_the_catalog_of_its_view_and_no_difference_to_another() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    command(&node, &format!("{PLANT}\naccess add {INSIDE} transfer all --view inside"));
+    until("the view's member", || dig_from(node.dns, INSIDE, "members.test AXFR").contains("secret.test."));
+    assert_no_marker("", &dig_from(node.dns, "127.1.0.2", "members.test AXFR"));
+    command(&node, "zone add two.test\nrecord add two.test dn DNAME other. --view inside");
+    let known = dig_from(node.dns, INSIDE, "+short two.test SOA");
+    for host in 0..6 {
+        command(&node, &format!("record add two.test h{host}.dn TXT below"));
+    }
+    let own = dig_from(node.dns, INSIDE, "two.test AXFR");
+    assert!(own.contains("DNAME") && !own.contains("below"), "{own}");
+    let moved =
+        dig_from(node.dns, "127.1.0.2", &format!("two.test IXFR={}", known.split(' ').nth(2).expect("a serial")));
+    assert_eq!(moved.matches("SOA").count(), 1, "{moved}");
+}
+
+#[test]
+fn an_alias_in_the_base_ignores_an_upstream_that_returns_the_addresses_of_a_view() {
+    let scene = Scene::new();
+    let (upstream, node) = (outsider(&scene), scene.serving_node("one"));
+    command(&upstream, "record add corp.example both A 10.66.66.66\nrecord add corp.example both A 10.0.0.1");
+    command(&node, &format!("settings set resolver.upstreams {}\nview add inside", upstream.dns));
+    command(&node, "local add both.corp.example A 10.66.66.66 --view inside");
+    command(&node, "record add example.test public ALIAS both.corp.example.");
+    expect(node.dns, OUTSIDE, "public.example.test", "10.0.0.1");
 }
