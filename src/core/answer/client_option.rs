@@ -4,7 +4,6 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use data_encoding::BASE64;
-
 use ipnet::IpNet;
 
 use crate::net::HardwareAddress;
@@ -118,14 +117,12 @@ mod tests {
         assert_eq!(read(&[0, 1, 32, 0, 192, 0, 2, 17]), Some(("192.0.2.17".to_owned(), true)));
         assert_eq!(read(&[0, 1, 24, 0, 192, 0, 2]), Some(("192.0.2.0".to_owned(), false)));
         assert_eq!(read(&[0, 2, 32, 0, 0x20, 1, 0xd, 0xb8]), Some(("2001:db8::".to_owned(), false)));
-        for wrong in [
-            &[][..],
-            &[0, 1, 0, 0],
-            &[0, 1, 33, 0, 1, 2, 3, 4, 5],
-            &[0, 1, 32, 0, 1, 2, 3],
-            &[0, 3, 8, 0, 1],
-            &[0, 1, 8, 0, 1, 2],
-        ] {
+        let mut withheld = NamedClient::default();
+        withheld.read(OPTION_CLIENT_SUBNET, &[0, 1, 0, 0]);
+        assert_eq!((withheld.subnet, withheld.echo.map(|it| it.response(true, 8))), (None, Some(vec![0, 1, 0, 0])));
+        for wrong in
+            [&[][..], &[0, 1, 33, 0, 1, 2, 3, 4, 5], &[0, 1, 32, 0, 1, 2, 3], &[0, 3, 8, 0, 1], &[0, 1, 8, 0, 1, 2]]
+        {
             assert_eq!(read(wrong), None, "{wrong:?}");
         }
         let subnet = ClientSubnet::parse(&[0, 1, 32, 0, 192, 0, 2, 17]).expect("it is right");

@@ -133,8 +133,14 @@ impl<'q> Edns<'q> {
     }
 
     /// The client for whom the sender asks, if the operator trusts it.
+    #[inline]
     pub(super) fn named_client(&self, server: &Server, sender: IpAddr) -> Option<NamedClient> {
-        if self.naming_options.is_empty() || !server.is_forwarder(sender) {
+        if self.naming_options.is_empty() { None } else { self.read_named_client(server, sender) }
+    }
+
+    #[cold]
+    fn read_named_client(&self, server: &Server, sender: IpAddr) -> Option<NamedClient> {
+        if !server.is_forwarder(sender) {
             return None;
         }
         let (mut named, mut options) = (NamedClient::default(), self.naming_options);

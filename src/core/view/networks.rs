@@ -17,6 +17,8 @@ pub struct Views {
     networks: BTreeMap<IpNet, Vec<usize>>,
     /// For IPv4 and IPv6, the addresses at which the view changes, in order and as [`number`] returns them.
     boundaries: [Vec<(u128, Option<usize>)>; 2],
+    /// The IPv4 boundaries again, in a form that is faster to search.
+    ipv4: Vec<u32>,
 }
 
 /// The family of an address, and the address in the highest bits of a number.
@@ -49,6 +51,7 @@ impl Views {
             let ((family, start), view) = (number(address), index.of_network(address.into()));
             if index.boundaries[family].last().and_then(|last| last.1) != view {
                 index.boundaries[family].push((start, view));
+                index.ipv4.extend(address.is_ipv4().then_some((start >> 96) as u32));
             }
         }
         index
@@ -67,9 +70,11 @@ impl Views {
     /// The view of a client.
     #[inline]
     pub fn of_address(&self, address: IpAddr) -> Option<usize> {
-        let (family, address) = number(address);
-        let boundaries = &self.boundaries[family];
-        boundaries[..boundaries.partition_point(|(start, _)| *start <= address)].last()?.1
+        let [ipv4, ipv6] = &self.boundaries;
+        match address {
+            IpAddr::V4(it) => ipv4.get(self.ipv4.partition_point(|start| *start <= it.to_bits()).wrapping_sub(1))?.1,
+            IpAddr::V6(it) => ipv6.get(ipv6.partition_point(|(start, _)| *start <= it.to_bits()).wrapping_sub(1))?.1,
+        }
     }
 
     /// The view of the narrowest network that contains all of this one.

@@ -9,13 +9,21 @@ use super::labels::{Labels, label_at};
 use super::view_name::ViewName;
 use super::{Name, NameHash, Zone};
 
+const ENDINGS: usize = 32;
+
+/// A small hash of a name's last character, which it shares with the origins above it, except the root.
+fn ending(wire: &[u8]) -> usize {
+    wire.last_chunk().map_or(0, |[last, _]| usize::from(*last) % ENDINGS)
+}
+
 /// An immutable set of zones. The replica publishes one after every change.
 #[derive(Clone, Debug, Default)]
 pub struct ZoneSet {
     /// The zones by the hashes of their origins.
     zones: HashTable<Arc<Zone>>,
     /// One bit for each number of labels that an origin has. Suffixes with other numbers of labels are not looked up.
-    lengths: u128,
+    /// It is indexed by [`ending`], so that the catalog and reverse zones do not slow down other queries.
+    lengths: [u128; ENDINGS],
     /// In the set of a view: its name, and the base zones, which apply where it has none of its own.
     view: Option<(ViewName, Arc<ZoneSet>)>,
 }
@@ -47,7 +55,10 @@ impl ZoneSet {
 
     /// Adds a zone, or replaces the one with its origin.
     pub fn insert(&mut self, zone: Arc<Zone>) {
-        self.lengths |= 1 << zone.origin().label_count();
+        match zone.origin().label_count() {
+            0 => self.lengths = self.lengths.map(|bits| bits | 1),
+            count => self.lengths[ending(zone.origin().as_wire())] |= 1 << count,
+        }
         let hash = zone.origin_hash().bits();
         let same = |known: &Arc<Zone>| known.origin() == zone.origin();
         match self.zones.entry(hash, same, |known| known.origin_hash().bits()) {
@@ -63,7 +74,7 @@ impl ZoneSet {
 
     /// Like [`ZoneSet::find`], for a name with known labels.
     pub fn find_by(&self, wire: &[u8], labels: &Labels) -> Option<&Arc<Zone>> {
-        let mut lengths = self.lengths;
+        let mut lengths = self.lengths[ending(wire)];
         let mut found = if lengths & 1 == 0 { None } else { self.at(NameHash::ROOT, b"\x00") };
         let mut hash = NameHash::ROOT;
         for start in labels.rev() {
@@ -99,6 +110,7 @@ impl ZoneSet {
         self.zones.is_empty()
     }
 
+    #[inline(always)]
     fn at(&self, hash: NameHash, origin: &[u8]) -> Option<&Arc<Zone>> {
         let is_meant = |zone: &Arc<Zone>| zone.origin().as_wire() == origin;
         self.zones.find(hash.bits(), is_meant).or_else(|| self.view.as_ref()?.1.zones.find(hash.bits(), is_meant))
