@@ -15,6 +15,7 @@ use crate::metrics::Metrics;
 use crate::node::CommandError;
 use crate::text::shell_words;
 use crate::users::TokenScope;
+use crate::view::displaced_by_cname;
 use crate::zone::{Change, Name, RecordType, Zone, serial_gt};
 
 /// Checks a caller's permissions inside a handler, and records each refusal.
@@ -45,6 +46,9 @@ impl Permissions {
             .cloned()
             .or_else(|| origin.has_view().then(|| Zone::empty_overlay(origin.clone()).into()));
         let served = served.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
+        let base = zones.get(&origin.without_view()).filter(|_| origin.has_view());
+        let displaced = base.map(|base| displaced_by_cname(&changes, base, &served)).unwrap_or_default();
+        rights.check(&served, displaced).map_err(|missing| self.not_covered(caller, origin, &missing))?;
         rights.check(&served, changes).map_err(|missing| self.not_covered(caller, origin, &missing))
     }
 

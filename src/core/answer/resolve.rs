@@ -407,7 +407,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             Found::Delegation { node, cut } => Ok(NextStep::End(Ending::Referral { zone, node, cut })),
             Found::Dname { node, owner } => self.substitute(zone, node, name, owner, hop),
             Found::Missing { encloser } => {
-                if (self.rtype == RecordType::PTR || self.context.server.local.devices.is_some())
+                if (name.lower().ends_with(b"\x04arpa\0") || self.context.server.local.devices.is_some())
                     && let Some(has_type) = self.answer_generated(zone, name)?
                 {
                     let ending = if has_type { Ending::Answer(zone) } else { Ending::NoData { zone, encloser: None } };

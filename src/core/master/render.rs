@@ -5,7 +5,9 @@ use std::fmt::Write;
 
 use super::name_text::{name_text, write_name};
 use super::{Marker, rdata};
-use crate::zone::{NameEntry, RecordType, Rrset, Zone};
+use crate::zone::{NameEntry, RecordType, Rrset, ViewName, Zone};
+
+const VIEW_COMMENT: &str = "; The records of the view ";
 
 /// Longer owners do not widen the column for all others.
 const MAX_OWNER_COLUMN: usize = 32;
@@ -27,7 +29,7 @@ fn write_zone(zone: &Zone, marker: Option<Marker>, out: &mut String) -> std::fmt
         writeln!(out, "{marker}")?;
     }
     if let Some(view) = view {
-        writeln!(out, "; The records of the view {view}.")?;
+        writeln!(out, "{VIEW_COMMENT}{view}.")?;
     }
     writeln!(out, "$ORIGIN {origin}\n$TTL {default_ttl}")?;
     if has_soa {
@@ -106,4 +108,11 @@ fn most_common_ttl(zone: &Zone) -> u32 {
         *counts.entry(rrset.ttl).or_default() += rrset.count();
     }
     counts.into_iter().max_by_key(|&(ttl, count)| (count, std::cmp::Reverse(ttl))).map_or(zone.soa().ttl, |best| best.0)
+}
+
+/// The view that a rendered file names in one of its first comments.
+pub fn stated_view(text: &str) -> Option<ViewName> {
+    text.lines()
+        .take_while(|line| line.starts_with(';'))
+        .find_map(|line| line.strip_prefix(VIEW_COMMENT)?.strip_suffix('.')?.parse().ok())
 }

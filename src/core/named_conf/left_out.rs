@@ -58,6 +58,8 @@ pub enum LeftOutReason {
     RuleInView,
     /// A key is accepted in a view only from some addresses.
     KeyInView,
+    /// Views share a dynamic zone that the base does not have.
+    SharedZone,
     /// An included file cannot be read, for this reason.
     MissingInclude(String),
     /// It results in an invalid access rule.

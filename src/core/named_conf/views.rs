@@ -161,10 +161,20 @@ impl BindView {
             let is_shared =
                 rule.zone().is_some_and(|zone| base.and_then(|base| base.source_of(zone)) == self.source_of(zone));
             let view = (!is_base && (!is_shared || is_transfer)).then_some(&self.name);
+            let source = rule.zone().and_then(|zone| self.source_of(zone));
+            let others = all
+                .iter()
+                .filter(|it| it.name != self.name && it.server.rules.contains(rule))
+                .map(|it| it.source_of(rule.zone()?));
+            if view.is_some() && !is_transfer && others.clone().any(|it| it == source) {
+                self.leave_out(format!("the shared zone of the rule `{rule}`"), LeftOutReason::SharedZone, server);
+            }
             let clients = match (rule.key(), rule.network()) {
                 (Some(key), _) if selectors.contains(key) => Some(Vec::from_iter(selects(key).then_some(None))),
+                // With the base's rule alone, internal updates would become public.
                 (Some(_), _)
-                    if view.is_some() && all.iter().filter(|it| it.server.rules.contains(rule)).count() > 1 =>
+                    if (view.is_some() || !is_transfer && others.clone().any(|it| it != source))
+                        && others.count() > 0 =>
                 {
                     None
                 }
@@ -173,8 +183,10 @@ impl BindView {
                     Some(vec![None])
                 }
                 (_, Some(allowed)) => {
-                    // One secondary can transfer several views, with a key for each.
-                    for key in selectors.iter().copied().filter(|key| is_transfer && selects(key)) {
+                    // One client can reach several views, with a key for each.
+                    for key in
+                        selectors.iter().copied().filter(|key| rule.action() != ClientAction::Notify && selects(key))
+                    {
                         rules.extend(rule.for_key(key).for_view(None, view));
                         widened.insert(key);
                     }

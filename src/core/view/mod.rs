@@ -1,11 +1,13 @@
 //! Views (split horizon): sets of client networks with records of their own.
 //!
 //! `table` has the replicated rows, and `networks` finds a client's view. `compose` lays an overlay over its base zone, `served`
-//! keeps the results for all views, and `negative_ttl` limits how long a denial is cached. `update` adapts dynamic updates.
+//! keeps the results for all views, and `negative_ttl` limits how long a denial is cached. `prerequisites` and `update`
+//! adapt dynamic updates.
 
 mod compose;
 mod negative_ttl;
 mod networks;
+mod prerequisites;
 mod served;
 mod table;
 #[cfg(test)]
@@ -15,6 +17,7 @@ mod update;
 pub use compose::differences;
 pub use negative_ttl::negative_ttl_changes;
 pub use networks::Views;
+pub use prerequisites::overlay_prerequisites;
 pub use served::{SERIAL_OFFSET, ViewZones, overlay_obstacle};
 pub use table::{View, ViewEdit, ViewRefusal};
-pub use update::{overlay_changes, overlay_prerequisites};
+pub use update::{displaced_by_cname, overlay_changes};

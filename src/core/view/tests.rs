@@ -146,3 +146,18 @@ fn the_cache_of_signatures_grows_with_an_overlay() {
     let sign = || Vec::from_iter(own.iter().filter_map(|it| own.made_signatures(it, it.rrsets().next()?).pop()));
     assert!(sign().iter().zip(sign()).filter(|(first, second)| Arc::ptr_eq(first, second)).count() > 95);
 }
+
+#[test]
+fn delegations_and_dnames_displace_each_other_with_their_ds_records() {
+    let cut = format!("NS ns.other.\n DS 1 13 2 {}", "0".repeat(64));
+    for (in_base, own, count) in [(&*cut, "DNAME other.", 1), ("DNAME other.", "NS ns.other.", 1), (&cut, "HIDE NS", 0)]
+    {
+        let (base, overlay) =
+            (zone("example.", &format!("{HEAD}a {in_base}\n")), zone("example.@in", &format!("a {own}\n")));
+        assert_eq!(
+            serve(&mut ViewZones::default(), &signer(None), &base, &overlay)[1].record_count(),
+            2 + count,
+            "{own}"
+        );
+    }
+}

@@ -1,107 +1,176 @@
-//! Dynamic updates in a view (RFC 2136). They concern the view's whole zone, but the edit changes only its overlay.
+//! Translates a dynamic update of a view's zone (RFC 2136 §3.4.2) into changes of its overlay.
+//!
+//! An inherited RRset is copied when a part of it changes, and hidden when it is deleted. A copy that equals the base again is
+//! dropped. Only a new address replaces inherited records, as in any overlay.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::compose::inherited;
-use super::served::view_serial;
 use super::table::ViewRefusal;
-use crate::observation::derive;
 use crate::zone::rdata::canonical;
-use crate::zone::{Change, Prerequisite, Record, RecordType, Zone, ZoneSet, served_serial};
+use crate::zone::{ADDRESS_FAMILY, Change, Name, NameEntry, Rdata, Record, RecordType, Rrset, Soa, Zone, type_bitmap};
 
-/// The length of the five numbers that end an SOA record. The serial is the first.
-const SOA_NUMBERS: usize = 20;
+/// The TTL and the canonical rdata of an RRset.
+type Content = (u32, BTreeSet<Vec<u8>>);
 
-/// Decides the prerequisites about records that the view inherits. Returns the others under qualified names, for the edit to check
-/// atomically, or else one that is not met.
-pub fn overlay_prerequisites(
-    all: Vec<Prerequisite>,
-    zones: &ZoneSet,
-    overlay: &Zone,
-) -> Result<Vec<Prerequisite>, Prerequisite> {
-    use Prerequisite::{NameInUse, NameNotInUse, RrsetExists, RrsetIs, RrsetMissing};
-    let (view, origin, mut open) = (overlay.origin().view(), overlay.origin().without_view(), Vec::new());
-    let base = zones.get(&origin).map(|base| derive(base, None));
-    for prerequisite in all {
-        if let RrsetIs(name, RecordType::SOA, wanted) = &prerequisite
-            && *name == origin
-        {
-            let serial = served_serial(view_serial(zones, overlay.origin()));
-            if !wanted.iter().all(|soa| {
-                soa.as_wire().last_chunk::<SOA_NUMBERS>().is_some_and(|it| it.starts_with(&serial.to_be_bytes()))
-            }) {
-                return Err(prerequisite);
-            }
-            open.extend(
-                zones
-                    .get(overlay.origin())
-                    .map(|it| RrsetIs(it.origin().clone(), RecordType::SOA, [it.soa().to_rdata()].into())),
-            );
-            continue;
-        }
-        let mut qualified = prerequisite.clone();
-        let (name, rtype) = match &mut qualified {
-            NameInUse(name) | NameNotInUse(name) => (name, None),
-            RrsetExists(name, rtype) | RrsetMissing(name, rtype) | RrsetIs(name, rtype, _) => (name, Some(*rtype)),
-        };
-        let in_base = base.as_ref().and_then(|base| base.get(name.as_wire()));
-        *name = name.in_view(view.as_ref()).map_err(|_| prerequisite.clone())?;
-        let mut rrsets = inherited(in_base, overlay.get(name.as_wire())).filter(|it| it.rtype != RecordType::CHECK);
-        let Some(rrset) = rrsets.find(|it| rtype.is_none_or(|rtype| it.rtype == rtype)) else {
-            open.push(qualified);
-            continue;
-        };
-        let is_met = match &prerequisite {
-            NameInUse(_) | RrsetExists(..) => true,
-            NameNotInUse(_) | RrsetMissing(..) => false,
-            RrsetIs(_, rtype, wanted) => {
-                BTreeSet::from_iter(wanted.iter().map(|it| canonical(*rtype, it.as_wire())))
-                    == rrset.rdatas().map(|it| canonical(*rtype, it)).collect()
-            }
-        };
-        if !is_met {
-            return Err(prerequisite);
-        }
-    }
-    Ok(open)
+/// One name of the base in a view, after the changes so far.
+struct NameUpdate<'z> {
+    owner: Name,
+    base: NameEntry<'z>,
+    /// The overlay's HIDE records before the update.
+    hides: Option<Rrset<'z>>,
+    own: BTreeMap<RecordType, Content>,
+    inherited: Vec<Rrset<'z>>,
+    /// The types that the update changes, each with whether it deletes records of the base.
+    touched: BTreeMap<RecordType, bool>,
+    changes: Vec<Change>,
 }
 
-/// Applies the rules of RFC 2136 §3.4.2 to inherited records. The owners of the changes are qualified.
-///
-/// An addition that would put a CNAME beside other data is ignored, unless the update deletes that data. So a client cannot displace
-/// types that it may not change. A deletion that could have no effect is refused.
+/// The changes of an overlay for those of an update, whose owners are qualified.
 pub fn overlay_changes(changes: Vec<Change>, base: &Zone, overlay: &Zone) -> Result<Vec<Change>, ViewRefusal> {
-    let added = changes.iter().filter(|it| matches!(it, Change::Add(_))).filter_map(Change::owner).cloned();
-    let (added, mut deleted, mut kept) = (BTreeSet::from_iter(added), BTreeSet::new(), Vec::new());
+    let (mut names, mut others) = (BTreeMap::new(), Vec::new());
     for change in changes {
-        let owner = change.owner().unwrap_or(overlay.origin());
-        let (name, own) = (owner.without_view(), overlay.get(owner.as_wire()));
-        let in_base = base.get(name.as_wire());
-        let mut types = inherited(in_base, own).map(|it| it.rtype).filter(|it| *it != RecordType::CHECK);
-        if let Change::Add(Record { rtype, .. }) = change {
-            if rtype == RecordType::NS && name == *base.origin() && own.is_none_or(|own| own.get(rtype).is_none()) {
-                return Err(ViewRefusal::Inherited(name, rtype));
-            }
-            let conflicts = |other| (other == RecordType::CNAME) != (rtype == RecordType::CNAME);
-            if types.any(|other| conflicts(other) && !deleted.contains(&(name.clone(), other))) {
-                continue;
-            }
-        } else {
-            let removes = |rtype: &RecordType| match &change {
-                Change::Remove(key) => {
-                    key.rtype == *rtype && in_base.is_some_and(|it| it.holds(*rtype, key.rdata.as_wire()))
+        let owner = change.owner().unwrap_or(overlay.origin()).clone();
+        let Some(in_base) = base.get(owner.without_view().as_wire()) else {
+            others.push(change);
+            continue;
+        };
+        if owner == *overlay.origin()
+            && change.rtype() == Some(RecordType::NS)
+            && overlay.apex().get(RecordType::NS).is_none()
+        {
+            return Err(ViewRefusal::Inherited(base.origin().clone(), RecordType::NS));
+        }
+        names.entry(owner.clone()).or_insert_with(|| NameUpdate::new(owner, in_base, overlay)).apply(change);
+    }
+    Ok(names.into_values().flat_map(NameUpdate::finish).chain(others).collect())
+}
+
+/// The inherited RRsets that an ordinary edit of an overlay displaces by the CNAME rule, as removals. Its client needs the
+/// permission for them too.
+pub fn displaced_by_cname(changes: &[Change], base: &Zone, overlay: &Zone) -> Vec<Change> {
+    let additions = changes.iter().filter(|it| matches!(it, Change::Add(_) | Change::AddDefault(_)));
+    let removals = additions.filter_map(|it| it.owner().zip(it.rtype())).flat_map(|(owner, rtype)| {
+        let others =
+            inherited(base.get(owner.without_view().as_wire()), overlay.get(owner.as_wire())).map(|it| it.rtype);
+        let displaced =
+            others.filter(move |other| !other.is_directive() && [rtype, *other].contains(&RecordType::CNAME));
+        displaced.map(|rtype| Change::RemoveRrset { owner: owner.clone(), rtype })
+    });
+    removals.collect()
+}
+
+impl<'z> NameUpdate<'z> {
+    fn new(owner: Name, base: NameEntry<'z>, overlay: &'z Zone) -> NameUpdate<'z> {
+        let own = overlay.get(owner.as_wire());
+        NameUpdate {
+            owner,
+            base,
+            hides: own.and_then(|own| own.get(RecordType::HIDE)),
+            own: own.into_iter().flat_map(NameEntry::overlay_rrsets).map(|it| (it.rtype, content(it))).collect(),
+            inherited: inherited(Some(base), own).filter(|it| !it.rtype.is_directive()).collect(),
+            touched: BTreeMap::new(),
+            changes: Vec::new(),
+        }
+    }
+
+    fn apply(&mut self, change: Change) {
+        match &change {
+            Change::Add(Record { rtype, ttl, rdata, .. }) => {
+                let mut types = self.inherited.iter().map(|it| &it.rtype).chain(self.own.keys());
+                if types.any(|other| (*other == RecordType::CNAME) != (*rtype == RecordType::CNAME)) {
+                    return;
                 }
-                Change::RemoveRrset { rtype: removed, .. } => removed == rtype,
-                other => matches!(other, Change::RemoveOwner { .. }),
-            };
-            for rtype in types.filter(removes) {
-                if !added.contains(owner) && (change.rtype().is_some() || own.is_none()) {
-                    return Err(ViewRefusal::Inherited(name, rtype));
-                }
-                deleted.insert((name.clone(), rtype));
+                let is_inherited =
+                    self.inherited.iter().any(|it| it.rtype == *rtype) && self.base.holds(*rtype, rdata.as_wire());
+                self.detach(*rtype, is_inherited || !ADDRESS_FAMILY.contains(rtype));
+                let own = self.own.entry(*rtype).or_default();
+                own.0 = *ttl;
+                own.1.retain(|_| !matches!(*rtype, RecordType::CNAME | RecordType::DNAME));
+                own.1.insert(canonical(*rtype, rdata.as_wire()).to_vec());
+                self.touched.entry(*rtype).or_default();
+            }
+            Change::Remove(key) => self.remove(key.rtype, Some(&canonical(key.rtype, key.rdata.as_wire()))),
+            Change::RemoveRrset { rtype, .. } => self.remove(*rtype, None),
+            Change::RemoveOwner { .. } => {
+                let types = Vec::from_iter(self.inherited.iter().map(|it| it.rtype).chain(self.own.keys().copied()));
+                types.into_iter().for_each(|rtype| self.remove(rtype, None));
+                self.changes.push(change);
+                return self
+                    .changes
+                    .extend(self.hides.into_iter().flat_map(|it| records(&self.owner, it)).map(Change::Add));
+            }
+            _ => {}
+        }
+        self.changes.push(change);
+    }
+
+    /// Ends the inheritance of a type and its family, with or without a copy.
+    fn detach(&mut self, rtype: RecordType, copies: bool) {
+        for rrset in self.inherited.extract_if(.., |it| is_related(it.rtype, rtype)).filter(|_| copies) {
+            self.changes.extend(records(&self.owner, rrset).map(Change::Add));
+            self.own.insert(rrset.rtype, content(rrset));
+        }
+    }
+
+    /// Deletes one record of a type, or all.
+    fn remove(&mut self, rtype: RecordType, rdata: Option<&[u8]>) {
+        if matches!(rtype, RecordType::SOA | RecordType::NS) && self.base.get(RecordType::SOA).is_some() {
+            return;
+        }
+        let inherited = self.inherited.iter().find(|it| it.rtype == rtype);
+        match inherited.filter(|_| rdata.is_none_or(|rdata| self.base.holds(rtype, rdata))) {
+            Some(rrset) if rdata.is_some() && rrset.count() > 1 => self.detach(rtype, true),
+            Some(_) => {
+                self.inherited.retain(|it| it.rtype != rtype);
+                self.touched.insert(rtype, true);
+            }
+            None => {}
+        }
+        let Some((_, own)) = self.own.get_mut(&rtype) else { return };
+        let removed = match rdata {
+            Some(rdata) => BTreeSet::from_iter(own.take(rdata)),
+            None => std::mem::take(own),
+        };
+        *self.touched.entry(rtype).or_default() |= removed.iter().any(|it| self.base.holds(rtype, it));
+        self.own.retain(|_, (_, rdatas)| !rdatas.is_empty());
+    }
+
+    fn finish(mut self) -> Vec<Change> {
+        for (rtype, deletes_base) in self.touched {
+            let in_base = Vec::from_iter(self.base.rrsets().filter(|it| is_related(it.rtype, rtype)));
+            let is_copy = self.own.keys().filter(|it| is_related(**it, rtype)).count() == in_base.len()
+                && in_base.iter().all(|it| self.own.get(&it.rtype) == Some(&content(*it)));
+            if is_copy && self.hides.is_none() {
+                let copies = in_base.into_iter().flat_map(|it| records(&self.owner, it));
+                self.changes.extend(copies.map(|record| Change::Remove(record.key())));
+            } else if deletes_base && !self.own.contains_key(&rtype) {
+                let (ttl, rdata) = (Soa::inherited().ttl, Rdata::new(type_bitmap(vec![rtype])));
+                self.changes.push(Change::Add(Record {
+                    owner: self.owner.clone(),
+                    rtype: RecordType::HIDE,
+                    ttl,
+                    rdata,
+                }));
             }
         }
-        kept.push(change);
+        self.changes
     }
-    Ok(kept)
+}
+
+fn is_related(one: RecordType, other: RecordType) -> bool {
+    one == other || ADDRESS_FAMILY.contains(&one) && ADDRESS_FAMILY.contains(&other)
+}
+
+fn content(rrset: Rrset<'_>) -> Content {
+    (rrset.ttl, rrset.rdatas().map(|rdata| canonical(rrset.rtype, rdata).to_vec()).collect())
+}
+
+fn records(owner: &Name, rrset: Rrset<'_>) -> impl Iterator<Item = Record> {
+    rrset.rdatas().map(move |it| Record {
+        owner: owner.clone(),
+        rtype: rrset.rtype,
+        ttl: rrset.ttl,
+        rdata: Rdata::new(it),
+    })
 }

@@ -79,6 +79,9 @@ impl<'z> NameEntry<'z> {
             own == rtype
                 || [own, rtype].contains(&RecordType::CNAME)
                 || [own, rtype].iter().all(|it| ADDRESS_FAMILY.contains(it))
+// Only the apex can have both (RFC 6672 §2.3).
+|| [own, rtype].iter().all(|it| matches!(*it, RecordType::NS | RecordType::DNAME)) && self.get(RecordType::SOA).is_none()
+|| (own, rtype) == (RecordType::DNAME, RecordType::DS)
         };
         let is_required = matches!(rtype, RecordType::SOA | RecordType::NS) && self.get(RecordType::SOA).is_some();
         // A DS record exists only at a delegation (RFC 4035 §2.4).

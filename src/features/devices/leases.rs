@@ -99,7 +99,10 @@ pub(crate) async fn follow_leases(
                 read.insert(path, after);
             }
             // An unreadable file does not mean that the leases from before a restart have ended.
-            if let Some(leases) = valid.update(&read).filter(|leases| is_complete || !leases.is_empty()) {
+            let has_published = devices.leases.borrow().is_some();
+            if let Some(leases) =
+                valid.update(&read).filter(|leases| is_complete || has_published || !leases.is_empty())
+            {
                 devices.leases.send_replace(Some(leases));
             }
             tokio::select! {

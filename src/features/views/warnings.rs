@@ -6,6 +6,7 @@ use super::state::ViewsFeature;
 use crate::admin::Remedy;
 use crate::features::local::local_names;
 use crate::inquiry::VIEWS;
+use crate::local::has_addresses;
 use crate::master::doubts;
 use crate::node::NodeStatus;
 use crate::replica::following_zones;
@@ -110,6 +111,12 @@ format!("{network} is in the views {first} and {other}, and {first} applies; run
                 RecordType::HIDE if in_base.is_none() => Some(format!("the base has no records at {name} to hide")),
                 RecordType::DNAME if in_base.is_some_and(NameEntry::has_children) => {
                     Some(format!("the DNAME hides the base's names below {name}"))
+                }
+                _ if *rtype != RecordType::HIDE
+                    && in_base.is_some_and(|it| it.get(RecordType::CNAME).is_some())
+                    && !own.is_some_and(has_addresses) =>
+                {
+                    Some(format!("the record replaces the base's CNAME, so {name} has no address"))
                 }
                 _ if is_occluded => {
                     Some(format!("{name} is below a delegation or a DNAME of the base, so it can only be glue"))

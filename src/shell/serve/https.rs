@@ -153,7 +153,9 @@ impl HttpsClient {
         self.responder.metrics.queries_https.inc();
         let message =
             self.responder.answer_alone(Transport::Https, query, self.client).await.ok_or(StatusCode::BAD_REQUEST)?;
-        let age = format!("max-age={}", lifetime(&message));
+        // A shared cache must not pass the answer to the clients of another view (RFC 8484 §5.1).
+        let scope = if self.responder.zones.load().of_views().is_empty() { "" } else { ", private" };
+        let age = format!("max-age={}{scope}", lifetime(&message));
         let mut response = Response::new(Full::from(message));
         response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(MESSAGE));
         response.headers_mut().extend(HeaderValue::from_str(&age).ok().map(|age| (CACHE_CONTROL, age)));

@@ -183,6 +183,8 @@ fn cnames_lead_between_local_names_zones_and_upstreams() {
     );
     let section = |flag| dig(node.dns, &["+rec", "+dnssec", "+noall", flag, "x.wild.example.test"]);
     until("the wildcard's proof", || section("+answer").contains("10.0.0.9") && section("+authority").contains("NSEC"));
+    command(&node, "zone add 10.in-addr.arpa");
+    expect(&node, &[("9.0.0.10.in-addr.arpa PTR", "nas.corp.example."), ("9.0.0.10.in-addr.arpa TXT", "")]);
     command(&node, "local add in.corp.example A 10.0.0.5");
     expect(&node, &[("in.corp.example MX", "")]);
     command(&node, "local domain add corp.example");

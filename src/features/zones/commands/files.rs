@@ -1,6 +1,7 @@
 //! Zone files on the command line.
 
 use std::collections::BTreeSet;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -8,6 +9,7 @@ use anyhow::{anyhow, bail};
 
 use crate::cli::{CommandFailure, Exit};
 use crate::files::{MAX_FILE_BYTES, has_soa, list, origin_of, read_text, stated_origin, view_of_directory};
+use crate::master::stated_view;
 use crate::named_file;
 use crate::zone::{Name, ViewName};
 
@@ -21,7 +23,7 @@ pub(crate) struct ZoneFileArgs {
     /// The zone's origin [default: from the file's name, <origin>.zone]
     #[arg(long, value_name = "NAME")]
     origin: Option<Name>,
-    /// The view that the files belong to [default: the view that their directory is named after]
+    /// The view that the files belong to [default: the view that their directory is named after, or that `zone show` wrote into them]
     #[arg(long)]
     view: Option<ViewName>,
 }
@@ -49,7 +51,7 @@ impl ZoneFileArgs {
         let origin_of = |path: &Path| -> anyhow::Result<Name> {
             let origin = origin.clone().map_or_else(|| origin_by_name(path), Ok)?;
             let of_directory = directory_of(path).and_then(|directory| view_of_directory(&directory, views));
-            let view = origin.view().or(self.view.clone()).or(of_directory);
+            let view = origin.view().or(self.view.clone()).or(of_directory).or_else(|| view_by_comment(path));
             Ok(origin.without_view().in_view(view.as_ref())?)
         };
         Ok(files.iter().map(|path| (path.clone(), origin_of(path))).collect())
@@ -82,6 +84,14 @@ fn origin_first(paths: &[PathBuf]) -> Option<(Option<Name>, &[PathBuf])> {
     let text = first.to_str()?;
     let origin = text.parse().ok()?;
     Some((Some(origin), std::slice::from_ref(&paths[1])))
+}
+
+/// An exported overlay must not become public. A pipe can be read only once, so it needs `--view`.
+fn view_by_comment(path: &Path) -> Option<ViewName> {
+    const HEAD_BYTES: u64 = 4096;
+    let mut head = Vec::new();
+    path.is_file().then(|| fs::File::open(path)?.take(HEAD_BYTES).read_to_end(&mut head))?.ok()?;
+    stated_view(&String::from_utf8_lossy(&head))
 }
 
 fn directory_of(file: &Path) -> Option<PathBuf> {

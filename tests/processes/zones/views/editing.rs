@@ -1,6 +1,11 @@
 //! The records of views in files, the history and dynamic updates.
 
+use std::collections::BTreeSet;
 use std::fs;
+
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
 
 use super::clients::dig_from;
 use super::clients::*;
@@ -112,9 +117,7 @@ fn an_update_from_outside_finds_its_zone_and_does_not_displace_other_types() {
         assert_eq!(update(lines), "");
         expect(node.dns, INSIDE, name, address);
     }
-    for lines in ["delete www.example.test A", "add example.test 60 NS other."] {
-        assert!(update(lines).contains("REFUSED"), "{lines}");
-    }
+    assert!(update("add example.test 60 NS other.").contains("REFUSED"));
     let soa = dig_from(node.dns, OUTSIDE, "+rec +short example.test SOA");
     let guarded = format!("prereq yxrrset example.test SOA {soa}add g.example.test 60 TXT x");
     assert_eq!(update(&guarded), "");
@@ -152,4 +155,75 @@ fn derived_records_follow_the_addresses_of_the_view() {
     expect(node.dns, INSIDE, "m.example.test MX", "1 m1.example.test. 2 www.example.test.");
     command(&node, "undo --yes");
     expect(node.dns, INSIDE, "m.example.test MX", "2 www.example.test.");
+}
+
+/// The oracle is an ordinary zone with the same records. Each name gets one random update.
+#[test]
+fn an_update_of_inherited_records_has_its_usual_effect_and_leaves_no_needless_copy() {
+    const DATA: [&str; 7] = ["TXT a", "TXT b", "TXT c", "MX 1 a.", "MX 2 b.", "CNAME a.", "CNAME b."];
+    const NAMES: usize = 300;
+    let (scene, mut rng) = (Scene::new(), StdRng::seed_from_u64(69));
+    let node = scene.serving_node("one");
+    command(&node, &format!("{ADD_INSIDE}\nzone add a.test\nzone add b.test\naccess add {OUTSIDE} update all"));
+    command(
+        &node,
+        &format!("access add {INSIDE} update all --view inside\naccess add {INSIDE} transfer all --view inside"),
+    );
+    let mut line = |host: usize, kinds: u8| {
+        let data = DATA.choose(&mut rng).expect("some");
+        match rng.random_range(0..kinds) {
+            0..4 => format!("add h{host}.ZONE 60 {data}\n"),
+            4..7 => format!("delete h{host}.ZONE {data}\n"),
+            7 => format!("delete h{host}.ZONE {}\n", data.split(' ').next().expect("a type")),
+            _ => format!("delete h{host}.ZONE\n"),
+        }
+    };
+    let [first, second] = [1, 9].map(|kinds| {
+        String::from_iter(
+            (0..4 * NAMES).map(|step| line(step / 4, kinds) + if step % 80 == 79 { "send\n" } else { "" }),
+        )
+    });
+    let update = |client, zone, lines: &str| {
+        assert_eq!(
+            nsupdate(
+                &scene,
+                &node,
+                client,
+                &format!("zone ZONE\n{}", lines.trim_end_matches("\nsend\n")).replace("ZONE", zone)
+            ),
+            ""
+        )
+    };
+    for (client, zone, lines) in [
+        (OUTSIDE, "a.test", &first),
+        (OUTSIDE, "b.test", &first),
+        (INSIDE, "a.test", &second),
+        (OUTSIDE, "b.test", &second),
+    ] {
+        update(client, zone, lines);
+    }
+    let [own, expected] = ["a.test", "b.test"].map(|zone| {
+        let all = dig_from(node.dns, INSIDE, &format!("{zone} AXFR")).replace(zone, "");
+        BTreeSet::from_iter(all.lines().filter(|line| line.starts_with('h')).map(str::to_owned))
+    });
+    assert!(own == expected && own.len() > NAMES, "{:?}", &own ^ &expected);
+
+    update(OUTSIDE, "b.test", "add x.ZONE 60 A 192.0.2.1\nadd x.ZONE 60 A 192.0.2.2\nadd x.ZONE 60 TXT spf");
+    update(INSIDE, "b.test", "add x.ZONE 60 A 192.0.2.1\nadd x.ZONE 60 TXT acme");
+    update(INSIDE, "b.test", "delete x.ZONE TXT acme");
+    assert!(!command(&node, "zone show b.test --view inside").contains("\nx"));
+    update(INSIDE, "b.test", "delete x.ZONE A 192.0.2.1\nadd x.ZONE 60 A 10.0.0.1");
+    expect(node.dns, INSIDE, "x.b.test", "10.0.0.1 192.0.2.2");
+}
+
+#[test]
+fn an_exported_zone_of_a_view_is_applied_to_that_view() {
+    let scene = Scene::new();
+    let (node, file) = (scene.serving_node("one"), scene.path("lab.test.zone"));
+    command(&node, &format!("{ADD_INSIDE}\nzone add lab.test --view inside"));
+    fs::write(&file, command(&node, "zone show lab.test --view inside") + "db A 10.0.0.1\n")
+        .expect("the directory is ours");
+    command(&node, &format!("apply {}", text(&file)));
+    expect(node.dns, INSIDE, "db.lab.test", "10.0.0.1");
+    expect(node.dns, OUTSIDE, "db.lab.test", "");
 }

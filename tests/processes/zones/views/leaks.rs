@@ -161,3 +161,19 @@ fn an_alias_in_the_base_ignores_an_upstream_that_returns_the_addresses_of_a_view
     command(&node, "record add example.test public ALIAS both.corp.example.");
     expect(node.dns, OUTSIDE, "public.example.test", "10.0.0.1");
 }
+
+#[test]
+fn a_token_for_one_type_cannot_displace_a_cname() {
+    let scene = Scene::new();
+    let (mut node, url) = with_http(&scene, "one");
+    node.save(ORIGIN, ZONE);
+    node.start();
+    command(&node, "view add inside\nrecord add example.test c CNAME www");
+    let token = command(&node, "token add acme --scope records:example.test.@inside:*.example.test.@inside:TXT");
+    let header = format!("Authorization: Bearer {}", token.trim());
+    for (name, status) in [("www", "200"), ("c", "403")] {
+        let body = format!(r#"{{"verb": "add", "lines": "{name} TXT x"}}"#);
+        let response = curl(&url, "/v1/zones/example.test.@inside/records", &["-H", &header, "--json", &body]);
+        assert_eq!(response.0, status, "{response:?}");
+    }
+}
