@@ -36,7 +36,7 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
         return Outcome::Message;
     }
     let has_views = !zones.of_views().is_empty();
-    let zones = if has_views { view::select(zones, &query, context) } else { zones };
+    let zones = if has_views || is_transfer(&query) { view::select(zones, &query, context) } else { zones };
     if is_transfer(&query)
         && context.transport != Transport::Udp
         && let Some(transfer) = transfer::begin(zones, &query, context)

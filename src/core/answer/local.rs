@@ -134,7 +134,12 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let is_seen = self.sees_local_names() && !zone.is_signed() && zone.signer().is_none();
         let of_device = || self.context.server.local.devices.as_ref()?.get(name.lower());
         let entry = self.state.decisions().local().reverse(self.zones.view(), name.lower()).or_else(of_device);
-        entry.filter(|_| is_seen).map(|entry| self.local_records(entry, name)).transpose()
+        let own =
+            || zone.overlay()?.get(Name::from_valid_wire(name.lower()).in_view(self.zones.view()).ok()?.as_wire());
+        entry
+            .filter(|_| is_seen && own().is_none_or(|own| own.get(RecordType::HIDE).is_none()))
+            .map(|entry| self.local_records(entry, name))
+            .transpose()
     }
 
     /// Writes the records of the queried type. Returns whether there are some.

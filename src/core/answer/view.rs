@@ -13,7 +13,7 @@ use crate::zone::{Name, RecordType};
 /// The zones for a secondary whose rule names a view that does not exist.
 static NO_ZONES: LazyLock<ClusterSnapshot> = LazyLock::new(ClusterSnapshot::default);
 
-/// The snapshot that answers a query, in a cluster with views.
+/// The snapshot that answers a query. Without views, only transfers need it.
 #[inline]
 pub(super) fn select<'z>(zones: &'z ClusterSnapshot, query: &Query<'_>, context: &Context<'_>) -> &'z ClusterSnapshot {
     if matches!(query.question.rtype, RecordType::SOA | RecordType::AXFR | RecordType::IXFR)
@@ -73,6 +73,9 @@ fn of_secondary<'z>(
 /// The snapshot that an update rule selects. Its client finds the zone of a name by an SOA query, wherever it is.
 #[cold]
 fn of_updater<'z>(zones: &'z ClusterSnapshot, query: &Query<'_>, context: &Context<'_>) -> Option<&'z ClusterSnapshot> {
+    if query.edns.as_ref().and_then(|edns| edns.named_client(context.server, context.client)).is_some() {
+        return None;
+    }
     let (access, requester) =
         (zones.state().decisions().access(), Requester { key: context.key.cloned(), address: context.client });
     let mut origins = successors(Some(Name::from_valid_wire(query.question.name)), Name::parent);

@@ -33,7 +33,7 @@ pub use edit_lines::{EditLines, Verb};
 pub use foreign::is_binary_zone;
 pub use marker::Marker;
 pub use rdata::{RdataTextError, parse_rdata, rdata_to_text, record_to_text};
-pub use render::{render, stated_view};
+pub use render::{render, stated_view, view_comment};
 pub use soa_owner::{Contradiction, contradiction, soa_owner};
 pub use ttl::{MAX_TTL, parse_ttl};
 pub use zone_file::{Hunk, ZoneFile};

@@ -29,7 +29,7 @@ fn write_zone(zone: &Zone, marker: Option<Marker>, out: &mut String) -> std::fmt
         writeln!(out, "{marker}")?;
     }
     if let Some(view) = view {
-        writeln!(out, "{VIEW_COMMENT}{view}.")?;
+        out.push_str(&view_comment(&view));
     }
     writeln!(out, "$ORIGIN {origin}\n$TTL {default_ttl}")?;
     if has_soa {
@@ -108,6 +108,11 @@ fn most_common_ttl(zone: &Zone) -> u32 {
         *counts.entry(rrset.ttl).or_default() += rrset.count();
     }
     counts.into_iter().max_by_key(|&(ttl, count)| (count, std::cmp::Reverse(ttl))).map_or(zone.soa().ttl, |best| best.0)
+}
+
+/// The line that marks a file as that of a view.
+pub fn view_comment(view: &ViewName) -> String {
+    format!("{VIEW_COMMENT}{view}.\n")
 }
 
 /// The view that a rendered file names in one of its first comments.

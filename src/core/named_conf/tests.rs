@@ -247,14 +247,16 @@ fn a_secondary_with_one_address_keeps_the_view_of_each_key() {
 
 #[test]
 fn the_updates_of_a_view_never_get_the_rule_of_the_base() {
-    for (clients, allowed, expected) in
-        [("10/8", "key k", ""), ("key k", "10.0.0.2", "k. update a. view=in, 10.0.0.2/32 update a.")]
-    {
+    for (clients, allowed, expected) in [
+        ("10/8", "key k", ""),
+        ("!10.128/9; 10/8", "10/8", "10.0.0.0/9 update a. view=in, 10.128.0.0/9 update a."),
+        ("key k", "10.0.0.2", "k. update a. view=in, 10.0.0.2/32 update a."),
+    ] {
         let text = format!(
             r#"key k {{ algorithm hmac-sha256; secret "c2VjcmV0c2VjcmV0c2VjcmV0"; }};
             options {{ allow-transfer {{ none; }}; allow-update {{ {allowed}; }}; }};
             view in {{ match-clients {{ {clients}; }}; zone a {{ type primary; file "in"; }}; }};
-            view out {{ zone a {{ type primary; file "out"; }}; }};"#
+            view out {{ match-clients {{ key k; any; }}; zone a {{ type primary; file "out"; }}; }};"#
         );
         let (server, _) =
             super::read_all_views(&parse("named.conf", &text).expect("it is well-formed")).expect("views");

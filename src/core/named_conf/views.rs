@@ -145,16 +145,11 @@ impl BindView {
     /// Adds the view's access rules, for those of their clients that BIND sends to this view.
     fn add_rules(&self, base: Option<&BindView>, all: &[BindView], converted: &[View], server: &mut BindServer) {
         let (is_base, index) = (base.is_some_and(|base| base.name == self.name), Views::new(converted));
-        let networks = || converted.iter().flat_map(|view| &view.networks).copied();
+        let networks = BTreeSet::from_iter(converted.iter().flat_map(|view| &view.networks).copied());
         let is_own =
             |network: &IpNet| index.of_network(*network).map_or(is_base, |view| index.names()[view] == self.name);
         let selectors = BTreeSet::from_iter(all.iter().flat_map(|view| view.clients.keys.keys()));
-        // A key that views only exclude selects the base.
-        let selects = |key: &Name| {
-            all.iter()
-                .find(|view| view.clients.keys.get(key) == Some(&true))
-                .map_or(is_base, |view| view.name == self.name)
-        };
+        let selects = |key: &Name| view_of_key(key, all, base).is_some_and(|view| view.name == self.name);
         let (mut rules, mut widened) = (Vec::new(), BTreeSet::new());
         for rule in &self.server.rules {
             let is_transfer = rule.action() == ClientAction::Transfer;
@@ -170,7 +165,9 @@ impl BindView {
                 self.leave_out(format!("the shared zone of the rule `{rule}`"), LeftOutReason::SharedZone, server);
             }
             let clients = match (rule.key(), rule.network()) {
-                (Some(key), _) if selectors.contains(key) => Some(Vec::from_iter(selects(key).then_some(None))),
+                (Some(key), _) if selectors.contains(key) && (is_transfer || !is_shadowed(key, all, base)) => {
+                    Some(Vec::from_iter(selects(key).then_some(None)))
+                }
                 // With the base's rule alone, internal updates would become public.
                 (Some(_), _)
                     if (view.is_some() || !is_transfer && others.clone().any(|it| it != source))
@@ -184,16 +181,20 @@ impl BindView {
                 }
                 (_, Some(allowed)) => {
                     // One client can reach several views, with a key for each.
-                    for key in
-                        selectors.iter().copied().filter(|key| rule.action() != ClientAction::Notify && selects(key))
-                    {
+                    for key in selectors.iter().copied().filter(|key| {
+                        selects(key)
+                            && (is_transfer || rule.action() == ClientAction::Update && !is_shadowed(key, all, base))
+                    }) {
                         rules.extend(rule.for_key(key).for_view(None, view));
                         widened.insert(key);
                     }
-                    let own =
-                        Vec::from_iter(networks().filter(|it| allowed.contains(it)).chain([allowed]).filter(is_own));
-                    let has_holes = networks().any(|other| !is_own(&other) && own.iter().any(|it| it.contains(&other)));
-                    (is_base || !has_holes).then(|| Vec::from_iter(own.into_iter().map(Some)))
+                    // The base's transfer rule may stay wide, because the narrower ones of views win.
+                    let mut own =
+                        Vec::from_iter(uniform_parts(allowed, &networks).into_iter().filter(is_own).map(Some));
+                    if is_base && is_transfer && !own.is_empty() {
+                        own = vec![Some(allowed)];
+                    }
+                    Some(own)
                 }
             };
             match clients {
@@ -259,21 +260,39 @@ impl MatchClients {
 
     /// A nested list matches only the clients that it includes. Those that it excludes go on to the next element.
     fn add_nested(&mut self, inner: &MatchClients, is_included: bool) {
-        let mut open = Vec::from_iter(ANY.iter().filter_map(|text| network(text)));
-        while let Some(network) = open.pop() {
-            if inner
-                .networks
-                .range(network..)
-                .find(|(it, _)| **it != network)
-                .is_some_and(|(it, _)| network.contains(it))
-            {
-                open.extend(network.subnets(network.prefix_len() + 1).into_iter().flatten());
-            } else if inner.include(network) {
-                self.add(&[&network.to_string()], is_included);
+        let listed = inner.networks.keys().copied().collect();
+        for part in ANY.iter().filter_map(|text| network(text)).flat_map(|all| uniform_parts(all, &listed)) {
+            if inner.include(part) {
+                self.add(&[&part.to_string()], is_included);
             }
         }
         for (key, _) in inner.keys.iter().filter(|(_, is_listed)| **is_listed) {
             self.keys.entry(key.clone()).or_insert(is_included);
         }
     }
+}
+
+/// Splits a network until no part contains a narrower one of `listed`.
+fn uniform_parts(whole: IpNet, listed: &BTreeSet<IpNet>) -> Vec<IpNet> {
+    let (mut open, mut parts) = (vec![whole.trunc()], Vec::new());
+    while let Some(network) = open.pop() {
+        if listed.range(network..).find(|it| **it != network).is_some_and(|it| network.contains(it)) {
+            open.extend(network.subnets(network.prefix_len() + 1).into_iter().flatten());
+        } else {
+            parts.push(network);
+        }
+    }
+    parts
+}
+
+/// The view that a key in `match-clients` selects. One that views only exclude selects the base.
+fn view_of_key<'v>(key: &Name, all: &'v [BindView], base: Option<&'v BindView>) -> Option<&'v BindView> {
+    all.iter().find(|view| view.clients.keys.get(key) == Some(&true)).or(base)
+}
+
+/// Whether an earlier view takes some holders of such a key by their address.
+fn is_shadowed(key: &Name, all: &[BindView], base: Option<&BindView>) -> bool {
+    let selected = view_of_key(key, all, base).map(|view| &view.name);
+    let mut earlier = all.iter().take_while(|view| Some(&view.name) != selected).map(|view| &view.clients);
+    earlier.any(|it| !it.keys.contains_key(key) && it.networks.values().any(|(_, is_included)| *is_included))
 }

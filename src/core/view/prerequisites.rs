@@ -61,6 +61,10 @@ pub fn overlay_prerequisites(
         if !is_met {
             return Err(prerequisite);
         }
+        // A concurrent update must not have replaced the RRset.
+        if let RrsetIs(name, rtype, _) = qualified {
+            open.push(RrsetMissing(name, rtype));
+        }
     }
     Ok(open)
 }

@@ -17,8 +17,8 @@ type Content = (u32, BTreeSet<Vec<u8>>);
 struct NameUpdate<'z> {
     owner: Name,
     base: NameEntry<'z>,
-    /// The overlay's HIDE records before the update.
-    hides: Option<Rrset<'z>>,
+    /// Whether the overlay has HIDE records here. Updates do not remove them.
+    has_hide: bool,
     own: BTreeMap<RecordType, Content>,
     inherited: Vec<Rrset<'z>>,
     /// The types that the update changes, each with whether it deletes records of the base.
@@ -40,6 +40,15 @@ pub fn overlay_changes(changes: Vec<Change>, base: &Zone, overlay: &Zone) -> Res
             && overlay.apex().get(RecordType::NS).is_none()
         {
             return Err(ViewRefusal::Inherited(base.origin().clone(), RecordType::NS));
+        }
+        // A copy of the other addresses would lack their health check.
+        if let Change::Remove(key) = &change
+            && in_base.check().is_some()
+            && matches!(key.rtype, RecordType::A | RecordType::AAAA)
+            && in_base.holds(key.rtype, key.rdata.as_wire())
+            && inherited(Some(in_base), overlay.get(owner.as_wire())).any(|it| it.rtype == key.rtype && it.count() > 1)
+        {
+            return Err(ViewRefusal::Inherited(in_base.name(), key.rtype));
         }
         names.entry(owner.clone()).or_insert_with(|| NameUpdate::new(owner, in_base, overlay)).apply(change);
     }
@@ -66,7 +75,7 @@ impl<'z> NameUpdate<'z> {
         NameUpdate {
             owner,
             base,
-            hides: own.and_then(|own| own.get(RecordType::HIDE)),
+            has_hide: own.is_some_and(|own| own.get(RecordType::HIDE).is_some()),
             own: own.into_iter().flat_map(NameEntry::overlay_rrsets).map(|it| (it.rtype, content(it))).collect(),
             inherited: inherited(Some(base), own).filter(|it| !it.rtype.is_directive()).collect(),
             touched: BTreeMap::new(),
@@ -95,10 +104,6 @@ impl<'z> NameUpdate<'z> {
             Change::RemoveOwner { .. } => {
                 let types = Vec::from_iter(self.inherited.iter().map(|it| it.rtype).chain(self.own.keys().copied()));
                 types.into_iter().for_each(|rtype| self.remove(rtype, None));
-                self.changes.push(change);
-                return self
-                    .changes
-                    .extend(self.hides.into_iter().flat_map(|it| records(&self.owner, it)).map(Change::Add));
             }
             _ => {}
         }
@@ -141,7 +146,7 @@ impl<'z> NameUpdate<'z> {
             let in_base = Vec::from_iter(self.base.rrsets().filter(|it| is_related(it.rtype, rtype)));
             let is_copy = self.own.keys().filter(|it| is_related(**it, rtype)).count() == in_base.len()
                 && in_base.iter().all(|it| self.own.get(&it.rtype) == Some(&content(*it)));
-            if is_copy && self.hides.is_none() {
+            if is_copy && !self.has_hide {
                 let copies = in_base.into_iter().flat_map(|it| records(&self.owner, it));
                 self.changes.extend(copies.map(|record| Change::Remove(record.key())));
             } else if deletes_base && !self.own.contains_key(&rtype) {

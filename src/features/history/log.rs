@@ -12,7 +12,7 @@ use super::reports::{BlameReport, DiffReport, LogEntry, LogReport, RollbackRepor
 use super::undo::zone_undo::ZoneUndo;
 use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::{blocking, delta_lines, difference, versions};
-use crate::master::{record_to_text, render};
+use crate::master::{record_to_text, render, view_comment};
 use crate::node::{CommandError, Inspection, InspectionResult};
 use crate::replica::{HistoryEntry, HistoryPage};
 use crate::zone::catalog_name;
@@ -153,7 +153,8 @@ pub(crate) async fn show(
     if let Some(signed) = signed.filter(|_| query.signed) {
         return blocking(move || {
             let lines = signed_lines(&signed);
-            Json(VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text: lines.concat() })
+            let text = origin.view().as_ref().map(view_comment).unwrap_or_default() + &lines.concat();
+            Json(VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text })
         })
         .await;
     }

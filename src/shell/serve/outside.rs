@@ -140,7 +140,11 @@ impl<'q> OutsidePath<'q> {
     fn turn<'z>(&self, sources: &OwnSources<'z>, answer: &Answer) -> Option<Turn<'z>> {
         let follows = self.question.follows_aliases();
         answer.targets().enumerate().find_map(|(alias, target)| {
-            if follows && let Some(part) = follow(sources.zones, sources.server, self.question, target) {
+            // Some upstreams follow CNAMEs for ANY too, which would lead around a local name.
+            let may_be_local = || self.question.rtype == RecordType::ANY && sources.zones.find(target).is_none();
+            if (follows || may_be_local())
+                && let Some(part) = follow(sources.zones, sources.server, self.question, target)
+            {
                 return Some(Turn::Own(alias, part));
             }
             let ask = || (follows && answer.next() == Some(alias)).then(|| Turn::Ask(alias, target.into()));

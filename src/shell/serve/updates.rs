@@ -19,7 +19,7 @@ use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms};
 use crate::secondary::all_mirrored_zones;
 use crate::text::shell_words;
 use crate::update::{ZoneUpdate, ZoneUpdateError};
-use crate::view::{overlay_changes, overlay_prerequisites};
+use crate::view::overlay_prerequisites;
 use crate::zone::{Change, Name, Prerequisite, Zone, catalog_name, served_serial};
 
 /// How long the node may take for an edit, besides waiting for members. Clients give up earlier.
@@ -163,12 +163,7 @@ impl Updates {
             let open = overlay_prerequisites(prerequisites, &zones, &written);
             prerequisites = open.map_err(CommandError::Unmet).map_err(|error| (rcode_of(&error), error.to_string()))?;
         }
-        let changes = match view.and(base) {
-            Some(base) => {
-                overlay_changes(changes, base, &written).map_err(|error| (Rcode::REFUSED, error.to_string()))?
-            }
-            None => changes,
-        };
+
         Ok(ZoneUpdate { zone: origin, prerequisites, changes, serial })
     }
 

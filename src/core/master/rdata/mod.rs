@@ -23,7 +23,6 @@ pub(super) use read::{read, read_into};
 pub(super) use reader::number;
 
 use super::lexer::Lexer;
-use super::name_text::name_text;
 use crate::zone::{Name, Rdata, Record, RecordType};
 
 /// An error in a token, with its position in the text if that is known.
@@ -77,7 +76,7 @@ pub fn rdata_to_text(rtype: RecordType, rdata: &[u8]) -> String {
 
 /// A record on one line: owner, TTL, class, type and rdata, names absolute.
 pub fn record_to_text(record: &Record) -> String {
-    let mut out = format!("{} {} IN {} ", name_text(&record.owner, None), record.ttl, record.rtype);
+    let mut out = format!("{} {} IN {} ", record.owner, record.ttl, record.rtype);
     write(record.rtype, record.rdata.as_wire(), None, &mut out);
     out
 }

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use crate::blocking::{is_generated, policy_zone};
 use crate::node::command::{Command, CommandError, Detail, Part};
 use crate::node::state::NodeState;
+use crate::node::{DirectEdit, Edit};
 use crate::replica::{EditOrigin, EditSource};
-use crate::view::{SERIAL_OFFSET, View, ViewRefusal};
+use crate::view::{SERIAL_OFFSET, View, ViewRefusal, overlay_changes};
 use crate::zone::{Change, Name, Record, RecordKey, Soa, Zone, catalog_name, serial_gt};
 
 impl NodeState {
@@ -32,6 +33,25 @@ impl NodeState {
         let missing =
             edited.into_iter().filter(|it| self.is_new_overlay(it) && self.refuses_overlay(it, true).is_none());
         missing.map(|it| Command::Create { content: Box::new(Zone::empty_overlay(it)), source: source() }).collect()
+    }
+
+    /// Whether a command is a dynamic update of names that a view inherits. Its changes depend on the overlay, so it must be the
+    /// first edit of its group.
+    pub(super) fn updates_inherited(&self, DirectEdit { edit, prerequisites, .. }: &DirectEdit) -> bool {
+        let base =
+            (prerequisites.is_some() && edit.zone.has_view()).then(|| self.replica.serving(&edit.zone.without_view()));
+        let mut owners = edit.changes.iter().filter_map(Change::owner);
+        base.flatten().is_some_and(|base| owners.any(|it| base.snapshot().get(it.without_view().as_wire()).is_some()))
+    }
+
+    /// Translates such an update into an edit of the overlay.
+    pub(super) fn translate_update(&self, edit: &mut Edit) -> Result<(), CommandError> {
+        if let [Some(base), Some(overlay)] = [&edit.zone.without_view(), &edit.zone].map(|it| self.replica.serving(it))
+        {
+            let changes = overlay_changes(std::mem::take(&mut edit.changes), base.snapshot(), overlay.snapshot());
+            edit.changes = changes.map_err(|refusal| CommandError::Decision(refusal.into()))?;
+        }
+        Ok(())
     }
 
     /// Refuses an edit whose records could not be served. Records can always be removed.

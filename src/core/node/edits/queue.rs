@@ -237,6 +237,7 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
         !state.replica.is_catalog_staged() && sorted.catalog.is_none() && !sorted.blocked.contains(&catalog_name());
     let is_zone_free = !state.replica.is_staged(zone);
     match command {
+        Command::Direct(direct) if is_edited && state.updates_inherited(direct) => false,
         Command::Edit(edit) | Command::Direct(DirectEdit { edit, .. }) => {
             sorted.has_room(edit)
                 && !is_created

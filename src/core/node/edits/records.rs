@@ -25,13 +25,15 @@ impl Edits {
         ticket: Option<Ticket>,
         direct: DirectEdit,
     ) -> Option<QueuedEdit> {
-        let DirectEdit { edit, wait, dry_run, prerequisites, terms } = direct;
+        let is_translated = state.updates_inherited(&direct);
+        let DirectEdit { mut edit, wait, dry_run, prerequisites, terms } = direct;
         let source = state.source_of(&edit);
         if let Some(request) = &source.request
             && let Some(zone) = state.replica.serving(&edit.zone)
             && let Some((batch, serial)) = zone.requested(&request.id)
         {
-            if batch.source.request.as_ref() == Some(request) {
+            // A translated update has another hash, but its ID identifies the message.
+            if is_translated || batch.source.request.as_ref() == Some(request) {
                 let (batch, version) = (batch.clone(), batch.version_after().hash());
                 let detail = Detail { repeated: true, changes: state.changes(&batch), ..Detail::default() };
                 let applied =
@@ -42,6 +44,10 @@ impl Edits {
                 let id = request.id.clone();
                 self.done(state, ticket, Err(CommandError::RequestReused { id, serial }));
             }
+            return None;
+        }
+        if is_translated && let Err(refusal) = state.translate_update(&mut edit) {
+            self.done(state, ticket, Err(refusal));
             return None;
         }
         if dry_run {

@@ -1,7 +1,7 @@
 //! The records of views in files, the history and dynamic updates.
 
 use std::collections::BTreeSet;
-use std::fs;
+use std::{fs, thread};
 
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -97,8 +97,9 @@ fn an_update_changes_the_view_of_its_rule_and_sees_inherited_records() {
 
 fn nsupdate(scene: &Scene, node: &Node, client: &str, lines: &str) -> String {
     let script = format!("server 127.0.0.1 {}\nlocal {client}\n{lines}\nsend\n", node.dns.port());
-    fs::write(scene.path("update"), script).expect("the directory is ours");
-    said(&run("nsupdate", &[text(&scene.path("update"))]))
+    let file = scene.path(&format!("update{:?}", thread::current().id()));
+    fs::write(&file, script).expect("the directory is ours");
+    said(&run("nsupdate", &[text(&file)]))
 }
 
 #[test]
@@ -147,6 +148,10 @@ fn derived_records_follow_the_addresses_of_the_view() {
     command(&node, &format!("{ADD_INSIDE}\nlocal add p.lan A 10.0.0.1\nlocal add p.lan A 10.0.0.2 --view inside"));
     expect(node.dns, OUTSIDE, "+rec -x 10.0.0.1", "p.lan.");
     expect(node.dns, INSIDE, "+rec -x 10.0.0.1", "");
+    command(&node, "zone add 10.in-addr.arpa");
+    expect(node.dns, INSIDE, "+rec -x 10.0.0.2", "p.lan.");
+    assert!(command(&node, "record add 10.in-addr.arpa 2.0.0 HIDE --view inside").contains("arpa.@inside. 300"));
+    expect(node.dns, INSIDE, "+rec -x 10.0.0.2", "");
     command(&node, "settings set checks.networks 127.0.0.0/8");
     for record in ["m MX 1 m1", "m MX 2 www", "m1 A 127.0.0.1", "m1 CHECK tcp:1", "m1 A 10.0.0.1 --view inside"] {
         command(&node, &format!("record add {ORIGIN} {record}"));
@@ -214,6 +219,14 @@ fn an_update_of_inherited_records_has_its_usual_effect_and_leaves_no_needless_co
     assert!(!command(&node, "zone show b.test --view inside").contains("\nx"));
     update(INSIDE, "b.test", "delete x.ZONE A 192.0.2.1\nadd x.ZONE 60 A 10.0.0.1");
     expect(node.dns, INSIDE, "x.b.test", "10.0.0.1 192.0.2.2");
+
+    update(OUTSIDE, "b.test", &Vec::from_iter((0..9).map(|text| format!("add y.ZONE 60 TXT {text}"))).join("\n"));
+    thread::scope(|scope| {
+        for text in 1..9 {
+            scope.spawn(move || update(INSIDE, "b.test", &format!("delete y.ZONE TXT {text}")));
+        }
+    });
+    expect(node.dns, INSIDE, "y.b.test TXT", "\"0\"");
 }
 
 #[test]

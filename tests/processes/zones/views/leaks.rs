@@ -149,6 +149,10 @@ fn a_secondary_gets_a_valid_zone_and_the_catalog_of_its_view_and_no_difference_t
     let moved =
         dig_from(node.dns, "127.1.0.2", &format!("two.test IXFR={}", known.split(' ').nth(2).expect("a serial")));
     assert_eq!(moved.matches("SOA").count(), 1, "{moved}");
+    command(&node, "access add 127.1.0.53 update all --view inside\nrecord add two.test c CNAME secret. --view inside");
+    assert_no_marker("", &dig_from(node.dns, "127.1.0.53", "+rec +subnet=127.9.0.0/24 c.two.test SOA"));
+    command(&node, "view remove inside");
+    assert!(dig_from(node.dns, INSIDE, "two.test AXFR").contains("failed"));
 }
 
 #[test]
