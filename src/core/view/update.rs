@@ -95,9 +95,10 @@ impl<'z> NameUpdate<'z> {
                 self.detach(*rtype, is_inherited || !ADDRESS_FAMILY.contains(rtype));
                 let own = self.own.entry(*rtype).or_default();
                 own.0 = *ttl;
-                own.1.retain(|_| !matches!(*rtype, RecordType::CNAME | RecordType::DNAME));
+                let is_single = matches!(*rtype, RecordType::CNAME | RecordType::DNAME);
+                own.1.retain(|_| !is_single);
                 own.1.insert(canonical(*rtype, rdata.as_wire()).to_vec());
-                self.touched.entry(*rtype).or_default();
+                *self.touched.entry(*rtype).or_default() |= is_single && self.base.get(*rtype).is_some();
             }
             Change::Remove(key) => self.remove(key.rtype, Some(&canonical(key.rtype, key.rdata.as_wire()))),
             Change::RemoveRrset { rtype, .. } => self.remove(*rtype, None),
