@@ -78,6 +78,14 @@ pub(super) const TEMPLATES: &[Template] = &[
     reversible("assign l{a} g{b}", "/blocklists/groups"),
     reversible("record add rpz g{a}.rpz-group TXT 10.8.{a}.{b}", ""),
     reversible("zone undo rpz 3", ""),
+    reversible("view add v{a} 10.7.{a}.{b}", ""),
+    reversible("view remove v{a}", ""),
+    reversible("record add z0.test h{a} A 10.0.0.{b} --view v{b}", ""),
+    reversible("zone delete z{a}.test --view v{b} --yes", ""),
+    reversible("local add n{a}.lan A 10.0.0.{b}", ""),
+    reversible("local add n{a}.lan A 10.0.0.{b} --view v{b}", ""),
+    reversible("local remove n{a}.lan --view v{b}", ""),
+    reversible("local domain add n{a}.lan", ""),
 ];
 
 /// The mutating routes without a generator, and why.

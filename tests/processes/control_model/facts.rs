@@ -45,6 +45,7 @@ struct Observer<'m> {
 pub(super) fn observe(member: &Member, credentials: &[Credential]) -> Facts {
     let mut observer = Observer { member, facts: Facts::new() };
     observer.zones();
+    observer.views();
     observer.blocking();
     observer.settings();
     observer.access(credentials);
@@ -67,7 +68,10 @@ impl Observer<'_> {
     /// The policy zones appear in [`Observer::blocking`], and the nodes generate the content of catalog zones.
     fn zones(&mut self) {
         let zones = self.member.get("/v1/zones");
-        for origin in items(&zones).map(|zone| string(&zone["origin"])).filter(|origin| origin.starts_with('z')) {
+        for origin in items(&zones)
+            .map(|zone| string(&zone["origin"]))
+            .filter(|origin| origin.starts_with('z') && !origin.contains('@'))
+        {
             self.note(format!("zone {origin}"), "exists");
             let records = self.member.get(&format!("/v1/zones/{origin}/records"));
             for record in items(&records["rows"]).filter(|record| record["rtype"] != "SOA") {
@@ -83,6 +87,26 @@ impl Observer<'_> {
         }
         for mirror in items(&self.member.get("/v1/mirrors")) {
             self.note(format!("zone {}", string(&mirror["origin"])), &mirror["primaries"]);
+        }
+    }
+
+    /// Views and local names. An empty overlay is no fact, because it outlasts the undo of its first record.
+    fn views(&mut self) {
+        for view in items(&self.member.get("/v1/views")["views"]) {
+            let name = string(&view["name"]);
+            self.note(format!("view {name}."), "exists");
+            items(&view["networks"]).for_each(|network| self.note(format!("view {name}./{network}"), "is a member"));
+        }
+        for origin in items(&self.member.get("/v1/zones")).map(|zone| string(&zone["origin"])) {
+            let Some((zone, view)) = origin.split_once('@') else { continue };
+            for record in items(&self.member.get(&format!("/v1/zones/{origin}/records"))["rows"]) {
+                self.note(format!("view {view}/{zone}"), format!("{} {}", record["name"], record["data"]));
+            }
+        }
+        let local = self.member.get("/v1/local");
+        for row in items(&local["records"]).chain(items(&local["domains"])) {
+            let (name, view) = string(&row["name"]).split_once('@').unwrap_or((string(&row["name"]), ""));
+            self.note(format!("view {view}/{name}"), row);
         }
     }
 

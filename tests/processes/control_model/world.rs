@@ -14,6 +14,9 @@ use crate::support::harness::{Node, Scene, free_address, said, text, wait_for};
 const FIXTURE: &[&str] = &[
     "apply {dir}/0/z0.test.zone",
     "record add z0.test h0 A 192.0.2.9",
+    "view add v0 10.7.0.0",
+    "record add z0.test www A 10.0.0.1 --view v0",
+    "local add n0.lan A 10.0.0.1 --view v0",
     "zone mirror m0.test 127.0.0.1:9",
     "zone publish e0 z0.test --notify 127.0.0.1:9",
     "settings add dns.rrl.exempt 10.0.0.0/24 10.1.0.0/24",
