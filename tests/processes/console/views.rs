@@ -1,4 +1,4 @@
-//! The controls of the page Views do what they say, as DNS queries show.
+//! The controls of the Views page do what they say, as DNS queries show.
 
 use super::{cluster_with_pages, logged_in};
 use crate::support::browser::ENTER;
