@@ -7,6 +7,7 @@ use ipnet::IpNet;
 use super::file::{ConfigText, unknown};
 use super::settings::SETTINGS;
 use super::{Config, ConfigErrors, Overrides, Setting, SettingPlace};
+use crate::net::allowed_networks;
 use crate::settings::CheckedValue;
 
 /// The values of the cluster in TOML, by the keys of the configuration file.
@@ -166,10 +167,16 @@ fn shared(key: &str) -> Result<Setting, SettingError> {
 }
 
 /// The networks of `old` that are not in `new`.
-fn left_out<'n>(old: &'n [IpNet], new: &'n [IpNet]) -> impl Iterator<Item = &'n IpNet> {
-    let new: BTreeSet<IpNet> = new.iter().map(IpNet::trunc).collect();
-    old.iter().filter(move |network| {
-        !std::iter::successors(Some(network.trunc()), IpNet::supernet).any(|around| new.contains(&around))
+fn left_out(old: &[IpNet], new: &[IpNet]) -> impl Iterator<Item = IpNet> {
+    let kept: BTreeSet<IpNet> = new.iter().map(IpNet::trunc).collect();
+    let is_kept =
+        move |network: IpNet| std::iter::successors(Some(network), IpNet::supernet).any(|it| kept.contains(&it));
+    old.iter().filter(move |network| !is_kept(network.trunc())).map(|network| {
+        match allowed_networks(&[*network], new)[..] {
+            // A single denied address or network.
+            [part] => part,
+            _ => *network,
+        }
     })
 }
 
@@ -311,8 +318,8 @@ mod tests {
             ("resolver.upstreams", "here", "\"here\" is not a resolver's address"),
             ("resolver.upstreams", "192.0.2.3#5353", "write 192.0.2.3:5353"),
             ("resolver.upstreams", "2001:db8::3@5353", "write [2001:db8::3]:5353"),
-            ("resolver.upstreams", "tcp-tls:dns.example.net:853", "write tls://ADDRESS#dns.example.net"),
-            ("resolver.upstreams", "https://dns.example.net/x", "write https://ADDRESS/x#dns.example.net"),
+            ("resolver.upstreams", "tcp-tls:dns.example.net:853", "write tls://dns.example.net"),
+            ("resolver.upstreams", "doh://dns.example.net/x", "write https://dns.example.net/x"),
             ("resolver.upstreams", "192.0.2.3,192.0.2.4", "each resolver is a value of its own"),
             ("resolver.allow", "192.0.2.0/24,::1", "each network is a value of its own"),
             ("resolver.allow", "192.168.1.5/16", "write 192.168.0.0/16"),
@@ -320,7 +327,7 @@ mod tests {
             ("resolver.routes", ".lan=192.0.2.1", "write lan=192.0.2.1"),
             ("resolver.routes", "/lan/192.0.2.1", "write lan=192.0.2.1"),
             ("resolver.routes", "consul=127.0.0.1#8600", "write 127.0.0.1:8600"),
-            ("resolver.routes", "sub.corp.example=#", "name the resolvers"),
+            ("resolver.routes", "sub.corp.example=#", "default"),
             ("resolver.upstream", "192.0.2.1", "did you mean resolver.upstreams?"),
             ("dns.rotate", "7", "takes true or false"),
             ("data", "/srv", "belongs to each node, because it is a path on this machine"),

@@ -7,24 +7,26 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 
-use super::file::{ConfigText, MAX_BYTES};
+use super::file::ConfigText;
 use super::layers::{Effective, Layers};
+use super::resolver::{ResolverAccess, UpstreamLists, read_anchors, read_resolver};
+use super::selectors::Domain;
 use super::settings::*;
-use super::value::{Age, Label, LogFilter, LogFormat, NamedUpstream, Number, QueryAge, SettingValue, Size};
-use super::{ConfigErrors, GOSSIP_PORT, Overrides, Seed, route, rules, service};
+use super::value::{Age, Label, LogFilter, LogFormat, Number, QueryAge, SettingValue, Size};
+use super::{ConfigErrors, GOSSIP_PORT, Overrides, Seed, rules, service};
 use crate::answer::BlockedReply;
 use crate::bgp::BgpSettings;
 use crate::blocking::{POLICY_ZONE, TimeZone};
 use crate::devices::USUAL_LEASE_FILES;
-use crate::named_file::read_soon;
+
 use crate::node::{Wait, WaitFor};
 use crate::query_store::{KeptAddresses, QuerySettings};
 use crate::report::DEFAULT_SITE;
-use crate::resolver::{Anchors, ResolverSettings, RootZone, UPSTREAM_SOCKETS, UpstreamAddress, UpstreamOrder};
+use crate::resolver::ResolverSettings;
 use crate::secondary::{NotifyMode, SecondaryAddress};
 use crate::serve::{EncryptedConfig, QueryLogSettings, RateLimit, TcpLimits};
 use crate::service_address::{ServicePlan, SiteLimit};
-use crate::text::text_of;
+
 use crate::zone::Name;
 
 /// The file beside the data directory with settings for the first start of a cluster.
@@ -67,7 +69,9 @@ pub struct Config {
     /// The resolver for names outside the cluster's zones, if any.
     pub resolver: Option<ResolverSettings>,
     /// The upstreams as they are named in the settings.
-    pub(super) named_upstreams: Vec<NamedUpstream>,
+    pub(super) named_upstreams: UpstreamLists,
+    /// The settings from which `allow_resolve` follows.
+    pub(super) resolver_access: ResolverAccess,
     /// The file with the keys of the root zone, if they are not the public ones.
     pub trust_anchor: Option<PathBuf>,
     /// The policy zones for such names.
@@ -263,14 +267,16 @@ impl Config {
     /// Reads the resolvers of the system again, if they are upstreams. Returns whether they have changed.
     pub fn read_system_resolvers(&mut self) -> bool {
         let own = self.dns.addresses();
-        let Some(resolver) = self.resolver.as_mut().filter(|_| self.named_upstreams.contains(&NamedUpstream::System))
-        else {
-            return false;
-        };
-        let upstreams = resolvers(&self.named_upstreams, &own);
-        let has_changed = resolver.upstreams != upstreams;
-        (resolver.is_without_system, resolver.upstreams) = (upstreams.is_empty(), upstreams);
-        has_changed
+        self.resolver.as_mut().is_some_and(|resolver| self.named_upstreams.refresh(resolver, &own))
+    }
+
+    /// Reads the networks of the interfaces again, if they are allowed. Returns whether they have changed.
+    pub fn read_local_networks(&mut self) -> bool {
+        let networks = self.resolver_access.allows_local.then(|| self.resolver_access.networks());
+        let Some(networks) = networks.filter(|networks| *networks != self.allow_resolve) else { return false };
+        self.resolver.iter_mut().for_each(|resolver| resolver.allow.clone_from(&networks));
+        self.allow_resolve = networks;
+        true
     }
 
     /// Like [`Config::load`], with other usual places of the file.
@@ -325,8 +331,9 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let dns = read_dns(layers);
     let bgp = service::read_bgp(layers);
     let prefixes = layers.list(BGP_PREFIXES, Vec::new());
-    let named_upstreams = layers.list(RESOLVER_UPSTREAMS, Vec::new());
-    let (resolver, allow_resolve, trust_anchor) = read_resolver(layers, &dns, &named_upstreams, &data);
+    let (named_upstreams, resolver_access) = (UpstreamLists::read(layers), ResolverAccess::read(layers, &dns));
+    let allow_resolve = resolver_access.networks();
+    let (resolver, trust_anchor) = read_resolver(layers, &dns, &named_upstreams, allow_resolve.clone(), &data);
     let policies = layers.list(RESOLVER_POLICIES, vec![POLICY_ZONE.parse().expect("a name")]);
     let blocked = layers.one(RESOLVER_BLOCKED, BlockedReply::NoName);
     let time_zone = layers.one(RESOLVER_TIME_ZONE, TimeZone::default());
@@ -356,6 +363,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
         resolver,
         named_upstreams,
         trust_anchor,
+        resolver_access,
         policies,
         time_zone,
         leases,
@@ -421,97 +429,7 @@ fn read_device_domain(layers: &mut Layers<'_>) -> Option<Name> {
     Some(domain)
 }
 
-fn read_resolver(
-    layers: &mut Layers<'_>,
-    dns: &DnsConfig,
-    named: &[NamedUpstream],
-    data: &Path,
-) -> (Option<ResolverSettings>, Vec<IpNet>, Option<PathBuf>) {
-    let order = layers.one(RESOLVER_ORDER, UpstreamOrder::default());
-    let (routes, problems) = route::by_domain(&layers.list(RESOLVER_ROUTES, Vec::new()));
-    problems.into_iter().for_each(|problem| layers.blame(RESOLVER_ROUTES, problem));
-    let own = dns.addresses();
-    let allow = layers.list(RESOLVER_ALLOW, this_machine(&[&dns.listen[..], &dns.anycast].concat()));
-    // Whoever resolves from the root validates too.
-    let validate = layers.one(RESOLVER_VALIDATE, false) || named.contains(&NamedUpstream::root());
-    let trust_anchor: Option<PathBuf> = layers.maybe(RESOLVER_TRUST_ANCHOR);
-    let anchors = if validate { read_anchors(trust_anchor.as_deref()) } else { Ok(None) };
-    let anchors = anchors.unwrap_or_else(|problem| {
-        layers.blame(RESOLVER_TRUST_ANCHOR, problem.to_string());
-        None
-    });
-    let upstreams = resolvers(named, &own);
-    let settings = ResolverSettings {
-        is_without_system: upstreams.is_empty() && !named.is_empty(),
-        upstreams,
-        order,
-        routes,
-        allow: allow.clone(),
-        cache_bytes: layers.one(RESOLVER_CACHE, Size(64 << 20)).0,
-        no_ipv6: layers.one(RESOLVER_NO_IPV6, false),
-        dns64: layers.maybe(RESOLVER_DNS64),
-        no_rebinding: layers.one(RESOLVER_NO_REBINDING, false),
-        private_domains: layers.list(RESOLVER_PRIVATE_DOMAINS, Vec::new()),
-        domain_needed: layers.one(RESOLVER_DOMAIN_NEEDED, false),
-        anchors,
-        root: RootZone {
-            servers: read_root_servers(layers),
-            // A file of the user's is kept up to date by the user.
-            key_directory: trust_anchor.is_none().then(|| std::path::absolute(data.join("root-keys")).ok()).flatten(),
-        },
-        encrypted: dns.tls.as_ref().and_then(EncryptedConfig::service),
-        upstream_sockets: UPSTREAM_SOCKETS,
-    };
-    // A node can start before the machine has a network, and then the system has no resolver yet.
-    let settings = (!named.is_empty() || !settings.routes.is_empty()).then_some(settings);
-    (settings, allow, trust_anchor.filter(|_| validate))
-}
-
-/// The upstreams that are meant. Those in `own` are this node itself, and are left out of the system's.
-fn resolvers(named: &[NamedUpstream], own: &[SocketAddr]) -> Vec<UpstreamAddress> {
-    named.iter().flat_map(|upstream| upstream.resolvers(own)).collect()
-}
-
-/// The name servers of a private root zone.
-fn read_root_servers(layers: &mut Layers<'_>) -> Vec<IpAddr> {
-    let Some(file) = layers.maybe::<PathBuf>(RESOLVER_ROOT_HINTS) else { return Vec::new() };
-    let servers = match read_soon(&file, MAX_BYTES) {
-        Ok(bytes) => root_servers(&text_of(&bytes)),
-        Err(error) => {
-            layers.blame(RESOLVER_ROOT_HINTS, format!("{} cannot be read: {error}", file.display()));
-            return Vec::new();
-        }
-    };
-    if servers.is_empty() {
-        layers.blame(RESOLVER_ROOT_HINTS, format!("{} has no A or AAAA record", file.display()));
-    }
-    servers
-}
-
-/// The addresses in a file such as IANA's `named.root`.
-fn root_servers(text: &str) -> Vec<IpAddr> {
-    let words = text.lines().map(|line| line.split(';').next().unwrap_or_default().split_whitespace());
-    words.filter_map(|mut words| words.next_back()?.parse().ok()).collect()
-}
-
-/// The keys to validate with: those in a file, or else the public ones.
-fn read_anchors(file: Option<&Path>) -> Result<Option<Anchors>, TrustAnchorError> {
-    let Some(file) = file else { return Ok(Some(Anchors::root())) };
-    let bytes =
-        read_soon(file, MAX_BYTES).map_err(|error| TrustAnchorError::Unreadable { path: file.to_owned(), error })?;
-    let anchors = Anchors::parse(&text_of(&bytes));
-    anchors.map(Some).ok_or_else(|| TrustAnchorError::NoAnchor(file.to_owned()))
-}
-
-/// The addresses of clients on this machine. A client that asks one of the machine's own addresses has that address too.
-fn this_machine(own: &[SocketAddr]) -> Vec<IpNet> {
-    let mut networks = loopback();
-    let others = own.iter().map(|address| address.ip()).filter(|ip| !ip.is_loopback() && !ip.is_unspecified());
-    networks.extend(others.map(IpNet::from));
-    networks
-}
-
-fn loopback() -> Vec<IpNet> {
+pub(super) fn loopback() -> Vec<IpNet> {
     vec![IpNet::new_assert(Ipv4Addr::new(127, 0, 0, 0).into(), 8), IpAddr::from(Ipv6Addr::LOCALHOST).into()]
 }
 
@@ -597,6 +515,8 @@ fn read_queries(layers: &mut Layers<'_>, data: &Path) -> QuerySettings {
         is_on_disk: layers.one(QUERIES_DISK, false),
         addresses: layers.one(QUERIES_ADDRESSES, KeptAddresses::Whole),
         directory: data.join("queries"),
+        ignored_clients: layers.list(QUERIES_IGNORE_CLIENTS, Vec::new()),
+        ignored_names: layers.list(QUERIES_IGNORE_NAMES, Vec::new()),
     }
 }
 
@@ -617,6 +537,7 @@ fn read_log(layers: &mut Layers<'_>) -> LogConfig {
             let collector = layers.maybe(LOG_DNSTAP);
             let every = layers.one(LOG_QUERIES, Number::<0, 1_000_000_000>(collector.is_some().into())).0;
             let (below, from) = (layers.list(LOG_QUERIES_BELOW, Vec::new()), layers.list(LOG_QUERIES_FROM, Vec::new()));
+            let below = below.into_iter().map(|Domain(name)| name).collect();
             (every > 0).then(|| QueryLogSettings { every: every.into(), below, from, collector })
         },
     }

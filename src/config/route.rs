@@ -5,9 +5,12 @@ use std::collections::BTreeMap;
 use ipnet::IpNet;
 
 use super::value::{SettingValue, upstream_advice};
-use crate::net::{network, reverse_zones};
+use crate::net::{network, reverse_zones, unmapped};
 use crate::resolver::{Route, UpstreamAddress};
 use crate::zone::Name;
+
+/// The word for the default upstreams, which excepts a domain from a route above it.
+const DEFAULT: &str = "default";
 
 /// The resolvers for a part of the names.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -34,9 +37,12 @@ impl SettingValue for NamedRoute {
         let (part, upstreams) = text.split_once('=')?;
         let part = part.trim();
         let part = match network(part) {
-            Some(network) => RoutePart::Network(network),
+            Some(network) => RoutePart::Network(unmapped(network)),
             None => RoutePart::Domain(part.parse().ok()?),
         };
+        if upstreams.trim() == DEFAULT {
+            return Some(NamedRoute { part, upstreams: Vec::new() });
+        }
         let upstreams = upstreams.split(',').map(|upstream| upstream.trim().parse().ok()).collect::<Option<_>>()?;
         Some(NamedRoute { part, upstreams })
     }
@@ -51,8 +57,8 @@ impl SettingValue for NamedRoute {
         if let Some(domain) = part.trim().strip_prefix('.') {
             return Some(format!("write {domain}={upstreams} for the domain and everything below it"));
         }
-        if matches!(upstreams.trim(), "" | "#" | "default") {
-            return Some(format!("to except {part} from another route, name the resolvers that it shall have"));
+        if matches!(upstreams.trim(), "" | "#") {
+            return Some(format!("to except {part} from another route, write {part}={DEFAULT}"));
         }
         upstreams
             .split(',')
@@ -62,7 +68,7 @@ impl SettingValue for NamedRoute {
 
     fn show(&self) -> String {
         let upstreams: Vec<String> = self.upstreams.iter().map(ToString::to_string).collect();
-        let upstreams = upstreams.join(",");
+        let upstreams = if upstreams.is_empty() { DEFAULT.to_owned() } else { upstreams.join(",") };
         match &self.part {
             RoutePart::Domain(domain) => format!("{domain}={upstreams}"),
             RoutePart::Network(network) => format!("{network}={upstreams}"),

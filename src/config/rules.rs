@@ -6,7 +6,8 @@ use std::net::IpAddr;
 use super::layers::Layers;
 use super::settings::{
     BGP_PREFIXES, CONTROL, DATA, DECLARED, DNS_ANYCAST, DNS_LISTEN, DNS_SERVICE, DNS_SERVICE_SITES, GOSSIP_ADVERTISE,
-    GOSSIP_KEY_FILE, GOSSIP_LISTEN, RESOLVER_ROUTES, RESOLVER_UPSTREAMS, ZONES,
+    GOSSIP_KEY_FILE, GOSSIP_LISTEN, RESOLVER_FALLBACK, RESOLVER_ROUTES, RESOLVER_SINGLE_LABEL, RESOLVER_UPSTREAMS,
+    ZONES,
 };
 use super::{Config, system_resolvers};
 use crate::named_file::open_at_once;
@@ -85,11 +86,16 @@ fn check_dns(config: &Config, layers: &mut Layers<'_>) {
     }
     if let Some(resolver) = &config.resolver {
         let addresses = config.dns.addresses();
-        let own = |upstream: &&UpstreamAddress| system_resolvers::is_node(upstream.socket, &addresses);
+        let own = |upstream: &&UpstreamAddress| {
+            upstream.host.is_none() && system_resolvers::is_node(upstream.socket, &addresses)
+        };
         let routed = resolver.routes.iter().flat_map(|route| &route.upstreams);
-        for (setting, found) in
-            [(RESOLVER_UPSTREAMS, resolver.upstreams.iter().find(own)), (RESOLVER_ROUTES, routed.into_iter().find(own))]
-        {
+        for (setting, found) in [
+            (RESOLVER_UPSTREAMS, resolver.upstreams.iter().find(own)),
+            (RESOLVER_FALLBACK, resolver.fallback.iter().find(own)),
+            (RESOLVER_SINGLE_LABEL, resolver.single_label.iter().find(own)),
+            (RESOLVER_ROUTES, routed.into_iter().find(own)),
+        ] {
             if let Some(upstream) = found {
                 layers.blame(setting, format!("{upstream} is this node itself; give another resolver"));
             }

@@ -19,7 +19,7 @@ pub(super) fn read(own: &[SocketAddr]) -> Vec<UpstreamAddress> {
     };
     let mut found = parse(&String::from_utf8_lossy(&text), index);
     found.retain(|socket| !is_node(*socket, own));
-    found.into_iter().map(|socket| UpstreamAddress { socket, protocol: UpstreamProtocol::Plain }).collect()
+    found.into_iter().map(|socket| UpstreamAddress { socket, host: None, protocol: UpstreamProtocol::Plain }).collect()
 }
 
 /// Whether a query to this address reaches a node that answers at `own`. Where it listens on all addresses, nothing else

@@ -10,7 +10,7 @@ use tracing_subscriber::EnvFilter;
 use super::{Seed, system_resolvers};
 use crate::answer::BlockedReply;
 use crate::blocking::TimeZone;
-use crate::net::{Nat64Prefix, network};
+use crate::net::{Nat64Prefix, network, unmapped};
 use crate::node::WaitFor;
 use crate::query_store::KeptAddresses;
 use crate::resolver::{UpstreamAddress, UpstreamOrder};
@@ -181,7 +181,7 @@ impl SettingValue for IpNet {
     fn parse(text: &str) -> Option<IpNet> {
         let network = network(text)?;
         // 192.0.2.1/24 can mean two things, so it is an error.
-        (network == network.trunc()).then_some(network)
+        (network == network.trunc()).then(|| unmapped(network))
     }
 
     fn advice(text: &str) -> Option<String> {
@@ -299,7 +299,8 @@ impl NamedUpstream {
 
 impl SettingValue for NamedUpstream {
     fn wanted() -> String {
-        "a resolver's address, such as 192.0.2.53, [2001:db8::53]:5353, tls://192.0.2.53#dns.example.net or \
+        "a resolver's address or host name, such as 192.0.2.53, [2001:db8::53]:5353, \
+         tls://192.0.2.53#dns.example.net or \
             https://192.0.2.53/dns-query#dns.example.net, or system, or root"
             .to_owned()
     }
@@ -320,7 +321,7 @@ impl SettingValue for NamedUpstream {
     }
 }
 
-/// What to write for a resolver that was written as in other programs, or by its name.
+/// What to write for a resolver that was written as in other programs.
 pub(super) fn upstream_advice(text: &str) -> Option<String> {
     if text.contains(',') {
         return Some("each resolver is a value of its own".to_owned());
@@ -337,12 +338,12 @@ pub(super) fn upstream_advice(text: &str) -> Option<String> {
     let (host, path) = rest.split_at(end);
     let is_name = host.contains('.') && host.parse::<IpAddr>().is_err() && host.parse::<Name>().is_ok();
     let form = match scheme {
-        "tls" | "tcp-tls" | "dot" => format!("tls://ADDRESS#{host}"),
-        "https" | "doh" => format!("https://ADDRESS{path}#{host}"),
-        "" => "ADDRESS".to_owned(),
+        "tls" | "tcp-tls" | "dot" => format!("tls://{host}"),
+        "https" | "doh" => format!("https://{host}{path}"),
+        "" if host.contains(char::is_alphabetic) => format!("{host}:PORT"),
         _ => return None,
     };
-    is_name.then(|| format!("{host} is a name, which nothing resolves without a resolver: write {form}"))
+    is_name.then(|| format!("write {form}"))
 }
 
 impl SettingValue for SecondaryAddress {
@@ -363,13 +364,14 @@ impl SettingValue for SecondaryAddress {
 
 impl SettingValue for BlockedReply {
     fn wanted() -> String {
-        "nxdomain, nodata, or an address such as 0.0.0.0 or 192.0.2.1,2001:db8::1".to_owned()
+        "nxdomain, nodata, refused, or an address such as 0.0.0.0 or 192.0.2.1,2001:db8::1".to_owned()
     }
 
     fn parse(text: &str) -> Option<BlockedReply> {
         match text {
             "nxdomain" => return Some(BlockedReply::NoName),
             "nodata" => return Some(BlockedReply::NoData),
+            "refused" => return Some(BlockedReply::Refused),
             _ => {}
         }
         let (mut v4, mut v6) = (None, None);
@@ -389,6 +391,7 @@ impl SettingValue for BlockedReply {
         match self {
             BlockedReply::NoName => "nxdomain".to_owned(),
             BlockedReply::NoData => "nodata".to_owned(),
+            BlockedReply::Refused => "refused".to_owned(),
             BlockedReply::Addresses { v4, v6 } => {
                 let both = [v4.map(IpAddr::from), v6.map(IpAddr::from)];
                 both.into_iter().flatten().map(|address| address.to_string()).collect::<Vec<_>>().join(",")

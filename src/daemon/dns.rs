@@ -81,13 +81,13 @@ pub(super) fn server(name: &str, config: &Config) -> Arc<Server> {
         rotate: config.dns.rotate,
         resolves: match &config.resolver {
             None => Resolves::Nothing,
-            Some(resolver) if resolver.upstreams.is_empty() => Resolves::SomeDomains,
+            Some(resolver) if resolver.upstreams.is_empty() && resolver.fallback.is_empty() => Resolves::SomeDomains,
             Some(_) => Resolves::Everything,
         },
         policies: Policies::new(config.policies.clone()).in_time_zone(config.time_zone.clone()),
         blocked: config.blocked,
         reverse_names: None,
-        dns64: config.resolver.as_ref().and_then(|resolver| resolver.dns64),
+        dns64: config.resolver.as_ref().and_then(|resolver| resolver.dns64.clone()),
         forwarders: config.forwarders.clone(),
         local: LocalSettings { allow: config.allow_resolve.as_slice().into(), routes, devices: None },
     })

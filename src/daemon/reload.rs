@@ -65,7 +65,7 @@ impl Reload {
         self.addresses.look();
         let (files, mut config) = (replaced_files(&self.last), self.last.clone());
         let has_other_resolvers = config.read_system_resolvers();
-        if files == self.files && !has_other_resolvers {
+        if !config.read_local_networks() && files == self.files && !has_other_resolvers {
             return;
         }
         self.files = files;

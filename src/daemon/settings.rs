@@ -19,6 +19,8 @@ use crate::zone::{ZoneSet, catalog_name};
 
 /// The setting that is tried before it replaces another value.
 const UPSTREAMS: &str = "resolver.upstreams";
+/// The settings without which its trial could fail.
+const NEEDED_BY_UPSTREAMS: [&str; 3] = ["resolver.bootstrap", "resolver.fallback", "resolver.root-hints"];
 /// How long new upstreams may take to answer.
 const TRIAL_TIME: Duration = Duration::from_secs(2);
 /// How soon upstreams that did not answer are tried again.
@@ -194,9 +196,12 @@ impl SettingsFollower {
         let old = self.used.values.get(UPSTREAMS);
         let Some(new) = to_use.wanted.get(UPSTREAMS).filter(|new| Some(*new) != old) else { return to_use };
         let config = self.in_use.config().clone();
-        let new = ClusterValues::from([(UPSTREAMS.to_owned(), new.clone())]);
+        let mut new = ClusterValues::from([(UPSTREAMS.to_owned(), new.clone())]);
+        new.extend(
+            NEEDED_BY_UPSTREAMS.iter().filter_map(|key| Some(((*key).to_owned(), to_use.wanted.get(*key)?.clone()))),
+        );
         let resolver = match config.with_cluster(&self.in_use.overrides, &new) {
-            Ok((new, refused)) if refused.is_empty() => new.resolver,
+            Ok((new, refused)) if !refused.contains_key(UPSTREAMS) => new.resolver,
             // The reason comes when the values are used.
             _ => return to_use,
         };

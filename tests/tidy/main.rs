@@ -62,6 +62,7 @@ const ENCODED: &[&str] = &[
 
 /// Types of these modules that exist only as JSON. `tests/releases` lists their fields.
 const ONLY_JSON: &[&str] = &[
+    "AddressEnd",
     "HeldOn",
     "ResolverReport",
     "UpstreamReport",

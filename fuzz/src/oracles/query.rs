@@ -14,6 +14,7 @@ use grapevine::answer::{
 };
 use grapevine::cluster_state::ClusterSnapshot;
 use grapevine::master::ZoneFile;
+use grapevine::net::Dns64;
 use grapevine::zone::{Name, RecordType, Zone, ZoneSet};
 
 use super::message::{HEADER, Message, Record};
@@ -59,7 +60,7 @@ pub fn check(data: &[u8]) {
             let is_query = query.len() >= HEADER && query[2] & 0x80 == 0;
             assert!(!is_query || context.limited == Some(Limited::Drop), "a query without an answer");
         }
-        outcome @ (Outcome::Respond | Outcome::Blocked(_) | Outcome::Deferred(_)) => {
+        outcome @ (Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) | Outcome::Deferred(_)) => {
             let mut again = vec![0xff; 100];
             assert_eq!(discriminant(&answer(zones(), query, &context, &mut again)), discriminant(&outcome));
             assert_eq!(response, again, "the same question has the same answer");
@@ -111,7 +112,7 @@ fn server([first, second]: [u8; 2]) -> Server {
         reverse_names: None,
         policies: Policies::new(vec!["other.".parse().expect("a name")]),
         blocked: BlockedReply::default(),
-        dns64: if first & 32 != 0 { "64:ff9b::/96".parse().ok() } else { None },
+        dns64: if first & 32 != 0 { "64:ff9b::/96".parse().ok().map(|prefix| Dns64::new(prefix).into()) } else { None },
         // Clients can then send the options by which forwarders name theirs.
         forwarders: vec!["::/0", "0.0.0.0/0"].into_iter().map(|all| all.parse().expect("a network")).collect(),
         local: Default::default(),

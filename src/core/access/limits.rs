@@ -56,7 +56,10 @@ impl RecordLimits {
 
     /// Reads the words `NAMES` and `TYPES`. If they are missing, everything is covered.
     pub(super) fn of_rule(names: Option<&str>, types: Option<&str>) -> Result<RecordLimits, RuleError> {
-        Ok(RecordLimits { names: read_names(names)?, types: types.map_or(Ok(TypeLimit::All), read_types)? })
+        Ok(RecordLimits {
+            names: read_names(names)?,
+            types: types.filter(|it| *it != "all").map_or(Ok(TypeLimit::All), read_types)?,
+        })
     }
 
     /// Reads the same words for a token. Without types, the records that configure the whole zone are not covered.
@@ -68,6 +71,32 @@ impl RecordLimits {
             Some(types) => read_types(types),
         };
         Ok(RecordLimits { names: read_names(names)?, types: types? })
+    }
+
+    /// Why the names match nothing in these zones, and what was probably meant. Names in limits are absolute.
+    pub fn warning(&self, zones: &[&Name]) -> Option<String> {
+        let (star, name) = match &self.names {
+            NameLimit::Exactly(name) => ("", name),
+            NameLimit::Below(name) => ("*.", name),
+            _ => return None,
+        };
+        let (name, mut zones) = (name.without_view(), zones.iter().map(|zone| zone.without_view()).peekable());
+        let example = zones.peek().cloned();
+        let remedy = if name.labels().flatten().any(|byte| *byte == b',') {
+            "NAMES is one name, not a list; use a pattern such as _acme-challenge.*, or one token or rule for each"
+                .to_owned()
+        } else if name.labels().skip(1).flatten().any(|byte| *byte == b'*')
+            || !name.is_wildcard() && name.to_string().contains('*')
+        {
+            "the patterns are *.DOMAIN and LABEL.*".to_owned()
+        } else if zones.any(|zone| name.is_at_or_below(&zone) || !star.is_empty() && zone.is_at_or_below(&name)) {
+            return None;
+        } else {
+            let relative =
+                if name.is_root() || name.as_wire() == b"\x01@\0" { String::new() } else { name.to_string() };
+            format!("it is outside the zone; write the full name, such as {star}{relative}{}", example?)
+        };
+        Some(format!("{star}{name} never matches: {remedy}"))
     }
 
     /// Whether only the client's own name is covered.

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use ipnet::IpNet;
 
 use super::limits::RecordLimits;
-use crate::net::network;
+use crate::net::{network, unmapped};
 use crate::zone::{Name, ViewName};
 
 /// A client, by its key and its address.
@@ -161,6 +161,11 @@ impl AccessRule {
         self.zone.as_ref()
     }
 
+    /// Why the rule's names match nothing. A rule for all zones is compared with the existing ones.
+    pub fn warning(&self, existing: &[&Name]) -> Option<String> {
+        self.records.warning(&self.zone.as_ref().map_or_else(|| existing.to_vec(), |zone| vec![zone]))
+    }
+
     /// The view that the rule selects. `None` for the base.
     pub fn view(&self) -> Option<&ViewName> {
         self.view.as_ref()
@@ -170,7 +175,7 @@ impl AccessRule {
     pub(super) fn precedence(&self) -> (u8, bool, bool) {
         let narrowness = match &self.client {
             RuleClient::Key(_) => u8::MAX,
-            RuleClient::Network(network) => network.prefix_len(),
+            RuleClient::Network(network) => unmapped(*network).prefix_len(),
         };
         (narrowness, self.zone.is_some(), self.view.is_none())
     }
@@ -209,7 +214,7 @@ impl AccessRule {
     pub(super) fn covers(&self, requester: &Requester, action: ClientAction, zone: &Name) -> bool {
         let is_client = match &self.client {
             RuleClient::Key(name) => requester.key.as_ref() == Some(name),
-            RuleClient::Network(network) => network.contains(&requester.address),
+            RuleClient::Network(network) => unmapped(*network).contains(&requester.address),
         };
         is_client && self.action == action && self.zone.as_ref().is_none_or(|only| only == zone)
     }

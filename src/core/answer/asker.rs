@@ -43,7 +43,7 @@ impl Asker {
             address: subnet.map_or(context.client, |subnet| subnet.address),
             device: None,
             hardware,
-            is_single: subnet.is_none_or(|subnet| subnet.is_single()),
+            is_single: subnet.map_or(hardware.is_none(), |subnet| subnet.is_single()),
         }
     }
 
@@ -54,8 +54,18 @@ impl Asker {
 
     /// Finds out which device it is.
     pub(super) fn identify(&mut self, devices: Option<&dyn FindsDevices>) -> Result<(), NotYetKnown> {
-        if let Some(devices) = devices.filter(|_| self.is_single) {
-            self.device = devices.device_of(self.address, self.hardware)?;
+        match (devices, self.hardware) {
+            (Some(devices), _) if self.is_single => self.device = devices.device_of(self.address, self.hardware)?,
+            // Other clients share the address, so it must not become that of the device.
+            (Some(devices), Some(hardware)) => {
+                let mut device = devices.device_with(hardware);
+                match device.addresses.last() {
+                    Some(own) => self.address = *own,
+                    None => device.addresses.push(self.address),
+                }
+                self.device = Some(Arc::new(device));
+            }
+            _ => {}
         }
         Ok(())
     }

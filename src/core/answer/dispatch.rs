@@ -62,10 +62,11 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
         Remaining::Nothing => Outcome::Respond,
         Remaining::Blocked(zone) => Outcome::Blocked(zone),
         Remaining::Drop => Outcome::Drop,
+        Remaining::Modified(modification) => Outcome::Modified(modification),
         Remaining::Identify => Outcome::Unidentified,
         Remaining::Difference => transfer::begin(zones, &query, context)
             .map_or(Outcome::Respond, |transfer| Outcome::Transfer(Box::new(transfer))),
-        Remaining::Resolve { name, is_allowed, max_ttl } => {
+        Remaining::Resolve { name, is_allowed, max_ttl, modification } => {
             let asker = asker.unwrap_or_else(|| Asker::new(edns, context));
             Outcome::Deferred(Box::new(Deferred {
                 id: header.id,
@@ -82,6 +83,7 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
                 is_padded,
                 is_allowed,
                 max_ttl,
+                modification,
             }))
         }
     }
@@ -164,6 +166,7 @@ fn respond<'z: 'q, 'q>(
         wildcards: SmallVec::new(),
         max_ttl: u32::MAX,
         any_class,
+        is_synthetic: false,
         message,
     };
     resolution.run(question)

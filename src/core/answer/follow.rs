@@ -15,6 +15,7 @@ use super::query::{QueryHeader, Question};
 use super::resolve::{Remaining, Resolution};
 use crate::cluster_state::ClusterSnapshot;
 use crate::local::LocalSettings;
+use crate::querylog::Modification;
 use crate::zone::{Class, NameEntry, Zone};
 
 /// The effect of a policy zone on an answer that leads through an alias.
@@ -33,6 +34,8 @@ pub struct OwnPart {
     pub message: Vec<u8>,
     /// The name outside the node's zones that the aliases in it lead to. In wire form and lower case.
     pub outside: Option<Box<[u8]>>,
+    /// Set if it is a local name or a rewrite.
+    pub modification: Option<Modification>,
 }
 
 /// Answers a question from the node's zones or local names at the target of an alias. `None` if the target is not in them, or is
@@ -72,6 +75,21 @@ pub fn policy_of_alias<'z>(
     Some(AliasPolicy::Blocked(Blocked { zone, reply }))
 }
 
+/// The highest TTL for an answer with these CNAME targets: a schedule or the end of a pause may block one of them.
+pub fn max_ttl_of_aliases<'t>(
+    zones: &ClusterSnapshot,
+    server: &Server,
+    question: &Deferred,
+    targets: impl Iterator<Item = &'t [u8]>,
+) -> u32 {
+    let Deferred { client, device, now_s, .. } = question;
+    let max_ttl = |target| {
+        let of_client = server.policies.of(zones.state(), *client, device.as_deref(), *now_s);
+        policy::max_ttl(zones, &server.policies, of_client, target, *now_s)
+    };
+    targets.map(max_ttl).min().unwrap_or(u32::MAX)
+}
+
 /// The answer for a name from a policy zone, or else from the node's zones.
 fn data_for<'z>(
     zones: &'z ClusterSnapshot,
@@ -86,7 +104,7 @@ fn data_for<'z>(
     let style = Server {
         minimal_responses: true,
         rotate: server.rotate,
-        dns64: server.dns64,
+        dns64: server.dns64.clone(),
         policies: server.policies.clone(),
         // Anybody can publish a CNAME, and could use it for DNS rebinding to a device.
         local: LocalSettings { devices: None, ..server.local.clone() },
@@ -115,6 +133,7 @@ fn data_for<'z>(
             wildcards: SmallVec::new(),
             max_ttl: u32::MAX,
             any_class: false,
+            is_synthetic: false,
         };
         let remaining = match policy {
             // There is room for every answer.
@@ -126,9 +145,10 @@ fn data_for<'z>(
         message.finish();
         remaining
     };
-    let outside = match remaining {
-        Remaining::Resolve { name, .. } => Some(name.to_ascii_lowercase().into()),
-        _ => None,
+    let (outside, modification) = match remaining {
+        Remaining::Resolve { name, modification, .. } => (Some(name.to_ascii_lowercase().into()), modification),
+        Remaining::Modified(modification) => (None, Some(modification)),
+        _ => (None, None),
     };
-    OwnPart { message: bytes, outside }
+    OwnPart { message: bytes, outside, modification }
 }

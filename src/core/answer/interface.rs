@@ -10,7 +10,7 @@ use ipnet::IpNet;
 use super::{BlockedReply, Cookies, Policies};
 use crate::devices::ClientDevice;
 use crate::local::LocalSettings;
-use crate::net::{HardwareAddress, Nat64Prefix};
+use crate::net::{Dns64, HardwareAddress};
 use crate::zone::{Name, Zone};
 
 /// The properties of the server, the same for every query.
@@ -40,7 +40,7 @@ pub struct Server {
     /// A zone with PTR records for addresses without a reverse zone, see [`super::ReverseNames`].
     pub reverse_names: Option<Arc<Zone>>,
     /// The network through which clients without IPv4 reach IPv4 addresses, if there is one.
-    pub dns64: Option<Nat64Prefix>,
+    pub dns64: Option<Arc<Dns64>>,
     /// The networks of forwarders that may name the clients for whom they ask.
     pub forwarders: Vec<IpNet>,
     /// The node's own input for local names.
@@ -133,6 +133,11 @@ pub trait FindsDevices: fmt::Debug {
         client: IpAddr,
         hardware: Option<HardwareAddress>,
     ) -> Result<Option<Arc<ClientDevice>>, NotYetKnown>;
+
+    /// The current and former addresses of a device that a trusted forwarder identifies only by its MAC address.
+    fn device_with(&self, hardware: HardwareAddress) -> ClientDevice {
+        ClientDevice::new(hardware, Vec::new())
+    }
 }
 
 /// The device of a client can be known in a moment.

@@ -54,7 +54,7 @@ pub use asker::client_behind;
 pub use cookie::{CookieSecrets, Cookies};
 pub use dispatch::answer;
 pub use edns::padding;
-pub use follow::{AliasPolicy, OwnPart, follow, policy_of_alias};
+pub use follow::{AliasPolicy, OwnPart, follow, max_ttl_of_aliases, policy_of_alias};
 pub use interface::{Context, FindsDevices, Limited, NotYetKnown, Resolves, Server, TransferRights, Transport};
 pub use local::{device_name_obstacle, local_match};
 pub use named_client::{address_of, clients_named};

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::Transfer;
 use super::resolve::beside_cname;
 use crate::devices::ClientDevice;
+use crate::querylog::Modification;
 use crate::zone::{Name, RecordType, ViewName};
 
 /// The action for a query.
@@ -15,6 +16,8 @@ pub enum Outcome {
     Respond,
     /// Send the response buffer. This policy zone blocks the name.
     Blocked(Name),
+    /// Send the response buffer. A local name or a rewrite has replaced the public answer.
+    Modified(Modification),
     /// Send nothing.
     Drop,
     /// Send a zone, message by message. Over UDP, the response buffer has the SOA. It can be replaced by the difference
@@ -60,6 +63,8 @@ pub struct Deferred {
     pub is_allowed: bool,
     /// The most seconds for which the client may remember the answer. After that, a rule may block the name.
     pub max_ttl: u32,
+    /// The local name or the rewrite that has led to this name.
+    pub modification: Option<Modification>,
 }
 
 impl Deferred {
@@ -80,6 +85,7 @@ impl Deferred {
             is_padded: false,
             is_allowed: false,
             max_ttl: u32::MAX,
+            modification: None,
         }
     }
 

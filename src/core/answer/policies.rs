@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use smallvec::SmallVec;
 
 use super::rcode::Rcode;
-use crate::blocking::{Hours, LocalMinute, PolicyZone, RulesOfGroup, TimeZone};
+use crate::blocking::{DeviceRule, Hours, LocalMinute, PolicyZone, RulesOfGroup, TimeZone};
 use crate::cluster_state::ClusterState;
 use crate::devices::ClientDevice;
 use crate::zone::{Name, RecordType};
@@ -24,6 +24,8 @@ pub(super) struct ClientZones<'a> {
     state: &'a ClusterState,
     configured: &'a [Name],
     rules: &'a RulesOfGroup,
+    pub(super) client: IpAddr,
+    device: Option<&'a ClientDevice>,
     /// The local time, if some of them count only in some hours.
     now: Option<LocalMinute>,
     /// Whether they do not count now, except for canary domains.
@@ -71,12 +73,42 @@ impl<'a> ClientZones<'a> {
         self.rules.lists.iter().filter(move |list| counts(&((), list.hours), now))
     }
 
-    /// Those that do not count now, with their hours.
-    pub(super) fn later(&self) -> impl Iterator<Item = (Consulted<'a>, Hours)> + use<'a> {
-        let now = self.now;
+    /// Those with a schedule.
+    pub(super) fn scheduled(&self) -> impl Iterator<Item = (Consulted<'a>, Hours)> + use<'a> {
         let lists = self.rules.lists.iter().map(|list| (Consulted::from(list), list.hours));
-        let all = now.is_some().then(|| self.edited().chain(lists)).into_iter().flatten();
-        all.filter(move |zone| !counts(zone, now)).filter_map(|(zone, hours)| Some((zone, hours?)))
+        self.edited().chain(lists).filter_map(|(zone, hours)| Some((zone, hours?)))
+    }
+
+    pub(super) fn is_active(&self, hours: Hours) -> bool {
+        self.now.is_none_or(|now| hours.include(now))
+    }
+
+    pub(super) fn depends_on_time(&self) -> bool {
+        self.now.is_some() || self.is_paused
+    }
+
+    pub(super) fn paused_until_s(&self) -> u64 {
+        self.rules.paused_until_s
+    }
+
+    /// The cluster's policy zone, which also stores the rules of devices.
+    pub(super) fn main_zone(&self) -> &'a Name {
+        &self.state.policy_zone().name
+    }
+
+    /// The client's own rules for a name, in order of precedence.
+    #[cold]
+    pub(super) fn device_rules(&self, name: &[u8]) -> Vec<&'a DeviceRule> {
+        self.state.clients().device_rules.matching(self.client, self.device, name)
+    }
+
+    /// The first of them that applies now.
+    #[inline]
+    pub(super) fn device_rule(&self, name: &[u8]) -> Option<&'a DeviceRule> {
+        if self.state.clients().device_rules.is_empty() {
+            return None;
+        }
+        self.device_rules(name).into_iter().find(|rule| rule.hours.is_none_or(|hours| self.is_active(hours)))
     }
 }
 
@@ -101,14 +133,14 @@ impl Policies {
         &'a self,
         state: &'a ClusterState,
         client: IpAddr,
-        device: Option<&ClientDevice>,
+        device: Option<&'a ClientDevice>,
         now_s: u64,
     ) -> ClientZones<'a> {
         let rules = state.clients().of(client, device);
         let configured = if rules.is_exempt { &[][..] } else { &self.configured[..] };
         let has_hours = state.clients().has_hours || state.policy_parts().len() > 1;
         let now = if has_hours { Some(self.time_zone.minute_at(now_s)) } else { None };
-        ClientZones { state, configured, rules, now, is_paused: now_s < rules.paused_until_s }
+        ClientZones { state, configured, rules, client, device, now, is_paused: now_s < rules.paused_until_s }
     }
 
     /// The seconds until these hours begin.
@@ -140,6 +172,8 @@ pub enum BlockedReply {
     NoName,
     /// It exists without data.
     NoData,
+    /// The response code REFUSED.
+    Refused,
     /// These addresses. Other types have no data.
     Addresses {
         /// For A.
@@ -156,7 +190,11 @@ impl BlockedReply {
 
     /// The response code.
     pub(super) fn rcode(self) -> Rcode {
-        if self == BlockedReply::NoName { Rcode::NXDOMAIN } else { Rcode::NOERROR }
+        match self {
+            BlockedReply::NoName => Rcode::NXDOMAIN,
+            BlockedReply::Refused => Rcode::REFUSED,
+            BlockedReply::NoData | BlockedReply::Addresses { .. } => Rcode::NOERROR,
+        }
     }
 
     /// The address for this type as rdata, if there is one.

@@ -87,6 +87,12 @@ fn find_rule<'z>(
     name: &[u8],
     client: IpAddr,
 ) -> Option<(&'z Zone, PolicyAction<'z>)> {
+    if let Some(rule) = policies.device_rule(name) {
+        return Some((
+            zones.get(policies.main_zone())?,
+            if rule.is_allowed { PolicyAction::Pass } else { PolicyAction::NoName },
+        ));
+    }
     let by_name = |policy: Consulted<'_>| {
         let zone = zones.get(policy.name)?;
         Some((&**zone, action(named_rule(zone, &policy, name, client)?)))
@@ -120,21 +126,42 @@ pub(super) fn named_rule<'z>(
     }
 }
 
-/// The seconds until a rule may block a name that no rule blocks now. Clients must not remember the answer for longer.
-pub(super) fn seconds_until_blocked(
+/// The highest TTL for the real answer: the seconds until a schedule for the name starts or ends, or a pause ends.
+#[inline]
+pub(super) fn max_ttl(
+    zones: &ZoneSet,
+    policies: &Policies,
+    of_client: ClientZones<'_>,
+    name: &[u8],
+    now_s: u64,
+) -> u32 {
+    let seconds = of_client.depends_on_time().then(|| seconds_until_change(zones, policies, of_client, name, now_s));
+    seconds.flatten().and_then(|seconds| seconds.try_into().ok()).unwrap_or(u32::MAX)
+}
+
+#[cold]
+fn seconds_until_change(
     zones: &ZoneSet,
     policies: &Policies,
     of_client: ClientZones<'_>,
     name: &[u8],
     now_s: u64,
 ) -> Option<u64> {
-    let is_blocked = |policy: &Consulted<'_>| {
-        let found = zones.get(policy.name).and_then(|zone| trigger(zone, &below(name, policy.part)));
-        found.is_some_and(|found| !matches!(action(found), PolicyAction::Pass))
-            || policy.expressions.is_some_and(|zone| zone.find(name).is_some())
+    let allows = |policy: &Consulted<'_>| {
+        let by_name = zones.get(policy.name).and_then(|zone| trigger(zone, &below(name, policy.part))).map(action);
+        let found = by_name.or_else(|| Some(action_of_pattern(policy.expressions?.find(name)?.action)))?;
+        Some(matches!(found, PolicyAction::Pass))
     };
-    let later = of_client.later().filter(|(policy, _)| is_blocked(policy));
-    later.map(|(_, hours)| policies.seconds_until(hours, now_s)).min()
+    let of_zones = of_client.scheduled().filter_map(|(policy, hours)| Some((hours, allows(&policy)?)));
+    let of_device = of_client.device_rules(name).into_iter().filter_map(|rule| Some((rule.hours?, rule.is_allowed)));
+    let changes = of_zones.chain(of_device).filter_map(|(hours, allows)| match (allows, of_client.is_active(hours)) {
+        (true, true) => Some(policies.seconds_until(hours.end(), now_s)),
+        (false, false) => Some(policies.seconds_until(hours, now_s)),
+        _ => None,
+    });
+    let is_blocked =
+        || !matches!(find_rule(zones, of_client, name, of_client.client), None | Some((_, PolicyAction::Pass)));
+    changes.chain((of_client.is_paused && is_blocked()).then(|| of_client.paused_until_s() - now_s)).min()
 }
 
 /// The name below these labels, both in wire form.

@@ -21,6 +21,8 @@ pub struct PolicyRule {
     pub effect: PolicyEffect,
     /// When it counts, if not always.
     pub hours: Option<Hours>,
+    /// The device or network that it is for, if it is a device rule.
+    pub device: Option<String>,
 }
 
 /// The effect of a rule on the answer.
@@ -64,7 +66,11 @@ impl Policies {
         let origin = zone.origin();
         if effect == PolicyEffect::Canary {
             let rule = asked.to_string().trim_end_matches('.').to_owned();
-            return Some(PolicyRule { zone: origin.clone(), rule, effect, hours: None });
+            return Some(PolicyRule { zone: origin.clone(), rule, effect, hours: None, device: None });
+        }
+        if let Some(own) = policies.device_rule(name.lower()) {
+            let (rule, device) = (own.subject.to_text(), Some(own.client.short_text()));
+            return Some(PolicyRule { zone: origin.clone(), rule, effect, hours: own.hours, device });
         }
         let by_name = |policy: &Consulted<'_>| {
             let entry = named_rule(zone, policy, name.lower(), client)?;
@@ -80,7 +86,7 @@ impl Policies {
         consulted.filter(|policy| policy.name == origin).find_map(|policy| {
             let rule = by_name(&policy).or_else(|| by_pattern(&policy))?;
             let hours = policy.expressions.and_then(|zone| zone.hours);
-            Some(PolicyRule { zone: origin.clone(), rule, effect, hours })
+            Some(PolicyRule { zone: origin.clone(), rule, effect, hours, device: None })
         })
     }
 }

@@ -25,6 +25,7 @@ use super::rcode::Rcode;
 use super::reverse_names::{self, visible_target};
 use crate::cluster_state::ClusterState;
 use crate::local::LocalSource;
+use crate::querylog::Modification;
 use crate::zone::{MAX_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, serial_gt};
 
 /// The most CNAMEs and DNAMEs followed for one query. It is above the limits of Knot (5) and BIND (11), and low enough
@@ -67,6 +68,8 @@ pub(super) struct Resolution<'a, 'z, 'q> {
     pub(super) max_ttl: u32,
     /// Whether the class is ANY. Then no answer is authoritative (RFC 1035 §6.2) or proves anything.
     pub(super) any_class: bool,
+    /// Whether DNS64 has synthesized records.
+    pub(super) is_synthetic: bool,
 }
 
 /// Whether the cluster signs the zone, and has not renewed the signatures in time.
@@ -115,7 +118,11 @@ pub(super) enum Remaining {
         is_allowed: bool,
         /// See [`super::Deferred::max_ttl`].
         max_ttl: u32,
+        /// See [`super::Deferred::modification`].
+        modification: Option<Modification>,
     },
+    /// Nothing: a local name or a rewrite is the answer.
+    Modified(Modification),
     /// Nothing: this policy zone blocks the name.
     Blocked(Name),
     /// Find out which device the client is, and begin anew.
@@ -134,7 +141,12 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         }
         let filled = match self.zone_of_question(&name) {
             Some(zone) if self.is_about_parent(zone, &name) => {
-                return Remaining::Resolve { name: name.written().into(), is_allowed: true, max_ttl: u32::MAX };
+                return Remaining::Resolve {
+                    name: name.written().into(),
+                    is_allowed: true,
+                    max_ttl: u32::MAX,
+                    modification: None,
+                };
             }
             Some(zone) if self.state.expired().contains(zone.origin()) => {
                 self.message.set_error(Rcode::SERVFAIL, ExtendedError::InvalidData);
@@ -166,6 +178,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         };
         let remaining = match filled {
             Ok(false) => self.leave(&mut name),
+            Ok(_) if self.is_synthetic => Ok(Remaining::Modified(Modification::Dns64)),
             Ok(_) => Ok(Remaining::Nothing),
             Err(full) => Err(full),
         };
@@ -208,15 +221,22 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let has_local_cname = self.message.len() > start;
         self.prove_wildcards()?;
         if is_local || !self.may_leave {
-            return Ok(Remaining::Nothing);
+            let cause = if self.is_synthetic { Modification::Dns64 } else { Modification::LocalName };
+            return Ok(if is_local { Remaining::Modified(cause) } else { Remaining::Nothing });
         }
         if has_local_cname {
-            return Ok(Remaining::Resolve { name: name.written().into(), is_allowed: true, max_ttl: u32::MAX });
+            let modification = Some(Modification::LocalName);
+            return Ok(Remaining::Resolve {
+                name: name.written().into(),
+                is_allowed: true,
+                max_ttl: u32::MAX,
+                modification,
+            });
         }
         let (context, now_s, blocked) = (self.context, self.context.now_s, self.context.server.blocked);
         let asker = self.asker.get_or_insert_with(|| Asker::new(self.edns, context));
         let identified = asker.identify(context.devices);
-        if identified.is_err() && context.may_wait && self.state.clients().has_groups() {
+        if identified.is_err() && context.may_wait && self.state.clients().differ_by_client() {
             return Ok(Remaining::Identify);
         }
         self.message.set_tailored();
@@ -225,11 +245,10 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let found = policies.and_then(|(_, zones)| policy::find(self.zones, zones, name.lower(), client));
         let is_allowed = matches!(found, Some((_, PolicyAction::Pass)));
         let resolve = |name: &NameBuf<'_>| {
-            let until_blocked = policies.and_then(|(policies, zones)| {
-                policy::seconds_until_blocked(self.zones, policies, zones, name.lower(), now_s)
+            let max_ttl = policies.map_or(u32::MAX, |(policies, zones)| {
+                policy::max_ttl(self.zones, policies, zones, name.lower(), now_s)
             });
-            let max_ttl = until_blocked.map_or(u32::MAX, |seconds| seconds.try_into().unwrap_or(u32::MAX));
-            Ok(Remaining::Resolve { name: name.written().into(), is_allowed, max_ttl })
+            Ok(Remaining::Resolve { name: name.written().into(), is_allowed, max_ttl, modification: None })
         };
         match found {
             None | Some((_, PolicyAction::Pass)) => resolve(name),
@@ -255,20 +274,21 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             Some(next) => next,
             None => self.at_node(zone, node, name, None)?,
         };
+        let rewrite = Modification::Rewrite(zone.origin().clone());
         match next {
-            NextStep::End(Ending::Answer(_)) => Ok(Remaining::Nothing),
-            NextStep::End(_) => {
-                self.deny(zone)?;
-                Ok(Remaining::Nothing)
-            }
+            NextStep::End(Ending::Answer(_)) => Ok(Remaining::Modified(rewrite)),
+            NextStep::End(_) => self.deny(zone).map(|()| Remaining::Modified(rewrite)),
             // The target can be in one of the node's zones. Policies do not apply to it again.
             NextStep::Follow { .. } => {
                 self.max_ttl = u32::MAX;
                 let is_own = self.zone_of_question(name).map_or(Ok(false), |zone| self.fill(zone, name))?;
                 let is_complete = is_own || self.answer_locally(name)?;
                 self.prove_wildcards()?;
-                let rest = || Remaining::Resolve { name: name.written().into(), is_allowed: false, max_ttl: u32::MAX };
-                Ok(if is_complete { Remaining::Nothing } else { rest() })
+                if is_complete {
+                    return Ok(Remaining::Modified(rewrite));
+                }
+                let (name, modification) = (name.written().into(), Some(rewrite));
+                Ok(Remaining::Resolve { name, is_allowed: false, max_ttl: u32::MAX, modification })
             }
         }
     }
@@ -478,18 +498,22 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         name: &NameBuf<'_>,
     ) -> Result<bool, Full> {
         let is_wanted = self.rtype == RecordType::AAAA && self.may_leave;
-        let Some(prefix) = self.context.server.dns64.filter(|_| is_wanted) else { return Ok(false) };
+        let Some(dns64) = self.context.server.dns64.as_ref().filter(|it| is_wanted && it.applies_to(name.lower()))
+        else {
+            return Ok(false);
+        };
         let Some(ipv4) = node.get(RecordType::A) else { return Ok(false) };
         let is_signed = has_signer || node.signatures(RecordType::A).next().is_some();
         if self.message.signatures() && is_signed {
             return Ok(false);
         }
         let octets = ipv4.rdatas().filter_map(|rdata| <[u8; 4]>::try_from(rdata).ok());
-        let addresses: Vec<[u8; 16]> = octets.filter_map(|ip| Some(prefix.embed(ip.into())?.octets())).collect();
+        let addresses: Vec<[u8; 16]> = octets.filter_map(|ip| Some(dns64.synthesize(ip.into())?.octets())).collect();
         let ttl = ipv4.ttl.min(self.max_ttl);
         let records = addresses.iter().map(|address| (RecordType::AAAA, ttl, &address[..]));
         self.message.push_records(Section::Answer, name.owner(), records)?;
-        Ok(!addresses.is_empty())
+        self.is_synthetic = !addresses.is_empty();
+        Ok(self.is_synthetic)
     }
 
     /// Answers ANY with one RRset, the first that does not belong to DNSSEC, to keep the response small (RFC 8482

@@ -101,6 +101,8 @@ pub enum ForWhom {
     Group(String),
     /// The clients that another policy zone applies to.
     Zone(Name),
+    /// One device, address or network.
+    Device(GroupMember),
 }
 
 /// The clients of a group after a change.

@@ -52,6 +52,7 @@ impl BlockingDraft {
         let groups = index.replace_members(&old, &[GroupMember::Device(name.to_owned())]);
         before.iter().for_each(|before| index.remove_device(before));
         index.set_device(name, marks);
+        self.move_device_rules(&old, &[GroupMember::Device(name.to_owned())]);
 
         if !groups.is_empty() {
             said.push_str(&format!("it stays in the group {}, whatever address it gets\n", groups.join(", ")));
@@ -67,6 +68,7 @@ impl BlockingDraft {
         };
         let groups = index.replace_members(&[GroupMember::Device(name.to_owned())], &marks);
         index.remove_device(name);
+        self.move_device_rules(&[GroupMember::Device(name.to_owned())], &marks);
 
         let mut said = format!("{name} has no name any more\n");
         if !groups.is_empty() {

@@ -29,8 +29,13 @@ impl BlockingDraft {
         action: Option<ListPurpose>,
         hours: Option<Hours>,
     ) -> DraftResult {
+        let place = &match place {
+            ForWhom::Device(client) => ForWhom::Device(self.rule_client(client, action.is_none())?),
+            other => other.clone(),
+        };
         let (origin, whom) = match place {
             ForWhom::Everybody => (policy_zone(), String::new()),
+            ForWhom::Device(client) => (policy_zone(), format!(" for {}", client.short_text())),
             ForWhom::Zone(zone) => (zone.clone(), String::new()),
             ForWhom::Group(group) => {
                 let group = self.known_group(group)?;
@@ -53,12 +58,19 @@ impl BlockingDraft {
             Some(_) if !self.is_managed(&origin) => {
                 return refuse(BlockingRefusal::UnmanagedHours(origin.clone()));
             }
+            Some(_) if matches!(place, ForWhom::Device(_)) => {}
             Some(hours) => self.note_hours(&origin, hours)?,
             None => {}
         }
         for name in names {
             if action.is_some() {
                 self.refuse_own(name)?;
+            }
+            if let ForWhom::Device(client) = place {
+                if !self.device_rule(client, name, action, hours) && action.is_none() {
+                    return refuse(BlockingRefusal::NoDeviceRule { name: name.clone(), client: client.short_text() });
+                }
+                continue;
             }
             let had_rule = self.rule(&origin, name, action, hours)?;
             if action.is_none() && !had_rule {

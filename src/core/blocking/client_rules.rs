@@ -8,9 +8,11 @@ use ipnet::IpNet;
 
 use super::compiled::CompiledRules;
 use super::config::{Blocking, Blocklist, NamedDevice};
+use super::device_rule_index::DeviceRuleIndex;
 use super::group_member::GroupMember;
 use super::hours::Hours;
 use super::name_pattern::NamePattern;
+use super::policy_zones::policy_zone;
 use super::zone_rules::{TIMED, ZoneRules};
 use crate::devices::ClientDevice;
 use crate::net::HardwareAddress;
@@ -34,6 +36,8 @@ pub struct ClientRules {
     named: HashSet<GroupMember>,
     /// Whether any rule has a schedule.
     pub has_hours: bool,
+    /// The rules of single devices, which come before those of their groups.
+    pub device_rules: DeviceRuleIndex,
 }
 
 /// A policy zone with its regular expressions, or the part of one that has a schedule.
@@ -133,13 +137,17 @@ impl ClientRules {
         let paused_until_s = blocking.paused_until_s;
         let is_timed = |rules: &RulesOfGroup| rules.own.iter().any(|zone| zone.hours.is_some());
         rules.has_hours = lists.iter().any(|(list, _)| list.hours.is_some()) || rules.groups.iter().any(is_timed);
+        if let Some(main) = zones.get(&policy_zone()) {
+            rules.device_rules = DeviceRuleIndex::new(blocking, &main.of_devices);
+            rules.has_hours |= rules.device_rules.has_hours();
+        }
         rules.everybody = RulesOfGroup { own: Vec::new(), is_exempt: false, lists: shared, paused_until_s };
         rules
     }
 
-    /// Whether there are groups, so that clients must be identified.
-    pub fn has_groups(&self) -> bool {
-        !self.groups.is_empty()
+    /// Whether there are groups or device rules, so that clients must be identified.
+    pub fn differ_by_client(&self) -> bool {
+        !self.groups.is_empty() || !self.device_rules.is_empty()
     }
 
     /// The rules for a client. Its device takes precedence over its address, so that changing the address evades
@@ -162,7 +170,8 @@ impl ClientRules {
             return Some(group);
         }
         let single = |other: &IpAddr| self.networks.get(&IpNet::from(*other)).copied();
-        let group = others().find_map(single).or(own.map(|(_, group)| group));
+        let former = device.into_iter().flat_map(|device| &device.former);
+        let group = others().chain(former).find_map(single).or(own.map(|(_, group)| group));
         let group = group.or_else(|| others().find_map(|other| self.network_of(*other)).map(|(_, group)| group));
         group.or_else(|| self.newcomers.filter(|_| !client.is_loopback() && !self.is_named(client, device)))
     }

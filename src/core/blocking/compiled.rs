@@ -19,7 +19,7 @@ const GROWTH: usize = 4;
 
 /// The compiled rules of a policy zone.
 #[derive(Clone, Debug, Default)]
-pub(super) struct CompiledRules {
+pub(crate) struct CompiledRules {
     levels: Vec<CompiledLevel>,
     /// The invalid rules, with the reasons.
     pub(super) wrong: BTreeMap<NamePattern, String>,
@@ -43,7 +43,7 @@ struct RuleSet {
 
 impl CompiledRules {
     /// The compiled form of these sorted rules, which reuses the existing sets.
-    pub(super) fn after(&self, rules: &[NamePattern]) -> CompiledRules {
+    pub(crate) fn after(&self, rules: &[NamePattern]) -> CompiledRules {
         let is_wanted = |rule: &NamePattern| rules.binary_search(rule).is_ok();
         let (mut levels, mut proven) = (Vec::new(), BTreeSet::new());
         for CompiledLevel { set, .. } in &self.levels {
@@ -79,7 +79,7 @@ impl CompiledRules {
     }
 
     /// The first rule that matches a name in wire form.
-    pub(super) fn find(&self, name: &[u8]) -> Option<&NamePattern> {
+    pub(crate) fn find(&self, name: &[u8]) -> Option<&NamePattern> {
         let text = dotted(name);
         self.levels.iter().filter_map(|level| level.find(&text)).min()
     }

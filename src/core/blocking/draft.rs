@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::change::{BlockingChange, ChangeOutcome, CheckedChange};
 use super::client_index::ClientIndex;
 use super::config::{Blocking, BlockingReader};
+use super::group_member::GroupMember;
 use super::policy_zones::policy_zone;
 use super::record_draft::RecordDraft;
 use super::tables::group::Group;
@@ -40,6 +41,8 @@ pub struct BlockingDraft {
     pub(super) new_zones: BTreeSet<Name>,
     /// Built for the first change of a group or a device.
     pub(super) clients: Option<ClientIndex>,
+    /// The owners of each client's device rules. Built on first use.
+    pub(super) rule_owners: Option<BTreeMap<GroupMember, BTreeSet<Name>>>,
     edits: BTreeMap<Name, ZoneEdit>,
     policy_zone: Name,
 }
@@ -89,6 +92,7 @@ impl BlockingDraft {
             now_ms,
             new_zones: BTreeSet::new(),
             clients: None,
+            rule_owners: None,
             edits: BTreeMap::new(),
             policy_zone: policy_zone(),
         }

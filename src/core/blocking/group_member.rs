@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use crate::net::{HardwareAddress, network};
+use crate::net::{HardwareAddress, network, unmapped};
 
 /// The keyword for all devices without a name or a group.
 const NEW: &str = "new";
@@ -32,10 +32,7 @@ impl GroupMember {
     /// Parses `192.0.2.17`, `198.51.100.0/24`, `00:00:5e:00:53:01`, `kitchen-tablet` or `new`.
     pub fn read(text: &str) -> Option<GroupMember> {
         if let Some(network) = network(text) {
-            // Nodes see clients with IPv4-mapped addresses (RFC 4291 §2.5.5.2) as IPv4 clients.
-            let prefix = network.prefix_len().checked_sub(96).filter(|_| network.addr().to_canonical().is_ipv4());
-            let mapped = prefix.and_then(|prefix| IpNet::new(network.addr().to_canonical(), prefix).ok());
-            return Some(GroupMember::Network(mapped.unwrap_or(network).trunc()));
+            return Some(GroupMember::Network(unmapped(network).trunc()));
         }
         if let Ok(hardware) = text.parse() {
             return Some(GroupMember::Hardware(hardware));

@@ -84,6 +84,11 @@ impl Hours {
         minutes.filter_map(|minutes| minutes.checked_sub(at.minute.into())).min().unwrap_or(0)
     }
 
+    /// A daily schedule that begins when a period of this one ends.
+    pub fn end(self) -> Hours {
+        Hours { from: self.to % DAY, to: self.from, days: ALL_DAYS }
+    }
+
     /// The schedule as a DNS label, such as `2000-0700-sat-sun`.
     pub fn to_label(self) -> String {
         let time = |minute: u16| format!("{:02}{:02}", minute / 60, minute % 60);

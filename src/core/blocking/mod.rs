@@ -6,6 +6,7 @@
 //! ```text
 //! config        the lists, groups, devices and pauses, with their references resolved
 //! client_rules  the policy zones that apply to each client, in order
+//! device_rule   a rule for one client; `device_rule_index` finds those for a query
 //! zone_rules    the regular expressions and schedules in one policy zone
 //! change        the typed changes
 //! draft         validates changes and turns them into rows and records: change_names, change_lists, change_groups, change_devices
@@ -13,6 +14,7 @@
 //! ```
 
 mod change;
+mod change_device_rules;
 mod change_devices;
 mod change_groups;
 mod change_lists;
@@ -21,6 +23,8 @@ mod client_index;
 mod client_rules;
 mod compiled;
 mod config;
+mod device_rule;
+mod device_rule_index;
 mod draft;
 #[cfg(test)]
 mod draft_tests;
@@ -48,7 +52,10 @@ mod zone_rules;
 pub use change::{BlockingChange, ChangeOutcome, CheckedChange, ForWhom, GroupClients};
 pub use change_lists::{checked_source, file_of, zone_of_removed};
 pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
+pub(crate) use compiled::CompiledRules;
 pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, NamedDevice, pause_text};
+pub use device_rule::{DeviceRule, device_rules};
+pub use device_rule_index::DeviceRuleIndex;
 pub use draft::BlockingDraft;
 pub use expressions::{
     ExpressionError, MAX_EXPRESSION, MAX_EXPRESSIONS, check_expression, expression_of, expression_owner,

@@ -27,6 +27,11 @@ impl RecordDraft {
         RecordDraft { base, ..RecordDraft::default() }
     }
 
+    /// The zone without the pending changes.
+    pub(super) fn base(&self) -> Option<&Zone> {
+        self.base.as_deref()
+    }
+
     /// All RRsets of a name, to read or change.
     fn at(&mut self, owner: &Name) -> &mut Rrsets {
         let position = *self.positions.entry(owner.clone()).or_insert(self.owners.len());

@@ -17,6 +17,14 @@ pub enum BlockingRefusal {
     /// The change has no names.
     #[error("no name is given")]
     NoNames,
+    /// A device rule to remove does not exist.
+    #[error("{client} has no rule for {name}")]
+    NoDeviceRule {
+        /// The names.
+        name: Subject,
+        /// The device, address or network.
+        client: String,
+    },
     /// A regular expression is for a policy zone that users maintain.
     #[error("{expression}: only names can be blocked in {zone}, and no expressions")]
     UnmanagedExpression {

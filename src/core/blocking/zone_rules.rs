@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use super::compiled::CompiledRules;
+use super::device_rule_index::{RulesByClient, RulesOfClient};
 use super::expressions::{has_same_expressions, read_all};
+use super::group_member::GroupMember;
 use super::hours::Hours;
 use super::name_pattern::NamePattern;
 use crate::zone::{Name, RecordType, Zone, rdata};
@@ -27,6 +29,8 @@ pub(crate) struct ZoneRules {
     pub(crate) disabling: Arc<[String]>,
     /// The schedules that it has names for.
     pub(super) hours: Vec<Hours>,
+    /// Only the cluster's policy zone has device rules.
+    pub(super) of_devices: RulesByClient,
 }
 
 impl ZoneRules {
@@ -43,7 +47,15 @@ impl ZoneRules {
         };
         let has_answers = texts_at(zone, answers_owner(zone.origin())).next().is_some();
         let disabling = texts_at(zone, disabled_owner(zone.origin())).filter_map(rdata::joined_strings).collect();
-        ZoneRules { zone: Arc::clone(zone), expressions, unknown, has_answers, disabling, hours: hours_of(zone) }
+        ZoneRules {
+            zone: Arc::clone(zone),
+            expressions,
+            unknown,
+            has_answers,
+            disabling,
+            hours: hours_of(zone),
+            of_devices: RulesOfClient::all_in(zone, before.map(|it| &it.of_devices)),
+        }
     }
 
     /// Whether another version's rules have the same effect on clients.
@@ -52,7 +64,14 @@ impl ZoneRules {
             (Some(one), Some(other)) => Arc::ptr_eq(one, other),
             (one, other) => one.is_none() && other.is_none(),
         };
-        same_expressions && (self.has_answers, &self.hours) == (other.has_answers, &other.hours)
+        same_expressions
+            && self.of_devices == other.of_devices
+            && (self.has_answers, &self.hours) == (other.has_answers, &other.hours)
+    }
+
+    /// The clients that have rules of their own.
+    pub(crate) fn rule_clients(&self) -> impl Iterator<Item = &GroupMember> {
+        self.of_devices.keys()
     }
 
     /// The invalid rules, with the reasons.

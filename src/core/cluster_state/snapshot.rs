@@ -32,6 +32,14 @@ impl From<ZoneSet> for ClusterSnapshot {
 }
 
 impl ClusterSnapshot {
+    /// The origins of the zones that hold DNS data, not configuration.
+    pub fn ordinary_origins(&self) -> Vec<&Name> {
+        self.iter()
+            .filter(|zone| !zone.is_hidden() && !self.state().is_restricted(zone))
+            .map(|zone| zone.origin())
+            .collect()
+    }
+
     /// The first snapshot of a node that can open what the cluster seals.
     pub fn sealed_by(sealer: Arc<KeySealer>) -> ClusterSnapshot {
         ClusterSnapshot { zones: Arc::default(), state: Arc::new(ClusterState::sealed_by(sealer)), of_views: None }

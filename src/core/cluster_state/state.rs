@@ -158,6 +158,11 @@ impl ClusterState {
         &self.blocking
     }
 
+    /// Whether a device rule names exactly this client.
+    pub fn has_device_rules(&self, client: &GroupMember) -> bool {
+        self.zones.get(&self.policy_zone().name).is_some_and(|rules| rules.rule_clients().any(|it| it == client))
+    }
+
     /// The policy zones that count for each client.
     pub fn clients(&self) -> &ClientRules {
         &self.clients
@@ -226,6 +231,10 @@ impl ClusterState {
                 )
             });
             ignored.extend(wrong);
+            let orphans = rules.rule_clients().filter(|client| self.blocking.marks_of(client).is_empty());
+            ignored.extend(
+                orphans.map(|it| IgnoredRecord::new(format!("the rules for {it}"), format!("there is no device {it}"))),
+            );
             let why = "this release does not know the form of the rule; a later one may".to_owned();
             let unknown = IgnoredRecord::new(format!("{} of rpz-pattern{place}", rules.unknown), why);
             ignored.extend((rules.unknown > 0).then_some(unknown));

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 
-use super::sighting::{ClientDevice, Sighting};
+use super::sighting::{AddressEnd, ClientDevice, Sighting};
 use crate::net::HardwareAddress;
 
 /// The maximum number of addresses. Beyond it, the least recently used are evicted.
@@ -12,6 +12,8 @@ const MAX_ADDRESSES: usize = 1 << 18;
 const MAX_OF_DEVICE: usize = 32;
 /// With more IPv4 addresses at a time than this, a MAC address belongs to a router or a repeater.
 const MAX_IPV4: usize = 4;
+/// The same for addresses that appear one after another within [`RETURN_TIME_S`].
+const MAX_SUCCESSIVE: usize = 16;
 /// If a device returns to earlier IPv4 addresses this often within this time, it uses several at once.
 const RETURNS: u8 = 2;
 const RETURN_TIME_S: u64 = 600;
@@ -27,6 +29,15 @@ pub struct KnownAddress {
     pub host: Option<String>,
     /// When a node last reported it, in seconds since 1970.
     pub told_s: u64,
+    /// How and when the device stopped using it.
+    pub end: Option<(AddressEnd, u64)>,
+}
+
+impl KnownAddress {
+    /// Whether its lease has ended.
+    pub fn is_released(&self) -> bool {
+        matches!(self.end, Some((AddressEnd::Released, _)))
+    }
 }
 
 /// All addresses, with the devices that have them.
@@ -45,23 +56,24 @@ struct AddressesOfDevice {
     /// How often it returned to an earlier address, and when it first did.
     returns: u8,
     returning_since_s: u64,
-    /// Whether several devices are behind this MAC address.
+    /// Whether it has used several IPv4 addresses in turns.
     is_shared: bool,
+    /// Whether it has got more than [`MAX_IPV4`] addresses at about the same time.
+    has_many: bool,
 }
 
 impl AddressesOfDevice {
-    /// Records that another IPv4 address is in use. Returns whether this revealed several devices.
-    fn uses(&mut self, address: IpAddr, now_s: u64) -> bool {
+    /// Records that another IPv4 address is in use.
+    fn uses(&mut self, address: IpAddr, now_s: u64) {
         let before = self.ipv4.replace(address);
         if self.is_shared || before.is_none() {
-            return false;
+            return;
         }
         if now_s > self.returning_since_s + RETURN_TIME_S {
             (self.returns, self.returning_since_s) = (0, now_s);
         }
         self.returns += 1;
         self.is_shared = self.returns >= RETURNS;
-        self.is_shared
     }
 }
 
@@ -84,12 +96,16 @@ impl DeviceTable {
             known.told_s = known.told_s.max(seen_s);
             if is_same {
                 known.host = host.or(known.host.take());
-                return if is_newer { self.used(seen.address, now_s) } else { Vec::new() };
+                let is_back = seen.hardware.is_some() && known.end.is_some_and(|(_, end_s)| seen_s >= end_s);
+                let is_in_use =
+                    is_newer && known.end.is_none() && before.is_some_and(|it| self.ipv4_since_s(it) < seen_s);
+                return if is_back || is_in_use { self.used(seen.address, now_s) } else { Vec::new() };
             }
-            (known.hardware, known.host) = (seen.hardware, host);
+            (known.hardware, known.host, known.end) = (seen.hardware, host, None);
         } else {
             self.make_room();
-            self.addresses.insert(seen.address, KnownAddress { hardware: seen.hardware, host, told_s: seen_s });
+            self.addresses
+                .insert(seen.address, KnownAddress { hardware: seen.hardware, host, told_s: seen_s, end: None });
         }
         let mut changed = before.map(|before| self.leave(seen.address, before)).unwrap_or_default();
         if let Some(hardware) = seen.hardware {
@@ -101,19 +117,25 @@ impl DeviceTable {
 
     /// Assigns the address to this device.
     fn join(&mut self, address: IpAddr, hardware: HardwareAddress) -> Vec<IpAddr> {
+        let is_newest =
+            self.addresses.get(&address).is_some_and(|it| it.end.is_none() && it.told_s >= self.ipv4_since_s(hardware));
         let device = self.devices.entry(hardware).or_default();
         device.all.push(address);
-        if address.is_ipv4() {
+        if address.is_ipv4() && is_newest {
             device.ipv4 = Some(address);
         }
         let mut changed = device.all.clone();
         if device.all.len() > MAX_OF_DEVICE {
-            // An IPv4 address stays: the others are temporary ones.
-            let oldest = device.all.iter().position(IpAddr::is_ipv6).unwrap_or_default();
-            let oldest = device.all.remove(oldest);
-            self.addresses.remove(&oldest);
+            // The first IPv4 address stays: a group is most likely to name the device by it.
+            let first = device.all.iter().copied().find(IpAddr::is_ipv4);
+            let worth = |it: &IpAddr| {
+                (Some(*it) == first, self.addresses.get(it).is_some_and(|it| it.end.is_none()), it.is_ipv4())
+            };
+            let evicted = device.all.iter().copied().min_by_key(worth).unwrap_or(address);
+            device.all.retain(|other| *other != evicted);
+            self.addresses.remove(&evicted);
         }
-        device.is_shared |= device.all.iter().filter(|address| address.is_ipv4()).count() > MAX_IPV4;
+        self.count_ipv4(hardware);
         changed.retain(|other| *other != address);
         changed
     }
@@ -128,40 +150,99 @@ impl DeviceTable {
         if left.is_empty() {
             self.devices.remove(&hardware);
         }
+        self.count_ipv4(hardware);
         left
+    }
+
+    /// When the IPv4 address that a device uses now was last reported. Older reports are about the past.
+    fn ipv4_since_s(&self, hardware: HardwareAddress) -> u64 {
+        self.devices.get(&hardware).and_then(|device| self.addresses.get(&device.ipv4?)).map_or(0, |known| known.told_s)
+    }
+
+    /// Old addresses do not count even without an end: the kernel never deletes the entries of a small neighbour table.
+    fn count_ipv4(&mut self, hardware: HardwareAddress) {
+        let since_s = self.ipv4_since_s(hardware).saturating_sub(RETURN_TIME_S);
+        let Some(device) = self.devices.get_mut(&hardware) else { return };
+        let known = device.all.iter().filter(|it| it.is_ipv4()).filter_map(|it| self.addresses.get(it));
+        let mut times = Vec::from_iter(known.filter(|it| it.end.is_none() && it.told_s >= since_s).map(|it| it.told_s));
+        times.sort_unstable();
+        device.has_many =
+            times.len() > MAX_SUCCESSIVE || times.windows(MAX_IPV4 + 1).any(|it| it[MAX_IPV4] <= it[0] + 1);
+    }
+
+    /// Records that a device stopped using an address at `seen.seen_s`. Returns the addresses whose device information changed.
+    pub fn end(&mut self, seen: &Sighting, end: AddressEnd, now_s: u64) -> Vec<IpAddr> {
+        let (address, end_s) = (seen.address, seen.seen_s.min(now_s));
+        let mut changed = if self.get(address).is_none() {
+            self.learn(&Sighting { seen_s: 0, ..seen.clone() }, now_s)
+        } else {
+            Vec::new()
+        };
+        let applies = |it: &&mut KnownAddress| {
+            it.hardware == seen.hardware && it.told_s <= end_s && it.end.is_none_or(|(known, _)| known < end)
+        };
+        let Some(known) = self.addresses.get_mut(&address).filter(applies) else { return changed };
+        known.end = Some((end, end_s));
+        match seen.hardware.and_then(|hardware| Some((hardware, self.devices.get_mut(&hardware)?))) {
+            Some((hardware, device)) if !device.is_shared => {
+                // A later return to another address is no sign of several devices.
+                device.ipv4.take_if(|used| *used == address);
+                changed.extend(&device.all);
+                self.count_ipv4(hardware);
+            }
+            // Behind a router, it was the address of another client.
+            _ => changed.extend(self.forget(address)),
+        }
+        changed
+    }
+
+    /// Whether an address is released, or idle while its device has another one in the same family.
+    pub fn is_former(&self, address: IpAddr) -> bool {
+        let Some(known) = self.get(address).filter(|known| known.end.is_some()) else { return false };
+        let is_successor = |other: &IpAddr| {
+            other.is_ipv4() == address.is_ipv4()
+                && self.get(*other).is_some_and(|it| it.end.is_none() || it.told_s > known.told_s)
+        };
+        known.is_released()
+            || known.hardware.is_some_and(|hardware| self.addresses_of(hardware).iter().any(is_successor))
     }
 
     /// Records a use of this address. Returns the addresses whose device information changed.
     pub fn used(&mut self, address: IpAddr, now_s: u64) -> Vec<IpAddr> {
-        let hardware = self.addresses.get(&address).and_then(|known| known.hardware);
-        let device = hardware.and_then(|hardware| self.devices.get_mut(&hardware));
-        let device = device.filter(|device| address.is_ipv4() && device.ipv4 != Some(address));
-        device.map_or(Vec::new(), |device| {
-            let before = device.ipv4;
-            match device.uses(address, now_s) {
-                true => device.all.clone(),
-                false => before.into_iter().chain([address]).collect(),
-            }
-        })
+        let Some(known) = self.addresses.get_mut(&address) else { return Vec::new() };
+        let had_ended = known.end.take().is_some();
+        let Some(device) = known.hardware.and_then(|hardware| self.devices.get_mut(&hardware)) else {
+            return Vec::new();
+        };
+        let is_other = address.is_ipv4() && device.ipv4 != Some(address);
+        if is_other {
+            device.uses(address, now_s);
+        }
+        if is_other || had_ended { device.all.clone() } else { Vec::new() }
     }
 
-    /// Whether the next use of this address has to be recorded, because its device may have several at once.
+    /// Whether the next use of this address has to be recorded, because it has ended, or its device may have several at once.
     pub fn is_doubtful(&self, address: IpAddr) -> bool {
         let device = self.addresses.get(&address).and_then(|known| self.devices.get(&known.hardware?));
-        device.is_some_and(|device| address.is_ipv4() && !device.is_shared && device.ipv4 != Some(address))
+        self.get(address).is_some_and(|known| known.end.is_some())
+            || device.is_some_and(|device| address.is_ipv4() && !device.is_shared && device.ipv4 != Some(address))
     }
 
     /// The device that has an address.
     pub fn device_of(&self, address: IpAddr) -> Option<ClientDevice> {
-        let hardware = self.addresses.get(&address)?.hardware?;
-        let device = self.devices.get(&hardware)?;
-        let addresses = if device.is_shared { Vec::new() } else { device.all.clone() };
-        Some(ClientDevice { hardware, addresses })
+        Some(self.device_with(self.get(address).filter(|known| !known.is_released())?.hardware?))
+    }
+
+    /// The addresses of the device with this MAC address.
+    pub fn device_with(&self, hardware: HardwareAddress) -> ClientDevice {
+        let all = self.addresses_of(hardware).iter().filter(|_| !self.is_shared(hardware));
+        let (former, addresses) = all.partition(|address| self.is_former(**address));
+        ClientDevice { hardware, addresses, former }
     }
 
     /// Whether several devices are behind a MAC address.
     pub fn is_shared(&self, hardware: HardwareAddress) -> bool {
-        self.devices.get(&hardware).is_some_and(|device| device.is_shared)
+        self.devices.get(&hardware).is_some_and(|device| device.is_shared || device.has_many)
     }
 
     /// The addresses that have this MAC address.

@@ -11,8 +11,26 @@ use crate::net::HardwareAddress;
 pub struct ClientDevice {
     /// Its MAC address.
     pub hardware: HardwareAddress,
-    /// All its addresses. Empty if several devices are behind this MAC address, each a client of its own.
+    /// Its current addresses. Empty if several devices are behind this MAC address, each a client of its own.
     pub addresses: Vec<IpAddr>,
+    /// Its earlier addresses that no other device has taken. A group or a rule can still name it by one.
+    pub former: Vec<IpAddr>,
+}
+
+impl ClientDevice {
+    /// A device without former addresses.
+    pub fn new(hardware: HardwareAddress, addresses: Vec<IpAddr>) -> ClientDevice {
+        ClientDevice { hardware, addresses, former: Vec::new() }
+    }
+}
+
+/// The sign that a device no longer uses an address.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum AddressEnd {
+    /// The kernel has deleted the neighbour entry. The device may only be asleep, so the address still identifies it.
+    Idle,
+    /// The lease has ended. The next client with the address is unknown.
+    Released,
 }
 
 /// A node's observation of a device at an address.

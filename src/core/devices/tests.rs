@@ -95,6 +95,15 @@ fn several_ipv4_addresses_at_once_belong_to_several_devices_behind_a_router() {
 }
 
 #[test]
+fn successive_addresses_belong_to_one_device_even_without_their_ends() {
+    let mut table = DeviceTable::default();
+    for last in 1..=10 {
+        table.learn(&seen(&format!("192.0.2.{last}"), 1, 100 + last), 100 + last);
+        assert!(!table.is_shared(hardware(1)), "at address {last}");
+    }
+}
+
+#[test]
 fn the_names_of_devices_are_readable_and_the_table_has_a_limit() {
     let mut table = DeviceTable::default();
     let host = format!("<b>\u{1b}[31m\u{202e}=cmd{}", "x".repeat(300));

@@ -382,7 +382,7 @@ fn the_golden_answers_between_members() {
         Cache,
         Upstream("192.0.2.53".into()),
         Blocked("ads.list.".into()),
-        Nowhere("timed out".into()),
+        Explained("timed out".into()),
     });
     variants!(golden, GapCause { TooFast, Disk("it is full".to_owned()), Flood(found.queries[0].client) });
     golden.check();

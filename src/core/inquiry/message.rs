@@ -170,6 +170,8 @@ pub const OBSERVATIONS: &str = "observations";
 pub const VIEWS: &str = "views";
 /// The ability to answer local names.
 pub const LOCAL_NAMES: &str = "local-names";
+/// Device rules, upstreams by host name, routes to the default upstreams, and `resolver.deny`.
+pub const RESOLVER_RULES: &str = "resolver-rules";
 /// The ability to sign zones.
 pub const SIGNING: &str = "signing";
 /// The member records all edits of a command as one change.

@@ -436,6 +436,11 @@ impl Checks<'_> {
             self.find(node.name(), rtype, None, Level::Warning, format!("{} {what}", node.name()));
         }
         let relative = &owner[..owner.len() - origin.len()];
+        if relative.ends_with(b"\x01@") {
+            let message =
+                format!("{} has a literal @ as a label; @ means the zone only by itself, so omit `.@`", node.name());
+            self.find(node.name(), rtype, None, Level::Warning, message);
+        }
         if rtype == RecordType::PTR
             && relative.len() > 7
             && let Some(address) = self.address_for_a_name(&node.name())

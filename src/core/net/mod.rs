@@ -1,11 +1,11 @@
 //! Addresses and networks: parsing, reverse zones, MAC addresses and NAT64 prefixes.
 
+mod dns64;
 mod mac_address;
 mod nat64;
 mod network;
 
+pub use dns64::Dns64;
 pub use mac_address::HardwareAddress;
 pub use nat64::Nat64Prefix;
-pub use network::reverse_zones;
-
-pub use network::network;
+pub use network::{allowed_networks, network, reverse_zones, unmapped};

@@ -1,5 +1,6 @@
 //! IP networks: their text form and their reverse zones.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
@@ -9,6 +10,28 @@ use crate::zone::Name;
 /// A network, or the network of a single address.
 pub fn network(text: &str) -> Option<IpNet> {
     text.parse().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from))
+}
+
+/// The IPv4 network for an IPv4-mapped one (RFC 4291 §2.5.5.2). Nodes see such clients as IPv4 clients.
+pub fn unmapped(network: IpNet) -> IpNet {
+    let address = network.addr().to_canonical();
+    let prefix = network.prefix_len().checked_sub(96).filter(|_| address.is_ipv4());
+    prefix.and_then(|prefix| IpNet::new(address, prefix).ok()).unwrap_or(network)
+}
+
+/// The addresses that an access list permits. The longest prefix decides, and `deny` wins a tie.
+pub fn allowed_networks(allow: &[IpNet], deny: &[IpNet]) -> Vec<IpNet> {
+    let key = |network: &IpNet| (network.network(), network.prefix_len());
+    let denied: BTreeMap<_, _> = deny.iter().map(|network| (key(network), network)).collect();
+    let (mut open, mut allowed) = (Vec::from_iter(allow.iter().rev().copied()), Vec::new());
+    while let Some(network) = open.pop() {
+        match denied.range(key(&network)..).next().filter(|(_, inner)| network.contains(**inner)) {
+            None => allowed.push(network),
+            Some((inner, _)) if *inner == key(&network) => {}
+            Some(_) => open.extend(network.subnets(network.prefix_len() + 1).into_iter().flatten()),
+        }
+    }
+    allowed
 }
 
 /// The reverse zones of a network. There are several if its prefix ends within a label.

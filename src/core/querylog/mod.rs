@@ -10,7 +10,9 @@
 
 mod block;
 mod durations;
+mod exclusions;
 mod figures;
+mod modification;
 mod open_block;
 mod sealed_block;
 pub mod search;
@@ -18,7 +20,9 @@ mod top_counts;
 
 pub use block::{AnswerKind, BlockContent, BlockSpan, rows_before};
 pub use durations::{DurationSketch, shown_us};
+pub use exclusions::Exclusions;
 pub use figures::{FigureSum, Figures, NodeFigures, Traffic, UpstreamFigures};
+pub use modification::Modification;
 pub use open_block::{NewQuery, OpenBlock};
 pub use query::{
     AnswerSource, AskingClient, FoundQueries, GapCause, KeptQuery, KeptSpan, QueryGap, QuerySearch, WantedAnswers,

@@ -31,8 +31,8 @@ pub enum AnswerSource {
     Upstream(Arc<str>),
     /// This policy zone, which blocks the name.
     Blocked(Arc<str>),
-    /// There was no answer, for this reason.
-    Nowhere(Arc<str>),
+    /// The query failed for this reason, or the answer has this [`super::Modification`].
+    Explained(Arc<str>),
     /// Like `Own`, for a client of this view.
     View(ViewName),
 }
@@ -44,7 +44,7 @@ impl fmt::Display for AnswerSource {
             AnswerSource::View(view) => write!(f, "view {view}"),
             AnswerSource::Cache => f.write_str("cache"),
             AnswerSource::Upstream(address) => write!(f, "{address}"),
-            AnswerSource::Nowhere(reason) => write!(f, "{reason}"),
+            AnswerSource::Explained(reason) => write!(f, "{reason}"),
             AnswerSource::Blocked(zone) => match zone.parse::<Name>().map(|zone| (list_of(&zone), group_of(&zone))) {
                 Ok((Some(list), _)) => write!(f, "the list {list}"),
                 Ok((None, Some(group))) => write!(f, "the group {group}"),

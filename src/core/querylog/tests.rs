@@ -44,7 +44,7 @@ fn queries(count: u64, seed: u64) -> Vec<KeptQuery> {
         (0, AnswerSource::Cache),
         (3, AnswerSource::Upstream("192.0.2.53".into())),
         (3, AnswerSource::Blocked("ads.list.".into())),
-        (2, AnswerSource::Nowhere("the upstream resolver: timed out".into())),
+        (2, AnswerSource::Explained("the upstream resolver: timed out".into())),
     ];
     let mut at_ms = NOW_MS;
     let query = |_| {

@@ -182,9 +182,16 @@ pub fn contested_zones(zones: &ClusterSnapshot) -> Vec<(Name, Name)> {
     followed.first.iter().filter(is_kept).map(|(zone, first)| (zone.clone(), first.clone())).collect()
 }
 
+/// The members of a consumed catalog that are ignored, because they are primary zones of this cluster (RFC 9432 §5.2).
+pub fn clashing_zones(zones: &ClusterSnapshot, catalog: &Zone) -> Vec<Name> {
+    let following = following_zones(zones);
+    members(catalog).into_keys().filter(|zone| zones.get(zone).is_some() && !following.contains(zone)).collect()
+}
+
 /// The consumed catalog that a zone belongs to.
 pub fn mirrored_catalog_of(zones: &ClusterSnapshot, origin: &Name) -> Option<Name> {
-    FollowedCatalogs::read(zones).owner(origin).map(|(catalog, _)| catalog.origin.clone())
+    let is_own = || zones.get(origin).is_some() && !following_zones(zones).contains(origin);
+    FollowedCatalogs::read(zones).owner(origin).filter(|_| !is_own()).map(|(catalog, _)| catalog.origin.clone())
 }
 
 /// Whether a catalog of another name server lists a zone.

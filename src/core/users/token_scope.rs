@@ -91,6 +91,17 @@ impl TokenScope {
         TokenScope::Records(RecordsScope { zones: vec![zone.clone()], limits })
     }
 
+    /// Why the scope's names match nothing. A scope for all zones is compared with the existing ones.
+    pub fn warning(&self, existing: &[&Name]) -> Option<String> {
+        if let TokenScope::Records(RecordsScope { zones, .. }) | TokenScope::Edit(zones) = self
+            && let Some(zone) = zones.iter().find(|zone| zone.is_wildcard())
+        {
+            return Some(format!("{zone} matches no zone, because a scope has no wildcards for zones; list each one"));
+        }
+        let TokenScope::Records(RecordsScope { zones, limits }) = self else { return None };
+        limits.warning(&if zones.is_empty() { existing.to_vec() } else { zones.iter().collect() })
+    }
+
     /// Why the scope is invalid for a token with this name.
     pub fn misfit(&self, token: &str) -> Option<String> {
         let TokenScope::Records(RecordsScope { zones, limits }) = self else { return None };

@@ -46,6 +46,9 @@ pub struct AddedRule {
     pub rule: String,
     /// The key or the zone of the rule, if it does not exist yet. The rule has no effect without it.
     pub missing: Vec<String>,
+    /// Why it permits nothing, if so.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }
 
 impl From<&TsigKey> for SharedKey {
@@ -120,7 +123,11 @@ pub(crate) async fn add_rule(State(shared): Ctx, caller: Caller, body: Bytes) ->
     let zone = rule.zone().filter(|zone| !exists(zone) && !zone.in_view(rule.view()).is_ok_and(|it| exists(&it)));
     let view = rule.view().filter(|view| zones.views().position(view).is_none()).map(|view| format!("view {view}"));
     let missing = key.map(|key| format!("key {key}")).into_iter().chain(zone.map(|zone| format!("zone {zone}")));
-    Ok(Json(AddedRule { rule: rule.to_string(), missing: missing.chain(view).collect() }))
+    Ok(Json(AddedRule {
+        rule: rule.to_string(),
+        missing: missing.chain(view).collect(),
+        warning: rule.warning(&zones.ordinary_origins()),
+    }))
 }
 
 pub(crate) const REMOVE_RULE: ApiRequest<String, String> = post_body("/v1/access/remove", "Remove a rule");

@@ -3,6 +3,7 @@
 //! The node validates each change when it makes the edit. This module converts requests to typed changes, and adds to
 //! the responses what only this layer knows.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
@@ -14,12 +15,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::{
-    BlockingChange, ForWhom, GroupClients, ListPurpose, Subject, checked_source, new_policy_zone, zone_of_removed,
+    BlockingChange, ForWhom, GroupClients, ListPurpose, Subject, checked_source, device_rules, new_policy_zone,
+    policy_zone, zone_of_removed,
 };
 use crate::cluster::{blocking, source_of};
 use crate::features::access::read;
 use crate::features::explain::reason;
 use crate::features::zones::{Edited, answer, apply_saves, parse_wait, report, who};
+use crate::inquiry::RESOLVER_RULES;
 
 use super::messages::result_message;
 use super::state::{BlockingFeature, Ctx};
@@ -52,6 +55,9 @@ pub(crate) struct ChangeOptions {
 pub struct NamesRequest {
     /// Names, including their subdomains. `ads-*.example.net` and `/EXPRESSION/` cover all matching names.
     pub names: Vec<String>,
+    /// Only for this device, address or network. Such rules take precedence over those of its group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub device: Option<String>,
     /// The schedule during which they are blocked or allowed. Default: always.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hours: Option<HoursRequest>,
@@ -343,6 +349,21 @@ impl BlockingFeature {
         }
     }
 
+    /// The clients of a rule that can be limited to a device.
+    pub(crate) fn narrowed(&self, place: ForWhom, device: Option<&str>) -> Result<ForWhom, ApiError> {
+        let Some(device) = device else { return Ok(place) };
+        if place != ForWhom::Everybody {
+            return Err(bad("a rule for a device cannot also have a group or another policy zone"));
+        }
+        if let Some(member) = self.cluster.status_handle.last().member_lacking(RESOLVER_RULES) {
+            return Err(ApiError::new(
+                StatusCode::CONFLICT,
+                format!("{member} runs a release without device rules; upgrade it first"),
+            ));
+        }
+        self.devices.rule_client(device).map(ForWhom::Device)
+    }
+
     /// The policy zone for these clients. A group must exist.
     pub(super) fn zone_at(&self, place: &ForWhom) -> Result<Name, ApiError> {
         let change = BlockingChange::Names { place: place.clone(), names: Vec::new(), action: None, hours: None };
@@ -373,18 +394,30 @@ impl BlockingFeature {
         options: ChangeOptions,
         caller: &Caller,
     ) -> ChangeAnswer {
-        let place = self.place(parse_origin(origin)?);
+        let place = self.narrowed(self.place(parse_origin(origin)?), request.device.as_deref())?;
         let hours = request.hours()?;
         let names = request.subjects().await?;
+        let overridden = action.filter(|_| place == ForWhom::Everybody).and_then(|it| self.device_warning(&names, it));
         let change = BlockingChange::Names { place: place.clone(), names, action, hours };
         let (_, Json(mut edited)) = self.change_blocking(change, options, caller).await?;
+        edited.warnings.extend(overridden);
         let zone = &edited.origin;
-        if !matches!(place, ForWhom::Group(_)) && !self.answers.is_configured_policy(zone) {
+        if !matches!(place, ForWhom::Group(_) | ForWhom::Device(_)) && !self.answers.is_configured_policy(zone) {
             let warning =
                 format!("the setting resolver.policies of this node does not have {zone}, so that has no effect");
             edited.warnings.push(warning);
         }
         Ok(answer(edited))
+    }
+
+    /// The warning for a rule that a device's own rule overrides.
+    fn device_warning(&self, names: &[Subject], action: ListPurpose) -> Option<String> {
+        let mut rules = device_rules(self.cluster.zones.load().get(&policy_zone())?);
+        rules.retain(|rule| rule.is_allowed != (action == ListPurpose::Allow));
+        let names = BTreeSet::from_iter(names.iter().filter(|_| !rules.is_empty()).map(Subject::to_text));
+        let rule = rules.iter().find(|rule| names.contains(&rule.subject.to_text()))?;
+        let (device, name) = (rule.client.short_text(), rule.subject.to_text());
+        Some(format!("the rule of {device} for {name} comes first; `grapevine unblock --device` removes it"))
     }
 
     /// The address of a client of a group.

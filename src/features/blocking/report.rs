@@ -11,8 +11,9 @@ use super::messages::{pauses_message, with_remedy};
 use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_origin};
-use crate::blocking::{GroupMember, ListPurpose, ListedName, listed_names};
+use crate::blocking::{GroupMember, ListPurpose, ListedName, device_rules, listed_names, policy_zone};
 use crate::cluster::versions;
+
 use crate::tables::IgnoredRecord;
 use crate::wall_clock::wall_ms;
 use crate::zone::Name;
@@ -31,6 +32,22 @@ pub struct BlockingReport {
     pub lists: Vec<ListReport>,
     /// The records of the policy zones that have no effect, with the reasons.
     pub ignored: Vec<IgnoredRecord>,
+    /// The rules for single devices.
+    #[serde(default)]
+    pub device_rules: Vec<DeviceRuleReport>,
+}
+
+/// A rule for one device, address or network.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct DeviceRuleReport {
+    /// The device, address or network.
+    pub device: String,
+    /// The domain, or a regular expression between slashes.
+    pub name: String,
+    /// Whether it is allowed, not blocked.
+    pub allow: bool,
+    /// Its schedule. `null` if always.
+    pub hours: Option<String>,
 }
 
 /// An active pause of blocking.
@@ -132,7 +149,16 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<Blockin
     let active_pauses = blocking
         .active_pauses(now_s)
         .map(|(group, end_s)| PauseReport { group: group.map(str::to_owned), until_ms: end_s.saturating_mul(1000) });
+    let rules = zones.get(&policy_zone()).into_iter().flat_map(|zone| device_rules(zone));
+    let mut device_rules = Vec::from_iter(rules.map(|rule| DeviceRuleReport {
+        device: rule.client.short_text(),
+        name: rule.subject.to_text(),
+        allow: rule.is_allowed,
+        hours: rule.hours.map(|hours| hours.to_string()),
+    }));
+    device_rules.sort();
     Json(BlockingReport {
+        device_rules,
         pauses: pauses_message(blocking.active_pauses(now_s)),
         active_pauses: Some(active_pauses.collect()),
         groups: groups.collect(),

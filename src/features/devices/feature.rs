@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use super::leases::follow_leases;
 use super::neighbour_table::follow_neighbours;
-use super::sharing::DeviceSharing;
+use super::sharing::{DeviceSharing, ListEnds, ShareEnds};
 use super::state::DevicesFeature;
 use super::{commands, handlers};
 use crate::admin::Needs::{PolicyEditor, QueryReader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::blocking::GroupMember;
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Parts, Responders, Tasks};
+use crate::cluster::{ClusterFacts, Notices, Parts, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::devices::DeviceIndex;
 use crate::features::Feature;
@@ -34,6 +35,8 @@ impl Feature for DevicesFeature {
     fn responders(on: &mut Responders<'_, Self>) {
         on.now(|devices, ListDevices| (devices.known.all(), devices.known.problems()));
         on.now(|devices, ShareDevices(seen)| devices.known.learn(&seen));
+        on.now(|devices, ShareEnds(ends)| devices.known.learn_ends(&ends));
+        on.now(|devices, ListEnds| devices.known.ends());
     }
 
     fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {
@@ -46,7 +49,18 @@ impl Feature for DevicesFeature {
         tasks.spawn(sharing.run(tasks.stop()));
     }
 
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
+        let zones = self.cluster.zones.load();
+        let is_missing = |it: &GroupMember| matches!(it, GroupMember::Device(name) if zones.state().blocking().device(name).is_none());
+        if self.unlogged.borrow().iter().any(is_missing) {
+            notices
+                .public
+                .push("queries.ignore-clients has a name that no device has; see `grapevine device list`".to_owned());
+        }
+    }
+
     fn reconfigure(&self, config: &Config) {
         publish(&self.leases, config.leases.clone());
+        publish(&self.unlogged, config.queries.ignored_clients.clone());
     }
 }

@@ -11,9 +11,11 @@ use axum::http::StatusCode;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
+use super::known_devices::KnownDevices;
 use super::state::{Ctx, DevicesFeature};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller};
+use crate::answer::FindsDevices;
 use crate::blocking::{BlockingChange, ClientGroup, GroupMember, NamedDevice};
 use crate::cluster::Answers;
 use crate::cluster_state::ClusterSnapshot;
@@ -22,6 +24,7 @@ use crate::features::access::read;
 use crate::features::blocking::{BlockingFeature, ChangeAnswer, ChangeOptions};
 use crate::features::zones::Edited;
 use crate::inquiry::ListDevices;
+use crate::local::Lease;
 use crate::net::{HardwareAddress, reverse_zones};
 use crate::netlink::gateways;
 use crate::ports::DeviceLookup;
@@ -82,7 +85,7 @@ pub(crate) async fn devices(State(shared): Ctx) -> Result<Json<DevicesReport>, A
     notes.extend(silent.into_iter().map(|node| format!("{node} has not answered; it may have seen some later")));
     let zones = shared.cluster.zones.load();
     let known = KnownSightings::new(sightings);
-    let report = known.report(&zones, |hardware| shared.known.is_shared(hardware));
+    let report = known.report(&zones, &shared.known);
     notes.extend(report.1);
     notes.extend(shared.hiding_router().await);
     Ok(Json(DevicesReport { devices: report.0, notes }))
@@ -101,19 +104,24 @@ pub(crate) async fn name(
     let request: NameDevice = read(&body)?;
     shared.find_devices(vec![&request]).await;
     let change = shared.device_name(&request)?;
-    blocking.change_blocking(change, options, &caller).await
+    let warning = shared.merge_warning(&change);
+    let mut answer = blocking.change_blocking(change, options, &caller).await?;
+    answer.1.warnings.extend(warning);
+    Ok(answer)
 }
 
 pub(crate) const FORGET_DEVICE: ApiRequest<String, Edited> =
     post_body("/v1/devices/forget", "Remove the name of a device");
 
 pub(crate) async fn forget(
+    State(shared): Ctx,
     State(blocking): State<Arc<BlockingFeature>>,
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
 ) -> ChangeAnswer {
     let name: String = read(&body)?;
+    shared.marks_of(&name).first().map(|mark| shared.check_unlogged(mark, "")).transpose()?;
     blocking.change_blocking(BlockingChange::ForgetDevice(name), options, &caller).await
 }
 
@@ -134,8 +142,28 @@ impl DevicesFeature {
             || format!("there is no device {device}; `grapevine device list` lists all, and an address works too");
         let marks = self.marks_of(device);
         let mark = marks.first().ok_or_else(|| ApiError::new(StatusCode::CONFLICT, missing()))?.clone();
+        self.check_unlogged(&mark, name)?;
         let addresses = marks.iter().filter_map(GroupMember::address);
         Ok(BlockingChange::NameDevice { addresses: addresses.collect(), mark, name: name.clone() })
+    }
+
+    /// Refuses to replace the name by which the query log omits a device.
+    fn check_unlogged(&self, mark: &GroupMember, new: &str) -> Result<(), ApiError> {
+        let (zones, unlogged) = (self.cluster.zones.load(), self.unlogged.borrow());
+        if unlogged.contains(mark) || unlogged.contains(&GroupMember::Device(new.to_ascii_lowercase())) {
+            return Ok(());
+        }
+        let device = |member: &GroupMember| zones.state().blocking().device(&member.short_text());
+        let Some(old) = unlogged.iter().filter_map(device).find(|device| device.marks().any(|it| it == *mark)) else {
+            return Ok(());
+        };
+        let message = format!(
+            "the query log omits this device by its name {}; \
+             first run `grapevine settings add queries.ignore-clients {}`",
+            old.name,
+            mark.short_text()
+        );
+        Err(ApiError::new(StatusCode::CONFLICT, message))
     }
 
     /// A device's identifiers, best first: its MAC address if unique, and its addresses. `text` is one of them, or its
@@ -151,31 +179,64 @@ impl DevicesFeature {
             Some(GroupMember::Hardware(hardware)) => of_hardware(hardware),
             Some(member) if let Some(address) = member.address() => {
                 let device = devices.known(address).filter(|device| !device.addresses.is_empty());
-                device.map_or_else(|| vec![member], |device| of_hardware(device.hardware))
+                // The node that has read the lease may be down.
+                let leased = || {
+                    let leases = zones.state().tables().all::<Lease>().filter(|lease| lease.address == address);
+                    leases
+                        .max_by_key(|lease| lease.granted_s)?
+                        .hardware
+                        .parse()
+                        .ok()
+                        .filter(|it| !devices.is_shared(*it))
+                };
+                device.map(|device| device.hardware).or_else(leased).map_or_else(|| vec![member], of_hardware)
             }
             Some(GroupMember::Device(name)) => match zones.state().blocking().device(&name) {
                 Some(device) => device.marks().collect(),
                 None => {
-                    let named = self.named_by_itself(&name);
-                    let Some((first, others)) = named.split_first() else { return Vec::new() };
-                    match first.hardware {
-                        // Another device can call itself the same.
-                        _ if others.iter().any(|other| other.hardware != first.hardware) => Vec::new(),
-                        Some(hardware) => of_hardware(hardware),
-                        None if others.is_empty() => vec![GroupMember::Network(first.address.into())],
-                        None => Vec::new(),
-                    }
+                    let is_meant = |device: &DeviceReport| {
+                        device.name.as_deref().is_some_and(|it| short(it).eq_ignore_ascii_case(&name))
+                    };
+                    let Some(device) = self.known_devices().into_iter().find(is_meant) else { return Vec::new() };
+                    let hardware =
+                        device.hardware.first().and_then(|it| it.parse().ok()).filter(|it| !devices.is_shared(*it));
+                    hardware.map_or_else(
+                        || device.addresses.iter().map(|it| GroupMember::Network((*it).into())).collect(),
+                        of_hardware,
+                    )
                 }
             },
             _ => Vec::new(),
         }
     }
 
-    /// The addresses of the devices that announce this host name.
-    fn named_by_itself(&self, name: &str) -> Vec<Sighting> {
-        let is_meant =
-            |seen: &Sighting| seen.host.as_deref().is_some_and(|host| short(host).eq_ignore_ascii_case(name));
-        self.known.all().into_iter().filter(is_meant).collect()
+    /// Resolves the client of a device rule: the form that its rules have already, or else its best identifier.
+    pub(crate) fn rule_client(&self, text: &str) -> Result<GroupMember, ApiError> {
+        let wrong =
+            || ApiError::new(StatusCode::BAD_REQUEST, format!("{text:?} is not an address, a network or a device"));
+        let (written, zones) = (GroupMember::read(text).ok_or_else(wrong)?, self.cluster.zones.load());
+        let (marks, has_rules) = (self.marks_of(text), |client: &&GroupMember| zones.state().has_device_rules(client));
+        Ok([&written].into_iter().chain(&marks).find(has_rules).or(marks.first()).unwrap_or(&written).clone())
+    }
+
+    /// The warning for a name that joins two devices which are both in the network.
+    fn merge_warning(&self, change: &BlockingChange) -> Option<String> {
+        let BlockingChange::NameDevice { mark, name, .. } = change else { return None };
+        let zones = self.cluster.zones.load();
+        let known = zones
+            .state()
+            .blocking()
+            .device(&name.to_ascii_lowercase())
+            .filter(|it| it.marks().all(|it| it != *mark))?;
+        let other = known
+            .hardware
+            .iter()
+            .find_map(|it| self.known.device_with(*it).addresses.pop())
+            .or(known.addresses.first().copied())?;
+        Some(format!(
+            "{name} is also the device at {other}, so both share a group and rules; if they are two devices, \
+        run `grapevine undo` and choose another name"
+        ))
     }
 
     /// Resolves these strings to group members. A device that matches only by its announced name is added by MAC
@@ -211,7 +272,9 @@ impl DevicesFeature {
     /// The address of a device by its name or its MAC address.
     pub(crate) fn address_of_device(&self, text: &str) -> Option<IpAddr> {
         let addresses = |mark: &GroupMember| match mark {
-            GroupMember::Hardware(hardware) => self.known.addresses_of(*hardware).last().copied(),
+            GroupMember::Hardware(hardware) => {
+                self.known.device_with(*hardware).addresses.pop().or_else(|| self.known.addresses_of(*hardware).pop())
+            }
             GroupMember::Network(network) => Some(network.addr()),
             GroupMember::Device(_) | GroupMember::New => None,
         };
@@ -236,9 +299,10 @@ pub(crate) struct DeviceNames(HashMap<GroupMember, String>);
 impl DeviceNames {
     /// The name of a client, if it has one.
     pub(crate) fn of(&self, client: &AskingClient) -> Option<&str> {
-        let marks =
-            [client.hardware.map(GroupMember::Hardware), client.address.map(|it| GroupMember::Network(it.into()))];
-        marks.into_iter().flatten().find_map(|mark| self.0.get(&mark)).map(String::as_str)
+        // The address can be that of a forwarder, or belong to another device by now.
+        let mark =
+            client.hardware.map(GroupMember::Hardware).or(client.address.map(|it| GroupMember::Network(it.into())))?;
+        self.0.get(&mark).map(String::as_str)
     }
 }
 
@@ -247,7 +311,7 @@ impl DevicesFeature {
     pub(crate) fn known_devices(&self) -> Vec<DeviceReport> {
         let devices = &self.known;
         let known = KnownSightings::new(devices.all());
-        known.report(&self.cluster.zones.load(), |hardware| devices.is_shared(hardware)).0
+        known.report(&self.cluster.zones.load(), devices).0
     }
 
     /// The names of all devices that this node knows.
@@ -307,17 +371,13 @@ impl KnownSightings {
     }
 
     /// The devices, and notes about them.
-    fn report(
-        &self,
-        zones: &ClusterSnapshot,
-        is_shared: impl Fn(HardwareAddress) -> bool,
-    ) -> (Vec<DeviceReport>, Vec<String>) {
+    fn report(&self, zones: &ClusterSnapshot, known: &KnownDevices) -> (Vec<DeviceReport>, Vec<String>) {
         let (blocking, mut rows) = (zones.state().blocking(), BTreeMap::<RowKey, Vec<&Sighting>>::new());
         let marks = |device| NamedDevice::marks(device).map(move |mark| (mark, device));
         let named: HashMap<GroupMember, &NamedDevice> = blocking.devices.iter().flat_map(marks).collect();
         let mut behind = BTreeMap::<HardwareAddress, usize>::new();
         for seen in self.0.values() {
-            let shared = seen.hardware.filter(|hardware| is_shared(*hardware));
+            let shared = seen.hardware.filter(|hardware| known.is_shared(*hardware));
             shared.into_iter().for_each(|hardware| *behind.entry(hardware).or_default() += 1);
             let marks = [seen.hardware.map(GroupMember::Hardware), Some(GroupMember::Network(seen.address.into()))];
             let named = marks.into_iter().flatten().find_map(|mark| named.get(&mark));
@@ -332,13 +392,34 @@ impl KnownSightings {
         for device in &blocking.devices {
             rows.entry(RowKey::Named(device.name.clone())).or_default();
         }
-        let mut devices: Vec<DeviceReport> = rows.into_iter().map(|(key, seen)| describe(&key, seen, zones)).collect();
+        let mut devices: Vec<DeviceReport> =
+            rows.into_iter().map(|(key, seen)| describe(&key, seen, zones, known)).collect();
+        distinguish(&mut devices);
         devices
             .sort_by(|a, b| (a.name.is_none(), &a.name, &a.addresses).cmp(&(b.name.is_none(), &b.name, &b.addresses)));
         let notes = behind.into_iter().map(|(hardware, count)| {
             format!("{hardware} is a router or a repeater: the {count} addresses behind it count as a client each")
         });
         (devices, notes.collect())
+    }
+}
+
+/// Appends the end of their MAC or IP address to the names that several devices announce, such as `iPhone`.
+fn distinguish(devices: &mut [DeviceReport]) {
+    let mut by_name = HashMap::<String, Vec<&mut DeviceReport>>::new();
+    for device in devices.iter_mut().filter(|device| !device.is_named) {
+        if let Some(name) = &device.name {
+            by_name.entry(short(name).to_ascii_lowercase()).or_default().push(device);
+        }
+    }
+    for same in by_name.into_values().filter(|same| same.len() > 1) {
+        let tail = |device: &DeviceReport| Some(device.hardware.first()?.split(':').skip(3).collect::<String>());
+        let has_distinct_tails = BTreeSet::from_iter(same.iter().filter_map(|it| tail(it))).len() == same.len();
+        for device in same {
+            let address = || Some(device.addresses.first()?.to_string().replace(['.', ':'], "-"));
+            let suffix = tail(device).filter(|_| has_distinct_tails).or_else(address).unwrap_or_default();
+            device.name = device.name.as_deref().map(|name| format!("{}-{suffix}", short(name)));
+        }
     }
 }
 
@@ -350,7 +431,7 @@ enum RowKey {
     Address(IpAddr),
 }
 
-fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot) -> DeviceReport {
+fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot, devices: &KnownDevices) -> DeviceReport {
     seen.sort_by_key(|seen| (std::cmp::Reverse(seen.seen_s), seen.address));
     let blocking = zones.state().blocking();
     let mut hardware: Vec<HardwareAddress> = seen.iter().filter_map(|seen| seen.hardware).collect();
@@ -368,7 +449,8 @@ fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot) -> 
     hardware.retain(|address| known.insert(*address));
     let addresses: Vec<IpAddr> = seen.iter().map(|seen| seen.address).collect();
     let newest = hardware.first().copied();
-    let device = newest.map(|hardware| crate::devices::ClientDevice { hardware, addresses: addresses.clone() });
+    let device = newest
+        .map(|hardware| crate::devices::ClientDevice { addresses: addresses.clone(), ..devices.device_with(hardware) });
     let client = addresses.first().copied().or(blocking_address(key, zones));
     let group = client.or(device.as_ref().map(|_| IpAddr::from([0, 0, 0, 0]))).and_then(|client| {
         let rules = zones.state().clients().of(client, device.as_ref());
@@ -434,7 +516,9 @@ mod tests {
             seen("192.0.2.19", 2, "", 100),
             seen("198.51.100.1", 0, "", 100),
         ]);
-        let (devices, notes) = known.report(&ClusterSnapshot::default(), |hardware| hardware.0[5] == 2);
+        let (index, _) = KnownDevices::new();
+        index.learn(&[1, 2, 3, 4, 5].map(|last| seen(&format!("203.0.113.{last}"), 2, "", 100)));
+        let (devices, notes) = known.report(&ClusterSnapshot::default(), &index);
         let shown = |device: &DeviceReport| {
             let addresses: Vec<String> = device.addresses.iter().map(IpAddr::to_string).collect();
             format!(

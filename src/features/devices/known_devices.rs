@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use super::neighbour_lookup::NeighbourLookup;
 use crate::answer::{FindsDevices, NotYetKnown};
-use crate::devices::{ClientDevice, DeviceIndex, DeviceTable, Sighting};
+use crate::devices::{AddressEnd, ClientDevice, DeviceIndex, DeviceTable, Sighting};
 use crate::net::HardwareAddress;
 use crate::netlink::ask_for;
 use crate::ports::DeviceLookup;
@@ -26,6 +26,9 @@ const MAX_NEWS: usize = 4096;
 /// How long a query waits for the MAC address of its client. In a wireless network, a phone that sleeps takes a while.
 const NEIGHBOUR_TIME: Duration = Duration::from_millis(300);
 
+/// A sighting, or the end of an address.
+pub(super) type DeviceNews = (Sighting, Option<AddressEnd>);
+
 /// All devices, with their current addresses.
 #[derive(Debug)]
 pub struct KnownDevices {
@@ -36,7 +39,7 @@ pub struct KnownDevices {
     /// Wakes the tasks that wait for an address.
     arrivals: Notify,
     /// Sightings for the other members.
-    news: mpsc::Sender<Sighting>,
+    news: mpsc::Sender<DeviceNews>,
     /// The problems that limit device discovery, each with its remedy.
     problems: Mutex<HashMap<String, String>>,
     /// The valid leases in this node's lease files. `None` until they are read.
@@ -75,11 +78,15 @@ impl FindsDevices for KnownDevices {
         }
         self.identify(client, hardware, now_s)
     }
+
+    fn device_with(&self, hardware: HardwareAddress) -> ClientDevice {
+        self.table().device_with(hardware)
+    }
 }
 
 impl KnownDevices {
     /// Creates an empty index. The receiver gets the sightings for other members.
-    pub fn new() -> (KnownDevices, mpsc::Receiver<Sighting>) {
+    pub fn new() -> (KnownDevices, mpsc::Receiver<DeviceNews>) {
         let (news, for_members) = mpsc::channel(MAX_NEWS);
         let known = KnownDevices {
             hasher: DefaultHashBuilder::default(),
@@ -107,7 +114,7 @@ impl KnownDevices {
         let table = self.table();
         let is_ipv6 = |address: &IpAddr| matches!(address, IpAddr::V6(v6) if !v6.is_unicast_link_local());
         let latest = |is_wanted: fn(&IpAddr) -> bool| {
-            let all = table.addresses_of(hardware).iter().copied().filter(is_wanted);
+            let all = table.addresses_of(hardware).iter().copied().filter(is_wanted).filter(|it| !table.is_former(*it));
             all.max_by_key(|address| (table.get(*address).map(|known| known.told_s), *address))
         };
         [IpAddr::is_ipv4, is_ipv6].into_iter().filter(|_| !table.is_shared(hardware)).filter_map(latest).collect()
@@ -127,7 +134,7 @@ impl KnownDevices {
         hardware: Option<HardwareAddress>,
         now_s: u64,
     ) -> Result<Option<Arc<ClientDevice>>, NotYetKnown> {
-        let is_known = self.table().get(client).is_some();
+        let is_known = self.table().get(client).is_some_and(|known| !known.is_released());
         let hardware = match hardware {
             None if !is_known => {
                 let mut lookup = self.lookup.lock().unwrap_or_else(PoisonError::into_inner);
@@ -138,7 +145,8 @@ impl KnownDevices {
         let seen = Sighting { address: client, hardware, host: None, seen_s: now_s };
         let mut changed = match hardware {
             None if is_known => self.table().used(client, now_s),
-            _ => self.table().learn(&seen, now_s),
+            None => self.learn_unknown(&seen),
+            Some(_) => self.table().learn(&seen, now_s),
         };
         // Another thread may have just learned it, and not made it ready yet.
         changed.push(client);
@@ -193,6 +201,7 @@ impl KnownDevices {
         let is_new = self.table().get(seen.address).is_none_or(|known| {
             seen.hardware.is_some_and(|hardware| known.hardware != Some(hardware))
                 || seen.host.is_some() && known.host != seen.host
+                || matches!(known.end, Some((AddressEnd::Idle, _)))
         });
         if is_new {
             let changed = self.table().learn(&seen, now_s);
@@ -200,6 +209,61 @@ impl KnownDevices {
             self.arrivals.notify_waiters();
             self.tell(seen);
         }
+    }
+
+    /// Records a client without a MAC address. It takes a released address from its former device.
+    fn learn_unknown(&self, seen: &Sighting) -> Vec<IpAddr> {
+        let mut table = self.table();
+        let is_released = table.get(seen.address).is_some_and(|known| known.is_released());
+        let former = if is_released { table.forget(seen.address) } else { Vec::new() };
+        [former, table.learn(seen, seen.seen_s)].concat()
+    }
+
+    /// Records that the kernel has dropped a neighbour. A valid lease outweighs that.
+    pub(super) fn lose_neighbour(&self, address: IpAddr) {
+        let is_leased = self.leases.borrow().as_deref().is_some_and(|leases| has_address(leases, address));
+        let hardware = self.table().get(address).and_then(|known| known.hardware);
+        if hardware.is_some() && !is_leased {
+            self.end(address, hardware, AddressEnd::Idle);
+        }
+    }
+
+    /// Publishes the valid leases, sorted by address, and releases the addresses of the others.
+    pub(super) fn replace_leases(&self, leases: Arc<[Sighting]>) {
+        let before = self.leases.send_replace(Some(Arc::clone(&leases))).unwrap_or_default();
+        for lease in before.iter().filter(|lease| !has_address(&leases, lease.address)) {
+            self.end(lease.address, lease.hardware, AddressEnd::Released);
+        }
+        for lease in leases.iter() {
+            if self.table().get(lease.address).is_some_and(|it| it.is_released() && it.hardware == lease.hardware) {
+                let renewed = Sighting { seen_s: now_s(), ..lease.clone() };
+                self.learn(std::slice::from_ref(&renewed));
+                self.tell(renewed);
+            }
+        }
+    }
+
+    fn end(&self, address: IpAddr, hardware: Option<HardwareAddress>, end: AddressEnd) {
+        let seen = Sighting { address, hardware, host: None, seen_s: now_s() };
+        self.learn_ends(&[(seen.clone(), end)]);
+        // Members that miss it get it when they request all ends.
+        let _ = self.news.try_send((seen, Some(end)));
+    }
+
+    /// Records that devices no longer use these addresses.
+    pub(super) fn learn_ends(&self, ends: &[(Sighting, AddressEnd)]) {
+        for (seen, end) in ends {
+            let changed = self.table().end(seen, *end, now_s());
+            self.refresh(&changed);
+        }
+    }
+
+    /// The addresses that have ended, each with the time of its end.
+    pub(super) fn ends(&self) -> Vec<(Sighting, AddressEnd)> {
+        let table = self.table();
+        let ends = table.iter().filter_map(|(address, known)| Some((address, known.hardware, known.end?)));
+        ends.map(|(address, hardware, (end, seen_s))| (Sighting { address, hardware, host: None, seen_s }, end))
+            .collect()
     }
 
     /// Records another member's sightings.
@@ -213,7 +277,7 @@ impl KnownDevices {
 
     fn tell(&self, seen: Sighting) {
         // Members that lack some get them when they start, or when the client asks them.
-        let _ = self.news.try_send(seen);
+        let _ = self.news.try_send((seen, None));
     }
 
     /// Publishes the changed addresses to the query threads.
@@ -251,6 +315,10 @@ impl KnownDevices {
     }
 }
 
+fn has_address(sorted: &[Sighting], address: IpAddr) -> bool {
+    sorted.binary_search_by_key(&address, |lease| lease.address).is_ok()
+}
+
 /// The time in seconds since 1970.
 pub(super) fn now_s() -> u64 {
     UNIX_EPOCH.elapsed().unwrap_or_default().as_secs()
@@ -270,9 +338,10 @@ impl DeviceIndex for KnownDevices {
     }
 
     fn all(&self) -> Vec<Sighting> {
-        let known: Vec<Sighting> = self
-            .table()
+        let table = self.table();
+        let known: Vec<Sighting> = table
             .iter()
+            .filter(|(address, _)| !table.is_former(*address))
             .map(|(address, known)| Sighting {
                 address,
                 hardware: known.hardware,
@@ -280,6 +349,7 @@ impl DeviceIndex for KnownDevices {
                 seen_s: known.told_s,
             })
             .collect();
+        drop(table);
         let used = |address: IpAddr| -> Option<u64> {
             let part = self.part(address).read().unwrap_or_else(PoisonError::into_inner);
             Some(part.get(&address)?.seen_s.load(Ordering::Relaxed))
@@ -314,7 +384,7 @@ mod tests {
         here.see(seen("192.0.2.17", 1));
         here.see(seen("2001:db8::17", 1));
         here.see(seen("2001:db8::17", 1));
-        while let Ok(seen) = news.try_recv() {
+        while let Ok((seen, _)) = news.try_recv() {
             there.learn(&[seen]);
         }
         let client = "2001:db8::17".parse().expect("an address");

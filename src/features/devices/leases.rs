@@ -103,7 +103,7 @@ pub(crate) async fn follow_leases(
             if let Some(leases) =
                 valid.update(&read).filter(|leases| is_complete || has_published || !leases.is_empty())
             {
-                devices.leases.send_replace(Some(leases));
+                devices.replace_leases(leases);
             }
             tokio::select! {
                 () = sleep(LOOK_EVERY) => {}

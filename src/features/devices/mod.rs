@@ -18,7 +18,7 @@ mod neighbour_table;
 pub(crate) mod sharing;
 mod state;
 
-pub(crate) use handlers::DeviceNames;
+pub(crate) use handlers::{DEVICES, DeviceNames, DeviceReport};
 pub use handlers::{DevicesReport, NameDevice};
 pub use known_devices::KnownDevices;
 pub(crate) use state::DevicesFeature;

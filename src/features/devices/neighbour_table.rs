@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::known_devices::{KnownDevices, now_s};
 use crate::devices::Sighting;
-use crate::netlink::{Neighbour, NeighbourEvents, neighbours};
+use crate::netlink::{Neighbour, NeighbourChange, NeighbourEvents, neighbours};
 
 /// The pause before the table is read again after an error.
 const AGAIN: Duration = Duration::from_secs(1);
@@ -40,9 +40,14 @@ async fn follow_until_error(devices: &KnownDevices) -> io::Result<()> {
     // The address that a device got last counts for it.
     all.sort_by_key(|neighbour| std::cmp::Reverse(neighbour.age));
     devices.note_problem(PLACE, None);
+    all.iter().for_each(|neighbour| devices.see(sighting(neighbour)));
     loop {
-        all.iter().for_each(|neighbour| devices.see(sighting(neighbour)));
-        all = events.next().await?;
+        for change in events.next().await? {
+            match change {
+                NeighbourChange::Seen(neighbour) => devices.see(sighting(&neighbour)),
+                NeighbourChange::Gone(address) => devices.lose_neighbour(address),
+            }
+        }
     }
 }
 

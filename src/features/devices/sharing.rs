@@ -1,5 +1,6 @@
 //! Exchanges device sightings with the other members, so that every node knows every device.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,10 +10,14 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::known_devices::KnownDevices;
-use crate::cluster::{Cluster, Ended, others};
-use crate::devices::Sighting;
-use crate::inquiry::{ListDevices, ShareDevices};
+use serde::{Deserialize, Serialize};
+
+use super::known_devices::{DeviceNews, KnownDevices};
+use crate::cluster::{Cluster, Ended, MemberClient, others};
+use crate::cluster_state::ClusterSnapshot;
+use crate::devices::{AddressEnd, Sighting};
+use crate::inquiry::{ListDevices, NamedRequest, ShareDevices};
+use crate::local::Lease;
 use crate::node::REQUEST_TIMEOUT;
 use crate::ports::RecentStatus;
 
@@ -25,16 +30,36 @@ const ASK_EVERY: Duration = Duration::from_secs(300);
 /// The pause before it looks for another member that answers.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
+/// Reports addresses that devices no longer use.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct ShareEnds(pub(super) Vec<(Sighting, AddressEnd)>);
+
+impl NamedRequest for ShareEnds {
+    const WIRE_NAME: &'static str = "devices.share-ends";
+    type Answer = ();
+}
+
+/// Lists all such addresses.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct ListEnds;
+
+impl NamedRequest for ListEnds {
+    const WIRE_NAME: &'static str = "devices.list-ends";
+    type Answer = Vec<(Sighting, AddressEnd)>;
+}
+
 /// Sends this node's sightings to the other members.
 pub(crate) struct DeviceSharing {
     pub(crate) cluster: Cluster,
-    pub(crate) news: mpsc::Receiver<Sighting>,
+    pub(crate) news: mpsc::Receiver<DeviceNews>,
     pub(crate) devices: Arc<KnownDevices>,
 }
 
 impl DeviceSharing {
     pub(super) async fn run(mut self, stop: CancellationToken) -> Ended {
         let mut node_status = RecentStatus::new(self.cluster.status_handle);
+        let own = stop.run_until_cancelled(node_status.get()).await.map(|status| status.name.clone());
+        self.devices.learn(&leases_of_others(&self.cluster.zones.load(), &own.unwrap_or_default()));
         let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());
         let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
         loop {
@@ -42,18 +67,13 @@ impl DeviceSharing {
                 () = stop.cancelled() => return Ok("the devices of clients"),
                 Some(_) = told.join_next() => {}
                 Some(answered) = asked.join_next() => {
-                    let all: Option<Vec<Sighting>> = answered.ok().flatten();
-                    ask_at = Instant::now() + if all.is_some() { ASK_EVERY } else { ASK_AGAIN };
-                    self.devices.learn(&all.unwrap_or_default());
+                    ask_at = Instant::now() + if answered.unwrap_or(false) { ASK_EVERY } else { ASK_AGAIN };
                 }
                 () = sleep_until(ask_at), if asked.is_empty() => {
                     ask_at = Instant::now() + ASK_AGAIN;
                     let node_status = node_status.get().await;
                     if let Some(member) = others(&node_status).map(|member| member.gossip).choose(&mut rand::rng()) {
-                        let members = self.cluster.members.clone();
-                        asked.spawn(async move {
-                            members.ask(member, ListDevices, REQUEST_TIMEOUT).await.ok().map(|(seen, _)| seen)
-                        });
+                        asked.spawn(fetch_all(self.cluster.members.clone(), member, Arc::clone(&self.devices)));
                     }
                 }
                 count = self.news.recv_many(&mut batch, MAX_TOLD), if told.len() < MAX_WAITING => {
@@ -62,13 +82,48 @@ impl DeviceSharing {
                     }
                     let node_status = node_status.get().await;
                     for member in others(&node_status).map(|member| member.gossip) {
-                        let (members, seen) = (self.cluster.members.clone(), ShareDevices(batch.clone()));
-                        // A member that misses it asks for everything later.
-                        told.spawn(async move { members.ask(member, seen, REQUEST_TIMEOUT).await.is_ok() });
+                        told.spawn(share(self.cluster.members.clone(), member, batch.clone()));
                     }
                     batch.clear();
                 }
             }
         }
+    }
+}
+
+/// The replicated leases. They identify clients after a restart, even if the node that has read them is down.
+fn leases_of_others(zones: &ClusterSnapshot, own: &str) -> Vec<Sighting> {
+    let leases = zones.state().tables().all::<Lease>().filter(|lease| lease.node != own);
+    leases
+        .map(|lease| Sighting {
+            address: lease.address,
+            hardware: lease.hardware.parse().ok(),
+            host: Some(lease.host.clone()).filter(|host| !host.is_empty()),
+            seen_s: lease.granted_s,
+        })
+        .collect()
+}
+
+/// Learns all that a member knows. Returns whether it responded.
+async fn fetch_all(members: MemberClient, member: SocketAddr, devices: Arc<KnownDevices>) -> bool {
+    let Ok((seen, _)) = members.ask(member, ListDevices, REQUEST_TIMEOUT).await else { return false };
+    devices.learn(&seen);
+    // Earlier releases know no ends.
+    devices.learn_ends(&members.ask(member, ListEnds, REQUEST_TIMEOUT).await.unwrap_or_default());
+    true
+}
+
+/// Sends news in their order. A member that misses some requests everything later.
+async fn share(members: MemberClient, member: SocketAddr, news: Vec<DeviceNews>) {
+    for run in news.chunk_by(|a, b| a.1.is_some() == b.1.is_some()) {
+        let seen = run.iter().map(|(seen, _)| seen.clone());
+        let _ = match run[0].1 {
+            None => members.ask(member, ShareDevices(seen.collect()), REQUEST_TIMEOUT).await,
+            Some(_) => {
+                members
+                    .ask(member, ShareEnds(seen.zip(run.iter().filter_map(|it| it.1)).collect()), REQUEST_TIMEOUT)
+                    .await
+            }
+        };
     }
 }

@@ -7,6 +7,7 @@ use axum::extract::State;
 use tokio::sync::watch;
 
 use super::known_devices::KnownDevices;
+use crate::blocking::GroupMember;
 use crate::cluster::{Cluster, Component, Parts};
 
 pub(crate) struct DevicesFeature {
@@ -14,12 +15,19 @@ pub(crate) struct DevicesFeature {
     pub(crate) known: Arc<KnownDevices>,
     /// The configured lease files.
     pub(super) leases: watch::Sender<Vec<PathBuf>>,
+    /// The setting `queries.ignore-clients`.
+    pub(super) unlogged: watch::Sender<Vec<GroupMember>>,
 }
 
 pub(super) type Ctx = State<Arc<DevicesFeature>>;
 
 impl Component for DevicesFeature {
     fn new(parts: &mut Parts) -> DevicesFeature {
-        DevicesFeature { cluster: parts.get(), known: parts.get(), leases: Default::default() }
+        DevicesFeature {
+            cluster: parts.get(),
+            known: parts.get(),
+            leases: Default::default(),
+            unlogged: Default::default(),
+        }
     }
 }

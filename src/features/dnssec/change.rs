@@ -11,6 +11,7 @@ use crate::admin::{ApiError, Caller};
 use crate::cluster::{SIGNED, TAKEN_OVER, UNSIGNED};
 use crate::cluster_state::EntryChange;
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
+use crate::features::zones::nesting::denied_zones;
 use crate::features::zones::take_over;
 use crate::node::{Command, Decide, DirectEdit, Edit, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms, signing_plans};
@@ -90,7 +91,8 @@ impl DnssecFeature {
             false => Vec::new(),
         };
         let plan = self.activate_plan(plan, source).await?;
-        Ok((plan, record_warnings))
+        let denied = denied_zones(&self.cluster.zones.load(), |parent| *parent.origin() == plan.origin);
+        Ok((plan, [record_warnings, denied].concat()))
     }
 
     /// Makes an automatic step from the plan `base`. Returns `false` if it yields to a concurrent change, which it would overwrite.

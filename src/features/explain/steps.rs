@@ -190,16 +190,18 @@ fn local_reason(name: &Name, rtype: RecordType, found: &LocalMatch<'_>) -> Optio
 
 /// The reason for a decision about a name, and the remedy if it is blocked.
 pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
-    let PolicyRule { zone, rule, effect, hours } = rule;
+    let PolicyRule { zone, rule, effect, hours, device } = rule;
     let shown = hours.map_or_else(|| rule.clone(), |hours| format!("{rule} {hours}"));
     let (list, group) = (list_of(zone), group_of(zone));
     let who = match (&list, &group) {
+        _ if let Some(device) = device => format!("a rule for the device {device}"),
         (Some(list), _) => format!("the blocklist {list}"),
         (None, Some(group)) => format!("the group {group}"),
         (None, None) => format!("the policy zone {zone}"),
     };
     let is_about_clients = rule.ends_with(".rpz-client-ip");
     let place = match group {
+        _ if let Some(device) = device => format!(" --device {device}"),
         Some(group) => format!(" --group {group}"),
         None if zone.to_string() == POLICY_ZONE => String::new(),
         None => format!(" --zone {zone}"),
@@ -245,6 +247,9 @@ impl ExplainFeature {
         }
     }
 }
+
+/// The end of the explanation for a name that nothing overrides.
+pub(crate) const UPSTREAMS_QUERIED: &str = "upstream resolvers are queried";
 
 /// The owner and the type of the records that a step used, and the reason in words.
 fn describe(step: &TraceStep, rtype: RecordType) -> (Option<Name>, RecordType, String) {
@@ -338,7 +343,7 @@ impl ExplainFeature {
             return OutsideStep { name, why: format!("{place}, and no upstream resolver is configured"), rule: None };
         };
         if let Some(client) = client.filter(|client| !answers.may_resolve(*client)) {
-            let why = format!("{place}, and {client} is not in the setting resolver.allow");
+            let why = format!("{place}, and {client} is not in the setting resolver.allow, or is in resolver.deny");
             return OutsideStep { name, why, rule: None };
         }
         let client = client.unwrap_or(Ipv4Addr::LOCALHOST.into());
@@ -348,11 +353,9 @@ impl ExplainFeature {
             (Some(rule), _) => format!("{place}, and {}", reason(&name, rule)),
             (None, Some(own)) => format!("{place}, and {own}"),
             (None, None) if is_first && answers.is_paused(client) => {
-                format!(
-                    "{place}, and `grapevine pause` says until when nothing is blocked; upstream resolvers are queried"
-                )
+                format!("{place}, and `grapevine pause` says until when nothing is blocked; {UPSTREAMS_QUERIED}")
             }
-            (None, None) if is_first => format!("{place}, so upstream resolvers are queried"),
+            (None, None) if is_first => format!("{place}, so {UPSTREAMS_QUERIED}"),
             (None, None) => place.to_owned(),
         };
         OutsideStep { name, why, rule }
@@ -389,7 +392,13 @@ mod tests {
     #[test]
     fn a_blocked_name_comes_with_the_way_out() {
         let told = |zone: &str, rule: &str, effect| {
-            let rule = PolicyRule { zone: zone.parse().expect("a name"), rule: rule.to_owned(), effect, hours: None };
+            let rule = PolicyRule {
+                zone: zone.parse().expect("a name"),
+                rule: rule.to_owned(),
+                effect,
+                hours: None,
+                device: None,
+            };
             reason(&"x.ads.example.".parse().expect("a name"), &rule)
         };
         for (zone, rule, expected) in [

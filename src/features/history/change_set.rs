@@ -18,6 +18,7 @@ use crate::features::devices::NameDevice;
 use crate::features::settings::ChangeSetting;
 use crate::features::views::ViewRequest;
 use crate::features::zones::{Edited, RecordVerb, RecordsRequest, parse_wait, parse_zone, refusal, report, who};
+use crate::settings::ClusterSetting;
 
 use super::state::{Ctx, HistoryFeature};
 use crate::access::AccessRule;
@@ -134,6 +135,9 @@ pub struct NamesFor {
     /// The group.
     #[serde(default)]
     pub group: Option<String>,
+    /// Only for this device, address or network. Such rules take precedence over those of its group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub device: Option<String>,
     /// Names, including their subdomains. `ads-*.example.net` and `/EXPRESSION/` cover all matching names.
     pub names: Vec<String>,
     /// The schedule during which they are blocked or allowed. Default: always.
@@ -195,9 +199,13 @@ pub(crate) async fn change(
     for change in request.changes {
         parts.extend(shared.part(change, &caller, &mut warnings).await?);
     }
+    let settings = Vec::from_iter(
+        parts.iter().filter_map(setting_of).filter(|_| !request.dry_run && request.wait == WaitFor::All),
+    );
     let together = Together { parts, dry_run: request.dry_run, source };
     let mut changed = shared.make_together(&caller, together, wait, guard).await?;
     changed.warnings.extend(warnings);
+    changed.warnings.extend(shared.settings.await_use(settings).await);
     let status = if changed.is_complete() { StatusCode::OK } else { StatusCode::ACCEPTED };
     Ok((status, Json(changed)))
 }
@@ -227,8 +235,9 @@ impl HistoryFeature {
         warnings: &mut Vec<String>,
     ) -> Result<Vec<Part>, ApiError> {
         let names = |of: NamesFor, action| async move {
-            let place = of.group.map_or(ForWhom::Everybody, ForWhom::Group);
-            let request = NamesRequest { names: of.names, hours: of.hours };
+            let place =
+                self.blocking.narrowed(of.group.map_or(ForWhom::Everybody, ForWhom::Group), of.device.as_deref())?;
+            let request = NamesRequest { names: of.names, hours: of.hours, device: None };
             let hours = request.hours()?;
             let names = request.subjects().await?;
             Ok::<_, ApiError>(BlockingChange::Names { place, names, action, hours })
@@ -261,6 +270,7 @@ impl HistoryFeature {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
                 let wrong = |error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{error}"));
                 let rule: AccessRule = rule.parse().map_err(wrong)?;
+                warnings.extend(rule.warning(&[]));
                 return Ok(vec![Part::Decide(EntryChange::add_rule(&rule).into())]);
             }
             OneChange::Block(of) => names(of, Some(ListPurpose::Block)).await?,
@@ -372,4 +382,9 @@ impl HistoryFeature {
 
 fn deleted(part: &Part) -> Option<Name> {
     if let Part::Delete(zone) = part { Some(zone.clone()) } else { None }
+}
+
+fn setting_of(part: &Part) -> Option<ClusterSetting> {
+    let Part::Decide(ClusterChange::Entry(entry)) = part else { return None };
+    if let EntryChange::Set { change, .. } = &**entry { Some(change.clone()) } else { None }
 }

@@ -14,12 +14,13 @@ use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{MemberReply, blocking};
 use crate::features::devices::DeviceNames;
+use crate::features::explain::UPSTREAMS_QUERIED;
 use crate::inquiry::{QueryStatistics, SearchQueries};
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::querylog::{
-    AnswerSource, AskingClient, DurationSketch, FoundQueries, GapCause, KeptQuery, KeptSpan, NodeFigures, QueryGap,
-    QuerySearch, WantedAnswers, WantedNames,
+    AnswerSource, AskingClient, DurationSketch, FoundQueries, GapCause, KeptQuery, KeptSpan, Modification, NodeFigures,
+    QueryGap, QuerySearch, WantedAnswers, WantedNames,
 };
 use crate::text::{QueryNameError, asked_name};
 use crate::wall_clock::wall_ms;
@@ -507,7 +508,12 @@ impl QueryLogFeature {
             AnswerSource::Cache => "cache",
             AnswerSource::Upstream(_) => "upstream",
             AnswerSource::Blocked(_) => "blocked",
-            AnswerSource::Nowhere(_) => "none",
+            source @ AnswerSource::Explained(_) => match Modification::of(source) {
+                None => "none",
+                Some(Modification::Stale) => "cache",
+                Some(Modification::UpstreamFilter) => "upstream",
+                Some(_) => "own",
+            },
         };
         QueryLine {
             at_ms: query.at_ms,
@@ -527,8 +533,9 @@ impl QueryLogFeature {
     }
 
     fn why(&self, query: &KeptQuery) -> String {
-        if let AnswerSource::Nowhere(reason) = &query.source {
-            return reason.to_string();
+        if let AnswerSource::Explained(reason) = &query.source {
+            return Modification::of(&query.source)
+                .map_or_else(|| reason.to_string(), |it| super::reasons::describe(&it, &query.name));
         }
         let (why, rule) = self.explain.reason_now(&query.name, query.rtype, query.client.address);
         match &query.source {
@@ -538,6 +545,9 @@ impl QueryLogFeature {
                     "{} blocked it, or an alias that it leads to; `grapevine explain` shows the current result",
                     query.source
                 )
+            }
+            AnswerSource::Cache | AnswerSource::Upstream(_) if rule.is_some() || !why.ends_with(UPSTREAMS_QUERIED) => {
+                format!("it was resolved; now, {why}")
             }
             _ => why,
         }

@@ -3,6 +3,7 @@
 pub(crate) mod commands;
 mod feature;
 pub(crate) mod handlers;
+mod reasons;
 mod state;
 
 pub(crate) use commands::time_span::SpanArgs;

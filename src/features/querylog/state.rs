@@ -20,11 +20,8 @@ pub(super) type Ctx = State<Arc<QueryLogFeature>>;
 
 impl Component for QueryLogFeature {
     fn new(parts: &mut Parts) -> QueryLogFeature {
-        QueryLogFeature {
-            cluster: parts.get(),
-            queries: parts.get(),
-            devices: parts.component(),
-            explain: parts.component(),
-        }
+        let (cluster, queries): (Cluster, Arc<QueryStore>) = (parts.get(), parts.get());
+        queries.use_zones(Arc::clone(&cluster.zones));
+        QueryLogFeature { cluster, queries, devices: parts.component(), explain: parts.component() }
     }
 }

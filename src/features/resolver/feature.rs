@@ -19,6 +19,7 @@ impl Feature for ResolverFeature {
         vec![
             on(handlers::RESOLVER, PolicyReader, handlers::report),
             on(handlers::CACHED, PolicyReader, handlers::cached),
+            on(handlers::SILENT_UPSTREAMS, Admin, handlers::silent),
             on(handlers::FLUSH, Admin, handlers::flush),
         ]
     }

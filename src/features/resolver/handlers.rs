@@ -1,6 +1,7 @@
 //! Handlers for the recursive resolver's upstreams and cache.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, State};
@@ -12,12 +13,20 @@ use crate::admin::{ApiError, parse_origin};
 use crate::cluster::Answers;
 use crate::inquiry::FlushCache;
 use crate::resolution::{CachedAnswer, FlushReport, ResolverReport};
-use crate::resolver::Resolver;
+use crate::resolver::{Resolver, silent_upstreams};
 
 pub(crate) const RESOLVER: ApiRequest<(), ResolverReport> = get("/v1/resolver", "The upstream resolvers and the cache");
 
 pub(crate) async fn report(State(shared): Ctx) -> Result<Json<ResolverReport>, ApiError> {
     Ok(Json(shared.resolver()?.report()))
+}
+
+pub(crate) const SILENT_UPSTREAMS: ApiRequest<(), Vec<String>> =
+    get("/v1/resolver/silent", "Query each upstream now, and list those that do not respond");
+
+pub(crate) async fn silent(State(shared): Ctx) -> Json<Vec<String>> {
+    let Some(resolver) = shared.resolver.get() else { return Json(Vec::new()) };
+    Json(silent_upstreams(resolver.settings(), Duration::from_secs(3)).await)
 }
 
 pub(crate) const CACHED: ApiRequest<(), Vec<CachedAnswer>> =

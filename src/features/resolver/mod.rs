@@ -6,4 +6,5 @@ pub(crate) mod handlers;
 mod sharing;
 mod state;
 
+pub(crate) use handlers::SILENT_UPSTREAMS;
 pub(crate) use state::ResolverFeature;

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::cluster_state::ClusterSnapshot;
-use crate::secondary::{MirrorState, SecondarySettings, abandoned_zones, all_mirrored_zones, contested_zones};
+use crate::secondary::{
+    MirrorState, SecondarySettings, abandoned_zones, all_mirrored_zones, clashing_zones, contested_zones,
+};
 use crate::text::span;
 use crate::zone::{Name, Zone};
 
@@ -75,6 +77,19 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
              delete it with `grapevine zone remove ZONE`",
             named(&abandoned.iter().collect::<Vec<_>>())
         ));
+    }
+    let catalogs =
+        zones.state().decisions().mirrors().filter(|it| it.is_catalog).filter_map(|it| zones.get(&it.origin));
+    for catalog in catalogs {
+        let clashing = clashing_zones(zones, catalog);
+        notices.extend((!clashing.is_empty()).then(|| {
+            format!(
+                "the catalog {} lists {}, but this cluster serves its own zone of that name: to follow the catalog, \
+                 run `grapevine zone remove ZONE`",
+                catalog.origin(),
+                named(&Vec::from_iter(&clashing))
+            )
+        }));
     }
     notices.extend(contested_zones(zones).into_iter().take(MAX_REASONS).map(|(zone, catalog)| {
         format!(

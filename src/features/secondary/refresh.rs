@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
 use crate::node::{Command, Configure};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, WholeSource};
-use crate::secondary::{CatalogUpdate, MirroredZone, is_catalog, lists};
+use crate::secondary::{CatalogUpdate, MirroredZone, clashing_zones, is_catalog, lists};
 use crate::zone::{Name, Zone};
 
 /// Transfers zones from their primaries to this node.
@@ -114,6 +114,9 @@ impl Refresher {
         }
         if !update.gone.is_empty() {
             self.find_elsewhere(&mut update, catalog.origin(), &mut look_at).await;
+        }
+        for zone in clashing_zones(&self.cluster.zones.load(), catalog) {
+            tracing::error!(catalog = %catalog.origin(), %zone, "a member zone is ignored: this cluster has its own");
         }
         for taken in &update.taken {
             tracing::warn!(catalog = %catalog.origin(), taken, "another catalog lists the zone already, and keeps it");

@@ -7,17 +7,20 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
+use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
-use super::report::{SettingOnNode, SettingsOfNodes, addresses, on_node};
+use super::doubts::{needs_resolver_rules, without_effect};
+use super::report::{SettingOnNode, SettingsOfNodes, addresses, describe, on_node};
 use super::state::{Ctx, SettingsFeature};
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::encryption::HIDDEN;
 use crate::features::access::read;
-use crate::settings::{ClusterSetting, RivalSettings, Setting, SettingChange, ValueSource, elements, list};
+use crate::inquiry::RESOLVER_RULES;
+use crate::settings::{ClusterSetting, RivalSettings, Setting, SettingChange, ValueSource, elements, list, strings};
 use crate::wall_clock::wall_ms;
 
 /// The status with which a change that takes something from clients is refused until the user confirms it.
@@ -108,7 +111,7 @@ pub(crate) struct CheckedSetting {
     pub(crate) change: ClusterSetting,
     /// The entry to write. There is none if nothing is new.
     pub(crate) entry: Option<EntryChange>,
-    /// Why a secret in it stays readable for others.
+    /// Why a secret in it stays readable for others, or why a part has no effect.
     pub(crate) warning: Option<String>,
     /// The losses that it causes for clients.
     pub(crate) losses: Vec<String>,
@@ -305,15 +308,51 @@ impl SettingsFeature {
             // A note about nothing would be undone instead of the last change.
             return Ok(CheckedSetting { change: last.unwrap_or(change), entry: None, warning: None, losses });
         }
+        self.try_value(&change).await?;
+
+        let warning = self.urls.readable_secret(&change).await;
+        let entry = Some(EntryChange::Set { change: change.clone(), default, seals: warning.is_none() });
+        let warning = warning
+            .or_else(|| without_effect(key, change.value.as_deref(), self.cluster.zones.load().state().blocking()));
+        Ok(CheckedSetting { change, entry, warning, losses })
+    }
+
+    /// Refuses a value that a member cannot use.
+    async fn try_value(&self, ClusterSetting { key, value, before, .. }: &ClusterSetting) -> Result<(), ApiError> {
+        if let Some(member) = self.cluster.node_status().await.member_lacking(RESOLVER_RULES)
+            && strings(value.as_deref()).any(|element| needs_resolver_rules(key, &element))
+        {
+            return Err(ApiError::new(
+                StatusCode::CONFLICT,
+                format!("{member} runs a release that cannot use this value of {key}; upgrade it first"),
+            ));
+        }
         if key == SERVICE {
-            let old = addresses(change.before.as_deref());
-            let new = addresses(change.value.as_deref()).into_iter().filter(|address| !old.contains(address)).collect();
+            let old = addresses(before.as_deref());
+            let new = addresses(value.as_deref()).into_iter().filter(|address| !old.contains(address)).collect();
             let tried = self.service_address.try_service_addresses(new).await;
             tried.map_err(|error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
         }
-        let warning = self.urls.readable_secret(&change).await;
-        let entry = Some(EntryChange::Set { change: change.clone(), default, seals: warning.is_none() });
-        Ok(CheckedSetting { change, entry, warning, losses })
+        Ok(())
+    }
+
+    /// Waits for the settings of a change set. Returns a warning for each node that does not use one.
+    pub(crate) async fn await_use(&self, changes: Vec<ClusterSetting>) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for ChangedSetting { change, others, late, .. } in
+            join_all(changes.into_iter().map(|it| self.spread_of(it))).await
+        {
+            warnings.extend(
+                others
+                    .iter()
+                    .filter(|it| it.value != change.value)
+                    .map(|it| describe(&change.key, change.value.as_ref(), it)),
+            );
+            warnings.extend(
+                late.iter().map(|node| format!("{node} has not confirmed the new value of {} yet", change.key)),
+            );
+        }
+        warnings
     }
 
     /// Waits until all live nodes use a change, or report why not.

@@ -4,6 +4,7 @@
 
 pub(crate) mod change;
 pub(crate) mod commands;
+mod doubts;
 mod feature;
 pub(crate) mod report;
 mod shared;
@@ -12,6 +13,7 @@ mod state;
 pub(crate) use change::{CHANGE_SETTING, SERVICE};
 pub use change::{ChangeSetting, ChangedSetting, UndoSetting};
 pub(crate) use commands::{change_as, confirmed};
+
 pub use report::SettingsReport;
 pub(crate) use report::{SETTINGS, SETTINGS_LOG, service_addresses_wanted};
 pub use shared::SharedSettings;

@@ -8,6 +8,7 @@ use axum::extract::State;
 use serde::{Deserialize, Serialize};
 
 use super::change::SERVICE;
+use super::doubts::without_effect;
 use super::state::{Ctx, SettingsFeature};
 use crate::admin::Caller;
 use crate::admin::api_request::{ApiRequest, get};
@@ -146,6 +147,11 @@ impl SettingsFeature {
         for key in keys {
             let value = self.value_of_cluster(key);
             let value = value.as_ref();
+            problems.extend(without_effect(
+                key,
+                value.map(String::as_str),
+                self.cluster.zones.load().state().blocking(),
+            ));
             for other in differing(&nodes, key, value) {
                 let is_problem = other.problem.is_some();
                 let text = describe(key, value, &other);
@@ -183,7 +189,7 @@ fn differing(nodes: &ByNode, key: &str, cluster: Option<&String>) -> Vec<Setting
 }
 
 /// Describes a difference in one sentence.
-fn describe(key: &str, cluster: Option<&String>, other: &SettingOnNode) -> String {
+pub(super) fn describe(key: &str, cluster: Option<&String>, other: &SettingOnNode) -> String {
     let SettingOnNode { node, value, place, problem } = other;
     let value = without_secrets(value.as_deref().unwrap_or("no value"));
     match (problem, cluster) {

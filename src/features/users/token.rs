@@ -39,6 +39,9 @@ pub struct TokenReport {
     /// The members that did not report when they last accepted it.
     #[serde(default)]
     pub unknown_on: Vec<SilentMember>,
+    /// Why it permits nothing, if so.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }
 
 /// A request for a new token.
@@ -78,7 +81,8 @@ pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Resu
     shared.cluster.decide_for_all(RowChange::insert(&token).into(), &caller).await?;
     let made = shared.cluster.decisions().tables().find::<Token>(&token.hash).and_then(|row| MadeBy::of(&row));
     let Token { name, scope, .. } = token;
-    Ok(Json(TokenReport { name, scope, token: Some(secret), made, last_use: None, unknown_on: Vec::new() }))
+    let warning = scope.warning(&shared.cluster.zones.load().ordinary_origins());
+    Ok(Json(TokenReport { name, warning, scope, token: Some(secret), made, last_use: None, unknown_on: Vec::new() }))
 }
 
 pub(crate) const TOKENS: ApiRequest<(), Vec<TokenReport>> = get("/v1/tokens", "The tokens, without their secrets");
@@ -89,7 +93,15 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<TokenReport>> {
         let made = MadeBy::of(&stored);
         let last_use = uses.last(CredentialKind::Token, &stored.name, made.as_ref());
         let (name, scope) = (stored.name.clone(), stored.scope.clone());
-        TokenReport { name, scope, token: None, made, last_use, unknown_on: uses.unknown_on() }
+        TokenReport {
+            warning: scope.warning(&[]),
+            name,
+            scope,
+            token: None,
+            made,
+            last_use,
+            unknown_on: uses.unknown_on(),
+        }
     };
     Json(shared.cluster.decisions().tables().all().map(report).collect())
 }

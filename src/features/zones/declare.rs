@@ -11,6 +11,7 @@ use futures_util::future::OptionFuture;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
+use super::nesting;
 use super::records::{Edited, answer, apply_saves, parse_wait, report, who};
 use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, post_body};
@@ -109,12 +110,13 @@ pub(crate) async fn declare(
     // A client that does not wait may have many zones to deploy.
     let aliases =
         if wait.is_some() { shared.alias.await_aliases(&origin, &applied, dry_run).await } else { Vec::new() };
-    let warnings = [unfit, shared.doubts(&origin, &applied), aliases]
-        .into_iter()
-        .flatten()
-        .chain(readable)
-        .chain(unused)
-        .collect();
+    let warnings =
+        [unfit, shared.doubts(&origin, &applied), aliases, nesting::of_new_zone(&shared.served.0.load(), &origin)]
+            .into_iter()
+            .flatten()
+            .chain(readable)
+            .chain(unused)
+            .collect();
     let edited = Edited { held, warnings, ..report(&origin, &applied, dry_run) };
     if edited.changed && !edited.dry_run {
         tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "zone deployed");
@@ -140,12 +142,17 @@ impl ZonesFeature {
         }
     }
 
-    /// Warnings about the effects of a new zone on local names and views.
+    /// Warnings about the effects of a new zone on local names, views and its parent zone.
     fn side_effects(&self, caller: &Caller, origin: &Name) -> Vec<String> {
         if caller.is_public_reader() {
             return Vec::new();
         }
-        [hidden_by(&self.cluster.zones.load(), origin), self.views.flaws(origin)].concat()
+        [
+            hidden_by(&self.cluster.zones.load(), origin),
+            self.views.flaws(origin),
+            nesting::of_new_zone(&self.served.0.load(), origin),
+        ]
+        .concat()
     }
 
     /// Creates a zone, and waits for other members.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::held_report::{cut, reported};
 use super::state::ZonesFeature;
-use super::{adopt, commands, decide, declare, handlers, record_pages, records, wait};
+use super::{adopt, commands, decide, declare, handlers, nesting, record_pages, records, wait};
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
@@ -87,5 +87,6 @@ impl Feature for ZonesFeature {
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
         notices.public.extend([self.without_servers(), self.expiring_signatures()].concat());
+        notices.public.extend(nesting::denied_zones(&self.served.0.load(), nesting::is_signed));
     }
 }

@@ -10,6 +10,7 @@ mod feature;
 pub(crate) mod handlers;
 mod held_files;
 mod held_report;
+pub(crate) mod nesting;
 mod notices;
 pub(crate) mod record_pages;
 pub(crate) mod records;

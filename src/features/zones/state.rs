@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::{Cluster, Component, Parts, Permissions, Reports};
+use crate::cluster::{Cluster, Component, Parts, Permissions, Reports, ServedZones};
 use crate::features::alias::AliasFeature;
 use crate::features::blocking::EditGuard;
 use crate::features::checks::ChecksFeature;
@@ -16,6 +16,7 @@ use crate::ports::FilesHandle;
 
 pub(crate) struct ZonesFeature {
     pub(super) cluster: Cluster,
+    pub(super) served: ServedZones,
     pub(super) files: FilesHandle,
     pub(super) stop: CancellationToken,
     pub(super) urls: Arc<UrlSealer>,
@@ -34,6 +35,7 @@ impl Component for ZonesFeature {
     fn new(parts: &mut Parts) -> ZonesFeature {
         ZonesFeature {
             cluster: parts.get(),
+            served: parts.get(),
             files: parts.get(),
             stop: parts.get(),
             urls: parts.component(),

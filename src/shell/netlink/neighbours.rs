@@ -55,6 +55,27 @@ impl Neighbour {
     }
 }
 
+/// A change of the table.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NeighbourChange {
+    /// An entry is new or has changed.
+    Seen(Neighbour),
+    /// The entry of this address was deleted, or its device no longer responds.
+    Gone(IpAddr),
+}
+
+impl NeighbourChange {
+    fn read(entry: RouteNetlinkMessage) -> Option<NeighbourChange> {
+        match &entry {
+            RouteNetlinkMessage::DelNeighbour(it) => address_in(it).map(NeighbourChange::Gone),
+            RouteNetlinkMessage::NewNeighbour(it) if it.header.state == NeighbourState::Failed => {
+                address_in(it).map(NeighbourChange::Gone)
+            }
+            _ => Neighbour::read(entry).map(NeighbourChange::Seen),
+        }
+    }
+}
+
 /// Whether the hardware address of an entry in this state counts.
 pub(super) fn is_valid(state: NeighbourState) -> bool {
     use NeighbourState::{Delay, Permanent, Probe, Reachable, Stale};
@@ -124,9 +145,9 @@ impl NeighbourEvents {
         UnixDatagram::from_std(socket).map(NeighbourEvents)
     }
 
-    /// The next neighbours that are new or have changed. After an error some were lost: read the whole table again. Can be dropped
+    /// The next changes. After an error some were lost: read the whole table again. Can be dropped
     /// without losing anything.
-    pub async fn next(&mut self) -> io::Result<Vec<Neighbour>> {
+    pub async fn next(&mut self) -> io::Result<Vec<NeighbourChange>> {
         let mut bytes = vec![0; MAX_EVENT];
         loop {
             let length = self.0.recv(&mut bytes).await?;
@@ -137,7 +158,7 @@ impl NeighbourEvents {
                 let length = (event.header.length as usize).next_multiple_of(4);
                 rest = rest.get(length..).unwrap_or_default();
                 if let NetlinkPayload::InnerMessage(entry) = event.payload {
-                    found.extend(Neighbour::read(entry));
+                    found.extend(NeighbourChange::read(entry));
                 }
             }
             if !found.is_empty() {

@@ -155,6 +155,8 @@ impl Journal {
 
     /// Adds answers, and leaves the list empty. `devices` says which device has an address.
     pub(super) fn add(&mut self, answers: &mut Vec<NotedAnswer>, devices: Option<&dyn DeviceLookup>) {
+        // An address can have passed to another device.
+        self.clients.clear();
         // They are not moved, because that takes a good part of the time.
         for answer in &mut *answers {
             let client = self.client(answer, devices);
@@ -179,7 +181,7 @@ impl Journal {
     fn client(&mut self, answer: &NotedAnswer, devices: Option<&dyn DeviceLookup>) -> AskingClient {
         let kept = self.settings.addresses;
         if let Some(hardware) = answer.hardware {
-            return kept.of(answer.client, Some(&ClientDevice { hardware, addresses: vec![answer.client] }));
+            return kept.of(answer.client, Some(&ClientDevice::new(hardware, vec![answer.client])));
         }
         let known = || kept.of(answer.client, devices.and_then(|devices| devices.known(answer.client)).as_deref());
         *self.clients.entry(answer.client).or_insert_with(known)

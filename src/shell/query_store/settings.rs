@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::blocking::{GroupMember, Subject};
 use crate::devices::ClientDevice;
 use crate::querylog::AskingClient;
 
@@ -24,6 +25,10 @@ pub struct QuerySettings {
     pub is_on_disk: bool,
     /// The directory for them.
     pub directory: PathBuf,
+    /// The clients whose queries are omitted.
+    pub ignored_clients: Vec<GroupMember>,
+    /// The names that are omitted.
+    pub ignored_names: Vec<Subject>,
 }
 
 impl QuerySettings {
@@ -77,10 +82,10 @@ mod tests {
 
     #[test]
     fn no_more_of_a_client_is_kept_than_people_permit() {
-        let device = ClientDevice {
-            hardware: HardwareAddress([2, 0, 0x5e, 0, 0x53, 1]),
-            addresses: vec!["192.0.2.17".parse().expect("an address")],
-        };
+        let device = ClientDevice::new(
+            HardwareAddress([2, 0, 0x5e, 0, 0x53, 1]),
+            vec!["192.0.2.17".parse().expect("an address")],
+        );
         let kept = |kept: KeptAddresses, address: &str| kept.of(address.parse().expect("an address"), Some(&device));
         let whole = kept(KeptAddresses::Whole, "192.0.2.17");
         assert_eq!((whole.address, whole.hardware), (Some([192, 0, 2, 17].into()), Some(device.hardware)));

@@ -1,8 +1,9 @@
 //! The thread that takes the answers, and the requests of people.
 
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
@@ -12,10 +13,10 @@ use super::block_files::BlockFiles;
 use super::journal::{Journal, SETTLED_MS, Unwritten, count, find};
 use super::kept_block::KeptBlock;
 use super::settings::QuerySettings;
-use super::tap::{QueryTap, Taker, lock};
+use super::tap::{NotedAnswer, QueryTap, Taker, lock};
 use crate::metrics::Metrics;
-use crate::ports::DeviceLookup;
-use crate::querylog::{FoundQueries, GapCause, KeptSpan, NodeFigures, QuerySearch};
+use crate::ports::{DeviceLookup, Published};
+use crate::querylog::{Exclusions, FoundQueries, GapCause, KeptSpan, NodeFigures, QuerySearch};
 use crate::wall_clock::wall_ms;
 
 /// How long answers wait, so that many are taken at once.
@@ -39,6 +40,9 @@ pub struct QueryStore {
     problem: Mutex<Option<String>>,
     /// Held while something is written, so that no two threads write the same file.
     writing: Mutex<()>,
+    exclusions: Mutex<Exclusions>,
+    /// Has the names of devices, for the exclusions.
+    zones: OnceLock<Arc<Published>>,
     devices: Option<Arc<dyn DeviceLookup>>,
     metrics: Arc<Metrics>,
 }
@@ -46,8 +50,9 @@ pub struct QueryStore {
 impl QueryStore {
     /// Starts the thread. It ends with the store.
     pub fn start(devices: Option<Arc<dyn DeviceLookup>>, metrics: Arc<Metrics>) -> io::Result<Arc<QueryStore>> {
-        let (taker, taps, journal, problem, writing) = Default::default();
-        let store = Arc::new(QueryStore { taker, taps, journal, problem, writing, devices, metrics });
+        let (taker, taps, journal, problem, writing, exclusions, zones) = Default::default();
+        let store =
+            Arc::new(QueryStore { taker, taps, journal, problem, writing, exclusions, zones, devices, metrics });
         let (taker, kept) = (Arc::clone(&store.taker), Arc::downgrade(&store));
         let thread = thread::Builder::new().name("queries".to_owned()).spawn(move || keep(&taker, &kept))?;
         *lock(&store.taker.thread) = Some(thread.thread().clone());
@@ -59,9 +64,12 @@ impl QueryStore {
         if lock(&self.journal).settings == settings {
             return;
         }
+        let exclusions = Exclusions::new(&settings.ignored_clients, &settings.ignored_names);
         // A write that is under way would bring back what is removed here.
         let _writing = lock(&self.writing);
         let mut journal = lock(&self.journal);
+        self.collect(&mut journal);
+        *lock(&self.exclusions) = exclusions;
         let (before, is_on) = (&journal.settings, settings.is_on());
         self.taker.is_on.store(is_on, Ordering::Relaxed);
         self.metrics.upstream_times.want(is_on);
@@ -100,11 +108,38 @@ impl QueryStore {
                 let from_ms = answers.first().map_or(now_ms, |first| first.at_ms);
                 journal.note_gap((from_ms, now_ms), left_out, GapCause::TooFast);
             }
+            self.exclude(&mut answers);
             journal.add(&mut answers, self.devices.as_deref());
         }
         answers.shrink_to(KEPT_ROOM);
         journal.spare = answers;
         journal.add_upstreams(self.metrics.upstream_times.take());
+    }
+
+    /// Resolves the device names among the ignored clients with these zones.
+    pub fn use_zones(&self, zones: Arc<Published>) {
+        self.zones.get_or_init(|| zones);
+    }
+
+    /// Removes the queries of ignored clients and for ignored names.
+    fn exclude(&self, answers: &mut Vec<NotedAnswer>) {
+        let exclusions = lock(&self.exclusions);
+        if exclusions.is_empty() {
+            return;
+        }
+        let blocking = self.zones.get().map(|zones| Arc::clone(zones.load().state().blocking())).unwrap_or_default();
+        let mut clients = HashMap::new();
+        answers.retain_mut(|NotedAnswer { client, hardware, name, .. }| {
+            let is_ignored = *clients.entry((*client, *hardware)).or_insert_with(|| {
+                let device = self
+                    .devices
+                    .as_ref()
+                    .and_then(|all| hardware.map(|it| all.device_with(it).into()).or_else(|| all.known(*client)));
+                exclusions.has_client(&blocking, *client, device.as_deref())
+            });
+            name.make_ascii_lowercase();
+            !is_ignored && !exclusions.has_name(name)
+        });
     }
 
     /// Whether queries are kept.

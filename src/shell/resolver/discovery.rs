@@ -1,16 +1,21 @@
 //! The discovery of encrypted resolvers (RFC 9462): a client that knows only the address of a node asks it for
 //! `_dns.resolver.arpa`, and then changes to DNS over HTTPS, QUIC or TLS.
 
-use std::net::SocketAddr;
+use std::collections::BTreeSet;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use domain::base::iana::{Class, Rtype};
 use domain::base::{Message, MessageBuilder, Name, Ttl};
 use domain::rdata::svcb::{SvcParams, Svcb};
+use domain::rdata::{A, Aaaa};
 
 use super::settings::EncryptedService;
+use crate::netlink::{gateways, links};
 
 /// The name that clients ask for (RFC 9462 §4), in wire form.
 const NAME: &[u8] = b"\x04_dns\x08resolver\x04arpa\0";
+/// The most addresses in each family, so that the response fits into a datagram.
+const MAX_ADDRESSES: usize = 6;
 /// How long clients remember the answer. A node that stops to offer a protocol is noticed after this time.
 const TTL: Ttl = Ttl::from_secs(300);
 
@@ -29,10 +34,17 @@ pub(super) fn answer(service: &EncryptedService, name: &[u8], rtype: u16) -> Opt
         [(&service.https, "h2", Some(path.as_str())), (&service.quic, "doq", None), (&service.tls, "dot", None)];
     for (priority, (addresses, protocol, path)) in (1..).zip(protocols) {
         for port in ports(addresses) {
+            let (v4, v6) = reachable(addresses.iter().filter(|address| address.port() == port));
             let params: SvcParams<Vec<u8>> = SvcParams::from_values(|params| {
-                // Neither is too long, which is the other possible error.
+                // No value is too long, which is the other possible error.
                 let _ = params.alpn(&[protocol.as_bytes()]);
                 params.port(port)?;
+                if !v4.is_empty() {
+                    let _ = params.ipv4hint(&v4);
+                }
+                if !v6.is_empty() {
+                    let _ = params.ipv6hint(&v6);
+                }
                 if let Some(path) = path {
                     let _ = params.dohpath(path);
                 }
@@ -43,7 +55,40 @@ pub(super) fn answer(service: &EncryptedService, name: &[u8], rtype: u16) -> Opt
             answer.push((&owner, Class::IN, TTL, service)).ok()?;
         }
     }
-    Message::from_octets(answer.finish()).ok()
+    // They save the client a query, and the target may have no public records (RFC 9462 §4).
+    let ((v4, v6), mut additional) = (reachable(protocols.iter().flat_map(|protocol| protocol.0)), answer.additional());
+    v4.into_iter().try_for_each(|ip| additional.push((&target, TTL, A::new(ip)))).ok()?;
+    v6.into_iter().try_for_each(|ip| additional.push((&target, TTL, Aaaa::new(ip)))).ok()?;
+    Message::from_octets(additional.finish()).ok()
+}
+
+/// The addresses of listeners. A wildcard stands for those of the interfaces. Loopback counts only without others.
+fn reachable<'a>(listeners: impl Iterator<Item = &'a SocketAddr>) -> (Vec<Ipv4Addr>, Vec<Ipv6Addr>) {
+    let networks = Vec::from_iter(links().unwrap_or_default().into_iter().flat_map(|link| link.networks));
+    let mut all = BTreeSet::new();
+    for ip in listeners.map(SocketAddr::ip) {
+        if ip.is_unspecified() {
+            let own = networks.iter().map(|it| it.addr());
+            all.extend(
+                own.chain([Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()])
+                    .filter(|own| own.is_ipv4() == ip.is_ipv4()),
+            );
+        } else {
+            all.insert(ip);
+        }
+    }
+    all.retain(|ip| !matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local()));
+    let (is_local, mut v4, mut v6) = (all.iter().all(IpAddr::is_loopback), Vec::new(), Vec::new());
+    // A host can have many container bridges. Clients are most likely in the network of its router.
+    let (mut all, routers) = (Vec::from_iter(all), gateways().unwrap_or_default());
+    all.sort_by_key(|ip| !networks.iter().any(|it| it.addr() == *ip && routers.iter().any(|ip| it.contains(ip))));
+    for ip in all.into_iter().filter(|ip| ip.is_loopback() == is_local) {
+        match ip {
+            IpAddr::V4(ip) => v4.extend((v4.len() < MAX_ADDRESSES).then_some(ip)),
+            IpAddr::V6(ip) => v6.extend((v6.len() < MAX_ADDRESSES).then_some(ip)),
+        }
+    }
+    (v4, v6)
 }
 
 /// The different ports of some addresses.
@@ -72,7 +117,10 @@ mod tests {
         let shown: Vec<String> = records.map(|record| record.expect("a record").data().to_string()).collect();
         assert_eq!(
             shown,
-            ["1 dns.example.net. alpn=h2 port=443 dohpath=/dns-query{?dns}", "3 dns.example.net. alpn=dot port=853"]
+            [
+                "1 dns.example.net. alpn=h2 port=443 ipv4hint=192.0.2.1 ipv6hint=2001:db8::1 dohpath=/dns-query{?dns}",
+                "3 dns.example.net. alpn=dot port=853 ipv4hint=192.0.2.1"
+            ]
         );
         assert!(answer(&service, NAME, Rtype::A.to_int()).is_none());
     }

@@ -1,49 +1,79 @@
 //! IPv6 addresses for names that have only IPv4 ones, for clients behind a translator (RFC 6147).
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use domain::base::iana::{Class, Rcode, Rtype};
 use domain::base::{Message, MessageBuilder, Name, Ttl};
-use domain::rdata::{Aaaa, AllRecordData, Cname};
+use domain::rdata::{A, Aaaa, AllRecordData, Cname, Ptr};
 
-use super::message_records::records;
+use super::local::deny;
+use super::message_records::{push_all, records};
 use crate::answer::address_of;
-use crate::net::Nat64Prefix;
+use crate::net::{Dns64, Nat64Prefix};
 use crate::zone::Name as ZoneName;
+use crate::zone::is_wire_at_or_below;
 
 /// How long clients remember which IPv4 address an IPv6 address stands for. That never changes.
 const TTL: Ttl = Ttl::DAY;
 
-/// Whether an answer says that a name has no IPv6 address. Mapped IPv4 addresses are none (RFC 6147 §5.1.4).
-pub(super) fn lacks_ipv6(message: &Message<[u8]>) -> bool {
-    let has_address = message.answer().into_iter().flat_map(records).flatten().any(|record| match record.data() {
-        AllRecordData::Aaaa(data) => data.addr().to_ipv4_mapped().is_none(),
-        _ => false,
-    });
-    message.header().rcode() == Rcode::NOERROR && !has_address
+/// The name by which clients discover the prefix, and its addresses (RFC 7050 §2.2).
+const IPV4ONLY: &[u8] = b"\x08ipv4only\x04arpa\0";
+const IPV4ONLY_ADDRESSES: [Ipv4Addr; 2] = [Ipv4Addr::new(192, 0, 0, 170), Ipv4Addr::new(192, 0, 0, 171)];
+/// Clients notice another prefix after this time.
+const IPV4ONLY_TTL: Ttl = Ttl::from_secs(600);
+
+/// The addresses in the AAAA records of an answer.
+pub(super) fn ipv6_addresses(message: &Message<[u8]>) -> impl Iterator<Item = Ipv6Addr> {
+    message.answer().into_iter().flat_map(|it| it.limit_to::<Aaaa>()).flatten().map(|record| record.data().addr())
 }
 
-/// The answer about IPv4 addresses as one about IPv6 addresses. `None` if there are none that a translator reaches.
-pub(super) fn translated(message: &Message<[u8]>, prefix: Nat64Prefix) -> Option<Message<Vec<u8>>> {
+/// An answer as one for AAAA: A records are translated, and excluded addresses are removed.
+pub(super) fn translated(message: &Message<[u8]>, dns64: &Dns64) -> Option<Message<Vec<u8>>> {
     let mut new = MessageBuilder::new_vec();
     *new.header_mut() = message.header();
     let mut new = new.question();
     new.push((message.sole_question().ok()?.qname(), Rtype::AAAA)).ok()?;
-    let (mut new, mut has_address) = (new.answer(), false);
+    let mut new = new.answer();
     for record in records(message.answer().ok()?) {
         let record = record.ok()?;
         match record.data() {
             AllRecordData::A(data) => {
-                let Some(address) = prefix.embed(data.addr()) else { continue };
+                let Some(address) = dns64.synthesize(data.addr()) else { continue };
                 new.push((record.owner(), Class::IN, record.ttl(), Aaaa::new(address))).ok()?;
-                has_address = true;
             }
+            AllRecordData::Aaaa(data) if dns64.ignores(data.addr()) => {}
             // It does not cover the new addresses.
-            AllRecordData::Rrsig(signature) if signature.type_covered() == Rtype::A => {}
+            AllRecordData::Rrsig(signature) if matches!(signature.type_covered(), Rtype::A | Rtype::AAAA) => {}
             _ => new.push(record).ok()?,
         }
     }
-    has_address.then(|| new.into_message())
+    let mut new = new.authority();
+    push_all(message.authority().ok()?, &mut new)?;
+    Some(new.into_message())
+}
+
+/// The answers for `ipv4only.arpa` and the reverse names of its addresses (RFC 8880 §7). Only its DS query is forwarded.
+pub(super) fn ipv4only(name: &[u8], rtype: u16, prefix: Nat64Prefix) -> Option<Message<Vec<u8>>> {
+    let rtype = Rtype::from_int(rtype);
+    let address = || address_of(&ZoneName::from_wire(name).ok()?).map(|it| prefix.extract(it).map_or(it, IpAddr::V4));
+    let is_reverse =
+        rtype == Rtype::PTR && matches!(address(), Some(IpAddr::V4(it)) if IPV4ONLY_ADDRESSES.contains(&it));
+    if !is_reverse && (!is_wire_at_or_below(name, IPV4ONLY) || (name, rtype) == (IPV4ONLY, Rtype::DS)) {
+        return None;
+    }
+    let (owner, mut new) = (Name::from_octets(name).ok()?, MessageBuilder::new_vec().question());
+    new.push((&owner, rtype)).ok()?;
+    let (mut new, mut addresses) = (new.answer(), IPV4ONLY_ADDRESSES.into_iter());
+    let pushed = match rtype {
+        _ if is_reverse => new.push((&owner, IPV4ONLY_TTL, Ptr::new(Name::from_octets(IPV4ONLY).ok()?))),
+        _ if name != IPV4ONLY => return deny(new, IPV4ONLY, Rcode::NXDOMAIN, IPV4ONLY_TTL),
+        Rtype::A => addresses.try_for_each(|it| new.push((&owner, IPV4ONLY_TTL, A::new(it)))),
+        Rtype::AAAA => addresses
+            .filter_map(|it| prefix.embed(it))
+            .try_for_each(|it| new.push((&owner, IPV4ONLY_TTL, Aaaa::new(it)))),
+        _ => return deny(new, IPV4ONLY, Rcode::NOERROR, IPV4ONLY_TTL),
+    };
+    pushed.ok().map(|()| new.into_message())
 }
 
 /// The answer about the name of a translated address: it is that of the IPv4 address (RFC 6147 §5.3.1).
@@ -79,12 +109,12 @@ mod tests {
             }
             message.into_message()
         };
-        let new = translated(message(&[[192, 0, 2, 1], [10, 0, 0, 1]]).for_slice(), prefix).expect("an address");
+        let new =
+            translated(message(&[[192, 0, 2, 1], [10, 0, 0, 1]]).for_slice(), &Dns64::new(prefix)).expect("an address");
         let shown: Vec<String> =
             records(new.for_slice().answer().expect("answers")).flatten().map(|it| it.data().to_string()).collect();
         assert_eq!(shown, ["a.example.", "64:ff9b::c000:201"].map(str::to_owned), "private ones are out of reach");
-        assert!(!lacks_ipv6(new.for_slice()) && lacks_ipv6(message(&[]).for_slice()));
-        assert!(translated(message(&[]).for_slice(), prefix).is_none());
+
         let reversed: ZoneName =
             "1.0.2.0.0.0.0.c.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.b.9.f.f.4.6.0.0.ip6.arpa.".parse().expect("a name");
         let alias = reverse(reversed.as_wire(), prefix).expect("it is translated");

@@ -13,6 +13,8 @@ use crate::recursion::EngineError;
 pub(super) enum Fault {
     #[error("does not answer")]
     Silent,
+    #[error("its host name does not resolve; resolver.bootstrap can name a resolver for it")]
+    NoAddress,
     #[error("refuses the connection")]
     Refused,
     #[error("cannot be reached: {0}")]

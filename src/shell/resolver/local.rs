@@ -86,7 +86,12 @@ pub(super) fn no_data(name: &[u8], rtype: u16, ttl: Ttl) -> Option<Message<Vec<u
 }
 
 /// Denies a name or its data, with the SOA record by which clients remember that (RFC 2308 §3).
-fn deny(mut answer: AnswerBuilder<Vec<u8>>, apex: &[u8], rcode: Rcode, ttl: Ttl) -> Option<Message<Vec<u8>>> {
+pub(super) fn deny(
+    mut answer: AnswerBuilder<Vec<u8>>,
+    apex: &[u8],
+    rcode: Rcode,
+    ttl: Ttl,
+) -> Option<Message<Vec<u8>>> {
     answer.header_mut().set_rcode(rcode);
     let mut authority = answer.authority();
     let apex = Name::from_octets(apex).ok()?;

@@ -10,6 +10,7 @@
 //!  │   └─ upstream  one upstream resolver, its `latency`, its `health` and its validated answers
 //!  │       ├─ transport  queries over UDP (`plain`, `datagram`), TCP and TLS (`streams`), HTTPS (`requests`), or from the
 //!  │       │   │           root (`from_root`)
+//!  │       │   ├─ named_upstream  the addresses of a host name
 //!  │       │   ├─ habits      how an old server has to be asked
 //!  │       │   ├─ sockets     a random port for each query
 //!  │       │   ├─ connection  the connection that queries share
@@ -43,6 +44,7 @@ mod latency;
 mod local;
 mod merge;
 mod message_records;
+mod named_upstream;
 mod owner;
 mod parent;
 mod plain;
@@ -81,4 +83,4 @@ pub use settings::{
 };
 pub use slot::ResolverSlot;
 pub use transport::client_config;
-pub use trial::any_answers;
+pub use trial::{any_answers, silent_upstreams};

@@ -95,7 +95,7 @@ async fn ask(server: SocketAddr, zone: &Name) -> Option<ParentAnswer> {
         if !response.header().tc() {
             return Some(response);
         }
-        let address = UpstreamAddress { socket: server, protocol: UpstreamProtocol::Plain };
+        let address = UpstreamAddress { host: None, socket: server, protocol: UpstreamProtocol::Plain };
         StreamTransport::new(&address, None).ask(query.clone()).await.ok()
     };
     let response: Message<Bytes> = timeout(ANSWER_TIME, exchange).await.ok()??;

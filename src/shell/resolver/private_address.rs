@@ -7,6 +7,7 @@ use domain::base::Message;
 use domain::rdata::AllRecordData;
 
 use super::message_records::records;
+use super::settings::ResolverSettings;
 use super::without_ipv6::parameters;
 
 /// IPv4 addresses after this prefix are translated (RFC 6052 §2.1).
@@ -30,13 +31,7 @@ pub(super) fn is_private(address: IpAddr) -> bool {
 
 /// Whether an address leads to a machine of the client's network, in whatever form it is written.
 fn is_internal(address: IpAddr) -> bool {
-    let address = match address {
-        IpAddr::V6(ip) if ip.segments().starts_with(&NAT64) => {
-            let [.., a, b, c, d] = ip.octets();
-            [a, b, c, d].into()
-        }
-        address => address.to_canonical(),
-    };
+    let address = unwrapped(address);
     // Systems take these for the machine itself (RFC 1122 §3.2.1.3), or still route them (RFC 3879).
     let is_old = match address {
         IpAddr::V4(ip) => ip.octets()[0] == 0,
@@ -45,8 +40,27 @@ fn is_internal(address: IpAddr) -> bool {
     is_old || is_private(address)
 }
 
+/// The IPv4 address in a mapped or translated one.
+fn unwrapped(address: IpAddr) -> IpAddr {
+    match address {
+        IpAddr::V6(ip) if ip.segments().starts_with(&NAT64) => {
+            let [.., a, b, c, d] = ip.octets();
+            [a, b, c, d].into()
+        }
+        address => address.to_canonical(),
+    }
+}
+
 /// The first private address in an answer.
-pub(super) fn private_address(message: &Message<[u8]>) -> Option<IpAddr> {
+pub(super) fn private_address(message: &Message<[u8]>, settings: &ResolverSettings) -> Option<IpAddr> {
+    let is_internal = |address: IpAddr| {
+        // The translator's prefix can be private itself. The address behind it counts.
+        let address = settings.dns64.as_ref().and_then(|it| it.prefix.extract(address)).map_or(address, IpAddr::V4);
+        match &settings.private_networks[..] {
+            [] => is_internal(address),
+            networks => networks.iter().any(|it| it.contains(&address) || it.contains(&unwrapped(address))),
+        }
+    };
     records(message.answer().ok()?).flatten().find_map(|record| {
         let hint = |params: &[u8]| {
             let hints = parameters(params).filter(|(key, _)| HINTS.contains(key));

@@ -26,6 +26,18 @@ impl Reason {
         Reason { code, text: text.into() }
     }
 
+    /// Whether it says that a policy has changed the answer.
+    pub(super) fn is_filter(&self) -> bool {
+        use ExtendedErrorCode as Code;
+        matches!(self.code, Code::FORGED_ANSWER | Code::BLOCKED | Code::CENSORED | Code::FILTERED)
+    }
+
+    /// Whether it says that DNSSEC validation failed (RFC 8914 §4.6 to §4.13).
+    pub(super) fn is_bogus(&self) -> bool {
+        (ExtendedErrorCode::DNSSEC_INDETERMINATE.to_int()..=ExtendedErrorCode::NSEC_MISSING.to_int())
+            .contains(&self.code.to_int())
+    }
+
     /// The reason that an upstream gives.
     pub(super) fn of_upstream(message: &Message<Bytes>) -> Option<Reason> {
         let options = message.opt()?;
@@ -67,7 +79,7 @@ pub fn explained(response: &Message<[u8]>) -> Option<String> {
         ExtendedErrorCode::RRSIGS_MISSING => "the domain is signed, but the answer lacks the signatures",
         ExtendedErrorCode::DNSKEY_MISSING => "the domain does not have the keys that its parent zone names",
         ExtendedErrorCode::NO_REACHABLE_AUTHORITY => "no upstream resolver or name server of the domain answers",
-        ExtendedErrorCode::PROHIBITED => "the client is not in the setting resolver.allow",
+        ExtendedErrorCode::PROHIBITED => "the client is not in the setting resolver.allow, or is in resolver.deny",
         ExtendedErrorCode::NOT_AUTHORITATIVE => "no zone and no upstream resolver is responsible for the name",
         code => return Some(code.to_string()),
     };

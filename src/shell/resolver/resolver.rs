@@ -1,9 +1,9 @@
 //! The resolver: a cache in front of the upstreams.
 
 mod members;
+mod synthesis;
 mod unfiltered;
 
-use std::pin::Pin;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -21,9 +21,10 @@ use super::settings::ResolverSettings;
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
 use super::without_ipv6::is_concerned;
-use super::{discovery, dns64, local, message_records};
+use super::{discovery, local, message_records};
 use crate::answer::Deferred;
 use crate::metrics::Metrics;
+use crate::querylog::Modification;
 use crate::resolution::{CachedAnswer, OutsideQuestion, ResolverReport, UpstreamReport};
 use crate::zone::{Name as ZoneName, RecordType, is_wire_at_or_below};
 
@@ -151,40 +152,18 @@ impl Resolver {
         self.cache.get(key).filter(|answer| answer.is_fresh(Instant::now()))
     }
 
-    /// The answer with translated IPv4 addresses, if a name has no others and the clients need them.
-    async fn translated(&self, key: &OutsideQuestion, answer: Answer) -> Answer {
-        match self.settings.dns64 {
-            Some(prefix) if self.is_translated(key) && answer.lacks_ipv6() => {
-                let of_ipv4 = OutsideQuestion { rtype: RecordType::A.0, ..key.clone() };
-                let found = self.find_other(&of_ipv4).await;
-                found.translated(&key.name, prefix).unwrap_or(answer)
-            }
-            _ => answer,
-        }
-    }
-
-    /// Like `find`, for a question that belongs to another one.
-    fn find_other<'a>(&'a self, key: &'a OutsideQuestion) -> Pin<Box<dyn Future<Output = Arc<Answer>> + Send + 'a>> {
-        Box::pin(self.find(key))
-    }
-
-    /// Whether clients can get a translated address. Those that validate get the real answer.
-    fn is_translated(&self, key: &OutsideQuestion) -> bool {
-        self.settings.dns64.is_some() && key.rtype == RecordType::AAAA.0 && !key.checking_disabled
-    }
-
     /// Keeps an answer from outside, unless clients must not get an address in it. Where an alias leads to a name that other
     /// upstreams are responsible for, those count.
     fn accept(&self, key: &OutsideQuestion, answer: Answer) -> Arc<Answer> {
         let (domain, _) = self.route(key);
         let answer = answer.until(|target| self.routes.find(target).0 != domain);
-        let private = self.settings.no_rebinding.then(|| answer.private_address()).flatten();
+        let private = self.settings.no_rebinding.then(|| answer.private_address(&self.settings)).flatten();
         // The list of permitted domains can be long, and few answers have a private address.
         let refused = private.filter(|_| !self.may_be_private(key, &answer));
         let name = refused.and_then(|_| ZoneName::from_wire(&key.name).ok());
         match refused.zip(name) {
             Some((address, name)) => self.keep(key, Answer::without_private(&name, key.rtype, address)),
-            None => self.keep(key, answer),
+            None => self.keep(key, answer.with_ttls(self.settings.min_ttl, self.settings.max_ttl)),
         }
     }
 
@@ -218,25 +197,30 @@ impl Resolver {
         }
         self.metrics.resolved_by_upstream.inc();
         let old = old.filter(|old| !old.is_failure() && old.is_within(STALE));
-        let end = Instant::now() + if old.is_some() { STALE_AFTER } else { BUDGET };
+        let end = Instant::now()
+            + if old.is_some() { STALE_AFTER } else { self.dns64_for(key).map_or(BUDGET, |_| synthesis::AAAA_BUDGET) };
         // An old answer with the target's data is better than only the alias.
         let reply = match old.as_ref().is_some_and(|old| old.next().is_none()) {
             true => self.ask_within(upstreams, key, end).await,
             false => self.ask_for_answer_or_alias(upstreams, key, end).await,
         };
-        let answer = match (reply.and_then(|reply| Answer::new(&reply, &key.name)), old) {
-            (Some(answer), _) if !answer.is_failure() => {
-                let answer = self.translated(key, answer).await;
-                return self.accept(key, answer);
-            }
-            (_, Some(old)) if old.is_fresh(Instant::now()) => return old,
-            (_, Some(old)) => {
+        let mut answer = reply
+            .and_then(|reply| Answer::new(&reply, &key.name))
+            .unwrap_or_else(|| Answer::unreachable_because(upstreams.problem()));
+        // Stale real addresses are better than synthetic ones.
+        if !answer.is_failure() || old.as_ref().is_none_or(|old| old.modification == Some(Modification::Dns64)) {
+            answer = self.translated(key, answer).await;
+        }
+        let answer = match old {
+            _ if !answer.is_failure() => return self.accept(key, answer),
+            Some(old) if old.is_fresh(Instant::now()) => return old,
+            Some(old) => {
                 self.metrics.resolved_stale.inc();
                 old.stale(STALE_AGAIN)
             }
-            (answer, _) => {
+            None => {
                 self.metrics.resolved_failed.inc();
-                answer.unwrap_or_else(|| Answer::unreachable_because(upstreams.problem()))
+                answer
             }
         };
         self.keep(key, answer)
@@ -265,18 +249,20 @@ impl Resolver {
 
     /// The answer that needs no upstream, if there is one.
     fn local(&self, key: &OutsideQuestion) -> Option<Answer> {
-        if let Some(prefix) = self.settings.dns64.filter(|_| key.rtype == RecordType::PTR.0)
-            && let Some(alias) = dns64::reverse(&key.name, prefix)
-        {
-            return Answer::alias(alias.for_slice(), &key.name);
+        if let Some(answer) = self.local_for_dns64(key) {
+            return Some(answer.modified_by(Modification::Dns64));
         }
         let service = self.settings.encrypted.as_ref();
         let message = service.and_then(|service| discovery::answer(service, &key.name, key.rtype));
         let message = message.or_else(|| if self.is_local(key) { local::answer(&key.name, key.rtype) } else { None });
-        let has_none = self.is_ipv6(key) || self.lacks_domain(key);
-        let message =
-            message.or_else(|| if has_none { local::no_data(&key.name, key.rtype, local::TTL) } else { None });
-        message.and_then(Answer::local)
+        let no_data = || local::no_data(&key.name, key.rtype, local::TTL);
+        let (message, cause) = match message {
+            Some(message) => (message, Modification::SpecialUse),
+            None if self.lacks_domain(key) => (no_data()?, Modification::SingleLabel),
+            None if self.is_ipv6(key) => (no_data()?, Modification::NoIpv6),
+            None => return None,
+        };
+        Some(Answer::local(message)?.modified_by(cause))
     }
 
     /// Whether a name that only has a meaning here is answered here. It can have a route of its own. Clients that validate
@@ -295,9 +281,8 @@ impl Resolver {
     /// Whether a question is about the address of a name without a dot. Such names belong to this network.
     fn lacks_domain(&self, key: &OutsideQuestion) -> bool {
         let is_address = matches!(RecordType(key.rtype), RecordType::A | RecordType::AAAA);
-        let is_single =
-            key.name.first().is_some_and(|length| *length > 0 && usize::from(*length) + 2 == key.name.len());
-        self.settings.domain_needed && is_address && is_single && !self.is_routed(key)
+
+        self.settings.domain_needed && is_address && is_single_label(&key.name) && !self.is_routed(key)
     }
 
     /// Whether the answer to a question can have such addresses beside other data.
@@ -355,7 +340,12 @@ impl Resolver {
     /// The upstreams of the wanted routes, in the order of the settings.
     fn report_routes(&self, is_wanted: impl Fn(&Upstreams) -> bool) -> Vec<UpstreamReport> {
         let root = ZoneName::root();
-        let routes = self.settings.routes.iter().map(|route| (&route.domains[0], route.domains.len() - 1));
+        let routes = self
+            .settings
+            .routes
+            .iter()
+            .filter(|route| !route.upstreams.is_empty())
+            .map(|route| (&route.domains[0], route.domains.len() - 1));
         let mut reports = Vec::new();
         for (domain, others) in routes.chain([(&root, 0)]) {
             let (_, upstreams) = self.routes.find(domain.as_wire());
@@ -364,6 +354,8 @@ impl Resolver {
                 reports.extend(upstreams.iter().map(|upstream| upstream.report(&shown)));
             }
         }
+        let single = self.routes.single_label.iter().filter(|_| is_wanted(&self.routes.single_label));
+        reports.extend(single.map(|upstream| upstream.report("(single-label)")));
         reports
     }
 
@@ -376,6 +368,20 @@ impl Resolver {
     fn route<'k>(&self, key: &'k OutsideQuestion) -> (&'k [u8], &Upstreams) {
         let is_in_parent = key.rtype == RecordType::DS.0 && key.name.len() > 1;
         let parent = if is_in_parent { 1 + usize::from(key.name[0]) } else { 0 };
-        self.routes.find(&key.name[parent..])
+        let (found, single) = (self.routes.find(&key.name[parent..]), &self.routes.single_label);
+        // These types are about a top-level domain, not a host.
+        let is_host = || {
+            is_single_label(&key.name)
+                && !local::is_domain(&key.name)
+                && !matches!(
+                    RecordType(key.rtype),
+                    RecordType::NS | RecordType::SOA | RecordType::DS | RecordType::DNSKEY
+                )
+        };
+        if !single.is_empty() && found.0.len() == 1 && is_host() { (&key.name, single) } else { found }
     }
+}
+
+fn is_single_label(name: &[u8]) -> bool {
+    name.first().is_some_and(|length| *length > 0 && usize::from(*length) + 2 == name.len())
 }

@@ -1,5 +1,7 @@
 //! Answers of upstreams, kept as they are sent: a response to a client is a copy with other TTLs.
 
+mod modified;
+
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,7 +13,8 @@ use domain::rdata::AllRecordData;
 
 use super::addresses::Addresses;
 use super::chain::{AliasChain, ChainMessage};
-use super::dns64;
+use super::settings::ResolverSettings;
+
 use super::local::no_data;
 use super::message_records::{is_answer, records};
 use super::private_address::private_address;
@@ -20,10 +23,10 @@ use super::upstream_reply::UpstreamReply;
 use super::wire_answer::{
     ADDITIONAL, ANSWERS, FLAGS, MessagePart, OPTION_HEADER, WireAnswer, add_option, join, own_records,
 };
-use super::without_ipv6::without_ipv6;
+
 use crate::answer::{Blocked, BlockedReply, Deferred, OwnPart, padding};
-use crate::net::Nat64Prefix;
-use crate::querylog::AnswerSource;
+
+use crate::querylog::{AnswerSource, Modification};
 use crate::resolution::{CachedAnswer, SharedAnswer};
 use crate::zone::{Name as ZoneName, RecordType, Zone};
 
@@ -69,8 +72,8 @@ pub struct Answer {
     stale_until: Option<Instant>,
     is_authentic: bool,
     error: Option<Reason>,
-    /// Whether clients get it instead of an answer with a private address.
-    pub(super) is_withheld: bool,
+    /// Why it differs from the upstream's answer.
+    pub(super) modification: Option<Modification>,
     /// The targets of the aliases in it, in wire form and lower case.
     targets: Vec<Box<[u8]>>,
     /// The index of the first target that is a question of its own, because other upstreams are responsible for it, or
@@ -113,7 +116,7 @@ impl Answer {
     /// The answer for another member. Failures and stale answers are not shared, nor those that this node has replaced: the
     /// other member tells its clients the reason.
     pub(super) fn share(&self) -> Option<SharedAnswer> {
-        if self.is_failure() || self.stale_until.is_some() || self.is_withheld {
+        if self.is_failure() || self.stale_until.is_some() || self.is_withheld() {
             return None;
         }
         let age_ms = self.received.elapsed().as_millis().try_into().unwrap_or(u64::MAX);
@@ -148,7 +151,12 @@ impl Answer {
     pub fn source(&self, asked: Option<Instant>) -> AnswerSource {
         let reason = self.error.as_ref().filter(|_| self.is_failure()).map(|error| &error.text);
         match (reason, &self.upstream) {
-            (Some(reason), _) if !reason.is_empty() => AnswerSource::Nowhere((&**reason).into()),
+            _ if let Some(modification) = &self.modification => modification.source(),
+            _ if self.stale_until.is_some() => Modification::Stale.source(),
+            _ if self.upstream.is_some() && self.error.as_ref().is_some_and(Reason::is_filter) => {
+                Modification::UpstreamFilter.source()
+            }
+            (Some(reason), _) if !reason.is_empty() => AnswerSource::Explained((&**reason).into()),
             (_, Some(upstream)) if asked.is_some_and(|asked| asked <= self.received) => {
                 AnswerSource::Upstream(Arc::clone(upstream))
             }
@@ -191,7 +199,7 @@ impl Answer {
             stale_until: None,
             is_authentic: false,
             error: None,
-            is_withheld: false,
+            modification: None,
             targets: Vec::new(),
             next: None,
         }
@@ -214,13 +222,13 @@ impl Answer {
              resolver.private-domains {name}` permits it"
         );
         let error = Some(Reason::new(ExtendedErrorCode::FILTERED, text));
-        Answer { error, is_withheld: true, ..message.unwrap_or_else(Answer::unreachable) }
+        Answer { error, modification: Some(Modification::Rebinding), ..message.unwrap_or_else(Answer::unreachable) }
     }
 
     /// NODATA for a local name in wire form.
     pub fn local_without_type(name: &[u8], rtype: RecordType) -> Answer {
         let message = no_data(name, rtype.0, Ttl::from_secs(crate::local::DEFAULT_TTL));
-        message.and_then(Answer::local).unwrap_or_else(Answer::unreachable)
+        message.and_then(Answer::local).unwrap_or_else(Answer::unreachable).modified_by(Modification::LocalName)
     }
 
     /// Whether it is NXDOMAIN, or REFUSED for lack of an upstream.
@@ -229,8 +237,11 @@ impl Answer {
     }
 
     /// The first private address in it, if the whole answer counts.
-    pub(super) fn private_address(&self) -> Option<IpAddr> {
-        Message::from_slice(&self.full.message).ok().filter(|_| self.next.is_none()).and_then(private_address)
+    pub(super) fn private_address(&self, settings: &ResolverSettings) -> Option<IpAddr> {
+        Message::from_slice(&self.full.message)
+            .ok()
+            .filter(|_| self.next.is_none())
+            .and_then(|it| private_address(it, settings))
     }
 
     /// No upstream has answered.
@@ -271,6 +282,7 @@ impl Answer {
         let answer = match reply.address(question.rtype) {
             Some(address) => replacement(question, &address),
             None if reply == BlockedReply::NoName => absence(zone, Rcode::NXDOMAIN),
+            None if reply == BlockedReply::Refused => absence(zone, Rcode::REFUSED),
             None => absence(zone, Rcode::NOERROR),
         };
         let error = Reason { code: ExtendedErrorCode::BLOCKED, text: zone.origin().to_string().into() };
@@ -311,27 +323,6 @@ impl Answer {
     pub(super) fn until(self, is_elsewhere: impl Fn(&[u8]) -> bool) -> Answer {
         let next = self.targets().position(is_elsewhere).or(self.next);
         Answer { next, ..self }
-    }
-
-    /// The same answer about this name without IPv6 addresses. They were signed together with the rest.
-    pub(super) fn without_ipv6(self, name: &[u8]) -> Answer {
-        let changed = Message::from_slice(&self.full.message).ok().and_then(without_ipv6);
-        match changed.and_then(|message| Answer::read(message.for_slice(), name)) {
-            Some(Answer { full, plain, .. }) => Answer { full, plain, is_authentic: false, ..self },
-            None => self,
-        }
-    }
-
-    /// Whether it says that a name has no IPv6 address.
-    pub(super) fn lacks_ipv6(&self) -> bool {
-        self.next.is_none() && Message::from_slice(&self.full.message).is_ok_and(dns64::lacks_ipv6)
-    }
-
-    /// The answer about IPv4 addresses as one about IPv6 addresses, if a translator reaches them.
-    pub(super) fn translated(&self, name: &[u8], prefix: Nat64Prefix) -> Option<Answer> {
-        let message = dns64::translated(Message::from_slice(&self.full.message).ok()?, prefix)?;
-        let Answer { full, plain, targets, .. } = Answer::read(message.for_slice(), name)?;
-        Some(Answer { full, plain, targets, is_authentic: false, ..self.clone() })
     }
 
     /// An alias that was made here. Its target is another question.
@@ -393,6 +384,7 @@ impl Answer {
         if length <= question.limit && !message.is_empty() {
             response[ANSWERS..ADDITIONAL].copy_from_slice(&message[ANSWERS..ADDITIONAL]);
             response.splice(start..end, added.iter().copied());
+            response[ADDITIONAL + 1] += message[ADDITIONAL + 1];
             if !has_aliases {
                 wire.set_ttls(response, start, |ttl| self.ttl(ttl, now).min(question.max_ttl));
             }

@@ -7,10 +7,12 @@ use std::sync::{Arc, Mutex};
 use std::task::Poll;
 use std::time::Duration;
 
+use domain::base::iana::Rcode;
 use smallvec::SmallVec;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::anchors::Anchors;
+use super::fault::Fault;
 use super::settings::{UpstreamAddress, UpstreamOrder};
 use super::transport::SharedByUpstreams;
 use super::upstream::Upstream;
@@ -28,6 +30,8 @@ const GIVEN_HEDGE_AFTER: Duration = Duration::from_millis(800);
 const ROOT_HEDGE_AFTER: Duration = Duration::from_millis(2000);
 /// The longest time to wait for one that is far away.
 const LONGEST_HEDGE: Duration = Duration::from_millis(1000);
+/// How long to wait for the main upstreams before the fallback upstreams are queried.
+const FALLBACK_AFTER: Duration = Duration::from_secs(2);
 /// How long a client waits if all upstreams are failing. Trials in the background find out when one is back.
 const FAILING_TIME: Duration = Duration::from_millis(1500);
 
@@ -58,6 +62,8 @@ async fn first_of(running: &mut Vec<Asked>) -> (Option<UpstreamReply>, Arc<Upstr
 #[derive(Debug)]
 pub(super) struct Upstreams {
     list: Vec<Arc<Upstream>>,
+    /// The index of the first fallback upstream in the list.
+    fallback_from: usize,
     order: UpstreamOrder,
     /// Equal on all nodes with the same upstreams, in any order.
     pub(super) fingerprint: u64,
@@ -83,7 +89,19 @@ impl Upstreams {
         let trial = Arc::new(Mutex::new(first_question(domain)));
         let upstream = |address| Arc::new(Upstream::new(address, anchors, shared, Arc::clone(&trial)));
         let fingerprint = list.iter().fold(0, |sum: u64, it| sum.wrapping_add(weight(&it.to_string(), "")));
-        Upstreams { list: list.iter().map(upstream).collect(), order: shared.order, fingerprint }
+        Upstreams {
+            list: list.iter().map(upstream).collect(),
+            fallback_from: list.len(),
+            order: shared.order,
+            fingerprint,
+        }
+    }
+
+    /// Adds upstreams that are queried only if the others do not respond.
+    pub(super) fn with_fallback(mut self, fallback: Upstreams) -> Upstreams {
+        self.fingerprint ^= fallback.fingerprint.rotate_left(1);
+        self.list.extend(fallback.list);
+        self
     }
 
     /// Whether none of them seems to answer.
@@ -93,7 +111,38 @@ impl Upstreams {
 
     /// Asks upstreams until one gives a usable answer. If none does within the time, returns an unusable one, if any.
     pub(super) async fn ask(&self, query: &UpstreamQuery, time: Duration, metrics: &Metrics) -> Option<UpstreamReply> {
-        let (order, mut asked, mut last) = (self.in_order(), 0, None);
+        match self.list.split_at(self.fallback_from) {
+            (main, []) => self.ask_among(main, query, time, metrics).await,
+            (main, fallback) => Box::pin(self.ask_with_fallback([main, fallback], query, time, metrics)).await,
+        }
+    }
+
+    /// A SERVFAIL for one name is final: the fallback upstreams may neither validate nor filter.
+    async fn ask_with_fallback(
+        &self,
+        [main, fallback]: [&[Arc<Upstream>]; 2],
+        query: &UpstreamQuery,
+        time: Duration,
+        metrics: &Metrics,
+    ) -> Option<UpstreamReply> {
+        let (began, mut reply) = (Instant::now(), None);
+        if !all_fail(main) || all_fail(fallback) {
+            reply = self.ask_among(main, query, FALLBACK_AFTER.min(time / 2), metrics).await;
+            if reply.as_ref().is_some_and(|reply| reply.fault() != Some(Fault::Unusable(Rcode::REFUSED))) {
+                return reply;
+            }
+        }
+        self.ask_among(fallback, query, time.saturating_sub(began.elapsed()), metrics).await.or(reply)
+    }
+
+    async fn ask_among(
+        &self,
+        list: &[Arc<Upstream>],
+        query: &UpstreamQuery,
+        time: Duration,
+        metrics: &Metrics,
+    ) -> Option<UpstreamReply> {
+        let (order, mut asked, mut last) = (self.in_order(list), 0, None);
         let mut running: Vec<Asked> = Vec::new();
         // Those that have not answered yet, with the times when their answers are overdue.
         let mut silent: SmallVec<[(&Arc<Upstream>, Option<Instant>); 2]> = SmallVec::new();
@@ -119,7 +168,7 @@ impl Upstreams {
                 running.push(Box::pin(async move { (upstream.ask(query).await, upstream) }));
                 continue;
             }
-            let is_hopeless = self.list.iter().all(|upstream| upstream.is_failing());
+            let is_hopeless = all_fail(list);
             let deadline = began + if is_hopeless { time.min(FAILING_TIME) } else { time };
             if now >= deadline {
                 break;
@@ -145,7 +194,7 @@ impl Upstreams {
             next = Instant::now();
         }
         // The others go on, because their answers tell whether they work. If none works, trials find that out.
-        if !running.is_empty() && !self.list.iter().all(|upstream| upstream.is_failing()) {
+        if !running.is_empty() && !all_fail(list) {
             for other in running {
                 tokio::spawn(timeout(LATE_TIME, other));
             }
@@ -160,8 +209,8 @@ impl Upstreams {
     }
 
     /// The upstreams, the best one first.
-    fn in_order(&self) -> Vec<Arc<Upstream>> {
-        let mut order = self.list.clone();
+    fn in_order(&self, list: &[Arc<Upstream>]) -> Vec<Arc<Upstream>> {
+        let mut order = list.to_vec();
         order.sort_by_key(|upstream| {
             let latency_ms = if self.order == UpstreamOrder::Fastest { upstream.latency_ms() } else { 0 };
             (upstream.is_suspect(self.order), latency_ms)
@@ -190,4 +239,8 @@ impl Upstreams {
 pub(super) fn first_question(domain: &[u8]) -> UpstreamQuery {
     let rtype = if domain == [0] { RecordType::NS } else { RecordType::SOA };
     UpstreamQuery { name: domain.into(), rtype: rtype.0, checking_disabled: false, is_recursive: true }
+}
+
+fn all_fail(list: &[Arc<Upstream>]) -> bool {
+    list.iter().all(|upstream| upstream.is_failing())
 }

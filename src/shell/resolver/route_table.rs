@@ -22,6 +22,8 @@ pub(super) struct RouteTable {
     domains: HashMap<Box<[u8]>, Arc<Upstreams>>,
     /// The upstreams for names outside these domains.
     others: Arc<Upstreams>,
+    /// The upstreams for single-label names, if they have their own.
+    pub(super) single_label: Upstreams,
 }
 
 impl RouteTable {
@@ -29,26 +31,34 @@ impl RouteTable {
     pub(super) fn new(settings: &ResolverSettings, metrics: Arc<Metrics>) -> RouteTable {
         let mut shared = SharedByUpstreams::new(settings, metrics);
         let mut upstreams = |domain: &[u8], list: &[UpstreamAddress], anchors: Option<&Anchors>| {
-            Arc::new(Upstreams::new(domain, list, anchors, &mut shared))
+            Upstreams::new(domain, list, anchors, &mut shared)
         };
         let mut domains = HashMap::<Box<[u8]>, _>::new();
         for route in &settings.routes {
-            let of_route = upstreams(route.domains[0].as_wire(), &route.upstreams, None);
+            let of_route = Arc::new(upstreams(route.domains[0].as_wire(), &route.upstreams, None));
             domains.extend(route.domains.iter().map(|domain| (domain.as_wire().into(), Arc::clone(&of_route))));
         }
         // Only resolvers of this network can know the names of its machines. An answer about them is never signed.
         let private: Vec<_> = settings.upstreams.iter().filter(|upstream| upstream.is_private()).cloned().collect();
         if !private.is_empty() {
-            domains.entry(local::MULTICAST.into()).or_insert_with(|| upstreams(local::MULTICAST, &private, None));
+            domains
+                .entry(local::MULTICAST.into())
+                .or_insert_with(|| upstreams(local::MULTICAST, &private, None).into());
         }
-        let others =
-            domains.remove(ROOT).unwrap_or_else(|| upstreams(ROOT, &settings.upstreams, settings.anchors.as_ref()));
-        RouteTable { domains, others }
+        let others = domains.remove(ROOT).filter(|route| !route.is_empty()).unwrap_or_else(|| {
+            let [main, fallback] =
+                [&settings.upstreams, &settings.fallback].map(|list| upstreams(ROOT, list, settings.anchors.as_ref()));
+            Arc::new(main.with_fallback(fallback))
+        });
+        RouteTable { domains, others, single_label: upstreams(ROOT, &settings.single_label, None) }
     }
 
     /// The closest domain at or above a name that has upstreams, with these. The name is in lower case.
     pub(super) fn find<'n>(&self, name: &'n [u8]) -> (&'n [u8], &Upstreams) {
         let mut domains = std::iter::successors(Some(name), |name| wire_parent(name));
-        domains.find_map(|domain| Some((domain, &**self.domains.get(domain)?))).unwrap_or((ROOT, &self.others))
+        domains
+            .find_map(|domain| Some((domain, &**self.domains.get(domain)?)))
+            .filter(|(_, route)| !route.is_empty())
+            .unwrap_or((ROOT, &self.others))
     }
 }

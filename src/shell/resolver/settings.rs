@@ -4,6 +4,7 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use hyper::http::uri::PathAndQuery;
 use ipnet::IpNet;
@@ -11,7 +12,7 @@ use rustls::pki_types::ServerName;
 
 use super::anchors::Anchors;
 use super::private_address::is_private;
-use crate::net::Nat64Prefix;
+use crate::net::Dns64;
 use crate::zone::Name;
 
 /// The port of DNS (RFC 1035 §4.2).
@@ -32,6 +33,16 @@ pub const UPSTREAM_SOCKETS: usize = 200;
 pub struct ResolverSettings {
     /// The upstream resolvers.
     pub upstreams: Vec<UpstreamAddress>,
+    /// Those that are queried only if none of the others responds.
+    pub fallback: Vec<UpstreamAddress>,
+    /// Those that resolve the host names of other upstreams. Without any, the system does.
+    pub bootstrap: Vec<UpstreamAddress>,
+    /// Those for single-label names.
+    pub single_label: Vec<UpstreamAddress>,
+    /// The lowest TTL of records from upstreams, in seconds.
+    pub min_ttl: u32,
+    /// The highest one.
+    pub max_ttl: u32,
     /// Whether the system should name upstreams, but names none yet.
     pub is_without_system: bool,
     /// Which of several upstreams is asked first.
@@ -45,9 +56,11 @@ pub struct ResolverSettings {
     /// Whether names have no IPv6 addresses, because the clients could not reach them.
     pub no_ipv6: bool,
     /// The network through which clients without IPv4 reach IPv4 addresses, if there is one.
-    pub dns64: Option<Nat64Prefix>,
+    pub dns64: Option<Arc<Dns64>>,
     /// Whether names must not have private addresses.
     pub no_rebinding: bool,
+    /// The addresses that count as private. Without any, all non-public ones do.
+    pub private_networks: Vec<IpNet>,
     /// The domains whose names may have them all the same.
     pub private_domains: Vec<Name>,
     /// Whether upstreams are never asked for addresses of names without a dot.
@@ -102,7 +115,7 @@ pub struct EncryptedService {
 pub struct Route {
     /// The domains. The reverse names of a network can be in several.
     pub domains: Vec<Name>,
-    /// Its upstream resolvers.
+    /// Its upstream resolvers. Without any, the domains are excepted from a route above them.
     pub upstreams: Vec<UpstreamAddress>,
 }
 
@@ -111,8 +124,10 @@ pub struct Route {
 /// for no other resolver: this node asks the name servers itself, from the root zone on.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct UpstreamAddress {
-    /// Its address, unspecified for `root`.
+    /// Its address, unspecified for `root` and for a host name.
     pub socket: SocketAddr,
+    /// The host name that stands in place of an address, without the final dot.
+    pub host: Option<String>,
     /// The protocol.
     pub protocol: UpstreamProtocol,
 }
@@ -156,24 +171,39 @@ impl FromStr for UpstreamAddress {
     fn from_str(text: &str) -> Result<UpstreamAddress, ()> {
         if text == ROOT {
             let socket = SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), 0);
-            return Ok(UpstreamAddress { socket, protocol: UpstreamProtocol::Root });
+            return Ok(UpstreamAddress { socket, host: None, protocol: UpstreamProtocol::Root });
         }
         if let Some(rest) = text.strip_prefix("tls://") {
             let (address, name) = rest.split_once('#').unwrap_or((rest, ""));
-            let socket = socket(address, TLS_PORT)?;
-            return Ok(UpstreamAddress { socket, protocol: UpstreamProtocol::Tls { name: certified(name, socket)? } });
+            let (socket, host) = endpoint(address, TLS_PORT)?;
+            let protocol = UpstreamProtocol::Tls { name: certified(name, host.as_deref(), socket)? };
+            return Ok(UpstreamAddress { socket, host, protocol });
         }
         if let Some(rest) = text.strip_prefix("https://") {
             let (url, name) = rest.split_once('#').unwrap_or((rest, ""));
             let (address, path) = url.split_once('/').unwrap_or((url, "dns-query"));
-            let socket = socket(address, HTTPS_PORT)?;
+            let (socket, host) = endpoint(address, HTTPS_PORT)?;
             let path = format!("/{path}");
             path.parse::<PathAndQuery>().map_err(drop)?;
-            let protocol = UpstreamProtocol::Https { name: certified(name, socket)?, path };
-            return Ok(UpstreamAddress { socket, protocol });
+            let protocol = UpstreamProtocol::Https { name: certified(name, host.as_deref(), socket)?, path };
+            return Ok(UpstreamAddress { socket, host, protocol });
         }
-        Ok(UpstreamAddress { socket: socket(text, DNS_PORT)?, protocol: UpstreamProtocol::Plain })
+        let (socket, host) = endpoint(text, DNS_PORT)?;
+        Ok(UpstreamAddress { socket, host, protocol: UpstreamProtocol::Plain })
     }
+}
+
+/// An address or a host name, with or without a port.
+fn endpoint(text: &str, port: u16) -> Result<(SocketAddr, Option<String>), ()> {
+    if let Ok(socket) = socket(text, port) {
+        return Ok((socket, None));
+    }
+    let (host, port) = text.split_once(':').map_or((text, Ok(port)), |(host, port)| (host, port.parse()));
+    // A single label is more likely a mistyped keyword.
+    let is_name = matches!(ServerName::try_from(host), Ok(ServerName::DnsName(_)))
+        && (host.trim_end_matches('.').contains('.') || host == "localhost");
+    let port = port.ok().filter(|port| *port != 0 && is_name).ok_or(())?;
+    Ok((SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), port), Some(host.trim_end_matches('.').to_ascii_lowercase())))
 }
 
 /// An address with or without a port.
@@ -186,8 +216,8 @@ fn socket(text: &str, port: u16) -> Result<SocketAddr, ()> {
 }
 
 /// The name that a certificate must have.
-fn certified(name: &str, socket: SocketAddr) -> Result<ServerName<'static>, ()> {
-    match name {
+fn certified(name: &str, host: Option<&str>, socket: SocketAddr) -> Result<ServerName<'static>, ()> {
+    match host.filter(|_| name.is_empty()).unwrap_or(name) {
         "" => Ok(ServerName::IpAddress(socket.ip().into())),
         name => ServerName::try_from(name.to_owned()).map_err(drop),
     }
@@ -196,14 +226,16 @@ fn certified(name: &str, socket: SocketAddr) -> Result<ServerName<'static>, ()> 
 impl fmt::Display for UpstreamAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = |name: &ServerName<'_>| match name {
-            ServerName::DnsName(name) => format!("#{}", name.as_ref()),
+            ServerName::DnsName(name) if self.host.as_deref() != Some(name.as_ref()) => format!("#{}", name.as_ref()),
             _ => String::new(),
         };
+        let endpoint =
+            self.host.as_ref().map_or_else(|| self.socket.to_string(), |host| format!("{host}:{}", self.socket.port()));
         match &self.protocol {
             UpstreamProtocol::Root => f.write_str(ROOT),
-            UpstreamProtocol::Plain => self.socket.fmt(f),
-            UpstreamProtocol::Tls { name: of } => write!(f, "tls://{}{}", self.socket, name(of)),
-            UpstreamProtocol::Https { name: of, path } => write!(f, "https://{}{path}{}", self.socket, name(of)),
+            UpstreamProtocol::Plain => endpoint.fmt(f),
+            UpstreamProtocol::Tls { name: of } => write!(f, "tls://{endpoint}{}", name(of)),
+            UpstreamProtocol::Https { name: of, path } => write!(f, "https://{endpoint}{path}{}", name(of)),
         }
     }
 }
@@ -242,16 +274,9 @@ mod tests {
         ] {
             assert_eq!(text.parse::<UpstreamAddress>().expect(text).is_private(), expected, "{text}");
         }
-        for text in [
-            "",
-            "dns.example.net",
-            "192.0.2.53:0",
-            "0.0.0.0",
-            "::",
-            "tls://192.0.2.53#a b",
-            "https://dns.example.net/dns-query",
-            "https://192.0.2.53/a b",
-        ] {
+        for text in
+            ["", "192.0.2.300", "192.0.2.53:0", "0.0.0.0", "::", "tls://192.0.2.53#a b", "https://192.0.2.53/a b"]
+        {
             assert_eq!(text.parse::<UpstreamAddress>(), Err(()), "{text}");
         }
     }

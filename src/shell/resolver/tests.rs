@@ -91,6 +91,12 @@ fn settings(upstreams: &[SocketAddr]) -> ResolverSettings {
         cache_bytes: 1 << 20,
         no_ipv6: true,
         dns64: None,
+        fallback: Vec::new(),
+        bootstrap: Vec::new(),
+        single_label: Vec::new(),
+        private_networks: Vec::new(),
+        min_ttl: 0,
+        max_ttl: u32::MAX,
         no_rebinding: true,
         private_domains: vec!["permitted.net.".parse().unwrap()],
         domain_needed: true,
@@ -245,7 +251,7 @@ async fn a_private_address_comes_only_from_names_that_may_have_one() {
     let (refused, ttl) = ask(&resolver, "nas.example.net.").await;
     assert_eq!((refused.header().rcode(), ttl), (Rcode::NOERROR, None));
     let answer = resolver.resolve(&question("nas.example.net.", RecordType::A)).await;
-    assert!(answer.is_withheld);
+    assert!(answer.is_withheld());
     let asked = OutsideQuestion {
         name: b"\x03nas\x07example\x03net\0".as_slice().into(),
         rtype: RecordType::A.0,

@@ -13,6 +13,7 @@ use rustls::{ClientConfig, RootCertStore};
 use super::anchors::Anchors;
 use super::fault::Fault;
 use super::from_root;
+use super::named_upstream::NamedTransport;
 use super::plain::PlainTransport;
 use super::requests::HttpsTransport;
 use super::settings::{ResolverSettings, UpstreamAddress, UpstreamOrder, UpstreamProtocol};
@@ -28,12 +29,10 @@ const HTTP_ALPN: &[u8] = b"h2";
 /// What the upstreams of a resolver have in common.
 #[derive(Debug)]
 pub(super) struct SharedByUpstreams {
-    /// The most UDP sockets for each of them.
-    sockets: usize,
+    factory: TransportFactory,
     /// Which one is asked first.
     pub(super) order: UpstreamOrder,
-    /// Resolves from the root.
-    root: Arc<RootEngine>,
+
     /// Routes to the same address share its sockets and its connection.
     transports: HashMap<UpstreamAddress, UpstreamTransport>,
     pub(super) metrics: Arc<Metrics>,
@@ -46,13 +45,25 @@ impl SharedByUpstreams {
             key_directory: settings.root.key_directory.clone(),
             root_servers: settings.root.servers.clone(),
         });
-        let (sockets, order) = (settings.upstream_sockets, settings.order);
-        SharedByUpstreams { sockets, order, root: Arc::new(root), transports: HashMap::new(), metrics }
+        let uses_system = settings.bootstrap.is_empty();
+        let mut bootstrap = if uses_system {
+            [&settings.upstreams[..], &settings.fallback].concat()
+        } else {
+            settings.bootstrap.clone()
+        };
+        bootstrap.retain(|server| server.host.is_none());
+        let factory = TransportFactory {
+            sockets: settings.upstream_sockets,
+            root: Arc::new(root),
+            uses_system,
+            bootstrap: bootstrap.into(),
+        };
+        SharedByUpstreams { factory, order: settings.order, transports: HashMap::new(), metrics }
     }
 
     /// The way to the upstream at this address. Must be called on a tokio runtime.
     pub(super) fn transport(&mut self, address: &UpstreamAddress) -> UpstreamTransport {
-        let new = || UpstreamTransport::new(address, self.sockets, &self.root);
+        let new = || self.factory.transport(address);
         self.transports.entry(address.clone()).or_insert_with(new).clone()
     }
 }
@@ -64,14 +75,30 @@ pub(super) enum UpstreamTransport {
     Plain(Arc<PlainTransport>),
     Tls(StreamTransport),
     Https(HttpsTransport),
+    Named(Arc<NamedTransport>),
 }
 
-impl UpstreamTransport {
-    /// Connects when there is a query.
-    fn new(upstream: &UpstreamAddress, sockets: usize, root: &Arc<RootEngine>) -> UpstreamTransport {
+/// Creates transports.
+#[derive(Clone, Debug)]
+pub(super) struct TransportFactory {
+    /// The most UDP sockets for each upstream.
+    sockets: usize,
+    root: Arc<RootEngine>,
+    /// Whether the system's resolver is the first source for the addresses of host names.
+    pub(super) uses_system: bool,
+    /// The other sources.
+    pub(super) bootstrap: Arc<[UpstreamAddress]>,
+}
+
+impl TransportFactory {
+    /// It connects when there is a query.
+    pub(super) fn transport(&self, upstream: &UpstreamAddress) -> UpstreamTransport {
         match &upstream.protocol {
-            UpstreamProtocol::Root => UpstreamTransport::Root(Arc::clone(root)),
-            UpstreamProtocol::Plain => UpstreamTransport::Plain(PlainTransport::new(upstream, sockets).into()),
+            _ if let Some(host) = &upstream.host => {
+                UpstreamTransport::Named(NamedTransport::new(upstream, host, self.clone()).into())
+            }
+            UpstreamProtocol::Root => UpstreamTransport::Root(Arc::clone(&self.root)),
+            UpstreamProtocol::Plain => UpstreamTransport::Plain(PlainTransport::new(upstream, self.sockets).into()),
             UpstreamProtocol::Tls { name } => {
                 UpstreamTransport::Tls(StreamTransport::new(upstream, Some((name.clone(), client_config(DNS_ALPN)))))
             }
@@ -80,11 +107,14 @@ impl UpstreamTransport {
             }
         }
     }
+}
 
+impl UpstreamTransport {
     /// Sends a query and waits for the response.
     pub(super) async fn ask(&self, query: &UpstreamQuery) -> Result<Message<Bytes>, Fault> {
         match self {
             UpstreamTransport::Root(engine) => from_root::ask(engine, query).await,
+            UpstreamTransport::Named(named) => named.ask(query).await,
             UpstreamTransport::Plain(plain) => plain.ask(query).await,
             UpstreamTransport::Tls(streams) => streams.ask(query.clone()).await,
             UpstreamTransport::Https(requests) => requests.ask(query.clone()).await,

@@ -1,16 +1,54 @@
 //! Tries upstreams before they replace others.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
+
+use tokio::time::timeout;
+
+use super::fault::Fault;
 use super::route::{Upstreams, first_question};
-use super::settings::{ResolverSettings, UpstreamOrder};
+use super::settings::{ResolverSettings, UpstreamAddress, UpstreamOrder};
 use super::transport::SharedByUpstreams;
+use crate::encryption::without_secrets;
 use crate::metrics::Metrics;
 
 /// Whether any of the upstreams answers within the time, with whatever result. Must be called on a tokio runtime.
 pub async fn any_answers(settings: &ResolverSettings, time: Duration) -> bool {
     let trial = ResolverSettings { upstream_sockets: 1, order: UpstreamOrder::Fastest, ..settings.clone() };
-    let upstreams = Upstreams::new(&[0], &trial.upstreams, None, &mut SharedByUpstreams::new(&trial, Arc::default()));
+    let upstreams = Upstreams::new(
+        &[0],
+        &[&trial.upstreams[..], &trial.fallback].concat(),
+        None,
+        &mut SharedByUpstreams::new(&trial, Arc::default()),
+    );
     upstreams.ask(&first_question(&[0]), time, &Metrics::default()).await.is_some()
+}
+
+/// The most upstreams that are tested at once. Thousands of routes usually share a few.
+const MAX_TESTED: usize = 64;
+
+/// The upstreams that give no response within the time, each with the reason. Must be called on a tokio runtime.
+pub async fn silent_upstreams(settings: &ResolverSettings, time: Duration) -> Vec<String> {
+    let mut shared = SharedByUpstreams::new(
+        &ResolverSettings { upstream_sockets: 4, routes: Vec::new(), ..settings.clone() },
+        Arc::default(),
+    );
+    let general = [&settings.upstreams, &settings.fallback, &settings.single_label].map(|list| (&[0][..], list));
+    let routes = settings.routes.iter().map(|route| (route.domains[0].as_wire(), &route.upstreams));
+    let (mut seen, mut tests) = (HashSet::<&UpstreamAddress>::new(), Vec::new());
+    for (domain, list) in general.into_iter().chain(routes) {
+        for address in list.iter().filter(|address| seen.len() < MAX_TESTED && seen.insert(address)) {
+            let transport = shared.transport(address);
+            tests.push(async move {
+                let fault = timeout(time, transport.ask(&first_question(domain)))
+                    .await
+                    .map_or(Some(Fault::Silent), Result::err)?;
+                Some(format!("{}: {fault}", without_secrets(&address.to_string())))
+            });
+        }
+    }
+    join_all(tests).await.into_iter().flatten().collect()
 }

@@ -39,7 +39,7 @@ pub(super) struct MessagePart<'a> {
 }
 
 impl WireAnswer {
-    /// Finds the TTLs in a message without an additional section. It can lack a question.
+    /// Finds the TTLs in the answer and authority sections of a message without an OPT record. It can lack a question.
     pub(super) fn new(message: Message<Vec<u8>>, before_targets: Vec<u16>) -> Option<WireAnswer> {
         let counts = message.header_counts();
         let message = message.into_octets();
@@ -138,7 +138,9 @@ pub(super) fn own_records(message: &[u8]) -> Option<(usize, usize)> {
 
 /// Adds an option to the OPT record, which is the last record.
 pub(super) fn add_option(response: &mut Vec<u8>, option: OptionCode, data: &[u8]) {
-    let Some((_, opt)) = own_records(response) else { return };
+    let skip_additional =
+        |(_, end)| (1..response[ADDITIONAL + 1]).try_fold(end, |at, _| Some(skip_record(response, at)?.1));
+    let Some(opt) = own_records(response).and_then(skip_additional) else { return };
     // The root's name, the type, the class and the TTL precede the length of the data.
     let at = opt + 1 + TYPE_AND_CLASS + 4;
     let Some(field) = response.get_mut(at..).and_then(|rest| rest.first_chunk_mut::<2>()) else { return };

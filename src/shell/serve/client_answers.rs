@@ -25,7 +25,7 @@ impl ClientAnswers {
         client.is_trial = true;
         let mut response = Vec::new();
         match self.0.look_up(&self.0.now(), query, client, &mut response) {
-            Outcome::Respond | Outcome::Blocked(_) => {}
+            Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) => {}
             Outcome::Deferred(question) => drop(self.0.resolve(&mut response, &question, Instant::now()).await),
             Outcome::Drop | Outcome::Transfer(_) | Outcome::Message | Outcome::Unidentified => return None,
         }

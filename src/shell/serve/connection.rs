@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep_until};
 use super::TcpLimits;
 use super::clients::Clients;
 use super::frames::{self, Frames, HEADER, MessageTooLong};
-use super::origin::AnswerOrigin;
+use super::origin::{AnswerOrigin, modified};
 use super::outside::blocked_by;
 use super::responder::{Client, Panicked, Responder, Rights};
 use super::stream::ClientStream;
@@ -258,10 +258,12 @@ impl<S: ClientStream> Connection<S> {
                 break;
             }
             match self.responder.respond(&now, query, client, &mut self.response) {
-                outcome @ (Outcome::Respond | Outcome::Blocked(_)) => {
+                outcome @ (Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_)) => {
                     let mut origin = AnswerOrigin::new(&now, query, client.address, began);
                     if let Outcome::Blocked(zone) = outcome {
                         origin.source = blocked_by(&zone);
+                    } else if let Outcome::Modified(modification) = outcome {
+                        origin.source = modified(&modification, origin.source);
                     }
                     self.responder.note_answer(S::TRANSPORT, self.client, &self.response, origin);
                     frames::push(&mut self.output, &self.response);
@@ -324,7 +326,7 @@ impl<S: ClientStream> Connection<S> {
             (Outcome::Transfer(transfer), Some(permit)) => {
                 self.transfers.push_back(ActiveTransfer { transfer, signer, _permit: permit, _answering: answering });
             }
-            (Outcome::Respond | Outcome::Blocked(_), _) => {
+            (Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_), _) => {
                 if let Some(signer) = &mut signer {
                     signer.sign(&mut self.response, self.responder.now().unix_s);
                 }

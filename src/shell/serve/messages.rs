@@ -134,7 +134,7 @@ impl Responder {
         let mut response = Vec::new();
         match self.respond(&self.now(), &checked.message, client, &mut response) {
             // Over UDP a transfer begins with the SOA, which is in the response already.
-            Outcome::Respond | Outcome::Blocked(_) | Outcome::Transfer(_) => {}
+            Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) | Outcome::Transfer(_) => {}
             Outcome::Deferred(question) => drop(self.complete(&mut response, &question, Instant::now()).await),
             Outcome::Drop | Outcome::Message | Outcome::Unidentified => return None,
         }

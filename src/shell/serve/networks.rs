@@ -14,7 +14,7 @@ pub(super) struct Networks {
 impl Networks {
     pub(super) fn new(networks: &[IpNet]) -> Networks {
         let mut ranges = Networks::default();
-        for network in networks {
+        for network in IpNet::aggregate(&networks.to_vec()) {
             match network {
                 IpNet::V4(network) => ranges.v4.push((network.network().into(), network.broadcast().into())),
                 IpNet::V6(network) => ranges.v6.push((network.network().into(), network.broadcast().into())),
@@ -26,8 +26,14 @@ impl Networks {
     #[inline]
     pub(super) fn contains(&self, address: IpAddr) -> bool {
         match address {
-            IpAddr::V4(ip) => self.v4.iter().any(|&(first, last)| (first..=last).contains(&ip.into())),
-            IpAddr::V6(ip) => self.v6.iter().any(|&(first, last)| (first..=last).contains(&ip.into())),
+            IpAddr::V4(ip) => has(&self.v4, ip.into()),
+            IpAddr::V6(ip) => has(&self.v6, ip.into()),
         }
     }
+}
+
+/// The ranges are sorted and disjoint. A list with many exceptions has thousands.
+#[inline]
+fn has<T: Ord + Copy>(ranges: &[(T, T)], address: T) -> bool {
+    ranges.get(ranges.partition_point(|(_, last)| *last < address)).is_some_and(|(first, _)| *first <= address)
 }

@@ -10,7 +10,7 @@ use super::responder::AnswerData;
 use crate::answer::Deferred;
 use crate::net::HardwareAddress;
 use crate::query_store::{NotedAnswer, NotedBatch};
-use crate::querylog::AnswerSource;
+use crate::querylog::{AnswerSource, Modification};
 use crate::zone::{RecordType, wire_name_len};
 
 /// Who has asked when, and where the answer came from.
@@ -60,5 +60,14 @@ impl AnswerOrigin {
             source: self.source,
             took_us: took.as_micros().try_into().unwrap_or(u32::MAX),
         });
+    }
+}
+
+/// The source of a modified answer. A local name in a view is logged as that view's.
+pub(super) fn modified(modification: &Modification, own: AnswerSource) -> AnswerSource {
+    if matches!((modification, &own), (Modification::LocalName, AnswerSource::View(_))) {
+        own
+    } else {
+        modification.source()
     }
 }

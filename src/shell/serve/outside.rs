@@ -8,9 +8,11 @@ use std::time::Instant;
 
 use smallvec::{SmallVec, smallvec};
 
-use crate::answer::{AliasPolicy, Blocked, Deferred, MAX_HOPS, OwnPart, Server, follow, local_match, policy_of_alias};
+use crate::answer::{
+    AliasPolicy, Blocked, Deferred, MAX_HOPS, OwnPart, Server, follow, local_match, max_ttl_of_aliases, policy_of_alias,
+};
 use crate::cluster_state::ClusterSnapshot;
-use crate::querylog::AnswerSource;
+use crate::querylog::{AnswerSource, Modification};
 use crate::resolver::{Answer, AnswerPart};
 use crate::zone::{Name, RecordType};
 
@@ -30,6 +32,10 @@ pub(super) struct OutsidePath<'q> {
     aliases: usize,
     /// The policy zone that blocks the answer.
     blocked_by: Option<Name>,
+    /// The local name or the rewrite that a CNAME target has.
+    modification: Option<Modification>,
+    /// The highest TTL that the schedules for the CNAME targets permit.
+    max_ttl: u32,
 }
 
 /// The source of an answer about a name that this policy zone blocks.
@@ -51,7 +57,15 @@ enum Turn<'z> {
 
 impl<'q> OutsidePath<'q> {
     pub(super) fn new(question: &'q Deferred) -> OutsidePath<'q> {
-        OutsidePath { question, parts: SmallVec::new(), asked: Vec::new(), aliases: 0, blocked_by: None }
+        OutsidePath {
+            question,
+            parts: SmallVec::new(),
+            asked: Vec::new(),
+            aliases: 0,
+            blocked_by: None,
+            modification: None,
+            max_ttl: u32::MAX,
+        }
     }
 
     /// Adds the resolver's answer to the last question. Returns the next one, if there is one.
@@ -61,6 +75,10 @@ impl<'q> OutsidePath<'q> {
             ..*sources
         };
         let answer = self.without_overridden_cname(sources, answer);
+        if !self.question.is_allowed {
+            let targets = self.asked.last().map(|name| &**name).into_iter().chain(answer.targets());
+            self.max_ttl = self.max_ttl.min(max_ttl_of_aliases(sources.zones, sources.server, self.question, targets));
+        }
         let Some(turn) = self.turn(sources, &answer) else {
             let answer = self.without_false_denial(sources, answer);
             self.parts.push(AnswerPart { answer, until: None });
@@ -121,6 +139,7 @@ impl<'q> OutsidePath<'q> {
 
     /// Adds data of the node. Returns the name outside that it leads to.
     fn add_own(&mut self, mut part: OwnPart) -> Option<Box<[u8]>> {
+        self.modification = self.modification.take().or(part.modification.take());
         let outside = part.outside.take();
         self.parts.push(AnswerPart { answer: Arc::new(Answer::own(part)), until: None });
         outside
@@ -129,11 +148,17 @@ impl<'q> OutsidePath<'q> {
     /// Completes a response with the answer to a question that came at `asked`. Returns the source of the answer: the cache, if there
     /// is no such time.
     pub(super) fn complete(self, response: &mut Vec<u8>, asked: Option<Instant>) -> AnswerSource {
+        let limited = (self.max_ttl < self.question.max_ttl)
+            .then(|| Box::new(Deferred { max_ttl: self.max_ttl, ..self.question.clone() }));
+        let question = limited.as_deref().unwrap_or(self.question);
         match &self.parts[..] {
-            [AnswerPart { answer, until: None }] => answer.complete(response, self.question),
-            parts => Answer::joined(parts, self.question).complete(response, self.question),
+            [AnswerPart { answer, until: None }] => answer.complete(response, question),
+            parts => Answer::joined(parts, question).complete(response, question),
         }
-        let source = || self.parts.last().map_or(AnswerSource::Own, |part| part.answer.source(asked));
+        let source = || match self.parts.last().map_or(AnswerSource::Own, |part| part.answer.source(asked)) {
+            explained @ AnswerSource::Explained(_) => explained,
+            other => question.modification.as_ref().or(self.modification.as_ref()).map_or(other, Modification::source),
+        };
         self.blocked_by.as_ref().map_or_else(source, blocked_by)
     }
 
@@ -164,6 +189,7 @@ impl<'q> OutsidePath<'q> {
     /// Adds an answer up to one of its aliases.
     fn leave(&mut self, answer: Arc<Answer>, alias: usize) {
         self.aliases += alias + 1;
+        self.modification = self.modification.take().or_else(|| Modification::of(&answer.source(None)));
         self.parts.push(AnswerPart { answer, until: Some(alias) });
     }
 

@@ -9,7 +9,7 @@ use domain::base::iana::Rcode;
 use ipnet::IpNet;
 
 use super::query_log::question;
-use crate::resolver::Resolver;
+
 use crate::zone::ZoneSet;
 
 /// The most networks that are named. On the public Internet, the others are refused too.
@@ -31,18 +31,16 @@ pub(super) struct RefusedNetworks {
 impl RefusedNetworks {
     /// Logs how to allow a client to resolve other names, if it was refused for that reason.
     #[cold]
-    pub(super) fn log(&self, client: IpAddr, response: &[u8], zones: &ZoneSet, resolver: &Resolver, now_s: u64) {
+    pub(super) fn log(&self, client: IpAddr, response: &[u8], zones: &ZoneSet, now_s: u64) {
         let is_outside = || question(response).is_some_and(|(name, _)| zones.find(name.as_wire()).is_none());
         if self.is_due(now_s)
             && is_outside()
             && let Some(network) = self.note(client, now_s)
         {
-            let allowed = IpNet::aggregate(&[&resolver.settings().allow[..], &[network]].concat());
-            let allowed = allowed.iter().map(IpNet::to_string).collect::<Vec<_>>().join(" ");
             tracing::info!(
                 %network,
                 "refused a client that may not resolve other names. If it should: \
-                 grapevine settings set resolver.allow {allowed}"
+                 grapevine settings add resolver.allow {network}"
             );
         }
     }

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 use super::ServeConfig;
 use super::cookies::{CookieRoots, Current};
 use super::networks::Networks;
-use super::origin::AnswerOrigin;
+use super::origin::{AnswerOrigin, modified};
 use super::outside::{OutsidePath, OwnSources, blocked_by};
 use super::query_log::{QueryLog, question};
 use super::rate_limit::RateLimiter;
@@ -365,6 +365,7 @@ impl Responder {
         drop(now);
         match outcome {
             Outcome::Respond => {}
+            Outcome::Modified(modification) => origin.source = modified(&modification, origin.source),
             Outcome::Blocked(zone) => origin.source = blocked_by(&zone),
             Outcome::Deferred(question) => origin.source = self.complete(&mut response, &question, asked).await,
             Outcome::Message => return self.answer_message(query, source, transport).await,
@@ -445,10 +446,8 @@ impl Responder {
         if let Outcome::Blocked(zone) = &outcome {
             self.metrics.blocked.count(&zone.to_string());
         }
-        if let Some(resolver) =
-            now.policy.resolver.as_ref().filter(|_| !client.rights.may_resolve && is_refusal(response))
-        {
-            self.refused_networks.log(client.address, response, &now.zones, resolver, now.unix_s);
+        if now.policy.resolver.is_some() && !client.rights.may_resolve && is_refusal(response) {
+            self.refused_networks.log(client.address, response, &now.zones, now.unix_s);
         }
         outcome
     }

@@ -26,7 +26,7 @@ use tokio::time::{Instant, interval_at};
 use super::ServeError;
 use super::deferred::{DeferredQuery, DeferredWork, ReplyPath};
 use super::frames::HEADER;
-use super::origin::AnswerOrigin;
+use super::origin::{AnswerOrigin, modified};
 use super::outside::blocked_by;
 use super::resolving::{OutsideQuery, ResolvingHere};
 use super::responder::{AnswerPolicy, Client, Responder};
@@ -242,15 +242,16 @@ impl Worker {
                 (outcome, source) = (Outcome::Respond, cached);
             }
             if response.len() > LARGE
-                && let (Outcome::Respond, None, Some((limiter, now_us))) = (&outcome, limited, limiter)
+                && let (Outcome::Respond | Outcome::Modified(_), None, Some((limiter, now_us))) =
+                    (&outcome, limited, limiter)
                 && limiter.charge_large(address, question(datagram.bytes), now_us)
             {
                 limited = Some(Limited::Slip);
                 outcome = self.responder.respond(&now, datagram.bytes, Client { limited, ..client }, response);
             }
             match outcome {
-                Outcome::Respond | Outcome::Blocked(_) if is_own => true,
-                Outcome::Respond | Outcome::Blocked(_) => {
+                Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) if is_own => true,
+                Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) => {
                     let truncated = is_truncated(response);
                     tally.slipped += u64::from(truncated && limited == Some(Limited::Slip));
                     tally.truncated += u64::from(truncated);
@@ -263,6 +264,8 @@ impl Worker {
                     if let Some((batch, _)) = &mut noted {
                         if let Outcome::Blocked(zone) = &outcome {
                             source = blocked_by(zone);
+                        } else if let Outcome::Modified(modification) = &outcome {
+                            source = modified(modification, now.own_source(datagram.bytes, address));
                         } else if matches!(source, AnswerSource::Own) {
                             source = now.own_source(datagram.bytes, address);
                         }

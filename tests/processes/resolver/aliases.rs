@@ -62,7 +62,7 @@ fn a_client_that_may_not_resolve_is_told_so_and_the_log_has_the_remedy_once() {
         let answer = said(&run("dig", &["@127.0.0.1", "-p", &port, "www.corp.example"]));
         assert!(answer.contains("REFUSED") && answer.contains("(Prohibited)"), "{answer}");
     }
-    let remedy = "grapevine settings set resolver.allow 127.0.0.0/24 192.0.2.1/32";
+    let remedy = "grapevine settings add resolver.allow 127.0.0.0/24";
     until("the remedy", || node.log().contains(remedy));
     assert_eq!(node.log().matches(remedy).count(), 1);
 }

@@ -26,7 +26,7 @@ pub(crate) fn certify(scene: &Scene) {
 }
 
 /// A running node that offers DNS over TLS and HTTPS and trusts the authority. Returns it with these two addresses.
-fn encrypted(scene: &Scene, node: Node) -> (Node, SocketAddr, SocketAddr) {
+pub(super) fn encrypted(scene: &Scene, node: Node) -> (Node, SocketAddr, SocketAddr) {
     let (tls, https) = (free_address(), free_address());
     let [certificate, key] = ["server.pem", "server.key"].map(|file| scene.path(file));
     let config = node.home.join("grapevine.toml");

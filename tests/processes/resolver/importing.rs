@@ -29,7 +29,7 @@ fn a_configuration_of_adguard_home_moves_here_in_one_change_and_goes_again() {
     let ask = |name: &str| nodes.iter().map(|node| dig(node.dns, &["+rec", "+short", name])).collect::<String>();
 
     let tried = import(&["--dry-run"]);
-    assert!(tried.contains("this is a dry run") && tried.contains("  safe search: "), "{tried}");
+    assert!(tried.contains("this is a dry run") && tried.contains("  filtering.safe_search.enabled\n"), "{tried}");
     assert_eq!(ask("nas.lan"), "");
 
     let done = import(&[]);

@@ -3,8 +3,13 @@
 pub(crate) mod aliases;
 pub(crate) mod blocking;
 pub(crate) mod blocklists;
+mod device_rules;
 pub(crate) mod devices;
+mod dns64;
 pub(crate) mod encrypted;
+mod forwarding;
+mod import_oracle;
+mod import_products;
 pub(crate) mod importing;
 pub(crate) mod local_names;
 mod loopback_delegations;

@@ -11,4 +11,5 @@ pub(crate) mod network;
 pub(crate) mod sites;
 pub(crate) mod steady_client;
 pub(crate) mod stock;
+pub(crate) mod upstream;
 pub(crate) mod web_server;

@@ -10,4 +10,5 @@ pub(crate) mod reverse_names;
 pub(crate) mod secondaries;
 pub(crate) mod signed;
 pub(crate) mod signing;
+mod unworkable;
 pub(crate) mod views;

@@ -10,7 +10,7 @@ use crate::answer::{
     BlockedReply, Context, FindsDevices, NotYetKnown, Outcome, Policies, PolicyEffect, Server, Transport, answer,
 };
 use crate::devices::ClientDevice;
-use crate::net::HardwareAddress;
+use crate::net::{Dns64, HardwareAddress};
 
 const RD: u16 = 0x0100;
 
@@ -50,7 +50,7 @@ fn ask_with(blocked: BlockedReply, name: &str, rtype: &str, transport: Transport
 fn udp(name: &str, rtype: &str) -> (String, Reply) {
     let (outcome, reply) = ask(name, rtype, Transport::Udp);
     let outcome = match outcome {
-        Outcome::Respond | Outcome::Blocked(_) => reply.status(),
+        Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) => reply.status(),
         Outcome::Drop => "dropped".to_owned(),
         Outcome::Deferred(question) => format!("resolves {:?}", String::from_utf8_lossy(&question.name)),
         Outcome::Transfer(_) | Outcome::Message | Outcome::Unidentified => panic!("an ordinary query"),
@@ -287,7 +287,7 @@ impl FindsDevices for OneDevice {
         if client == IpAddr::from([192, 0, 2, 77]) {
             return Err(NotYetKnown);
         }
-        Ok(is_known.then(|| Arc::new(ClientDevice { hardware: known, addresses })))
+        Ok(is_known.then(|| Arc::new(ClientDevice::new(known, addresses))))
     }
 }
 
@@ -346,7 +346,7 @@ fn names_of_the_cluster_have_translated_addresses_for_clients_without_ipv4() {
         "corp.test.",
         "corp.test. NS localhost.\nnas.corp.test. A 192.0.2.7\nnas.corp.test. TXT x\nboth.corp.test. A 192.0.2.8\nboth.corp.test. AAAA 2001:db8::8",
     )]);
-    let server = Server { dns64: "64:ff9b::/96".parse().ok(), ..server() };
+    let server = Server { dns64: "64:ff9b::/96".parse().ok().map(Dns64::new).map(Arc::new), ..server() };
     let ask = |name: &str, may_resolve| {
         let context = Context { may_resolve, ..Context::new(&server, Transport::Udp, CLIENT) };
         let mut response = Vec::new();

@@ -17,7 +17,7 @@ fn check(zones: &ClusterSnapshot, query: &[u8], transport: Transport) {
     let context = Context { may_transfer: true, may_resolve: true, ..Context::new(&server, transport, CLIENT) };
     match answer(zones, query, &context, &mut response) {
         Outcome::Drop | Outcome::Message | Outcome::Unidentified => {}
-        Outcome::Respond | Outcome::Blocked(_) | Outcome::Deferred(_) => {
+        Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) | Outcome::Deferred(_) => {
             assert!(transport != Transport::Udp || response.len() <= 1232);
             let reply = Reply::read(response);
             assert_eq!(reply.bytes[..2], query[..2]);

@@ -70,8 +70,9 @@ impl RuleArgs {
 pub(crate) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
     match command {
         AccessCommand::Add(args) => {
-            let AddedRule { rule, missing } = args.control.ask(ADD_RULE.with(&args.text()))?;
+            let AddedRule { rule, missing, warning } = args.control.ask(ADD_RULE.with(&args.text()))?;
             print(&format!("added on all nodes: {rule}\n"))?;
+            warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
             if !missing.is_empty() {
                 print(&format!("it has no effect yet: there is no {}\n", missing.join(", and no ")))?;
             }

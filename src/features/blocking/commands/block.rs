@@ -3,11 +3,11 @@
 use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, answer, change, read, show_change, zone_of_group};
 use crate::admin::ApiRequest;
-use crate::blocking::{POLICY_ZONE, Subject};
+use crate::blocking::{GroupMember, POLICY_ZONE, Subject};
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json};
 use crate::client::ControlClient;
 use crate::features::blocking::change::{ALLOW, BLOCK, HoursRequest, NamesRequest, UNBLOCK};
-use crate::features::blocking::report::POLICY_NAMES;
+use crate::features::blocking::report::{DeviceRuleReport, POLICY_NAMES};
 use crate::features::zones::Edited;
 use crate::zone::Name;
 
@@ -37,6 +37,9 @@ pub(crate) struct UnblockArgs {
 struct PolicyPlace {
     #[command(flatten)]
     group: GroupArg,
+    /// Only for this device, address or network, before the rules of its group
+    #[arg(long, value_name = "DEVICE", conflicts_with_all = ["group", "zone"])]
+    device: Option<String>,
     /// The response policy zone (RPZ)
     #[arg(long, value_name = "ORIGIN", default_value = POLICY_ZONE, conflicts_with = "group")]
     zone: Name,
@@ -81,13 +84,24 @@ fn send(
     verb: ApiRequest<NamesRequest, Edited>,
 ) -> Result<Exit, CommandFailure> {
     let (client, origin) = (place.control.client()?, place.origin()?);
-    let request = NamesRequest { names: names.iter().map(Subject::to_text).collect(), hours };
+    let request =
+        NamesRequest { names: names.iter().map(Subject::to_text).collect(), hours, device: place.device.clone() };
     let edited = change(&client, verb.with(&request).of(&origin).maybe("note", place.note.as_deref()))?;
     show_change(&edited, &place.json)
 }
 
 fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
     let client: ControlClient = place.control.client()?;
+    if let Some(device) = &place.device {
+        let mut rules = read(&client)?.device_rules;
+        rules.retain(|rule| GroupMember::read(&rule.device) == GroupMember::read(device));
+        match &rules[..] {
+            _ if place.json.json => print_json(&rules)?,
+            [] => print(&format!("no rule names {device}; `grapevine block` lists the rules of all devices\n"))?,
+            rules => print(&device_table(rules))?,
+        }
+        return Ok(Exit::Ok);
+    }
     let names = answer(client.send(POLICY_NAMES.of(&place.origin()?)))?;
     if place.json.json {
         print_json(&names)?;
@@ -105,8 +119,21 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
         }
         print(&table.render())?;
     }
-    if group.is_none() && !read(&client)?.groups.is_empty() {
+    let report = if group.is_none() { read(&client)? } else { return Ok(Exit::Ok) };
+    if !report.device_rules.is_empty() {
+        print(&format!("\n{}", device_table(&report.device_rules)))?;
+    }
+    if !report.groups.is_empty() {
         print("\n`grapevine group list` shows groups with names of their own.\n")?;
     }
     Ok(Exit::Ok)
+}
+
+fn device_table(rules: &[DeviceRuleReport]) -> String {
+    let mut table = TextTable::new(&["DEVICE", "NAME", "RULE"].map(|title| (title, Alignment::Left)));
+    for DeviceRuleReport { device, name, allow, hours } in rules {
+        let when = hours.as_ref().map_or(String::new(), |hours| format!(" {hours}"));
+        table.row([device.clone(), name.clone(), format!("{}{when}", if *allow { "allowed" } else { "blocked" })]);
+    }
+    table.render()
 }

@@ -23,6 +23,6 @@ pub(crate) fn show(changed: &ChangedSet) -> Result<Exit, CommandFailure> {
 }
 
 /// The exit code of the first zone that is not complete.
-fn exit(changed: &ChangedSet) -> Exit {
+pub(crate) fn exit(changed: &ChangedSet) -> Exit {
     changed.zones.iter().map(exit_of).find(|exit| *exit != Exit::Ok).unwrap_or(Exit::Ok)
 }

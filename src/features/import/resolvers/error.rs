@@ -26,12 +26,11 @@ pub(super) enum ImportError {
     /// It is JSON of another program.
     #[error("it is not a response of Technitium's /api/settings/get")]
     NotTechnitium,
-    /// It has no `server:` clause.
-    #[error("it is not an Unbound configuration: it has no `server:` clause")]
-    NotUnbound,
+
     /// It has none of the known formats.
     #[error(
-        "it is not a known configuration format: give a backup of Pi-hole, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, or an \
+        "it is not a known configuration format: give a backup of Pi-hole, pihole.toml, \
+         AdGuardHome.yaml, dnsmasq.conf, unbound.conf, or an \
          export of Technitium"
     )]
     UnknownFormat,

@@ -5,19 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::net::IpAddr;
 
-use super::imported::{BLOCKED, Imported, REAL_ANSWER};
+use super::imported::{BLOCKED, Imported, NO_DATA, REAL_ANSWER};
+use super::report::OptionId;
 use crate::features::local::{LocalRequest, MAX_RECORDS};
-use crate::local::{DomainMode, LocalDomain, LocalRecord, check_local_record};
+use crate::local::{DomainMode, LocalDomain, LocalRecord};
 use crate::net::reverse_zones;
-use crate::zone::{Name, RecordType};
+use crate::zone::Name;
 
 /// More closed domains or loopback names than this are a blocklist.
 const MAX_BY_HAND: usize = 100;
 
 impl Imported {
-    /// Moves the local names and the local-only domains into a request. Each RRset replaces an existing one, and so does
+    /// Moves the local names and the local-only domains into requests. Each RRset replaces an existing one, and so does
     /// a rule that blocks its name. The names stay without answers, so that they are removed from the policy zone.
-    pub(super) fn take_local_names(&mut self, existing: &[LocalRecord]) -> Option<LocalRequest> {
+    pub(super) fn take_local_names(&mut self, existing: &[LocalRecord]) -> Vec<(LocalRequest, OptionId)> {
         let mut names = self.local_names();
         let generated = self.generated_ptrs(&names);
         names.retain(|name| !generated.contains(name));
@@ -32,47 +33,62 @@ impl Imported {
             let (is_null, is_covered) = (!answers[0].starts_with("CNAME"), is_below_wildcard(name, &all_names));
             if is_null && (is_covered || only.contains(name) || above(name).any(|it| only.contains(&it))) {
                 nulls.push(name.clone());
-            } else if is_covered && !name.is_wildcard() && (answers[0] != REAL_ANSWER || self.excepted.contains(name)) {
+            } else if is_covered && !name.is_wildcard() && answers[0] != REAL_ANSWER {
                 exceptions.push(name.clone());
             }
         }
         names.extend(nulls);
+        exceptions.extend(
+            self.excepted.iter().filter(|it| !names.contains(it) && is_below_wildcard(it, &all_names)).cloned(),
+        );
         if domains.len() + exceptions.len() + names.iter().map(|name| self.names[name].len()).sum::<usize>()
             > MAX_RECORDS
         {
             let why = "they are in the policy zone `imported` instead, and hide the public records of all types";
-            self.leave_out(format!("more than {MAX_RECORDS} records as local names"), why);
-            return None;
+            self.report.begin_key(&format!("more than {MAX_RECORDS} local records"));
+            self.report.note(why);
+            return Vec::new();
         }
-        self.closed.retain(|domain| !domain.parse().is_ok_and(|domain: Name| only.contains(&domain)));
+        self.closed.retain(|domain| !only.contains(domain));
         let is_blocked =
             |name: &&Name| !names.contains(name) && self.names.get(name).is_some_and(|it| *it != [REAL_ANSWER]);
         let blocked = existing.iter().map(|record| &record.name).filter(is_blocked);
-        let mut lines: String = blocked.map(|name| format!("remove {name}\n")).collect();
-        lines.extend(exceptions.iter().map(|name| format!("remove {name}\nadd {name} CNAME {name}\n")));
+        let mut lines = Vec::from_iter(blocked.map(|name| (name, format!("remove {name}\n"))));
+        for (name, option) in lines.iter().filter_map(|(name, _)| self.origins.get_key_value(name)) {
+            self.report
+                .at(*option)
+                .note(format!("it replaces the local name {name}; `grapevine local add` restores that"));
+        }
+        lines.extend(exceptions.iter().map(|name| (name, format!("remove {name}\nadd {name} CNAME {name}\n"))));
         self.names.extend(generated.into_iter().map(|name| (name, Vec::new())));
-        lines.extend(names.iter().map(|name| self.take_lines(name)));
+        lines.extend(names.iter().map(|name| (name, self.take_lines(name))));
         // Earlier releases imported local-only domains as rules that block.
         for owner in only.into_iter().flat_map(|domain| domain.child(b"*").into_iter().chain([domain.clone()])) {
             self.names.entry(owner).or_default();
         }
-        Some(LocalRequest { lines, domains, ..LocalRequest::default() }).filter(|it| *it != LocalRequest::default())
+        let origin = |name: &Name| self.origins.get(name).copied().unwrap_or_default();
+        let records =
+            lines.into_iter().map(|(name, lines)| (LocalRequest { lines, ..LocalRequest::default() }, origin(name)));
+        records
+            .chain(
+                domains.iter().map(|it| {
+                    (LocalRequest { domains: vec![it.clone()], ..LocalRequest::default() }, origin(&it.name))
+                }),
+            )
+            .collect()
     }
 
     /// Takes the answers of a name, as the lines of a batch that replaces its RRsets.
     fn take_lines(&mut self, name: &Name) -> String {
         let (mut removals, mut additions) = (String::new(), String::new());
         for data in self.names.insert(name.clone(), Vec::new()).unwrap_or_default() {
-            let record = LocalRecord { name: name.clone(), data: data.clone(), ttl: 0 }.record();
-            let Some(record) = record.filter(|it| check_local_record(&it.key()).is_ok()) else {
-                self.leave_out(format!("{name} {data}"), "it is invalid, or its type needs a zone");
-                continue;
-            };
-            removals += &match record.rtype {
-                RecordType::CNAME => format!("remove {name}\n"),
+            let rtype = data.split(' ').next().unwrap_or_default();
+            let ttl = self.ttls.get(&(name.clone(), rtype.to_owned())).map(|ttl| format!("{ttl} ")).unwrap_or_default();
+            removals += &match rtype {
+                "CNAME" => format!("remove {name}\n"),
                 rtype => format!("remove {name} CNAME\nremove {name} {rtype}\n"),
             };
-            additions += &format!("add {name} {data}\n");
+            additions += &format!("add {name} {ttl}{data}\n");
         }
         removals + &additions
     }
@@ -81,18 +97,15 @@ impl Imported {
         let is_loopback = |data: &String| address(data).is_some_and(|address| address.is_loopback());
         let has_list = self.names.values().filter(|all| all.iter().any(is_loopback)).count() > MAX_BY_HAND;
         let blocks = |data: &String| {
-            [BLOCKED, REAL_ANSWER, "CNAME *."].contains(&data.as_str())
+            [BLOCKED, REAL_ANSWER, NO_DATA].contains(&data.as_str())
                 || address(data).is_some_and(|address| address.is_unspecified() || has_list && address.is_loopback())
         };
         // The target of a local CNAME is not blocked, so such an alias stays a rule.
         let leads_to_block = |data: &String| {
-            let Some(target) = data.strip_prefix("CNAME ") else { return false };
-            match target.parse().ok().and_then(|target: Name| self.names.get(&target)) {
+            let Some(target) = data.strip_prefix("CNAME ").and_then(|it| it.parse::<Name>().ok()) else { return false };
+            match self.names.get(&target) {
                 Some(all) => all.iter().all(|data| blocks(data) && data != REAL_ANSWER),
-                None => {
-                    [&self.closed, &self.local_only].map(|it| it.contains(target.trim_end_matches('.')))
-                        == [true, false]
-                }
+                None => [&self.closed, &self.local_only].map(|it| it.contains(&target)) == [true, false],
             }
         };
         let is_catch_all = |name: &Name| name.is_wildcard() && name.label_count() == 1;
@@ -121,26 +134,60 @@ impl Imported {
     fn domain_rules(&self, names: &BTreeSet<Name>) -> Vec<LocalDomain> {
         let has_names = |domain: &Name| names.range(domain..).next().is_some_and(|name| name.is_at_or_below(domain));
         let is_by_hand = self.local_only.len() <= MAX_BY_HAND;
-        let only = parsed(&self.local_only).filter(|it| is_by_hand || it.label_count() == 1 || has_names(it));
-        let only: BTreeSet<Name> = only.collect();
+        let only = self.local_only.iter().filter(|it| is_by_hand || it.label_count() == 1 || has_names(it));
+        let only: BTreeSet<Name> = only.cloned().collect();
         let is_covered = |name: &Name| above(name).any(|it| only.contains(&it)) || is_below_wildcard(name, names);
-        let forward: BTreeSet<Name> = parsed(&self.forwarded).chain(parsed(&self.closed)).filter(is_covered).collect();
+        let forward: BTreeSet<Name> = self.forwarded.union(&self.closed).filter(|it| is_covered(it)).cloned().collect();
         let forward = forward.difference(&only).map(|name| (name, DomainMode::Forward));
         let rules = only.iter().map(|name| (name, DomainMode::LocalOnly)).chain(forward);
         rules.map(|(name, mode)| LocalDomain { name: name.clone(), mode }).collect()
     }
 
+    pub(super) fn has_names_in(&self, domain: &Name) -> bool {
+        has_names_in(&self.names, domain)
+    }
+
+    /// Whether the closest rule for a name keeps it from the upstreams.
+    pub(super) fn is_closed(&self, name: &Name) -> bool {
+        let is_open = |it: &Name| self.forwarded.contains(it) || self.settings.routes.contains_key(&it.to_string());
+        [name.clone()].into_iter().chain(above(name)).take_while(|it| !is_open(it)).any(|it| self.closed.contains(&it))
+    }
+
+    /// Reports where local names differ from those of both dnsmasq and Unbound.
+    pub(super) fn note_local_differences(&mut self) {
+        for (name, answers) in self.names.iter().filter(|(name, _)| !name.is_wildcard()) {
+            let report = self.report.at(self.origins[name]);
+            if answers[0].starts_with("CNAME") && ![BLOCKED, REAL_ANSWER, NO_DATA].contains(&answers[0].as_str()) {
+                report
+                    .note("nodes always resolve the target of a local CNAME; the old server may return only the CNAME");
+            }
+            let addresses =
+                answers.iter().filter_map(|data| address(data)).filter(|it| !it.is_unspecified() && !it.is_loopback());
+            if addresses.flat_map(|it| reverse_zones(it.into())).any(|reverse| !self.names.contains_key(&reverse)) {
+                report.note("the address also gets a PTR record; `grapevine local add` can set another one");
+            }
+        }
+        for domain in self.local_only.iter().filter(|it| !has_names_in(&self.names, it)) {
+            self.report
+                .at(self.origins[domain])
+                .note("the domain itself gets NODATA instead of NXDOMAIN, as every local-only domain does");
+        }
+    }
+
     /// Allows the forwarded and the routed domains below a blocked one: the closest rule wins in dnsmasq and Unbound.
     pub(super) fn open_forwarded_domains(&mut self) {
-        let routes = self.added.get("resolver.routes").into_iter().flatten();
-        let routed: BTreeSet<String> = routes.filter_map(|route| Some(route.split_once('=')?.0.to_owned())).collect();
+        let routed = self.settings.routes.keys().filter_map(|domain| domain.parse().ok());
         let has_rule = |domain: Name| {
             domain.child(b"*").is_ok_and(|wildcard| self.names.get(&wildcard).is_some_and(|it| !it.is_empty()))
         };
-        let open = parsed(&self.forwarded).chain(parsed(&routed)).filter(|domain| above(domain).any(has_rule));
+        let open = self.forwarded.iter().cloned().chain(routed).filter(|domain| above(domain).any(has_rule));
         let owners: Vec<Name> = open.flat_map(|domain| domain.child(b"*").into_iter().chain([domain])).collect();
         for owner in owners {
-            self.names.entry(owner).or_insert_with(|| vec![REAL_ANSWER.to_owned()]);
+            // A local name has no answers left here, and needs the rule for its other record types.
+            let answers = self.names.entry(owner).or_default();
+            if answers.is_empty() {
+                answers.push(REAL_ANSWER.to_owned());
+            }
         }
     }
 }
@@ -149,14 +196,14 @@ fn address(data: &str) -> Option<IpAddr> {
     data.strip_prefix("A ").or(data.strip_prefix("AAAA "))?.parse().ok()
 }
 
-fn parsed(domains: &BTreeSet<String>) -> impl Iterator<Item = Name> {
-    domains.iter().filter_map(|domain| domain.parse().ok()).filter(|it: &Name| !it.is_root() && !it.is_wildcard())
-}
-
 fn is_below_wildcard(name: &Name, names: &BTreeSet<Name>) -> bool {
     above(name).any(|domain| domain.child(b"*").is_ok_and(|wildcard| wildcard != *name && names.contains(&wildcard)))
 }
 
 fn above(name: &Name) -> impl Iterator<Item = Name> + use<> {
     successors(name.parent(), Name::parent)
+}
+
+fn has_names_in(names: &BTreeMap<Name, Vec<String>>, domain: &Name) -> bool {
+    names.range(domain..).next().is_some_and(|(name, _)| name.is_at_or_below(domain))
 }

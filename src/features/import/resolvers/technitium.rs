@@ -1,198 +1,212 @@
 //! Reads the settings of Technitium DNS Server, as its API returns them, and the domain lists that its console exports.
 
-use std::net::IpAddr;
+use std::collections::BTreeMap;
+use std::iter::successors;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
+use ipnet::IpNet;
 use serde_json::Value;
 
 use super::error::ImportError;
-use super::imported::{Imported, LookUp, PRIVATE_NETWORKS};
-use crate::net::network;
+use super::imported::Imported;
+use super::includes::ConfigFile;
+use super::option_tree::OptionTree;
+use super::report::{NO_ECS, OWN_TLS, OptionTable};
+use super::rules::{Pattern, Rank, Scope};
+use super::settings::{LOG_FILE_AGE, PRIVATE_NETWORKS};
 
-/// The names and protocols of forwarders in the settings.
-const PROTOCOLS: [(&str, &str); 5] =
-    [("Udp", ""), ("Tcp", ""), ("Tls", "tls://"), ("Https", "https://"), ("HttpsJson", "https://")];
+const OTHERS: OptionTable = OptionTable {
+    without_effect: "version uptimestamp cluster* dnsServer* ipv6Mode preferIPv6 enableUdpSocketPool \
+         socketPoolExcludedPorts udp* \
+        default* useSoaSerialDateScheme minSoa* dnsApps* eDnsClientSubnet* qpm* clientTimeout tcp* quic* listenBacklog \
+        maxConcurrentResolutionsPerCore webService* dnsOver* dnsTls* dnsReverseProxyNetworkACL reverseProxyNetworkACL \
+        randomizeName qnameMinimization nsRevalidation resolver* saveCache serveStale* \
+        cacheMaximumEntries cachePrefetch* \
+        cacheNegativeRecordTtl cacheFailureRecordTtl temporaryDisableBlockingTill blockListUpdateIntervalHours \
+        blockListNextUpdatedOn proxy* concurrentForwarding forwarder* enableLogging loggingType ignoreResolverLogs \
+        useLocalTime logFolder enableInMemoryStats maxStatFileDays recursion*",
+    reported: &[
+        ("dnsServerLocalEndPoints", "each node has its own listeners; set dns.listen in its file"),
+        ("proxy.type", "nodes query upstreams directly, without the proxy; use a DoT or DoH upstream for privacy"),
+        ("eDnsClientSubnet", NO_ECS),
+        ("qpmLimitErrors=0", "errors have no rate limit of their own; set dns.rrl.rate"),
+        ("serveStale=yes", "nodes serve stale answers if no upstream responds; `grapevine cache flush` removes them"),
+        ("enableEDnsClientSubnetSourceAddress", "add the forwarders that identify their clients to devices.forwarders"),
+        ("clusterInitialized", "`grapevine invite` adds further machines"),
+        ("enableDnsOver*", OWN_TLS),
+        ("tsigKeys", "secrets are not copied; see `grapevine tsig add --help`"),
+        ("notifyAllowedNetworks", "`grapevine access add NETWORK notify all` permits that"),
+        ("allowTxtBlockingReport", "the extended DNS error and `grapevine explain` show why a name is blocked"),
+        ("blockingAnswerTtl=10", "blocked answers always have a TTL of 10 seconds, so that changes apply quickly"),
+    ],
+};
 
 /// Reads the response of `/api/settings/get`.
-pub(super) fn read(text: &str, look_up: LookUp<'_>) -> Result<Imported, ImportError> {
-    let root: Value = serde_json::from_str(text).map_err(ImportError::NotJson)?;
+pub(super) fn read(text: &str) -> Result<Imported, ImportError> {
+    let mut root: Value = serde_json::from_str(text).map_err(ImportError::NotJson)?;
     if root["status"] == "error" || root["status"] == "invalid-token" {
-        let why = root["errorMessage"].as_str().unwrap_or("the token is not valid");
-        return Err(ImportError::TechnitiumRefused(why.to_owned()));
+        return Err(ImportError::TechnitiumRefused(
+            root["errorMessage"].as_str().unwrap_or("the token is not valid").to_owned(),
+        ));
     }
-    let settings = if root["response"].is_object() { &root["response"] } else { &root };
+    let settings = if root["response"].is_object() { root["response"].take() } else { root };
     if settings["dnsServerDomain"].is_null() {
         return Err(ImportError::NotTechnitium);
     }
-    let mut imported = Imported::default();
-    forwarders(settings, look_up, &mut imported);
-    who_may_ask(settings, &mut imported);
-    blocking(settings, &mut imported);
-    if settings["dnssecValidation"] == true {
-        imported.set("resolver.validate", "true");
+    let (mut tree, mut imported) = (OptionTree::new(settings, ""), Imported::default());
+    for import in [forwarders, access, limits, blocking] {
+        import(&mut tree, &mut imported);
     }
-    for key in texts(&settings["tsigKeys"]).map(|key| key["keyName"].as_str().unwrap_or("?").to_owned()) {
-        let why = "secrets are not copied; `grapevine tsig add NAME --secret SECRET` adds it";
-        imported.leave_out(format!("the TSIG key {key}"), why);
-    }
-    let transfers: Vec<String> = networks(&settings["zoneTransferAllowedNetworks"]);
-    imported.add_to("dns.allow-transfer", transfers);
-    for (is_on, what, why) in [
-        (!settings["proxy"].is_null(), "the proxy", "nodes query upstreams directly"),
-        (settings["eDnsClientSubnet"] == true, "EDNS client subnet", "nodes send no client data to upstreams"),
-        (settings["clusterInitialized"] == true, "the cluster", "`grapevine invite` brings further machines in"),
-        (
-            ["enableDnsOverTls", "enableDnsOverHttps", "enableDnsOverQuic"].iter().any(|key| settings[*key] == true),
-            "encryption for clients",
-            "each node has a certificate of its own: dns.tls in its file",
-        ),
-    ] {
-        if is_on {
-            imported.leave_out(what, why);
-        }
-    }
-    let why = "export the zones, and the allowed and blocked names, on their pages; `grapevine resolver import` takes these files too";
-    imported.leave_out("zones, allowed and blocked names", why);
-    imported.leave_to_nodes(vec!["other settings"]);
+    tree.finish(&OTHERS, &mut imported.report);
+    imported.report.begin_key("zones, apps, allowed and blocked names");
+    imported.report.note(
+        "the settings do not have them; export zones and names in Technitium's console, and import these files too",
+    );
     Ok(imported)
 }
 
-fn texts(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
-}
-
-/// The networks of an access list, without those that it excludes.
-fn networks(value: &Value) -> Vec<String> {
-    let found = texts(value).filter_map(Value::as_str).filter(|text| !text.starts_with('!')).filter_map(network);
-    found.map(|network| network.trunc().to_string()).collect()
-}
-
-/// `192.0.2.53`, `192.0.2.53:853`, `dns.example.net (192.0.2.53:853)` or `https://dns.example.net/dns-query (192.0.2.53)`.
-fn forwarders(settings: &Value, look_up: LookUp<'_>, imported: &mut Imported) {
-    let protocol = settings["forwarderProtocol"].as_str().unwrap_or("Udp");
-    let Some((_, scheme)) = PROTOCOLS.iter().find(|(known, _)| *known == protocol) else {
-        return imported
-            .leave_out(format!("forwarders over {protocol}"), "nodes query upstreams over UDP, TCP, DoT and DoH");
-    };
-    let mut upstreams = Vec::new();
-    for text in texts(&settings["forwarders"]).filter_map(Value::as_str) {
-        let (named, address) =
-            text.split_once(" (").map_or((text, None), |(named, address)| (named, Some(address.trim_end_matches(')'))));
-        let bare = named.split_once("://").map_or(named, |(_, rest)| rest);
-        let (host, path) = bare.split_once('/').unwrap_or((bare, "dns-query"));
-        let is_address = host.parse::<IpAddr>().is_ok() || host.parse::<std::net::SocketAddr>().is_ok();
-        let name = host.split(':').next().unwrap_or_default();
-        let found = address
-            .map(str::to_owned)
-            .or_else(|| if is_address { Some(host.to_owned()) } else { look_up(name).map(|ip| ip.to_string()) });
-        let Some(address) = found else {
-            imported.leave_out(text, "its address was not found");
-            continue;
-        };
-        let certified = if is_address || scheme.is_empty() { String::new() } else { format!("#{name}") };
-        let path = if *scheme == "https://" { format!("/{path}") } else { String::new() };
-        upstreams.push(format!("{scheme}{address}{path}{certified}"));
-    }
-    let upstreams = if upstreams.is_empty() { vec!["root".to_owned()] } else { upstreams };
-    imported.add_to("resolver.upstreams", upstreams);
-}
-
-fn who_may_ask(settings: &Value, imported: &mut Imported) {
-    match settings["recursion"].as_str().unwrap_or_default() {
-        "Allow" => imported.add_to("resolver.allow", ["0.0.0.0/0", "::/0"].map(str::to_owned).to_vec()),
-        "UseSpecifiedNetworkACL" | "UseSpecifiedNetworks" => {
-            let list = if settings["recursionNetworkACL"].is_array() {
-                &settings["recursionNetworkACL"]
-            } else {
-                &settings["recursionAllowedNetworks"]
-            };
-            for denied in texts(list).filter_map(Value::as_str).filter(|text| text.starts_with('!')) {
-                imported.leave_out(denied, "only clients in resolver.allow are answered");
-            }
-            imported.add_to("resolver.allow", networks(list));
+fn forwarders(tree: &mut OptionTree, imported: &mut Imported) {
+    let validates = tree.switch("dnssecValidation", &mut imported.report);
+    imported.enable("resolver.validate", validates);
+    let scheme = match tree.text("forwarderProtocol", &mut imported.report).as_deref() {
+        None | Some("Udp") => "",
+        Some("Tcp") => {
+            imported.report.note("nodes try UDP first, and TCP if that fails; tls:// uses only TCP");
+            ""
         }
-        "Deny" => imported.leave_out("recursion: Deny", "without clients in resolver.allow, recursion is refused"),
-        _ => imported.add_to("resolver.allow", PRIVATE_NETWORKS.map(str::to_owned).to_vec()),
+        Some("Https" | "HttpsJson") => "https://",
+        Some("Tls") => "tls://",
+        Some(other) => {
+            imported.report.note(format!("nodes use DoT instead of {other}; check `grapevine upstream list`"));
+            "tls://"
+        }
+    };
+    let forwarders = tree.texts("forwarders", &mut imported.report);
+    for forwarder in &forwarders {
+        let upstream = imported.upstream(&upstream(forwarder, scheme));
+        imported.add_to("resolver.upstreams", upstream);
+    }
+    if forwarders.is_empty() {
+        imported.default_upstream("root");
     }
 }
 
-fn blocking(settings: &Value, imported: &mut Imported) {
-    if settings["enableBlocking"] == false {
-        imported.leave_out("blocking", "it is switched off there, so its lists are left out");
-        return;
+/// `192.0.2.53:853`, `dns.example.net (192.0.2.53:853)`, `dns.example.net:853 (192.0.2.53)` or `https://dns.example.net/dns-query`.
+fn upstream(text: &str, scheme: &str) -> String {
+    let (named, address) = text.trim_end_matches(')').split_once(" (").unwrap_or((text, ""));
+    let (scheme, named) = named.split_once("://").map_or((scheme, named), |(_, rest)| ("https://", rest));
+    if address.is_empty() {
+        return format!("{scheme}{named}");
     }
-    for url in texts(&settings["blockListUrls"]).filter_map(Value::as_str) {
-        let (source, allow) = url.strip_prefix('!').map_or((url, false), |source| (source, true));
-        let title = source.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
-        imported.subscribe(title.trim_end_matches(".txt"), source, allow, Vec::new());
+    let (host, path) = named.split_at(named.find('/').unwrap_or(named.len()));
+    let (name, port) = host.split_once(':').unwrap_or((host, ""));
+    let with_port = address.trim_matches(['[', ']']).parse::<IpAddr>().ok().zip(port.parse::<u16>().ok());
+    let address = with_port.map_or(address.to_owned(), |it| SocketAddr::from(it).to_string());
+    if scheme.is_empty() { address } else { format!("{scheme}{address}{path}#{name}") }
+}
+
+fn access(tree: &mut OptionTree, imported: &mut Imported) {
+    let transfers = tree.texts("zoneTransferAllowedNetworks", &mut imported.report);
+    imported.add_to("dns.allow-transfer", transfers);
+    match tree.text("recursion", &mut imported.report).as_deref() {
+        Some("Allow") => imported.allow_everybody(),
+        None | Some("AllowOnlyForPrivateNetworks") => {
+            imported.add_to("resolver.allow", PRIVATE_NETWORKS.into_iter().chain(["100.64.0.0/10", "169.254.0.0/16"]))
+        }
+        Some("UseSpecifiedNetworkACL" | "UseSpecifiedNetworks") => {
+            let mut entries = BTreeMap::new();
+            for path in ["recursionDeniedNetworks", "recursionAllowedNetworks", "recursionNetworkACL"] {
+                for text in tree.texts(path, &mut imported.report) {
+                    // The first match decides, so an entry within an earlier one has no effect.
+                    let network = imported.client_network(text.trim_start_matches('!'));
+                    let network =
+                        network.filter(|_| !successors(network, IpNet::supernet).any(|it| entries.contains_key(&it)));
+                    entries.extend(
+                        network.map(|it| {
+                            (it, (!text.starts_with('!') && !path.contains("Denied"), imported.report.current))
+                        }),
+                    );
+                }
+            }
+            imported.access_list(&entries);
+        }
+        Some(_) => imported
+            .report
+            .note("the clients in resolver.allow can still use recursion; by default, that is the node's machine"),
     }
-    let addresses: Vec<String> =
-        texts(&settings["customBlockingAddresses"]).filter_map(Value::as_str).map(str::to_owned).collect();
-    match settings["blockingType"].as_str().unwrap_or_default() {
-        "AnyAddress" => imported.set("resolver.blocked", "0.0.0.0,::"),
-        "CustomAddress" if !addresses.is_empty() => imported.set("resolver.blocked", &addresses.join(",")),
-        _ => {}
+}
+
+fn limits(tree: &mut OptionTree, imported: &mut Imported) {
+    for (path, key) in [("cacheMinimumRecordTtl", "resolver.min-ttl"), ("cacheMaximumRecordTtl", "resolver.max-ttl")] {
+        let seconds = tree.number(path, &mut imported.report);
+        imported.ttl_limit(key, seconds);
     }
-    let bypass = networks(&settings["blockingBypassList"]);
-    if !bypass.is_empty() {
-        let (name, exempt) = ("unfiltered".to_owned(), Some(true));
-        imported.groups.push(crate::features::blocking::GroupRequest {
-            name,
-            clients: None,
-            add: bypass,
-            remove: Vec::new(),
-            exempt,
-        });
+    let days = tree.number("maxLogFileDays", &mut imported.report).filter(|days| *days > 0);
+    if tree.switch("logQueries", &mut imported.report) == Some(true) {
+        imported.query_log(days.map_or(LOG_FILE_AGE, |days| Duration::from_hours(24) * days), true);
     }
+    let [ipv4, ipv6, count] = ["IPv4PrefixLength", "IPv6PrefixLength", "Requests"]
+        .map(|key| tree.number(&format!("qpmLimit{key}"), &mut imported.report));
+    // Of several limits, that for the longest prefix is imported.
+    let limit =
+        |it: &Value| Some((u32::try_from(it["prefix"].as_u64()?).ok()?, u32::try_from(it["udpLimit"].as_u64()?).ok()?));
+    let [of_ipv6, of_ipv4] = ["qpmPrefixLimitsIPv6", "qpmPrefixLimitsIPv4"]
+        .map(|path| tree.items(path, &mut imported.report).iter().filter_map(limit).filter(|it| it.1 > 0).max());
+    let (ipv4, count) = of_ipv4.unwrap_or((ipv4.unwrap_or(24), count.or(of_ipv6.map(|it| it.1)).unwrap_or(0)));
+    imported.rate_limit(count, 60, (ipv4, of_ipv6.map_or(ipv6.unwrap_or(56), |it| it.0)));
+    let exempt = tree.texts("qpmLimitBypassList", &mut imported.report);
+    imported.add_to("dns.rrl.exempt", exempt);
+}
+
+fn blocking(tree: &mut OptionTree, imported: &mut Imported) {
+    let is_off = tree.switch("enableBlocking", &mut imported.report) == Some(false);
+    for url in tree.texts("blockListUrls", &mut imported.report).iter().filter(|url| !url.starts_with('#')) {
+        if is_off {
+            imported.report.note_part(url, "blocking is off there; `grapevine blocklist add NAME URL` adds the list");
+            continue;
+        }
+        let title = url.split('?').next().unwrap_or(url).trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+        imported.subscribe(
+            title.trim_end_matches(".txt"),
+            url.trim_start_matches('!'),
+            url.starts_with('!'),
+            Vec::new(),
+        );
+        imported.report.note(
+            "a plain name in a list does not cover its subdomains here; use the list's wildcard or Adblock edition",
+        );
+    }
+    let mut addresses = tree.texts("customBlockingAddresses", &mut imported.report);
+    addresses.sort_by_key(|address| address.contains(':'));
+    if addresses.windows(2).any(|pair| pair[0].contains(':') == pair[1].contains(':')) {
+        imported.report.note("resolver.blocked gets the first address of each family");
+    }
+    addresses.dedup_by_key(|address| address.contains(':'));
+    match tree.text("blockingType", &mut imported.report).as_deref() {
+        None => {}
+        Some("AnyAddress") => imported.set("resolver.blocked", "0.0.0.0,::"),
+        Some("CustomAddress") => imported.set("resolver.blocked", addresses.join(",")),
+        Some(other) => imported.set("resolver.blocked", other.to_ascii_lowercase()),
+    }
+    let bypass = tree.texts("blockingBypassList", &mut imported.report);
+    imported.group("unfiltered", bypass, true);
 }
 
 /// Reads an exported list of names, one per line.
-pub(super) fn names(text: &str, is_allowed: bool) -> Imported {
+pub(super) fn names(file: &ConfigFile, is_allowed: bool) -> Imported {
     let mut imported = Imported::default();
-    for line in text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        let name = if line.contains('.') { line.trim_end_matches('.').to_owned() } else { format!("{line}.") };
-        imported.decide(line, &name, is_allowed);
+    imported.report.begin_key(&file.name);
+    imported.report.note(
+        "a blocked name below an allowed domain is blocked here, but not in Technitium; `grapevine unblock` removes it",
+    );
+    for (number, line) in
+        (1..).zip(file.text.lines().map(str::trim)).filter(|(_, it)| !it.is_empty() && !it.starts_with('#'))
+    {
+        imported.report.begin("names", Some(format!("{}:{number}", file.name)), line);
+        if let Some(name) = imported.domain_name(line.trim_start_matches("*.")) {
+            imported.rule(Scope::All, Pattern::Domain(name), if is_allowed { Rank::Allow } else { Rank::Block });
+        }
     }
     imported
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_settings_of_technitium_are_taken_over_or_named() {
-        let settings = |protocol: &str, forwarders: &str| {
-            format!(
-                r#"{{"response": {{"dnsServerDomain": "server1", "forwarders": {forwarders}, "forwarderProtocol": "{protocol}",
-                "recursion": "UseSpecifiedNetworkACL", "recursionNetworkACL": ["192.0.2.0/24", "!192.0.2.7"], "dnssecValidation": true,
-                "enableBlocking": true, "blockingType": "AnyAddress", "blockListUrls": ["https://lists.example/pro.txt", "!https://lists.example/allow/"],
-                "blockingBypassList": ["192.0.2.8"], "tsigKeys": [{{"keyName": "home"}}], "proxy": null}}, "status": "ok"}}"#
-            )
-        };
-        let upstreams = |text: &str| -> String {
-            let imported = read(text, &|_| Some([192, 0, 2, 99].into())).expect("it is one");
-            imported.settings[0].add.join(" ")
-        };
-        for (protocol, forwarders, expected) in [
-            ("Udp", r#"["192.0.2.53", "192.0.2.54:5353"]"#, "192.0.2.53 192.0.2.54:5353"),
-            (
-                "Tls",
-                r#"["dns.example (192.0.2.53:853)", "dns.example"]"#,
-                "tls://192.0.2.53:853#dns.example tls://192.0.2.99#dns.example",
-            ),
-            ("Https", r#"["https://dns.example/q (192.0.2.53)"]"#, "https://192.0.2.53/q#dns.example"),
-            ("Udp", "[]", "root"),
-        ] {
-            assert_eq!(upstreams(&settings(protocol, forwarders)), expected);
-        }
-        let imported = read(&settings("Udp", "[]"), &|_| None).expect("it is one");
-        let lists: Vec<(&str, bool)> = imported.lists.iter().map(|list| (&list.name[..], list.allow)).collect();
-        assert_eq!((lists, imported.groups.len()), (vec![("pro", false), ("allow", true)], 1));
-        assert!(imported.left_out.iter().any(|(what, _)| what == "!192.0.2.7"));
-        for wrong in ["", "{}", "[]", r#"{"status": "invalid-token"}"#, r#"{"response": {}, "status": "ok"}"#] {
-            assert!(read(wrong, &|_| None).is_err(), "{wrong}");
-        }
-        let blocked = names("ads.example\n\nzip\nnot a name\n", false);
-        assert_eq!((blocked.block, blocked.left_out.len()), (vec!["ads.example".to_owned(), "zip.".to_owned()], 1));
-    }
 }

@@ -69,6 +69,7 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
         TokenCommand::Add(args) => {
             let request = AddToken { name: args.name.clone(), scope: args.scope.to_string() };
             let token = args.control.ask(ADD_TOKEN.with(&request))?;
+            token.warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
             if args.json.json {
                 print_json(&token)?;
             } else {

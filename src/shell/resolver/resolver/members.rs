@@ -62,7 +62,7 @@ impl Resolver {
         let upstreams = Some(self.route(&question).1).filter(|it| self.fingerprint(it) == fingerprint)?;
         if !self.is_adapted(&question) {
             let answer = self.answer_as_owner(&question).await;
-            if !answer.is_withheld {
+            if !answer.is_withheld() {
                 return answer.share();
             }
         }
@@ -86,7 +86,7 @@ impl Resolver {
 
     /// Whether this node adapts the answer to its own network. The other member's can have IPv6.
     fn is_adapted(&self, question: &OutsideQuestion) -> bool {
-        self.is_ipv6(question) || self.has_hints(question) || self.is_translated(question)
+        self.is_ipv6(question) || self.has_hints(question) || self.dns64_for(question).is_some()
     }
 
     async fn answer_as_owner(&self, question: &OutsideQuestion) -> Arc<Answer> {
@@ -202,7 +202,9 @@ impl Resolver {
         let mut locality = self.locality.lock().unwrap_or_else(PoisonError::into_inner);
         // The address of a local server must not count as a distant one while its link is down.
         locality.take_if(|(checked, is_local)| !*is_local && checked.elapsed() >= LOCALITY_TIME);
-        let check = || self.default_upstreams().iter().any(|upstream| !upstream.is_root() && is_local(upstream.ip()));
+        let check = || {
+            self.default_upstreams().iter().any(|upstream| !upstream.ip().is_unspecified() && is_local(upstream.ip()))
+        };
         UpstreamFacts {
             fingerprint: self.fingerprint(self.default_upstreams()),
             is_local: locality.get_or_insert_with(|| (Instant::now(), check())).1,

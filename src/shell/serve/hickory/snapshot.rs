@@ -33,7 +33,7 @@ impl SnapshotHandler {
         let transport = if request.protocol() == Protocol::Udp { Transport::Udp } else { Transport::Tcp };
         let (context, mut response) = (Context::new(&self.server, transport, request.src().ip()), Vec::new());
         let outcome = answer(&self.zones.load(), request.as_slice(), &context, &mut response);
-        matches!(outcome, Outcome::Respond | Outcome::Blocked(_)).then_some(response)
+        matches!(outcome, Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_)).then_some(response)
     }
 }
 

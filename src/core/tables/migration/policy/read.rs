@@ -16,7 +16,7 @@ use crate::tables::{Kind, RowId, Schema, Tables};
 use crate::zone::{Change, Name, NameEntry, RecordType, Zone, rdata};
 
 /// The labels of blocking rules with a regular expression, a client network or a schedule. They are read elsewhere.
-const RULE_LABELS: [&[u8]; 3] = [b"rpz-pattern", b"rpz-client-ip", b"rpz-time"];
+const RULE_LABELS: [&[u8]; 4] = [b"rpz-pattern", b"rpz-client-rule", b"rpz-client-ip", b"rpz-time"];
 
 /// The strings of each TXT record of a name.
 type Texts = Vec<Vec<String>>;

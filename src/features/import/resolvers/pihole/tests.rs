@@ -1,12 +1,16 @@
 //! Tests with backups of both versions, built as Pi-hole builds them: archives, JSON and SQLite.
 
+use std::collections::BTreeSet;
 use std::io::{Cursor, Write};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use rusqlite::{Connection, MAIN_DB};
 
+use super::gravity::number;
 use super::*;
+use crate::features::import::resolvers::imported::{BLOCKED, REAL_ANSWER};
+use crate::zone::Name;
 
 const SCHEMA: &str = r#"
 CREATE TABLE "group" (id, enabled, name, description);
@@ -109,33 +113,38 @@ fn backups_of_both_versions_lead_to_the_same() {
     let [five, six] = [Backup::of_tar(&archive_of_5()), Backup::of_zip(&archive_of_6())]
         .map(|backup| backup.and_then(|backup| backup.imported()).unwrap_or_else(|problem| panic!("{problem}")));
     for mut imported in [five, six] {
+        let rules = serde_json::to_string(&Vec::from_iter(imported.take_rules(&[].into()).into_iter().map(|it| it.0)))
+            .expect("JSON");
         imported.settle();
-        let setting = |key: &str| {
-            let found = imported.settings.iter().find(|setting| setting.key == key);
-            found.map(|setting| setting.value.as_ref().unwrap_or(&setting.add).join(" "))
-        };
-        assert_eq!(setting("resolver.upstreams").as_deref(), Some("192.0.2.53 127.0.0.1:5335"));
-        assert_eq!(setting("resolver.routes").as_deref(), Some("192.0.2.0/24=192.0.2.1:53 lan.=192.0.2.1:53"));
+        let setting = |key: &str| imported.settings.values.get(key).map(|it| it.0.clone());
+        assert!(
+            imported.settings.lists["resolver.upstreams"]
+                .iter()
+                .map(|it| &it.0)
+                .eq(["192.0.2.53:53", "127.0.0.1:5335"])
+        );
+        let routes = imported.settings.routes.values().map(|it| format!("{}={}", it.part, it.upstreams[0]));
+        assert!(routes.eq(["192.0.2.0/24=192.0.2.1:53", "lan.=192.0.2.1:53"]));
         assert_eq!(setting("resolver.domain-needed").as_deref(), Some("true"));
         assert_eq!((setting("resolver.blocked").as_deref(), setting("resolver.validate")), (Some("nodata"), None));
         let lists: Vec<String> = imported
             .lists
             .iter()
-            .map(|list| format!("{} {} {}", list.name, list.allow, list.groups.join(" ")))
+            .map(|(list, _)| format!("{} {} {}", list.name, list.allow, list.groups.join(" ")))
             .collect();
         // The group of the tablet has only its own lists.
-        assert_eq!(lists, ["blocklist false ", "blocklist-2 false kids", "social false kids kids-2", "good true "]);
+        assert_eq!(lists, ["blocklist false ", "blocklist false kids", "Social false kids kids-2", "good true "]);
         let groups: Vec<String> = imported
             .groups
             .iter()
-            .map(|group| format!("{} {:?} {}", group.name, group.exempt, group.add.join(" ")))
+            .map(|(group, _)| format!("{} {:?} {}", group.name, group.exempt, group.add.join(" ")))
             .collect();
         assert_eq!(
             groups.iter().cloned().collect::<BTreeSet<_>>(),
             ["kids Some(true) 00:00:5e:00:53:01", "kids-2 Some(false) 192.0.2.17/32"].map(str::to_owned).into()
         );
-        let devices: Vec<&str> = imported.devices.iter().map(|device| &device.name[..]).collect();
-        assert_eq!(devices.into_iter().collect::<BTreeSet<_>>(), ["kitchen-tablet", "tv"].into());
+        let devices: Vec<&str> = imported.devices.iter().map(|(device, _)| &device.name[..]).collect();
+        assert_eq!(devices.into_iter().collect::<BTreeSet<_>>(), ["Kitchen tablet", "tv"].into());
         let answers =
             |name: &str| imported.names.get(&name.parse::<Name>().expect("a name")).map(|data| data.join("; "));
         for (name, expected) in [
@@ -148,11 +157,11 @@ fn backups_of_both_versions_lead_to_the_same() {
         ] {
             assert_eq!(answers(name).as_deref(), Some(expected), "{name}");
         }
-        assert_eq!(imported.block, [r"/(\.|^)track\.example$/"]);
-        assert_eq!(imported.block_for["kids"], [r"/^games\.example$/"]);
-        let left_out: Vec<&str> = imported.left_out.iter().map(|(what, _)| &what[..]).collect();
-        for expected in
-            ["^x;querytype=A", "the client laptop.lan", "file:///etc/own", "the DHCP server", "lists and names (2)"]
+        assert!(rules.contains(r#""group":null,"names":["/(\\.|^)track\\.example$/"]"#), "{rules}");
+        assert!(rules.contains(r#""group":"kids","names":["/^games\\.example$/"]"#), "{rules}");
+        let reported = imported.report.into_lists().reported;
+        let left_out = Vec::from_iter(reported.iter().map(|it| it.option.as_str()));
+        for expected in ["^x;querytype=A", "the client laptop.lan", "file:///etc/own", "off.example", "nobody.example"]
         {
             assert!(left_out.contains(&expected), "{expected}: {left_out:?}");
         }
@@ -185,8 +194,8 @@ fn lists_and_names_without_a_table_of_groups_are_for_all_clients() {
     let tables = [("adlist", list), ("domainlist", name)].map(|(table, text)| (table.to_owned(), rows(text)));
     let backup = Backup { files: BTreeMap::new(), tables: tables.into() };
     let imported = backup.imported().expect("it is right");
-    assert_eq!((imported.lists.len(), imported.names.len(), imported.left_out.len()), (1, 1, 0));
-    assert!(imported.lists[0].groups.is_empty());
+    assert_eq!((imported.lists.len(), imported.rules.len(), imported.report.into_lists().reported.len()), (1, 1, 0));
+    assert!(imported.lists[0].0.groups.is_empty());
 }
 
 #[test]

@@ -1,0 +1,65 @@
+//! Detects which product a file is from.
+
+use std::path::Path;
+
+use super::error::ImportError;
+use super::imported::Imported;
+use super::includes::{ConfigFile, Includes};
+use super::pihole::Backup;
+use super::{adguard, dnsmasq, technitium, unbound};
+use crate::features::history::DeclareOne;
+use crate::features::zones::{include, origin_by_name};
+use crate::master::{ZoneFile, render};
+use crate::text::text_of;
+
+/// Reads a file with the reader of its product.
+pub(super) fn read(path: &Path, bytes: &[u8]) -> Result<Imported, ImportError> {
+    match bytes {
+        [b'P', b'K', 3 | 5, ..] => return Ok(Backup::of_zip(bytes)?.imported()?),
+        [0x1f, 0x8b, ..] => return Ok(Backup::of_tar(bytes)?.imported()?),
+        _ => {}
+    }
+    let file =
+        ConfigFile { name: path.file_name().unwrap_or_default().to_string_lossy().into_owned(), text: text_of(bytes) };
+    let (lines, includes) = (
+        || file.text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')),
+        &mut Includes::beside(path),
+    );
+    if lines().next().is_some_and(|first| first.starts_with('{')) {
+        return technitium::read(&file.text);
+    }
+    for (name, starts) in
+        [("pihole.toml", ["[dns]", "[dns."]), ("setupVars.conf", ["PIHOLE_DNS_", "PIHOLE_INTERFACE="])]
+    {
+        if lines().any(|line| starts.iter().any(|start| line.starts_with(start))) {
+            return Ok(Backup::of_file(name, bytes)?.imported()?);
+        }
+    }
+    if lines().any(|line| line.starts_with("schema_version:") || line.starts_with("dns:")) {
+        return adguard::read(&file.text, includes);
+    }
+    if lines().any(unbound::is_typical) {
+        return Ok(unbound::read(&file, includes));
+    }
+    if let Some(imported) = exported_zone(path, bytes) {
+        return Ok(imported);
+    }
+    let names = lines().filter(|line| !line.contains(['=', ' ', '\t', ':', '/']) && line.contains('.')).count();
+    let is_called = |words: [&str; 2]| words.iter().any(|word| file.name.to_ascii_lowercase().contains(word));
+    match (is_called(["allow", "white"]), is_called(["block", "black"])) {
+        _ if names == 0 || 2 * names < lines().count() => {
+            dnsmasq::read(&file, includes).ok_or(ImportError::UnknownFormat)
+        }
+        (false, false) => Err(ImportError::NamesWithoutPurpose),
+        (is_allowed, _) => Ok(technitium::names(&file, is_allowed)),
+    }
+}
+
+/// A zone that another server has exported.
+fn exported_zone(path: &Path, bytes: &[u8]) -> Option<Imported> {
+    let zone = origin_by_name(path).ok()?;
+    let file = ZoneFile::parse(&path.to_string_lossy(), bytes, &zone, &mut include).ok()?;
+    let content = text_of(&render(file.zone(), None));
+    let declare = DeclareOne { zone, content, source: None, prune: false, may_shrink: true, expect: None };
+    Some(Imported { zones: vec![declare], ..Imported::default() })
+}

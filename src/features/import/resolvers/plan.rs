@@ -1,0 +1,271 @@
+//! Fits an import into the cluster's configuration: what exists stays, and each conflict is reported.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
+
+use ipnet::IpNet;
+
+use super::imported::{Imported, ZONE, short_name};
+use super::report::OptionId;
+use super::settings::{WantedRoute, route_key};
+use crate::encryption::without_secrets;
+use crate::features::blocking::BlockingReport;
+use crate::features::devices::DeviceReport;
+use crate::features::history::OneChange;
+use crate::features::settings::{ChangeSetting, SettingsReport};
+use crate::local::LocalRecord;
+use crate::net::network;
+use crate::settings::strings;
+use crate::text::shell_word;
+use crate::zone::Zone;
+
+const UPSTREAMS: &str = "resolver.upstreams";
+
+/// The smallest change that can be left out by itself, with the option that it comes from.
+pub(super) type Piece = (OneChange, OptionId);
+
+/// The cluster's configuration before the import.
+pub(super) struct Existing {
+    pub(super) settings: SettingsReport,
+    pub(super) blocking: BlockingReport,
+    pub(super) devices: Vec<DeviceReport>,
+    /// `None` while a member has no local names.
+    pub(super) local: Option<Vec<LocalRecord>>,
+    /// The policy zone of earlier imports.
+    pub(super) zone: Option<Zone>,
+}
+
+impl Existing {
+    /// The value of a setting in TOML, and whether the cluster has set it.
+    fn setting(&self, key: &str) -> (Option<&str>, bool) {
+        self.settings
+            .settings
+            .iter()
+            .find(|it| it.key == key)
+            .map_or((None, false), |it| (it.value.as_deref(), it.change.is_some()))
+    }
+
+    fn list(&self, key: &str) -> Vec<String> {
+        strings(self.setting(key).0).collect()
+    }
+}
+
+impl Imported {
+    /// Converts the import to changes, dependencies first.
+    pub(super) fn take_pieces(&mut self, mut existing: Existing) -> Vec<Piece> {
+        let rules = self.take_rules(&existing.local.iter().flatten().map(|record| &record.name).collect());
+        let local = existing.local.as_ref().map(|records| self.take_local_names(records)).unwrap_or_default();
+        self.settle();
+        let has_rules = self.names.values().any(|answers| !answers.is_empty());
+        self.add_to("resolver.policies", has_rules.then_some(ZONE));
+        self.fit_routes(&existing);
+        self.fit_upstreams(&existing);
+        self.fit_denials(&existing);
+        self.fit_protection(&existing);
+        let mut pieces = self.setting_pieces(&existing);
+        pieces.extend(self.device_pieces(&existing));
+        pieces.extend(self.group_pieces(&existing));
+        pieces.extend(self.list_pieces(&existing));
+        pieces.extend(rules);
+        pieces.extend(local.into_iter().map(|(request, option)| (OneChange::Local(request), option)));
+        let policy = (has_rules || existing.zone.is_some() && !self.names.is_empty())
+            .then(|| self.policy_change(existing.zone.take()));
+        pieces
+            .extend(self.zones.drain(..).map(OneChange::Declare).chain(policy).map(|zone| (zone, OptionId::default())));
+        pieces
+    }
+
+    fn fit_routes(&mut self, existing: &Existing) {
+        if let Some((_, option)) =
+            self.settings.values.get("resolver.no-rebinding").filter(|_| !self.settings.routes.is_empty())
+        {
+            self.report.at(*option).note(
+                "rebinding protection does not apply to routed domains; remove routes to servers that you do not trust",
+            );
+        }
+        if let Some((_, option)) =
+            self.settings.values.get("resolver.validate").filter(|_| !self.settings.routes.is_empty())
+        {
+            self.report
+                .at(*option)
+                .note("answers for routed domains are not validated; remove routes to servers that you do not trust");
+        }
+        let routes = existing.list("resolver.routes");
+        let known = BTreeMap::from_iter(
+            routes.iter().filter_map(|it| it.split_once('=')).map(|(part, to)| (route_key(part), to)),
+        );
+        for (key, WantedRoute { part, upstreams, option }) in std::mem::take(&mut self.settings.routes) {
+            let wanted = upstreams.join(",");
+            self.report.at(option);
+            match known.get(&key) {
+                None => self.add_to("resolver.routes", [format!("{part}={wanted}")]),
+                Some(same) if *same == wanted => {}
+                Some(other) => self.report.note(format!(
+                    "the cluster keeps its route {part}={other}; \
+                     to replace it, remove it from resolver.routes and repeat the import"
+                )),
+            }
+        }
+    }
+
+    fn fit_upstreams(&mut self, existing: &Existing) {
+        let (old, new) = (existing.list(UPSTREAMS), self.settings.lists.entry(UPSTREAMS).or_default());
+        match self.settings.default_upstream {
+            Some((upstream, option)) if old.iter().all(|it| it == upstream) => new.push((upstream.to_owned(), option)),
+            Some((upstream, option)) => self.report.at(option).note(format!(
+                "the cluster keeps its upstreams; `grapevine settings add {UPSTREAMS} {upstream}` adds the old default"
+            )),
+            None => {}
+        }
+        let plain = |list: Vec<&String>| {
+            Vec::from_iter(list.into_iter().filter(|it| !it.contains("://")).map(|it| shell_word(it))).join(" ")
+        };
+        let (old_plain, new_plain) = (plain(old.iter().collect()), plain(new.iter().map(|(it, _)| it).collect()));
+        if let Some((_, option)) =
+            new.first().filter(|_| !old.is_empty() && old_plain.is_empty() != new_plain.is_empty())
+        {
+            self.report.at(*option).note(format!(
+                "the cluster now has encrypted and unencrypted upstreams, so queries can go out in plaintext; \
+                `grapevine settings remove {UPSTREAMS} {old_plain}{new_plain}` prevents that"
+            ));
+        }
+        let fallback = self.settings.lists.get("resolver.fallback").filter(|_| !old.is_empty() && old_plain.is_empty());
+        for (_, option) in fallback.into_iter().flatten().filter(|(it, _)| !it.contains("://")) {
+            self.report.at(*option).note("queries go out in plaintext if the upstreams fail; check resolver.fallback");
+        }
+    }
+
+    /// The longest prefix decides, so a new allowed network would override a wider denied one.
+    fn fit_denials(&mut self, existing: &Existing) {
+        let old = BTreeSet::from_iter(existing.list("resolver.deny").iter().filter_map(|it| network(it)));
+        let new = self.settings.lists.get("resolver.deny").into_iter().flatten();
+        let new = BTreeSet::from_iter(new.filter_map(|(it, _)| network(it)));
+        let known = BTreeSet::from_iter(existing.list("resolver.allow"));
+        self.settings.lists.entry("resolver.allow").or_default().retain(|(text, option)| {
+            let is_in =
+                |denied: &BTreeSet<_>| successors(network(text), IpNet::supernet).any(|it| denied.contains(&it));
+            if self.settings.broad_access.contains(option) && is_in(&new) {
+                return false;
+            }
+            let is_denied = is_in(&old) && !known.contains(text);
+            if is_denied {
+                self.report.at(*option).note(format!("the cluster keeps refusing {text}; check resolver.deny"));
+            }
+            !is_denied
+        });
+    }
+
+    /// Reports where the cluster is more open than the old server, and keeps it where it is stricter.
+    fn fit_protection(&mut self, existing: &Existing) {
+        let networks =
+            |key| Vec::from_iter(self.settings.lists.get(key).into_iter().flatten().filter_map(|(it, _)| network(it)));
+        let (allowed, denied) = (networks("resolver.allow"), networks("resolver.deny"));
+        let closest =
+            |list: &[IpNet], inner: &IpNet| list.iter().filter(|it| it.contains(inner)).map(IpNet::prefix_len).max();
+        let is_extra = |it: IpNet| {
+            !it.addr().is_loopback() && closest(&allowed, &it) <= closest(&denied, &it) && !denied.contains(&it)
+        };
+        let mut extra = existing.list("resolver.allow");
+        extra.retain(|it| existing.setting("resolver.allow").1 && network(it).is_some_and(is_extra));
+        if existing.setting("resolver.allow-local").0 == Some("true")
+            && !self.settings.values.contains_key("resolver.allow-local")
+        {
+            extra.push("the local networks".to_owned());
+        }
+        if let Some(option) = self.settings.access_limit.filter(|_| !extra.is_empty()) {
+            self.report
+                .at(option)
+                .note(format!("the cluster also keeps answering {}; check resolver.allow", extra.join(", ")));
+        }
+        if existing.setting("resolver.no-rebinding").0 == Some("true")
+            && existing.list("resolver.private-networks").is_empty()
+        {
+            for (_, option) in self.settings.lists.remove("resolver.private-networks").unwrap_or_default() {
+                self.report.at(option).note(
+                    "the cluster keeps filtering all private addresses; resolver.private-networks selects others",
+                );
+            }
+        }
+        if existing.setting("dns.rrl.rate").1 {
+            self.settings.values.retain(|key, _| !key.starts_with("dns.rrl.") || *key == "dns.rrl.rate");
+        }
+    }
+
+    fn setting_pieces(&mut self, existing: &Existing) -> Vec<Piece> {
+        let mut pieces = Vec::new();
+        for (key, (value, option)) in std::mem::take(&mut self.settings.values) {
+            match existing.setting(key) {
+                // Other nodes need the value even if this one has it in its file, unless it is the default.
+                (Some(old), is_shared)
+                    if old.trim_matches('"') == value && (is_shared || matches!(&*value, "off" | "nxdomain")) => {}
+                (Some(old), true) => self.report.at(option).note(format!(
+                    "the cluster keeps {key} = {old}; `grapevine settings set {key} {}` changes it",
+                    shell_word(&value)
+                )),
+                _ => pieces.push((ChangeSetting { value: Some(vec![value]), ..ChangeSetting::of(key) }, option)),
+            }
+        }
+        for (key, elements) in std::mem::take(&mut self.settings.lists) {
+            let mut seen = BTreeSet::new();
+            // Denied clients are meant to lose access.
+            let change = ChangeSetting { accept_loss: key == "resolver.deny", ..ChangeSetting::of(key) };
+            let distinct = elements.into_iter().filter(|(element, _)| seen.insert(element.clone()));
+            pieces.extend(
+                distinct.map(|(element, option)| (ChangeSetting { add: vec![element], ..change.clone() }, option)),
+            );
+        }
+        pieces.into_iter().map(|(change, option)| (OneChange::Setting(change), option)).collect()
+    }
+
+    /// A device keeps its name, and two devices never get the same one: that would join them.
+    fn device_pieces(&mut self, existing: &Existing) -> Vec<Piece> {
+        let named = existing.devices.iter().filter(|device| device.is_named);
+        let mut names = BTreeSet::from_iter(named.clone().filter_map(|device| device.name.clone()));
+        let mut hardware = BTreeSet::from_iter(named.flat_map(|device| device.hardware.clone()));
+        let mut pieces = Vec::new();
+        for (mut device, option) in self.devices.drain(..).filter(|(it, _)| hardware.insert(it.device.clone())) {
+            device.name = short_name(&device.name, "device", |name| names.contains(name));
+            names.insert(device.name.clone());
+            pieces.push((OneChange::Device(device), option));
+        }
+        pieces
+    }
+
+    fn group_pieces(&mut self, existing: &Existing) -> Vec<Piece> {
+        let mut pieces = Vec::new();
+        for (mut group, option) in std::mem::take(&mut self.groups) {
+            if let Some(known) =
+                existing.blocking.groups.iter().find(|it| it.name == group.name && Some(it.exempt) != group.exempt)
+            {
+                let state = if known.exempt { "exempt from" } else { "subject to" };
+                self.report.at(option).note(format!(
+                    "the existing group {} stays {state} the rules for all clients; see `grapevine group set --help`",
+                    group.name
+                ));
+                group.exempt = None;
+            }
+            for client in std::mem::take(&mut group.add) {
+                group.add = vec![client];
+                pieces.push((OneChange::Group(group.clone()), option));
+            }
+        }
+        pieces
+    }
+
+    fn list_pieces(&mut self, existing: &Existing) -> Vec<Piece> {
+        let (known, mut pieces) = (&existing.blocking.lists, Vec::new());
+        let mut names = BTreeSet::from_iter(known.iter().map(|list| list.name.clone()));
+        for (mut list, option) in self.lists.drain(..) {
+            let source = without_secrets(&list.source);
+            let covers = |groups: &[String]| {
+                groups.is_empty() == list.groups.is_empty() && list.groups.iter().all(|it| groups.contains(it))
+            };
+            if !known.iter().any(|it| it.source == source && it.allow == list.allow && covers(&it.groups)) {
+                list.name = short_name(&list.name, "list", |name| names.contains(name));
+                names.insert(list.name.clone());
+                pieces.push((OneChange::List(list), option));
+            }
+        }
+        pieces
+    }
+}

@@ -1,0 +1,38 @@
+//! Checks of a valid value against the state of the cluster.
+
+use crate::blocking::{Blocking, GroupMember};
+use crate::resolver::UpstreamAddress;
+use crate::settings::strings;
+
+/// Whether an element needs the capability [`crate::inquiry::RESOLVER_RULES`]. An earlier release would drop the whole
+/// list because of it, or answer a client that it denies.
+pub(super) fn needs_resolver_rules(key: &str, element: &str) -> bool {
+    let is_new = |text: &str| text == "default" || text.parse().is_ok_and(|it: UpstreamAddress| it.host.is_some());
+    match key {
+        "resolver.upstreams" => is_new(element),
+        "resolver.routes" => element.split_once('=').is_some_and(|(_, upstreams)| upstreams.split(',').any(is_new)),
+        _ => key == "resolver.deny",
+    }
+}
+
+/// The warning for the elements of a value in TOML that match nothing.
+pub(super) fn without_effect(key: &str, value: Option<&str>, blocking: &Blocking) -> Option<String> {
+    let (is_void, why): (&dyn Fn(&str) -> bool, _) = match key {
+        "queries.ignore-clients" => (
+            &|text| {
+                GroupMember::read(text)
+                    .is_some_and(|it| matches!(it, GroupMember::Device(name) if blocking.device(&name).is_none()))
+            },
+            "no device has that name; `grapevine device set` names one",
+        ),
+        "resolver.private-domains" | "resolver.policies" | "resolver.routes" => (
+            &|text| {
+                text.split('=').next().is_some_and(|name| name.contains(['*', ',', '|', '^']) || name.contains("\\032"))
+            },
+            "it is read as one literal name; write each domain as a value of its own, without wildcards",
+        ),
+        _ => return None,
+    };
+    let void = strings(value).find(|text| is_void(text))?;
+    Some(format!("{} in {key} has no effect: {why}", void.split('=').next().unwrap_or_default()))
+}

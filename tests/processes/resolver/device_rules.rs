@@ -1,0 +1,117 @@
+//! Rules for single devices, the lifetime of their addresses, and TTLs that end with a schedule.
+
+use std::time::UNIX_EPOCH;
+
+use crate::support::client::dig;
+use crate::support::cluster::Cluster;
+use crate::support::harness::*;
+use crate::support::upstream::{Outcome, Upstream, assert_outcomes};
+use crate::zones::views::clients::command;
+
+const REAL: &str = "192.0.2.1";
+
+#[test]
+fn a_device_rule_comes_before_the_group_and_follows_the_device() {
+    let (cluster, upstream) = (Cluster::start(2), Upstream::with_address(REAL));
+    let (node, other) = (&cluster.nodes[0], cluster.nodes[1].dns);
+    command(
+        node,
+        &format!(
+            "settings set resolver.upstreams {}\ngroup add kids 127.0.0.8 127.0.0.9\nblock --group kids games.example",
+            upstream.address
+        ),
+    );
+    command(node, "allow --device 127.0.0.8 games.example\nblock --device 127.0.0.8 shop.games.example ads*.example");
+    for change in ["device set 127.0.0.8 tablet", "device set tablet junior", "device remove junior", "undo --yes"] {
+        command(node, change);
+        until("the change on both nodes", || Outcome::of(other, "www.games.example A 127.0.0.8").to_string() == REAL);
+        assert_outcomes(
+            other,
+            &[
+                ("www.games.example A 127.0.0.8", REAL),
+                ("www.games.example A 127.0.0.9", "NXDOMAIN"),
+                ("shop.games.example A 127.0.0.8", "NXDOMAIN"),
+                ("ads1.example A 127.0.0.8", "NXDOMAIN"),
+                ("ads1.example A 127.0.0.9", REAL),
+            ],
+        );
+    }
+    assert!(command(node, "explain shop.games.example --client junior").replace('\n', " ").contains("--device junior"));
+    command(node, "unblock --device junior shop.games.example");
+    assert_outcomes(other, &[("shop.games.example A 127.0.0.8", REAL)]);
+    assert_eq!(command(node, "block --device junior").lines().count(), 3);
+}
+
+#[test]
+fn no_ttl_outlasts_the_schedule_or_the_pause_that_allowed_it() {
+    let upstream = Upstream::start(|name, _| {
+        if name == "alias.example" { "CNAME later.example." } else { "A 192.0.2.1" }.to_owned()
+    });
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let minute = UNIX_EPOCH.elapsed().expect("a time").as_secs() / 60;
+    let [past, soon, late] =
+        [minute - 5, minute + 10, minute + 20].map(|it| format!("{:02}:{:02}", it / 60 % 24, it % 60));
+    command(
+        &node,
+        &format!(
+            "settings set resolver.upstreams {}\nsettings set resolver.min-ttl 7200\n\
+             block all.example own.example paused.example\n\
+        allow all.example --from {past} --to {soon}\n\
+        allow own.example --device 127.0.0.1 --from {past} --to {soon}\nblock later.example --from {soon} --to {late}",
+            upstream.address
+        ),
+    );
+    for name in ["all.example", "own.example", "later.example", "alias.example"] {
+        assert!(matches!(Outcome::of(node.dns, name).ttl, Some(400..=600)), "{name}");
+    }
+    command(&node, "pause 5m");
+    assert!(matches!(
+        ["paused.example", "free.example"].map(|name| Outcome::of(node.dns, name).ttl),
+        [Some(200..=300), Some(7100..=7200)]
+    ));
+}
+
+#[test]
+fn devices_stay_apart_when_leases_end_and_names_repeat() {
+    let (scene, upstream) = (Scene::new(), Upstream::with_address(REAL));
+    let (config, leases) = (scene.path("node.toml"), scene.path("leases"));
+    std::fs::write(&config, format!("[devices]\nleases = [{leases:?}]\n")).expect("ours");
+    let mut node = scene.node("one").flag("--config", text(&config));
+    node.start();
+    let mut other = scene.node("two").joining(&node);
+    other.start();
+    until("the cluster", || node.sees_alive(2) && other.sees_alive(2));
+    command(
+        &node,
+        &format!(
+            "settings set resolver.upstreams {}\nsettings set devices.forwarders 127.0.0.1\n\
+             group add kids 192.0.2.31\nblock --group kids games.example",
+            upstream.address
+        ),
+    );
+    let is_blocked = |option: &str| dig(other.dns, &["+rec", option, "games.example"]).contains("(Blocked)");
+    for last in 31..37 {
+        std::fs::write(
+            &leases,
+            format!("0 00:00:5e:00:53:01 192.0.2.{last} phone *\n0 00:00:5e:00:53:02 192.0.2.99 phone *\n"),
+        )
+        .expect("ours");
+        wait_for("only the new address", || {
+            let list = command(&other, "device list");
+            if list.contains(&format!("192.0.2.{last}")) && !list.contains(&format!("192.0.2.{}", last - 1)) {
+                Ok(())
+            } else {
+                Err(list)
+            }
+        });
+        until("the group at the new address", || is_blocked(&format!("+subnet=192.0.2.{last}/32")));
+    }
+    assert!(!is_blocked("+subnet=192.0.2.33/32"), "a released address identifies nobody");
+    assert_eq!(
+        ["+ednsopt=65001:00005e005301", "+noednsopt", "+ednsopt=65001:00005e005302"].map(is_blocked),
+        [true, false, false]
+    );
+    command(&other, "block --device phone-005302 games.example");
+    assert!(is_blocked("+subnet=192.0.2.99/32"));
+}

@@ -1,0 +1,11 @@
+//! Generated configurations of dnsmasq and Unbound: the real program beside a node that has imported the file.
+//!
+//! `scripts/import-oracle` runs more of them than the test suite does.
+
+mod comparison;
+mod config;
+mod dnsmasq;
+mod excuses;
+mod unbound;
+
+pub(super) use unbound::start as start_unbound;
