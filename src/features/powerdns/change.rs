@@ -129,6 +129,9 @@ fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result
         } else {
             comments.remove(&owner, rtype);
         }
+        if let (ChangeType::Replace | ChangeType::Extend, Some(records)) = (change, &rrset.records) {
+            comments.spell(&owner, rtype, records, is_whole);
+        }
         let Some(new) = rrset.comments.as_ref().filter(|_| change == ChangeType::Replace) else { continue };
         comments.set(&owner, rtype, new, has_records)?;
     }
@@ -182,7 +185,8 @@ pub(super) fn owner_of(rrset: &PowerRrset) -> Result<Name, ApiError> {
 
 pub(super) fn type_of(rrset: &PowerRrset) -> Result<RecordType, ApiError> {
     let PowerRrset { name, rtype, .. } = rrset;
-    rtype.parse().map_err(|_| refusal(format!("RRset {name} IN {rtype}: unknown type given")))
+    let remedy = if rtype == "LUA" { "; `grapevine check` adds health checks without scripts" } else { "" };
+    rtype.parse().map_err(|_| refusal(format!("RRset {name} IN {rtype}: unknown type given{remedy}")))
 }
 
 /// The records of an RRset as lines of a zone file with fully qualified names.

@@ -2,19 +2,24 @@
 //!
 //! A comment stays when its RRset is edited by other means than this API. Once the RRset is gone, the comment is not shown,
 //! and is removed with the next change of comments in its zone.
+//!
+//! The same notes keep the spelling of TXT data, as JSON strings. Terraform and octoDNS compare it with what they sent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use super::forms::{PowerComment, refusal};
+use super::content::{content_text, read_content};
+use super::forms::{PowerComment, PowerRecord, refusal};
 use crate::admin::ApiError;
 use crate::replica::{ZoneNote, rrset_notes};
-use crate::zone::{Name, RecordType, ZoneSet};
+use crate::zone::{Name, Rdata, RecordType, ZoneSet};
 
 /// The maximum number of comments per zone. All nodes have them in memory.
 const MAX_COMMENTS: usize = 10_000;
 /// The maximum size of a comment, in bytes.
 const MAX_CONTENT: usize = 1000;
+/// The maximum size of a kept spelling, in bytes. An RSA key of 4096 bits for DKIM needs 800.
+const MAX_SPELLING: usize = 2000;
 /// The maximum size of an account name, in bytes.
 pub(super) const MAX_ACCOUNT: usize = 255;
 
@@ -36,8 +41,34 @@ impl Comments {
 
     /// The comments of an RRset.
     pub(super) fn of(&self, owner: &Name, rtype: RecordType) -> Vec<PowerComment> {
-        let texts = self.0.get(&(owner.clone(), rtype)).into_iter().flatten();
-        texts.filter_map(|text| serde_json::from_str(text).ok()).collect()
+        self.texts(owner, rtype).filter_map(|text| serde_json::from_str(text).ok()).collect()
+    }
+
+    fn texts(&self, owner: &Name, rtype: RecordType) -> impl Iterator<Item = &String> {
+        self.0.get(&(owner.clone(), rtype)).into_iter().flatten()
+    }
+
+    /// The rdata of an RRset as clients have sent it, if that is not the usual spelling.
+    pub(super) fn spellings(&self, owner: &Name, rtype: RecordType) -> BTreeMap<Rdata, String> {
+        self.texts(owner, rtype).filter_map(|text| spelling(rtype, text)).collect()
+    }
+
+    /// Keeps the spelling of records that are added to an RRset, or that replace it.
+    pub(super) fn spell(&mut self, owner: &Name, rtype: RecordType, records: &[PowerRecord], replaces: bool) {
+        use RecordType as T;
+        if !matches!(rtype, T::TXT | T::SPF | T::CAA | T::NAPTR | T::HINFO | T::URI) {
+            return;
+        }
+        let sent = BTreeMap::from_iter(
+            records.iter().filter_map(|it| Some((read_content(rtype, &it.content).ok()?, &it.content))),
+        );
+        let mut texts = self.0.remove(&(owner.clone(), rtype)).unwrap_or_default();
+        texts.retain(|text| spelling(rtype, text).is_none_or(|(rdata, _)| !replaces && !sent.contains_key(&rdata)));
+        let unusual = sent.iter().filter(|(rdata, it)| {
+            it.contains('"') && it.len() <= MAX_SPELLING && ***it != content_text(rtype, rdata.as_wire())
+        });
+        texts.extend(unusual.map(|(_, content)| serde_json::Value::from(content.as_str()).to_string()));
+        self.0.extend((!texts.is_empty()).then(|| ((owner.clone(), rtype), texts)));
     }
 
     /// Replaces the comments of an RRset, which must have records.
@@ -53,7 +84,7 @@ impl Comments {
             return refuse("the RRset has no records".to_owned());
         }
         let old = self.of(owner, rtype);
-        let mut texts = BTreeSet::new();
+        let mut texts = BTreeSet::from_iter(self.texts(owner, rtype).filter(|text| is_spelling(text)).cloned());
         for comment in new {
             if comment.content.len() > MAX_CONTENT {
                 return refuse(format!("it has more than {MAX_CONTENT} bytes"));
@@ -73,9 +104,11 @@ impl Comments {
         Ok(())
     }
 
-    /// Refuses too many comments.
-    pub(super) fn limited(self) -> Result<Comments, ApiError> {
-        match self.0.values().map(BTreeSet::len).sum::<usize>() {
+    /// Refuses too many comments. Spellings beyond the same limit are dropped.
+    pub(super) fn limited(mut self) -> Result<Comments, ApiError> {
+        let mut room = 0..MAX_COMMENTS;
+        self.0.values_mut().for_each(|texts| texts.retain(|text| !is_spelling(text) || room.next().is_some()));
+        match self.0.values().flatten().filter(|text| !is_spelling(text)).count() {
             0..=MAX_COMMENTS => Ok(self),
             count => Err(refusal(format!("the zone would have {count} comments; {MAX_COMMENTS} is the limit"))),
         }
@@ -96,6 +129,15 @@ impl Comments {
         };
         self.0.iter().flat_map(note).collect()
     }
+}
+
+fn is_spelling(note: &str) -> bool {
+    note.starts_with('"')
+}
+
+fn spelling(rtype: RecordType, note: &str) -> Option<(Rdata, String)> {
+    let content: String = serde_json::from_str(note).ok()?;
+    Some((read_content(rtype, &content).ok()?, content))
 }
 
 fn now() -> u32 {

@@ -66,7 +66,11 @@ fn each_word(text: &str, change: impl Fn(usize, &str) -> String) -> String {
 
 /// Parses rdata in which all names are fully qualified.
 pub(super) fn read_content(rtype: RecordType, content: &str) -> Result<Rdata, ContentError> {
-    let text = with_short_strings(rtype, content)?;
+    let mut text = with_short_strings(rtype, content)?;
+    // A zone file would split unquoted text at each space, and clients would join the parts without it.
+    if rtype == RecordType::TXT && content.contains(' ') && !content.contains('"') && !content.starts_with("\\#") {
+        text = with_short_strings(rtype, &format!("\"{content}\""))?;
+    }
     let read = |origin: Name| parse_rdata(rtype, &text, &origin).map_err(ContentError::Syntax);
     let rdata = read(Name::root())?;
     // A relative name depends on the origin.
@@ -124,6 +128,7 @@ mod tests {
             (RecordType::CNAME, "mail.example.net", Err(())),
             (RecordType::TXT, "\"v=spf1 ; -all\"", Ok("\"v=spf1 ; -all\"")),
             (RecordType::TXT, "v=spf1 ; -all", Err(())),
+            (RecordType::TXT, "v=spf1 -all", Ok("\"v=spf1 -all\"")),
             (RecordType::TXT, &format!("\"{long}\""), Ok(split.as_str())),
             (RecordType::TXT, "\"x\\", Err(())),
         ] {

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -13,13 +14,14 @@ use super::apex::is_shown;
 use super::comments::Comments;
 use super::content::content_text;
 use super::forms::{PowerRecord, PowerRrset, refusal};
+use super::rules::TRANSFER_KEYS;
 use super::settings::{KeptSettings, primaries};
 use super::state::{Ctx, PowerDnsFeature};
-use crate::admin::{ApiError, unescaped};
+use crate::admin::{ApiError, Caller, unescaped};
 use crate::cluster_state::ClusterSnapshot;
 use crate::replica::without_alias_addresses;
 use crate::secondary::{MirroredZone, all_mirrored_zones};
-use crate::zone::{Name, Zone, ZoneSet};
+use crate::zone::{Name, Rdata, Zone, ZoneSet};
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct ListQuery {
@@ -33,12 +35,20 @@ pub(crate) struct ZoneQuery {
     rrset_type: Option<String>,
 }
 
-pub(crate) async fn list(State(shared): Ctx, Query(query): Query<ListQuery>) -> Result<Json<Vec<Value>>, ApiError> {
+pub(crate) async fn list(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(query): Query<ListQuery>,
+) -> Result<Json<Vec<Value>>, ApiError> {
     let zones = shared.cluster.zones.load();
     let invalid = |name| refusal(format!("DNS Name '{name}' is not valid"));
     let wanted = query.zone.map(|name| name.parse::<Name>().map_err(|_| invalid(name))).transpose()?;
     let is_wanted = |zone: &Zone| {
-        !zone.is_hidden() && !zone.is_overlay() && wanted.as_ref().is_none_or(|wanted| wanted == zone.origin())
+        // external-dns reads every listed zone, and stops at the first error.
+        caller.may_read(&zones, zone.origin())
+            && !zone.is_hidden()
+            && !zone.is_overlay()
+            && wanted.as_ref().is_none_or(|wanted| wanted == zone.origin())
     };
     let mirrors = mirrors(&zones);
     let described = zones.iter().filter(|zone| is_wanted(zone)).map(|zone| {
@@ -51,17 +61,22 @@ pub(crate) async fn list(State(shared): Ctx, Query(query): Query<ListQuery>) -> 
 
 pub(crate) async fn zone(
     State(shared): Ctx,
+    caller: Caller,
     Path(id): Path<String>,
     Query(query): Query<ZoneQuery>,
 ) -> Result<Json<Value>, ApiError> {
     let zone = shared.power_zone(&id)?;
-    let mut described = with_rrsets(&zone, &shared.cluster.zones.load(), &query);
+    let mut described = with_rrsets(&zone, &shared.cluster.zones.load(), &caller, &query);
     described["dnssec"] = json!(shared.is_signed(zone.origin()));
     Ok(Json(described))
 }
 
 /// The records as text.
-pub(crate) async fn export(State(shared): Ctx, Path(id): Path<String>) -> Result<String, ApiError> {
+pub(crate) async fn export(
+    State(shared): Ctx,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
     let zone = shared.power_zone(&id)?;
     let mut text = String::new();
     for node in zone.sorted() {
@@ -72,7 +87,9 @@ pub(crate) async fn export(State(shared): Ctx, Path(id): Path<String>) -> Result
             }
         }
     }
-    Ok(text)
+    let wants_json =
+        headers.get("accept").and_then(|it| it.to_str().ok()).is_some_and(|it| it.contains("application/json"));
+    Ok(if wants_json { Json(json!({ "zone": text })).into_response() } else { text.into_response() })
 }
 
 /// The secondary zones.
@@ -105,11 +122,13 @@ pub(super) fn id_of(name: &str) -> String {
 }
 
 /// The description of a zone with its records, unless the client does not want them.
-pub(super) fn with_rrsets(zone: &Zone, zones: &ClusterSnapshot, wanted: &ZoneQuery) -> Value {
+pub(super) fn with_rrsets(zone: &Zone, zones: &ClusterSnapshot, caller: &Caller, wanted: &ZoneQuery) -> Value {
     let mut described = describe(zone, zones, &mirrors(zones));
     let kept = KeptSettings::read(zones, zone.origin());
     described["soa_edit"] = json!(kept.soa_edit.unwrap_or_default());
     described["soa_edit_api"] = json!(kept.soa_edit_api.unwrap_or_else(|| "DEFAULT".to_owned()));
+    described["master_tsig_key_ids"] = json!(TRANSFER_KEYS.clients(zones, zone.origin(), caller));
+    described["slave_tsig_key_ids"] = json!([]);
     described["nsec3param"] = json!("");
     described["nsec3narrow"] = json!(false);
     described["api_rectify"] = json!(kept.api_rectify.unwrap_or_default());
@@ -131,7 +150,9 @@ fn rrsets(zone: &Zone, comments: &Comments, wanted: &ZoneQuery) -> Vec<PowerRrse
         }
         for rrset in node.rrsets().filter(|rrset| is_type(&rrset.rtype.to_string())) {
             let shown = rrset.rdatas().filter(|rdata| is_shown(zone, node.owner(), rrset.rtype, rdata));
-            let contents = shown.map(|rdata| content_text(rrset.rtype, rdata));
+            let mut spellings = comments.spellings(&owner, rrset.rtype);
+            let contents = shown
+                .map(|rdata| spellings.remove(&Rdata::new(rdata)).unwrap_or_else(|| content_text(rrset.rtype, rdata)));
             let records: Vec<PowerRecord> = contents.map(|content| PowerRecord { content, disabled: false }).collect();
             if !records.is_empty() {
                 found.push(PowerRrset {
@@ -165,7 +186,7 @@ impl PowerDnsFeature {
 }
 
 /// The name in an id. It has an equals sign instead of the percent sign.
-fn name_of(id: &str) -> String {
+pub(super) fn name_of(id: &str) -> String {
     unescaped(&id.replace('=', "%")).unwrap_or_default()
 }
 

@@ -1,7 +1,8 @@
 //! Registers the PowerDNS API.
 
 use super::state::PowerDnsFeature;
-use crate::admin::Needs::{Editor, Reader, RecordEditor};
+use super::{metadata, tsig_keys};
+use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, delete, get, patch, post, put};
 use crate::features::Feature;
 
@@ -23,7 +24,16 @@ impl Feature for PowerDnsFeature {
             put("/api/v1/servers/localhost/zones/{id}/notify", RecordEditor, super::notify),
             put("/api/v1/servers/localhost/zones/{id}/rectify", RecordEditor, super::rectify),
             get("/api/v1/servers/localhost/zones/{id}/export", Reader, super::export),
-            get("/api/v1/servers/localhost/zones/{id}/metadata", Reader, super::nothing),
+            get("/api/v1/servers/localhost/zones/{id}/metadata", Reader, metadata::list),
+            post("/api/v1/servers/localhost/zones/{id}/metadata", Editor, metadata::append),
+            get("/api/v1/servers/localhost/zones/{id}/metadata/{kind}", Reader, metadata::show),
+            put("/api/v1/servers/localhost/zones/{id}/metadata/{kind}", Editor, metadata::replace),
+            delete("/api/v1/servers/localhost/zones/{id}/metadata/{kind}", Editor, metadata::remove),
+            get("/api/v1/servers/localhost/tsigkeys", Admin, tsig_keys::list),
+            post("/api/v1/servers/localhost/tsigkeys", Admin, tsig_keys::add),
+            get("/api/v1/servers/localhost/tsigkeys/{id}", Admin, tsig_keys::show),
+            put("/api/v1/servers/localhost/tsigkeys/{id}", Admin, tsig_keys::change),
+            delete("/api/v1/servers/localhost/tsigkeys/{id}", Admin, tsig_keys::remove),
             get("/api/v1/servers/localhost/zones/{id}/cryptokeys", Reader, super::keys),
         ]
     }

@@ -27,13 +27,15 @@ pub(crate) async fn search(State(shared): Ctx, caller: Caller, Query(query): Que
     let wants = |kind: &str| query.object_type.as_ref().is_none_or(|wanted| wanted == "all" || wanted == kind);
     let mut found = Vec::new();
     let zones = shared.cluster.zones.load();
-    for zone in zones.iter().filter(|zone| !zone.is_hidden() && !zone.is_overlay()) {
+    for zone in
+        zones.iter().filter(|zone| !zone.is_hidden() && !zone.is_overlay() && caller.may_read(&zones, zone.origin()))
+    {
         let zone_name = zone.origin().to_string();
         let zone_id = id_of(&zone_name);
         if wants("zone") && matches(&wanted, &zone_name) {
             found.push(json!({ "object_type": "zone", "name": zone_name, "zone_id": zone_id }));
         }
-        if !wants("record") || !caller.may_read(&zones, zone.origin()) {
+        if !wants("record") {
             continue;
         }
         for node in zone.iter() {

@@ -1,6 +1,8 @@
 //! PowerDNS's zone settings. Most have no effect here. They are returned as they were set, because Terraform would
 //! otherwise set them again, or replace the zone.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::comments::MAX_ACCOUNT;
@@ -12,6 +14,8 @@ use crate::zone::{Name, ZoneSet};
 
 /// The maximum size of the other settings, in bytes.
 const MAX_WORD: usize = 63;
+/// The maximum size of the metadata of a zone, in bytes.
+const MAX_METADATA: usize = 8000;
 /// The error for a request that would create a secondary zone.
 const NO_MIRROR: &str = "a zone follows other servers after `grapevine zone mirror`, not with this request";
 
@@ -29,6 +33,9 @@ pub(super) struct KeptSettings {
     pub(super) soa_edit: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) api_rectify: Option<bool>,
+    /// Custom metadata, and the values that this API has turned into access rules, as they were spelled.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) metadata: BTreeMap<String, Vec<String>>,
 }
 
 /// The settings in a request.
@@ -48,12 +55,25 @@ pub(super) struct PowerSettings {
     nsec3param: String,
     #[serde(deserialize_with = "or_default")]
     catalog: String,
+    pub(super) master_tsig_key_ids: Option<Vec<String>>,
+    #[serde(deserialize_with = "or_default")]
+    slave_tsig_key_ids: Vec<String>,
 }
 
 impl KeptSettings {
     pub(super) fn read(zones: &ZoneSet, origin: &Name) -> KeptSettings {
         let notes = zone_notes(zones, origin).into_iter();
         notes.filter_map(|note| serde_json::from_str(&note.text).ok()).next_back().unwrap_or_default()
+    }
+
+    /// Replaces the values of a kind of metadata.
+    pub(super) fn set_metadata(&mut self, kind: &str, values: &[String]) -> Result<(), ApiError> {
+        self.metadata.insert(kind.to_owned(), values.to_vec());
+        self.metadata.retain(|_, values| !values.is_empty());
+        if self.note().text.len() > MAX_METADATA {
+            return Err(refusal(format!("the metadata of the zone would have more than {MAX_METADATA} bytes")));
+        }
+        Ok(())
     }
 
     pub(super) fn note(&self) -> ZoneNote {
@@ -70,7 +90,7 @@ impl PowerSettings {
     ) -> Result<KeptSettings, ApiError> {
         let kind = self.kind.as_deref().map(|kind| kind_of(kind, mirror.is_some())).transpose()?;
         let follows = |master: &String| mirror.is_some_and(|mirror| primaries(mirror).contains(master));
-        if !self.masters.iter().all(follows) {
+        if !self.masters.iter().all(follows) || !self.slave_tsig_key_ids.is_empty() {
             return Err(refusal(NO_MIRROR.to_owned()));
         }
         if self.dnssec || !self.nsec3param.is_empty() {
@@ -94,6 +114,7 @@ impl PowerSettings {
             soa_edit_api: self.soa_edit_api.clone().or(old.soa_edit_api),
             soa_edit: self.soa_edit.clone().or(old.soa_edit),
             api_rectify: self.api_rectify.or(old.api_rectify),
+            metadata: old.metadata,
         })
     }
 }
@@ -133,6 +154,7 @@ pub(super) fn example() -> String {
         soa_edit_api: word(""),
         soa_edit: word("INCEPTION-INCREMENT"),
         api_rectify: Some(false),
+        metadata: BTreeMap::new(),
     };
     settings.note().text
 }

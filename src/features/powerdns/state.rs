@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 
 use crate::cluster::{Cluster, Component, Parts, Permissions};
+use crate::features::access::AccessFeature;
 use crate::features::blocking::EditGuard;
 use crate::features::dnssec::DnssecFeature;
 use crate::features::zones::ZonesFeature;
@@ -17,6 +18,9 @@ pub(crate) struct PowerDnsFeature {
     pub(super) permissions: Arc<Permissions>,
     pub(super) zones: Arc<ZonesFeature>,
     pub(super) dnssec: Arc<DnssecFeature>,
+    pub(super) access: Arc<AccessFeature>,
+    /// Held while the settings or metadata of a zone are read and written back.
+    pub(super) metadata_lock: tokio::sync::Mutex<()>,
 }
 
 pub(super) type Ctx = State<Arc<PowerDnsFeature>>;
@@ -30,6 +34,8 @@ impl Component for PowerDnsFeature {
             permissions: parts.component(),
             zones: parts.component(),
             dnssec: parts.component(),
+            access: parts.component(),
+            metadata_lock: Default::default(),
         }
     }
 }

@@ -16,9 +16,10 @@ use super::comments::Comments;
 use super::deadline::{Deadline, source};
 use super::describe::{ZoneQuery, id_of, is_id_of, mirrors, with_rrsets};
 use super::forms::{PowerRrset, or_default, refusal};
+use super::rules::TRANSFER_KEYS;
 use super::settings::{KeptSettings, PowerSettings};
 use super::state::Ctx;
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, Needs};
 use crate::features::access::read;
 use crate::features::zones::handlers;
 use crate::master::ZoneFile;
@@ -60,12 +61,15 @@ pub(crate) async fn create(
     let request: NewPowerZone = read(&body)?;
     let not_canonical = || refusal(format!("DNS Name '{}' is not canonical", request.name));
     let origin = whole_name(&request.name).ok_or_else(not_canonical)?;
-    let kept = request.settings.applied_to(KeptSettings::default(), None)?;
+    let mut kept = request.settings.applied_to(KeptSettings::default(), None)?;
+    let keys = request.settings.master_tsig_key_ids.as_ref().filter(|keys| !keys.is_empty());
+    let rules = keys.map(|keys| shared.plan_rules(TRANSFER_KEYS, &origin, keys, &mut kept, &caller)).transpose()?;
     let zones = shared.cluster.zones.load().zones().clone();
     if zones.get(&origin).is_some() {
         return Err(ApiError::new(StatusCode::CONFLICT, format!("Domain '{origin}' already exists")));
     }
-    let content = parse(&origin, &text_of(&origin, &request)?)?;
+    let content =
+        parse(&origin, &text_of(&origin, &request)?, request.zone.as_ref().is_some_and(|text| !text.is_empty()))?;
     let mut notes = comments_of(&request.rrsets, Comments::default())?.notes();
     notes.extend((kept != KeptSettings::default()).then(|| kept.note()));
     // A node of an earlier release leaves the notes about a zone that it deletes.
@@ -78,14 +82,25 @@ pub(crate) async fn create(
     let edit = Edit { zone: origin.clone(), changes: Vec::new(), serial: None, source: source(&caller) };
     let spread = shared.change_records(edit, (old, notes), &caller, deadline).await;
     let headers = spread.map_err(|error| error.after("the zone is created"))?;
+    shared
+        .change_rules(rules.unwrap_or_default(), &caller)
+        .await
+        .map_err(|error| error.after("the zone is created"))?;
     let zone = shared.power_zone(&id_of(&origin.to_string()))?;
-    let described = with_rrsets(&zone, &shared.cluster.zones.load(), &ZoneQuery::default());
+    let described = with_rrsets(&zone, &shared.cluster.zones.load(), &caller, &ZoneQuery::default());
     Ok((StatusCode::CREATED, headers, Json(described)))
 }
 
-fn parse(origin: &Name, text: &str) -> Result<Zone, ApiError> {
+/// Errors have line numbers if the text is the client's, and otherwise only the record.
+fn parse(origin: &Name, text: &str, is_sent: bool) -> Result<Zone, ApiError> {
     let file = ZoneFile::parse("zone", text.as_bytes(), origin, &mut |_| Err(String::new())).map_err(|found| {
-        let reasons: Vec<String> = found.iter().map(|diagnostic| diagnostic.message.clone()).collect();
+        let reasons: Vec<String> = found
+            .iter()
+            .map(|it| {
+                let line = if is_sent { format!("line {} of the zone data: ", it.line) } else { String::new() };
+                format!("{line}{} in '{}'", it.message, it.source_line)
+            })
+            .collect();
         refusal(reasons.join("; "))
     })?;
     Ok(file.zone().clone())
@@ -144,6 +159,7 @@ fn comments_of(rrsets: &[PowerRrset], mut comments: Comments) -> Result<Comments
         let has_records = rrset.records.as_ref().is_some_and(|records| !records.is_empty());
         let new = rrset.comments.as_deref().unwrap_or_default();
         comments.set(&owner_of(rrset)?, type_of(rrset)?, new, has_records)?;
+        comments.spell(&owner_of(rrset)?, type_of(rrset)?, rrset.records.as_deref().unwrap_or_default(), true);
     }
     comments.limited()
 }
@@ -155,6 +171,7 @@ pub(crate) async fn configure(
     Path(id): Path<String>,
     body: Bytes,
 ) -> Result<(StatusCode, HeaderMap), ApiError> {
+    let _guard = shared.metadata_lock.lock().await;
     let deadline = Deadline::start();
     let zone = shared.power_zone(&id)?;
     let (origin, mut request): (&Name, ChangedPowerZone) = (zone.origin(), read(&body)?);
@@ -162,7 +179,13 @@ pub(crate) async fn configure(
     request.settings.dnssec &= !shared.is_signed(origin);
     let zones = Arc::clone(&shared.cluster.zones.load());
     let old = KeptSettings::read(&zones, origin);
-    let kept = request.settings.applied_to(old.clone(), mirrors(&zones).get(origin))?;
+    let mut kept = request.settings.applied_to(old.clone(), mirrors(&zones).get(origin))?;
+    let keys = request
+        .settings
+        .master_tsig_key_ids
+        .as_ref()
+        .filter(|keys| **keys != TRANSFER_KEYS.clients(&zones, origin, &caller));
+    let rules = keys.map(|keys| shared.plan_rules(TRANSFER_KEYS, origin, keys, &mut kept, &caller)).transpose()?;
     let mut notes =
         if kept == old { (Vec::new(), Vec::new()) } else { (zone_notes(&zones, origin), vec![kept.note()]) };
     let mut edit = Edit { zone: origin.clone(), changes: Vec::new(), serial: None, source: source(&caller) };
@@ -170,7 +193,7 @@ pub(crate) async fn configure(
         if !has(origin, rrsets, RecordType::SOA) {
             return Err(refusal("Must give SOA record for zone when replacing all RR sets".to_owned()));
         }
-        let new = parse(origin, &records_text(origin, rrsets, true)?)?;
+        let new = parse(origin, &records_text(origin, rrsets, true)?, false)?;
         edit.changes = zone.diff(&new);
         edit.serial = Some(new.soa().serial);
         let before = Comments::read(&zones, origin);
@@ -180,6 +203,7 @@ pub(crate) async fn configure(
         notes.1.extend(after.notes());
     }
     let headers = shared.change_records(edit, notes, &caller, deadline).await?;
+    shared.change_rules(rules.unwrap_or_default(), &caller).await?;
     Ok((StatusCode::NO_CONTENT, headers))
 }
 
@@ -193,8 +217,14 @@ pub(crate) async fn delete(State(shared): Ctx, caller: Caller, Path(id): Path<St
             mirrored.into_iter().map(|mirror| mirror.origin).find(|origin| is_id_of(&id, origin)).ok_or(missing)?
         }
     };
-    let deletion = handlers::delete(State(shared.zones.clone()), caller, Path(origin.to_string()));
-    deadline.meet("the deletion is not stored", deletion).await.map(|_deleted| StatusCode::NO_CONTENT)
+    // As in PowerDNS, a later zone with this name must not inherit the access that this API has granted.
+    let rules = shared.granted_rules(&origin);
+    let deletion = handlers::delete(State(shared.zones.clone()), caller.clone(), Path(origin.to_string()));
+    let _deleted = deadline.meet("the deletion is not stored", deletion).await?;
+    if caller.may(Needs::Admin, None) {
+        shared.change_rules(rules, &caller).await.map_err(|error| error.after("the zone is deleted"))?;
+    }
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Does nothing: only PowerDNS itself needs to rectify zones.
@@ -207,10 +237,4 @@ pub(crate) async fn rectify(State(shared): Ctx, Path(id): Path<String>) -> Resul
 pub(crate) async fn notify(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     shared.power_zone(&id)?;
     Ok(Json(json!({ "result": "Notification queued" })))
-}
-
-/// The metadata of a zone. There is none.
-pub(crate) async fn nothing(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
-    shared.power_zone(&id)?;
-    Ok(Json(json!([])))
 }

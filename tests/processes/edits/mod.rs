@@ -7,6 +7,7 @@ pub(crate) mod changes;
 pub(crate) mod history;
 pub(crate) mod large_sets;
 pub(crate) mod powerdns;
+mod powerdns_peer;
 pub(crate) mod records;
 pub(crate) mod undo;
 pub(crate) mod update_clients;

@@ -81,6 +81,12 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
             here(typed.chain(raw).chain(declared).map(|change| json!({"changes": [change]})).chain(dry).collect())
         }
         ("POST", "undo") => here((1..60).map(|number| json!({"number": number, "dry_run": true})).collect()),
+        ("POST", "zones/{id}/metadata") | ("PUT" | "DELETE", "zones/{id}/metadata/{kind}") => {
+            let path = |zone| filled(&route.replace("{kind}", "ALLOW-AXFR-FROM"), zone);
+            [CATALOG, "rpz"]
+                .map(|zone| (path(zone), json!({"kind": "ALLOW-AXFR-FROM", "metadata": ["0.0.0.0/0"]})))
+                .into()
+        }
         ("POST", "sets/{id}/undo") => vec![at("none", Value::Null)],
         ("POST", "blocklists") => {
             let pages = planted.pages.iter().enumerate().map(|(at, page)| (format!("page{at}"), page));

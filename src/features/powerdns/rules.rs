@@ -1,0 +1,107 @@
+//! The metadata that stands for access rules. The rules are the only state, so changes by other means show up here too.
+
+use std::collections::BTreeSet;
+
+use super::describe::name_of;
+use super::forms::refusal;
+use super::settings::KeptSettings;
+use super::state::PowerDnsFeature;
+use crate::access::{AccessRule, ClientAction, Rule};
+use crate::admin::{ApiError, Caller, Needs};
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
+use crate::net::network;
+use crate::tables::RowChange;
+use crate::zone::Name;
+
+/// A kind of metadata whose values are the clients of rules for a whole zone.
+#[derive(Clone, Copy)]
+pub(super) struct RuleKind {
+    pub(super) name: &'static str,
+    action: ClientAction,
+    has_keys: bool,
+}
+
+/// It is also the zone's `master_tsig_key_ids`.
+pub(super) const TRANSFER_KEYS: RuleKind =
+    RuleKind { name: "TSIG-ALLOW-AXFR", action: ClientAction::Transfer, has_keys: true };
+
+pub(super) const RULE_KINDS: [RuleKind; 3] = [
+    RuleKind { name: "ALLOW-AXFR-FROM", action: ClientAction::Transfer, has_keys: false },
+    TRANSFER_KEYS,
+    RuleKind { name: "TSIG-ALLOW-DNSUPDATE", action: ClientAction::Update, has_keys: true },
+];
+
+/// The rules that a request adds and removes.
+#[derive(Default)]
+pub(super) struct RuleChanges {
+    added: Vec<AccessRule>,
+    removed: Vec<String>,
+}
+
+impl RuleKind {
+    /// The rule for a value. `None` if that is no key name or no network.
+    pub(super) fn rule(self, zone: &Name, value: &str) -> Option<AccessRule> {
+        let client =
+            if self.has_keys { name_of(value).parse::<Name>().ok()?.to_string() } else { network(value)?.to_string() };
+        format!("{client} {} {zone}", self.action).parse().ok()
+    }
+
+    /// The clients of a zone's rules. Only administrators see them.
+    pub(super) fn clients(self, zones: &ClusterSnapshot, zone: &Name, caller: &Caller) -> Vec<String> {
+        let rules = if caller.may(Needs::Admin, None) { zones.state().decisions().rules() } else { Vec::new() };
+        let suffix = format!(" {} {zone}", self.action);
+        let clients = rules.iter().filter_map(|rule| rule.strip_suffix(&suffix));
+        clients.filter(|client| network(client).is_none() == self.has_keys).map(str::to_owned).collect()
+    }
+}
+
+impl PowerDnsFeature {
+    /// Checks the new values of a kind, and notes their spelling.
+    pub(super) fn plan_rules(
+        &self,
+        kind: RuleKind,
+        zone: &Name,
+        values: &[String],
+        kept: &mut KeptSettings,
+        caller: &Caller,
+    ) -> Result<RuleChanges, ApiError> {
+        self.permissions.check_right(caller, Needs::Admin, None)?;
+        let zones = self.cluster.zones.load();
+        let is_usable = |rule: &AccessRule| rule.key().is_none_or(|key| zones.state().decisions().key(key).is_some());
+        let rule = |value: &String| {
+            kind.rule(zone, value).filter(is_usable).ok_or_else(|| match kind.has_keys {
+                true => refusal(format!("A TSIG key with the name '{value}' does not exist")),
+                false => refusal(format!("{} takes addresses and networks here, not '{value}'", kind.name)),
+            })
+        };
+        let mut added = values.iter().map(rule).collect::<Result<Vec<_>, _>>()?;
+        kept.set_metadata(kind.name, values)?;
+        let old = kind.clients(&zones, zone, caller).into_iter().filter_map(|client| kind.rule(zone, &client));
+        let mut old = BTreeSet::from_iter(old.map(|rule| rule.to_string()));
+        added.retain(|rule| !old.remove(&rule.to_string()));
+        Ok(RuleChanges { added, removed: old.into_iter().collect() })
+    }
+
+    /// The removal of the rules that this API has added for a zone.
+    pub(super) fn granted_rules(&self, zone: &Name) -> RuleChanges {
+        let (kept, mut removed) =
+            (KeptSettings::read(&self.cluster.zones.load(), zone), self.cluster.decisions().rules());
+        let of_kind = |kind: RuleKind| {
+            kept.metadata.get(kind.name).into_iter().flatten().filter_map(move |it| kind.rule(zone, it))
+        };
+        let granted = BTreeSet::from_iter(RULE_KINDS.into_iter().flat_map(of_kind).map(|rule| rule.to_string()));
+        removed.retain(|rule| granted.contains(rule));
+        RuleChanges { added: Vec::new(), removed }
+    }
+
+    pub(super) async fn change_rules(&self, changes: RuleChanges, caller: &Caller) -> Result<(), ApiError> {
+        let caller = &caller.in_one_change();
+        for rule in &changes.added {
+            self.cluster.decide_for_all(EntryChange::add_rule(rule), caller).await?;
+        }
+        for rule in &changes.removed {
+            self.access.revoke(RowChange::remove::<Rule>(rule).into(), caller).await?;
+        }
+        Ok(())
+    }
+}
