@@ -300,8 +300,7 @@ impl NamedUpstream {
 impl SettingValue for NamedUpstream {
     fn wanted() -> String {
         "a resolver's address or host name, such as 192.0.2.53, [2001:db8::53]:5353, \
-         tls://192.0.2.53#dns.example.net or \
-            https://192.0.2.53/dns-query#dns.example.net, or system, or root"
+         tls://192.0.2.53#dns.example.net or https://192.0.2.53/dns-query#dns.example.net, or system, or root"
             .to_owned()
     }
 

@@ -160,9 +160,9 @@ fn setting(line: &Line, lines: &Lines, imported: &mut Imported) -> bool {
         }
         // Other functions look for these.
         (key, _) => {
-            let others = "addn-hosts hostsdir dhcp-hostsfile dhcp-hostsdir no-hosts expand-hosts local-ttl \
-                 mx-target resolv-file no-resolv \
-                bogus-priv rebind-localhost-ok local-service interface except-interface listen-address";
+            let others = "addn-hosts hostsdir dhcp-hostsfile dhcp-hostsdir no-hosts expand-hosts local-ttl mx-target \
+                 resolv-file no-resolv bogus-priv rebind-localhost-ok local-service interface except-interface \
+                 listen-address";
             return others.split_whitespace().any(|other| other == key);
         }
     }

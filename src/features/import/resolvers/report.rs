@@ -14,9 +14,8 @@ const MAX_SHOWN: usize = 20;
 const MAX_TEXT: usize = 200;
 
 const UNKNOWN: &str = "unknown option; `grapevine local-config show` lists the available settings";
-pub(super) const NO_DHCP: &str = "Grapevine has no DHCP server; use the router's, Kea, or dnsmasq with port=0. \
-     The settings \
-    devices.leases and devices.domain give its clients names";
+pub(super) const NO_DHCP: &str = "Grapevine has no DHCP server; use the router's, Kea, or dnsmasq with port=0. The \
+     settings devices.leases and devices.domain give its clients names";
 pub(super) const NO_ECS: &str =
     "nodes send no client data to upstreams; use `grapevine group` for per-client filtering";
 pub(super) const NO_FIREWALL: &str =

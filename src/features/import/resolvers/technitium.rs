@@ -18,14 +18,13 @@ use super::settings::{LOG_FILE_AGE, PRIVATE_NETWORKS};
 
 const OTHERS: OptionTable = OptionTable {
     without_effect: "version uptimestamp cluster* dnsServer* ipv6Mode preferIPv6 enableUdpSocketPool \
-         socketPoolExcludedPorts udp* \
-        default* useSoaSerialDateScheme minSoa* dnsApps* eDnsClientSubnet* qpm* clientTimeout tcp* quic* listenBacklog \
-        maxConcurrentResolutionsPerCore webService* dnsOver* dnsTls* dnsReverseProxyNetworkACL reverseProxyNetworkACL \
-        randomizeName qnameMinimization nsRevalidation resolver* saveCache serveStale* \
-        cacheMaximumEntries cachePrefetch* \
-        cacheNegativeRecordTtl cacheFailureRecordTtl temporaryDisableBlockingTill blockListUpdateIntervalHours \
-        blockListNextUpdatedOn proxy* concurrentForwarding forwarder* enableLogging loggingType ignoreResolverLogs \
-        useLocalTime logFolder enableInMemoryStats maxStatFileDays recursion*",
+         socketPoolExcludedPorts udp* default* useSoaSerialDateScheme minSoa* dnsApps* eDnsClientSubnet* qpm* \
+         clientTimeout tcp* quic* listenBacklog maxConcurrentResolutionsPerCore webService* dnsOver* dnsTls* \
+         dnsReverseProxyNetworkACL reverseProxyNetworkACL randomizeName qnameMinimization nsRevalidation resolver* \
+         saveCache serveStale* cacheMaximumEntries cachePrefetch* cacheNegativeRecordTtl cacheFailureRecordTtl \
+         temporaryDisableBlockingTill blockListUpdateIntervalHours blockListNextUpdatedOn proxy* \
+         concurrentForwarding forwarder* enableLogging loggingType ignoreResolverLogs useLocalTime logFolder \
+         enableInMemoryStats maxStatFileDays recursion*",
     reported: &[
         ("dnsServerLocalEndPoints", "each node has its own listeners; set dns.listen in its file"),
         ("proxy.type", "nodes query upstreams directly, without the proxy; use a DoT or DoH upstream for privacy"),

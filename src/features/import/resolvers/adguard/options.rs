@@ -5,22 +5,20 @@ use crate::features::import::resolvers::report::{
     BLOCKING_OFF, NO_ADDRESS_FILTER, NO_DHCP, NO_ECS, NO_FIREWALL, OWN_TLS, OptionTable,
 };
 
-pub(super) const BY_LIST: &str = "safe search, parental control, safe browsing and blocked services need a list here: \
-     `grapevine blocklist add NAME URL`, \
-    with --group for some clients";
+pub(super) const BY_LIST: &str = "safe search, parental control, safe browsing and blocked services need a list \
+     here: `grapevine blocklist add NAME URL`, with --group for some clients";
 
 pub(super) const OTHERS: OptionTable = OptionTable {
-    without_effect: "schema_version http.* bind_host bind_port beta_bind_port web_session_ttl auth_* \
-         block_auth_min language theme \
-        debug_pprof rlimit_nofile log* verbose os.* unsafe_use_custom_update_index_url tls.* \
-        dhcp.* statistics.* querylog.* \
-        clients.runtime_sources.* dns.resolve_clients dns.statistics_interval dns.querylog_* dns.bootstrap_prefer_ipv6 \
-        dns.upstream_mode dns.all_servers dns.fastest_timeout dns.upstream_timeout dns.trusted_proxies dns.cache_size \
-        dns.cache_enabled dns.cache_optimistic_* dns.cache_time dns.max_goroutines dns.handle_ddr dns.serve_http3 \
-        dns.use_http3_upstreams dns.pending_requests.* dns.edns_client_subnet.* dns.local_domain_name dns.autohost_tld \
-        dns.safe* dns.parental_* dns.blocked_services.* dns.protection_disabled_until dns.filters_update_interval \
-        filtering.safe* filtering.parental_* filtering.blocked_services.* filtering.protection_disabled_until \
-        filtering.filters_update_interval filtering.cache_time filtering.max_http_size",
+    without_effect: "schema_version http.* bind_host bind_port beta_bind_port web_session_ttl auth_* block_auth_min \
+         language theme debug_pprof rlimit_nofile log* verbose os.* unsafe_use_custom_update_index_url tls.* dhcp.* \
+         statistics.* querylog.* clients.runtime_sources.* dns.resolve_clients dns.statistics_interval \
+         dns.querylog_* dns.bootstrap_prefer_ipv6 dns.upstream_mode dns.all_servers dns.fastest_timeout \
+         dns.upstream_timeout dns.trusted_proxies dns.cache_size dns.cache_enabled dns.cache_optimistic_* \
+         dns.cache_time dns.max_goroutines dns.handle_ddr dns.serve_http3 dns.use_http3_upstreams \
+         dns.pending_requests.* dns.edns_client_subnet.* dns.local_domain_name dns.autohost_tld dns.safe* \
+         dns.parental_* dns.blocked_services.* dns.protection_disabled_until dns.filters_update_interval \
+         filtering.safe* filtering.parental_* filtering.blocked_services.* filtering.protection_disabled_until \
+         filtering.filters_update_interval filtering.cache_time filtering.max_http_size",
     reported: &[
         (
             "dns.port=53 dns.bind_host dns.bind_hosts dns.serve_plain_dns=yes",
@@ -64,8 +62,8 @@ pub(super) fn migrate(tree: &mut OptionTree) {
         tree.rename(&format!("dns.querylog_{key}"), &format!("querylog.{key}"));
     }
     let filtering = "protection_enabled filtering_enabled blocking_mode blocking_ipv4 blocking_ipv6 \
-         blocked_response_ttl rewrites \
-        blocked_services.ids safe_search.enabled parental_enabled safebrowsing_enabled";
+         blocked_response_ttl rewrites blocked_services.ids safe_search.enabled parental_enabled \
+         safebrowsing_enabled";
     for key in filtering.split_whitespace() {
         tree.rename(&format!("dns.{key}"), &format!("filtering.{key}"));
     }

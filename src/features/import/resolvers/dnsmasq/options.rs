@@ -3,21 +3,17 @@
 use crate::features::import::resolvers::report::{NO_ADDRESS_FILTER, NO_DHCP, NO_ECS, NO_FIREWALL, OptionTable};
 
 pub(super) const OTHERS: OptionTable = OptionTable {
-    without_effect: "user group bind-interfaces bind-dynamic pid-file keep-in-foreground no-daemon \
-         log-facility log-debug log-async \
-        log-dhcp quiet-* cache-size cache-rr dns-forward-max edns-packet-max min-port max-port \
-        query-port port-limit no-poll \
-        clear-on-reload no-ident all-servers fast-dns-retry no-round-robin dnssec-no-timecheck \
-        dnssec-timestamp dnssec-limits \
-        enable-dbus enable-ubus strip-mac strip-subnet no-0x20-encode do-0x20-encode \
-        max-tcp-connections dns-loop-detect \
-        dumpfile dumpmask conntrack help version test",
+    without_effect: "user group bind-interfaces bind-dynamic pid-file keep-in-foreground no-daemon log-facility \
+         log-debug log-async log-dhcp quiet-* cache-size cache-rr dns-forward-max edns-packet-max min-port max-port \
+         query-port port-limit no-poll clear-on-reload no-ident all-servers fast-dns-retry no-round-robin \
+         dnssec-no-timecheck dnssec-timestamp dnssec-limits enable-dbus enable-ubus strip-mac strip-subnet \
+         no-0x20-encode do-0x20-encode max-tcp-connections dns-loop-detect dumpfile dumpmask conntrack help version \
+         test",
     reported: &[
         ("port=53", "each node has its own listeners; set dns.listen in its file"),
         (
-            "dhcp-* no-dhcp* bootp-dynamic bridge-interface shared-network tag-if no-ping \
-             leasefile-ro read-ethers script-* \
-          enable-ra ra-param enable-tftp tftp-* pxe-*",
+            "dhcp-* no-dhcp* bootp-dynamic bridge-interface shared-network tag-if no-ping leasefile-ro read-ethers \
+             script-* enable-ra ra-param enable-tftp tftp-* pxe-*",
             NO_DHCP,
         ),
         ("add-mac add-subnet add-cpe-id umbrella", NO_ECS),

@@ -13,16 +13,12 @@ const DEFAULT_LOG_DAYS: u32 = 91;
 /// The names in capitals are those of version 5.
 pub(super) const OTHERS: OptionTable = OptionTable {
     without_effect: "dhcp.* ntp.* resolver.* database.* webserver.* files.* misc.* debug.* dns.interface \
-         dns.blockESNI dns.showDNSSEC \
-        dns.analyzeOnlyAandAAAA dns.replyWhenBusy dns.cache.* dns.blocking.edns dns.reply.* \
-        dns.specialDomains.designatedResolver \
-        DHCP_* WEB* API_* DEBUG_* INSTALL_* LIGHTTPD_* TEMPERATURE* IPV4_ADDRESS IPV6_ADDRESS \
-        CACHE_SIZE ADMIN_EMAIL GRAVITY* DB* \
-        MAXNETAGE MAXLOGAGE PARSE_ARP_CACHE RESOLVE_* NAMES_FROM_NETDB REFRESH_HOSTNAMES \
-        LOGFILE PIDFILE MACVENDORDB NICE \
-        DELAY_STARTUP ADDR2LINE CHECK_* BLOCK_ESNI SHOW_DNSSEC ANALYZE_ONLY_A_AND_AAAA REPLY_* \
-        LOCAL_IPV* SOCKET* FTLPORT \
-        AAAA_QUERY_ANALYSIS CONDITIONAL_FORWARDING_*",
+         dns.blockESNI dns.showDNSSEC dns.analyzeOnlyAandAAAA dns.replyWhenBusy dns.cache.* dns.blocking.edns \
+         dns.reply.* dns.specialDomains.designatedResolver DHCP_* WEB* API_* DEBUG_* INSTALL_* LIGHTTPD_* \
+         TEMPERATURE* IPV4_ADDRESS IPV6_ADDRESS CACHE_SIZE ADMIN_EMAIL GRAVITY* DB* MAXNETAGE MAXLOGAGE \
+         PARSE_ARP_CACHE RESOLVE_* NAMES_FROM_NETDB REFRESH_HOSTNAMES LOGFILE PIDFILE MACVENDORDB NICE DELAY_STARTUP \
+         ADDR2LINE CHECK_* BLOCK_ESNI SHOW_DNSSEC ANALYZE_ONLY_A_AND_AAAA REPLY_* LOCAL_IPV* SOCKET* FTLPORT \
+         AAAA_QUERY_ANALYSIS CONDITIONAL_FORWARDING_*",
     reported: &[
         ("dns.port=53", "each node has its own listeners; set dns.listen in its file"),
         ("dhcp.active", NO_DHCP),

@@ -7,17 +7,16 @@ use serde_json::Value;
 use crate::features::import::resolvers::option_tree::OptionTree;
 
 const RENAMED: &str = "BLOCKING_ENABLED=dns.blocking.active BLOCKINGMODE=dns.blocking.mode \
-     PIHOLE_DOMAIN=dns.domain.name \
-    DNS_FQDN_REQUIRED=dns.domainNeeded DNS_BOGUS_PRIV=dns.bogusPriv DNSSEC=dns.dnssec PIHOLE_INTERFACE=dns.interface \
-    HOSTRECORD=dns.hostRecord DNSMASQ_LISTENING=dns.listeningMode \
-    QUERY_LOGGING=dns.queryLogging DHCP_ACTIVE=dhcp.active \
-    REV_SERVER=dns.revServer.active REV_SERVER_CIDR=dns.revServer.cidr REV_SERVER_TARGET=dns.revServer.target \
-    REV_SERVER_DOMAIN=dns.revServer.domain BLOCK_TTL=dns.blockTTL CNAME_DEEP_INSPECT=dns.CNAMEdeepInspect \
-    EDNS0_ECS=dns.EDNS0ECS IGNORE_LOCALHOST=dns.ignoreLocalhost PIHOLE_PTR=dns.piholePTR \
-    PRIVACYLEVEL=misc.privacylevel \
-    MOZILLA_CANARY=dns.specialDomains.mozillaCanary BLOCK_ICLOUD_PR=dns.specialDomains.iCloudPrivateRelay \
-    BLOCK_IPV4=dns.reply.blocking.IPv4 BLOCK_IPV6=dns.reply.blocking.IPv6 MAXDBDAYS=database.maxDBdays \
-    API_EXCLUDE_CLIENTS=webserver.api.excludeClients API_EXCLUDE_DOMAINS=webserver.api.excludeDomains";
+     PIHOLE_DOMAIN=dns.domain.name DNS_FQDN_REQUIRED=dns.domainNeeded DNS_BOGUS_PRIV=dns.bogusPriv DNSSEC=dns.dnssec \
+     PIHOLE_INTERFACE=dns.interface HOSTRECORD=dns.hostRecord DNSMASQ_LISTENING=dns.listeningMode \
+     QUERY_LOGGING=dns.queryLogging DHCP_ACTIVE=dhcp.active REV_SERVER=dns.revServer.active \
+     REV_SERVER_CIDR=dns.revServer.cidr REV_SERVER_TARGET=dns.revServer.target \
+     REV_SERVER_DOMAIN=dns.revServer.domain BLOCK_TTL=dns.blockTTL CNAME_DEEP_INSPECT=dns.CNAMEdeepInspect \
+     EDNS0_ECS=dns.EDNS0ECS IGNORE_LOCALHOST=dns.ignoreLocalhost PIHOLE_PTR=dns.piholePTR \
+     PRIVACYLEVEL=misc.privacylevel MOZILLA_CANARY=dns.specialDomains.mozillaCanary \
+     BLOCK_ICLOUD_PR=dns.specialDomains.iCloudPrivateRelay BLOCK_IPV4=dns.reply.blocking.IPv4 \
+     BLOCK_IPV6=dns.reply.blocking.IPv6 MAXDBDAYS=database.maxDBdays \
+     API_EXCLUDE_CLIENTS=webserver.api.excludeClients API_EXCLUDE_DOMAINS=webserver.api.excludeDomains";
 
 /// Reads the lines of `setupVars.conf` and `pihole-FTL.conf`.
 pub(super) fn options(text: &str) -> OptionTree {

@@ -5,31 +5,24 @@ use crate::features::import::resolvers::report::{NO_ADDRESS_FILTER, NO_ECS, NO_F
 pub(super) const VIEWS: &str = "recreate views with `grapevine view add` and `grapevine local add --view`";
 
 pub(super) const OTHERS: OptionTable = OptionTable {
-    without_effect: "verbosity num-threads interface-automatic* outgoing-range outgoing-port-* \
-         outgoing-num-tcp outgoing-tcp-mss \
-        incoming-num-tcp ip-transparent ip-freebind ip-dscp ip-ratelimit-* so-* msg-* rrset-* \
-        edns-buffer-size edns-tcp-keepalive* \
-        max-udp-size max-reuse-tcp-queries max-sent-count max-query-restarts max-global-quota \
-        stream-wait-size jostle-timeout \
-        delay-close udp-* tcp-mss tcp-idle-timeout tcp-reuse-timeout tcp-auth-query-timeout \
-        unknown-server-time-limit infra-* \
-        do-ip4 do-ip6 do-udp do-tcp prefer-ip4 prefer-ip6 do-daemonize do-not-query-localhost use-syslog use-systemd \
-        use-caps-for-id username directory chroot logfile log-* pidfile statistics-* \
-        extended-statistics shm-* hide-trustanchor \
-        hide-http-user-agent http-* https-port quic-* target-fetch-policy harden-* caps-* \
-        qname-minimisation* aggressive-nsec \
-        unwanted-reply-threshold prefetch prefetch-key serve-expired-* minimal-responses disable-dnssec-lame-check \
-        root-key-sentinel trust-anchor-signaling val-* key-cache-* neg-cache-size add-holddown \
-        del-holddown keep-missing \
-        permit-small-holddown fast-server-* low-rtt* wait-limit* discard-timeout num-queries-per-thread tls-port \
-        tls-additional-port* tls-cipher* tls-use-* tls-session-ticket-keys tls-win-cert tls-system-cert ratelimit-* \
-        insecure-lan-zones ede ede-serve-expired zonemd-* pad-* answer-cookie cookie-secret* \
-        iter-scrub-* sock-queue-timeout \
-        outbound-msg-retry dns-error-reporting dlv-anchor* control-* server-key-file \
-        server-cert-file dnscrypt-* dnstap-* \
-        backend secret-seed redis-* cachedb-* ipsecmod-* max-client-subnet-* min-client-subnet-* max-ecs-tree-size-* \
-        client-subnet-opcode edns-client-string-opcode nat64-prefix stub-prime rpz-log* \
-        rpz-signal-nxdomain-ra for-downstream",
+    without_effect: "verbosity num-threads interface-automatic* outgoing-range outgoing-port-* outgoing-num-tcp \
+         outgoing-tcp-mss incoming-num-tcp ip-transparent ip-freebind ip-dscp ip-ratelimit-* so-* msg-* rrset-* \
+         edns-buffer-size edns-tcp-keepalive* max-udp-size max-reuse-tcp-queries max-sent-count max-query-restarts \
+         max-global-quota stream-wait-size jostle-timeout delay-close udp-* tcp-mss tcp-idle-timeout \
+         tcp-reuse-timeout tcp-auth-query-timeout unknown-server-time-limit infra-* do-ip4 do-ip6 do-udp do-tcp \
+         prefer-ip4 prefer-ip6 do-daemonize do-not-query-localhost use-syslog use-systemd use-caps-for-id username \
+         directory chroot logfile log-* pidfile statistics-* extended-statistics shm-* hide-trustanchor \
+         hide-http-user-agent http-* https-port quic-* target-fetch-policy harden-* caps-* qname-minimisation* \
+         aggressive-nsec unwanted-reply-threshold prefetch prefetch-key serve-expired-* minimal-responses \
+         disable-dnssec-lame-check root-key-sentinel trust-anchor-signaling val-* key-cache-* neg-cache-size \
+         add-holddown del-holddown keep-missing permit-small-holddown fast-server-* low-rtt* wait-limit* \
+         discard-timeout num-queries-per-thread tls-port tls-additional-port* tls-cipher* tls-use-* \
+         tls-session-ticket-keys tls-win-cert tls-system-cert ratelimit-* insecure-lan-zones ede ede-serve-expired \
+         zonemd-* pad-* answer-cookie cookie-secret* iter-scrub-* sock-queue-timeout outbound-msg-retry \
+         dns-error-reporting dlv-anchor* control-* server-key-file server-cert-file dnscrypt-* dnstap-* backend \
+         secret-seed redis-* cachedb-* ipsecmod-* max-client-subnet-* min-client-subnet-* max-ecs-tree-size-* \
+         client-subnet-opcode edns-client-string-opcode nat64-prefix stub-prime rpz-log* rpz-signal-nxdomain-ra \
+         for-downstream",
     reported: &[
         ("harden-algo-downgrade qname-minimisation-strict", "nodes accept the answers that this option rejects"),
         ("port=53 interface ip-address", "each node has its own listeners; set dns.listen in its file"),
