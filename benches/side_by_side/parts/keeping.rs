@@ -55,7 +55,7 @@ fn searches(directory: &Path, report: &mut Report) -> io::Result<()> {
         bytes: 4 << 30,
         is_on_disk: true,
         directory: directory.join("queries"),
-        ..QuerySettings::default()..QuerySettings::default()
+        ..QuerySettings::default()
     };
     let store = QueryStore::start(None, Arc::new(Metrics::default()))?;
     store.configure(settings.clone());
