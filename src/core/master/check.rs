@@ -437,8 +437,10 @@ impl Checks<'_> {
         }
         let relative = &owner[..owner.len() - origin.len()];
         if relative.ends_with(b"\x01@") {
-            let message =
-                format!("{} has a literal @ as a label; @ means the zone only by itself, so omit `.@`", node.name());
+            let message = format!(
+                "{} has a literal @ as a label; remove it, because @ means the zone only by itself",
+                node.name()
+            );
             self.find(node.name(), rtype, None, Level::Warning, message);
         }
         if rtype == RecordType::PTR
