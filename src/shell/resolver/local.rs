@@ -52,6 +52,11 @@ pub(super) fn is_domain(name: &[u8]) -> bool {
     *name == **LOCALHOST || DOMAINS.contains(name)
 }
 
+/// Whether nodes answer a name themselves unless it has a route.
+pub fn is_special_use(name: &ZoneName) -> bool {
+    std::iter::successors(Some(name.as_wire()), |name| wire_parent(name)).any(is_domain)
+}
+
 /// The answer about a local name. `None` for all others. `name` is in wire form and lower case.
 pub(super) fn answer(name: &[u8], rtype: u16) -> Option<Message<Vec<u8>>> {
     let apex = std::iter::successors(Some(name), |name| wire_parent(name)).find(|domain| is_domain(domain))?;

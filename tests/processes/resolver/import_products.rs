@@ -228,3 +228,14 @@ fn an_included_file_is_not_confused_with_another_of_its_name() {
     assert_mentions(&import(&node, "unbound.conf", &config, &["--dry-run"]), &["a.lan"]);
     assert_mentions(&import(&node, "dnsmasq.conf", "addn-hosts=/etc/hosts", &["--dry-run"]), &["on this machine"]);
 }
+
+#[test]
+fn of_two_unbound_clauses_for_one_name_the_last_counts() {
+    let (scene, first, last) = (Scene::new(), Upstream::with_address("192.0.2.2"), Upstream::with_address(REAL));
+    let node = scene.serving_node("one");
+    let clause = |it: &Upstream| format!("forward-zone:\n name: .\n forward-addr: 127.0.0.1@{}\n", it.address.port());
+    let output = import(&node, "unbound.conf", &format!("server:\n{}{}", clause(&first), clause(&last)), &[]);
+    assert_mentions(&output, &["only the last clause"]);
+    assert_outcomes(node.dns, &[("a.example", REAL), ("b.example", REAL)]);
+    assert!(!command(&node, "upstream list").contains(&first.address.to_string()));
+}

@@ -36,6 +36,12 @@ pub(super) fn read(text: &str, includes: &mut Includes) -> Result<Imported, Impo
         imported.report.begin_key("reverse lookups");
         imported.report.note("local addresses also get PTR records; `grapevine local add` can set others");
     }
+    if imported.names.values().flatten().any(|data| data.starts_with("A")) {
+        imported.report.begin_key("other record types of rewritten names");
+        imported.report.note(
+            "types such as MX and TXT are forwarded here, and empty there; `grapevine local domain add NAME` stops that",
+        );
+    }
     tree.finish(&options::OTHERS, &mut imported.report);
     Ok(imported)
 }
@@ -112,6 +118,9 @@ fn query_log(tree: &mut OptionTree, imported: &mut Imported) {
             let is_root = matches!(text.as_str(), "." | "|.^");
             let subject = if is_root {
                 Some("/^$/".to_owned())
+            } else if text.starts_with("@@") {
+                imported.report.note_part(text, "queries.ignore-names has no exceptions; list narrower domains in it");
+                None
             } else {
                 filter_rules::pattern(text, true, imported).map(|it| it.subject())
             };

@@ -65,19 +65,12 @@ pub(super) fn import(lines: &Lines, hosts: &[(String, OptionId)], includes: &mut
         imported.report.at(*id);
         records.hosts(text, imported);
     }
-    for line in lines
-        .all
-        .iter()
-        .filter(|line| matches!(&*line.key, "addn-hosts" | "hostsdir" | "dhcp-hostsfile" | "dhcp-hostsdir"))
-    {
+    for line in lines.all.iter().filter(|line| matches!(&*line.key, "addn-hosts" | "hostsdir")) {
         for file in includes.read(line.part(0), &|_| true, imported.report.at(line.id)) {
-            if line.key.starts_with("dhcp") {
-                records.dhcp_hosts(&file.text, imported)
-            } else {
-                records.hosts(&file.text, imported)
-            }
+            records.hosts(&file.text, imported);
         }
     }
+    records.dhcp_hosts(lines, includes, imported);
     for line in lines.with("resolv-file").filter(|_| !lines.has("no-resolv")) {
         for file in includes.read(line.part(0), &|_| true, imported.report.at(line.id)) {
             for server in
@@ -90,6 +83,7 @@ pub(super) fn import(lines: &Lines, hosts: &[(String, OptionId)], includes: &mut
     }
     domains.finish(records.ttl, imported);
     records::note_differences(imported);
+    imported.note_special_use();
     if lines.has("domain-needed") {
         for (_, option) in imported.settings.lists.remove("resolver.single-label").unwrap_or_default() {
             imported
@@ -133,9 +127,10 @@ fn setting(line: &Line, lines: &Lines, imported: &mut Imported) -> bool {
         ("log-queries", _) => imported.query_log(LOG_FILE_AGE, true),
         ("min-cache-ttl", Ok(seconds)) => imported.ttl_limit("resolver.min-ttl", Some(seconds.min(MAX_MIN_TTL))),
         ("max-ttl" | "max-cache-ttl", Ok(_)) => {
-            let limits =
-                lines.with("max-ttl").chain(lines.with("max-cache-ttl")).flat_map(|it| it.part(0).parse::<u32>());
-            imported.ttl_limit("resolver.max-ttl", limits.filter(|seconds| *seconds > 0).min());
+            let last = |key| lines.with(key).next_back()?.part(0).parse::<u32>().ok().filter(|seconds| *seconds > 0);
+            // In the cache, the minimum wins.
+            let cached = last("max-cache-ttl").map(|it| it.max(last("min-cache-ttl").unwrap_or(0).min(MAX_MIN_TTL)));
+            imported.ttl_limit("resolver.max-ttl", cached.into_iter().chain(last("max-ttl")).min());
         }
         ("min-cache-ttl" | "max-ttl" | "max-cache-ttl" | "local-ttl", Err(_)) => {
             imported.report.note("its value must be a number of seconds")
@@ -160,7 +155,7 @@ fn setting(line: &Line, lines: &Lines, imported: &mut Imported) -> bool {
         }
         // Other functions look for these.
         (key, _) => {
-            let others = "addn-hosts hostsdir dhcp-hostsfile dhcp-hostsdir no-hosts expand-hosts local-ttl mx-target \
+            let others = "addn-hosts hostsdir dhcp-host dhcp-hostsfile dhcp-hostsdir no-hosts expand-hosts local-ttl mx-target \
                  resolv-file no-resolv bogus-priv rebind-localhost-ok local-service interface except-interface \
                  listen-address";
             return others.split_whitespace().any(|other| other == key);

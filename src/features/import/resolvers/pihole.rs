@@ -151,11 +151,14 @@ impl Backup {
         let mut lines = settings::lines(&mut tree, report);
         let text = tree.texts("misc.dnsmasq_lines", report).join("\n");
         lines.add_file(&ConfigFile { name: "misc.dnsmasq_lines".to_owned(), text }, includes, report);
-        let reads_directory = tree.switch("misc.etc_dnsmasq_d", report) != Some(false);
+        let reads_directory = tree.switch("misc.etc_dnsmasq_d", report);
+        if reads_directory == Some(true) && self.tables.is_empty() {
+            report.note("the files in dnsmasq.d are not read; import each of them, or a backup from Teleporter");
+        }
         for (name, bytes) in
             self.files.iter().filter(|(name, _)| name.ends_with(".conf") && !GENERATED.contains(&name.as_str()))
         {
-            match reads_directory {
+            match reads_directory != Some(false) {
                 true => lines.add_file(&ConfigFile { name: name.clone(), text: text_of(bytes) }, includes, report),
                 false => report.note_part(
                     name,
@@ -172,6 +175,10 @@ impl Backup {
             report.note("they are not in this file; import a backup from Settings, Teleporter");
         }
         dnsmasq::import(&lines, &hosts, includes, &mut imported);
+        if imported.settings.lists.get("resolver.upstreams").is_none_or(|list| list.is_empty()) {
+            imported.report.begin_key("upstreams");
+            imported.report.note("none was imported; add one with `grapevine settings add resolver.upstreams ADDRESS`");
+        }
         dnsmasq::access(&lines, &mut imported);
         Gravity(&self.tables).import(&mut imported);
         settings::import(&mut tree, &mut imported);

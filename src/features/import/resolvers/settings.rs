@@ -10,6 +10,7 @@ use super::imported::Imported;
 use super::report::OptionId;
 use crate::net::{network, reverse_zones, unmapped};
 use crate::resolver::UpstreamAddress;
+use crate::text::shell_word;
 use crate::zone::Name;
 
 pub(super) const PRIVATE_NETWORKS: [&str; 7] =
@@ -85,6 +86,19 @@ impl Imported {
                 .note("an upstream on loopback must run on every node; otherwise use its address in the network");
         }
         Some(upstream.to_string())
+    }
+
+    /// For a program that forwards special-use names. Only an upstream in the user's network can know them.
+    pub(super) fn note_special_use(&mut self) {
+        let upstreams = self.settings.lists.get("resolver.upstreams").into_iter().flatten();
+        let mut private = upstreams.filter(|(it, _)| it.parse().is_ok_and(|it: UpstreamAddress| it.is_private()));
+        if let Some((upstream, option)) = private.next() {
+            self.report.at(*option).note(format!(
+                "special-use domains such as home.arpa and test are forwarded only by a route; if this upstream has \
+                 such names, run `grapevine settings add resolver.routes {}`",
+                shell_word(&format!("home.arpa={upstream}"))
+            ));
+        }
     }
 
     /// Adds upstreams to the route of a domain or network.

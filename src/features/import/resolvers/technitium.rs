@@ -86,6 +86,7 @@ fn forwarders(tree: &mut OptionTree, imported: &mut Imported) {
         let upstream = imported.upstream(&upstream(forwarder, scheme));
         imported.add_to("resolver.upstreams", upstream);
     }
+    imported.note_special_use();
     if forwarders.is_empty() {
         imported.default_upstream("root");
     }

@@ -28,8 +28,17 @@ pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Imported {
     let clauses = Clauses::read(file, includes, &mut imported.report).all;
     let (server, is_complete) = (&clauses[0], !imported.report.has_notes());
     let (uses_tls, mut has_forwarders) = (server.is_on("tls-upstream"), false);
-    for clause in &clauses[1..] {
+    let last: BTreeMap<_, _> = clauses.iter().enumerate().map(|(index, clause)| (zone_of(clause), index)).collect();
+    for (index, clause) in clauses.iter().enumerate().skip(1) {
         match clause.kind.as_str() {
+            "forward-zone" | "stub-zone" if zone_of(clause).is_some() && last[&zone_of(clause)] != index => {
+                for statement in &clause.statements {
+                    imported.report.at(statement.id).note(
+                        "Unbound uses only the last clause for a name, and so does the import; \
+                         add these servers to resolver.upstreams or resolver.routes if you want them",
+                    );
+                }
+            }
             "forward-zone" | "stub-zone" => has_forwarders |= forward(clause, uses_tls, &mut imported),
             "rpz" if clause.value("url").is_some() => policy_zone(clause, &mut imported),
             _ => other_clause(clause, &mut imported),
@@ -44,7 +53,8 @@ pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Imported {
     }
     if let Some((_, option)) = imported.settings.values.get("resolver.no-rebinding") {
         imported.report.at(*option).note(
-            "an answer with a private address loses its public ones too; resolver.private-domains exempts a domain",
+            "an answer with a private address, even an IPv4-mapped one, loses its public ones too; \
+             resolver.private-domains exempts a domain",
         );
     }
     access(server, &mut imported);
@@ -62,6 +72,11 @@ pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Imported {
         imported.default_upstream("root");
     }
     imported
+}
+
+/// The kind of a clause, and the domain that it is for.
+fn zone_of(clause: &Clause) -> Option<(&str, Name)> {
+    Some((&clause.kind, clause.value("name")?.parse().ok()?))
 }
 
 /// The modules that are in effect.

@@ -14,6 +14,8 @@ use crate::support::upstream::{Outcome, Upstream};
 
 /// How many seconds two caches may have aged differently.
 const TTL_SLACK: u32 = 25;
+/// The most differences that are printed for one configuration.
+const MAX_SHOWN: usize = 5;
 
 #[test]
 fn every_difference_from_dnsmasq_is_reported() {
@@ -57,7 +59,7 @@ fn compare(generate: fn(&mut Config), start: fn(&Path, SocketAddr) -> StockProgr
         if !open.is_empty() {
             failed.push(seed);
             println!("seed {seed}: {:?}", config.files);
-            for Difference { name, rtype, old, new } in open {
+            for Difference { name, rtype, old, new } in open.iter().take(MAX_SHOWN) {
                 println!("  {name} {rtype}: {old} {:?} there, {new} {:?} here", old.ttl, new.ttl);
             }
         }
@@ -74,6 +76,8 @@ fn upstream(number: usize) -> Upstream {
         ("A", _) => format!("A 198.18.{number}.1"),
         ("AAAA", first) if first != Some('b') => format!("AAAA 2001:2::{number}"),
         ("TXT" | "PTR", _) => format!("{rtype} upstream{number}."),
+        ("MX", _) => format!("MX 1 upstream{number}."),
+        ("HTTPS", _) => format!("HTTPS 1 upstream{number}."),
         _ => String::new(),
     })
 }
@@ -86,6 +90,11 @@ fn questions() -> Vec<String> {
     let mut questions =
         Vec::from_iter(names.flat_map(|name| ["A", "AAAA", "TXT", "MX"].map(|rtype| format!("{name} {rtype}"))));
     questions.extend(NAMES.map(|name| format!("alias.{name} A")));
+    let rare_types = ["HTTPS", "CAA", "NAPTR", "NS", "SOA"];
+    questions
+        .extend(NAMES[..3].iter().chain(&NAMES[5..7]).flat_map(|name| rare_types.map(|it| format!("{name} {it}"))));
+    questions.extend(["www.home.arpa A", "www.test A", "alias.x A", "ip-10-0-0-7.b.example A"].map(str::to_owned));
+    questions.push(format!("1.{}d.f.ip6.arpa PTR", "0.".repeat(29)));
     questions.extend(
         ["1.0.0.10", "2.0.0.10", "7.0.0.10", "1.1.0.10", "1.0.19.198"].map(|it| format!("{it}.in-addr.arpa PTR")),
     );

@@ -34,6 +34,11 @@ impl Config {
         choices.choose(&mut self.rng).expect("a choice")
     }
 
+    /// Takes each choice with a probability of one in `odds`.
+    pub(super) fn some(&mut self, choices: &[&'static str], odds: usize) -> Vec<&'static str> {
+        choices.iter().copied().filter(|_| self.below(odds) == 0).collect()
+    }
+
     /// The port of an upstream for a domain. All of its upstreams answer alike, because programs choose among them at random.
     pub(super) fn port(&mut self, domain: &str) -> u16 {
         let index =

@@ -13,9 +13,9 @@ pub(super) struct Difference<'d> {
 impl Difference<'_> {
     /// Whether the import's reason for a line explains it.
     pub(super) fn is_explained_by(&self, line: &str, reason: &str) -> bool {
-        let (old, new) = (self.old.to_string(), self.new.to_string());
+        let (old, new, line) = (self.old.to_string(), self.new.to_string(), &line.to_ascii_lowercase());
         let words = || {
-            line.split([' ', '/', '=', ',', '"', '\''])
+            line.split([' ', '\t', '/', '=', ',', '"', '\''])
                 .map(|word| word.trim_matches(['*', '.']))
                 .filter(|it| !it.is_empty())
         };
@@ -25,9 +25,12 @@ impl Difference<'_> {
         let is_above = words().any(|word| word.ends_with(&format!(".{}", self.name)));
         let exists_now = old == "NXDOMAIN" && new == "NODATA";
         let (is_address, was_empty) = (matches!(self.rtype, "A" | "AAAA"), self.old.data.is_empty());
+        let is_of_family = is_address || self.rtype == "HTTPS";
+        let is_private_reverse = self.name.ends_with(".10.in-addr.arpa") || self.name.ends_with(".d.f.ip6.arpa");
+        let is_special = self.name.ends_with(".test") || self.name.ends_with(".home.arpa");
+        let is_filtered = line.contains(&self.rtype.to_ascii_lowercase()) || line == "filterwin2k";
         [
-            ("the other address family", is_covered && is_address && new == "NODATA"),
-            ("hide each other", is_named(self.name) && is_address && new == "NODATA"),
+            ("hide each other", is_covered && is_of_family && new == "NODATA"),
             ("blocked for all record types", is_covered && new == "NODATA"),
             ("other record types are forwarded", is_named(self.name) && old == "NODATA"),
             ("the target of a local CNAME", is_named(self.name) && !self.old.targets.is_empty()),
@@ -39,10 +42,24 @@ impl Difference<'_> {
             ("local AAAA records", self.rtype == "AAAA" && was_empty && !new.starts_with("2001")),
             ("the domain itself and its subdomains", is_covered),
             ("can be set to refused", is_covered && old == "REFUSED" && self.new.data.is_empty()),
-            ("reverse names of private addresses", self.name.ends_with(".10.in-addr.arpa") && new == "NXDOMAIN"),
+            ("reverse names of private addresses", is_private_reverse && new == "NXDOMAIN"),
+            ("special-use", (is_special || is_private_reverse && is_covered) && new == "NXDOMAIN"),
+            ("a built-in local zone hides", (is_special || is_private_reverse) && old == "NXDOMAIN"),
+            ("a rule for all names", old == "198.19.0.1" || self.rtype == "AAAA" && was_empty),
+            ("filtered by type", is_filtered && was_empty),
+            ("even without a lease", self.name.starts_with("printer") || new.starts_with("printer")),
+            ("$GENERATE", self.name.starts_with("ip-") || old.starts_with("ip-")),
+            ("depend on the old machine", self.rtype == "MX" && !was_empty),
+            ("the old machine's host name", is_covered || is_above),
+            ("send no client data", self.old.data == self.new.data && !was_empty),
+            ("clients get all addresses", self.rtype == "A" && !was_empty && self.old.data.is_subset(&self.new.data)),
+            ("put the name into a zone", is_named(self.name) && matches!(self.rtype, "NS" | "SOA")),
             (
                 "does not apply to routed domains",
-                was_empty && is_address && self.name.starts_with(['x', 'y']) && !self.new.data.is_empty(),
+                was_empty
+                    && (self.rtype == "AAAA" || self.name.starts_with(['x', 'y']))
+                    && is_address
+                    && !self.new.data.is_empty(),
             ),
             ("DNS64 applies to local names", was_empty && new.contains("64:") && self.new.ttl == Some(60)),
             ("filtered by address", self.name.starts_with('x') && old == "NXDOMAIN"),

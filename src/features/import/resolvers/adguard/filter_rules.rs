@@ -72,13 +72,11 @@ fn rule(line: &str, clients: &[Client], rewritten: &BTreeSet<Name>, imported: &m
     let (is_exception, rest) = line.strip_prefix("@@").map_or((false, line), |rest| (true, rest));
     let is_expression = rest.starts_with('/') && rest.ends_with('/');
     let (text, modifiers) = rest.rsplit_once('$').filter(|_| !is_expression).unwrap_or((rest, ""));
-    let (mut is_important, mut scopes, mut answer) = (false, vec![Scope::All], None);
+    let (mut is_important, mut limit, mut answer) = (false, None, None);
     for modifier in split(modifiers, ',') {
         match modifier.split_once('=').unwrap_or((modifier, "")) {
             ("important", _) => is_important = true,
-            (kind @ ("client" | "ctag"), values) if scopes == [Scope::All] => {
-                scopes = devices(kind, values, clients, imported)
-            }
+            (kind @ ("client" | "ctag"), values) if limit.is_none() => limit = Some((kind, values)),
             ("dnsrewrite", value) if !is_exception => answer = Some(value),
             ("denyallow" | "dnsrewrite", _)
                 if !modifiers.contains("client=")
@@ -101,6 +99,7 @@ fn rule(line: &str, clients: &[Client], rewritten: &BTreeSet<Name>, imported: &m
         }
     }
     let Some(pattern) = pattern(text, text == line, imported) else { return };
+    let scopes = limit.map_or(vec![Scope::All], |(kind, values)| devices(kind, values, clients, imported));
     let rank = match (answer.map(rewrite_data), is_exception, is_important) {
         (Some(Some(_)), ..) if text.trim_matches(['|', '^']).parse().is_ok_and(|it| is_rewritten(&it, rewritten)) => {
             return imported.report.note("a DNS rewrite overrides it there; `grapevine local add` adds it");

@@ -27,6 +27,7 @@ pub(super) const OTHERS: OptionTable = OptionTable {
         ("users auth_name", "passwords are not copied; create users with `grapevine user add`"),
         ("http_proxy", "set https_proxy in the nodes' environment for the download of lists"),
         ("tls.enabled", OWN_TLS),
+        ("tls.allow_unencrypted_doh", "DoH is served only over TLS; set dns.tls, and let the proxy connect with TLS"),
         ("dhcp.enabled", NO_DHCP),
         ("dns.edns_client_subnet dns.edns_client_subnet.enabled", NO_ECS),
         ("dns.ipset dns.ipset_file", NO_FIREWALL),

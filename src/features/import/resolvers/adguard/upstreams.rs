@@ -23,6 +23,7 @@ pub(super) fn import(tree: &mut OptionTree, includes: &mut Includes, imported: &
         imported.default_upstream(DEFAULT);
     }
     read_lines("dns.upstream_dns", &lines, imported, |imported, it| imported.add_to("resolver.upstreams", it));
+    imported.note_special_use();
     for (path, key) in [("dns.fallback_dns", "resolver.fallback"), ("dns.bootstrap_dns", "resolver.bootstrap")] {
         let (routed, lines): (Vec<_>, Vec<_>) =
             tree.texts(path, &mut imported.report).into_iter().partition(|it| it.starts_with("[/"));

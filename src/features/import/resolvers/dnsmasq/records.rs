@@ -1,12 +1,15 @@
 //! dnsmasq's local records: hosts files, static DHCP hosts, and the options for single records.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
 use super::syntax::{Line, Lines};
 use crate::features::import::resolvers::imported::Imported;
+use crate::features::import::resolvers::includes::Includes;
 use crate::features::import::resolvers::report::NO_DHCP;
 use crate::net::{HardwareAddress, network};
+use crate::zone::Name;
 
 /// The names that the hosts files of common systems have for the machine itself.
 const USUAL_HOSTS: &str = "localhost localhost.localdomain localhost4 localhost4.localdomain4 localhost6 \
@@ -49,11 +52,11 @@ impl Records {
                 self.hosts_or_aliases(line, imported);
                 return true;
             }
-            "dhcp-host" => {
-                self.dhcp_host(line, imported);
+            "ptr-record" => format!("PTR {}", line.part(1)),
+            "mx-host" if or(1, &self.mx_target).is_empty() => {
+                imported.report.note("its target is the old machine's host name; add it with `grapevine local add`");
                 return true;
             }
-            "ptr-record" => format!("PTR {}", line.part(1)),
             "mx-host" => format!("MX {} {}", or(2, "1"), or(1, &self.mx_target)),
             "srv-host" => {
                 name.extend(
@@ -123,15 +126,23 @@ impl Records {
         }
     }
 
-    /// Imports a file with the values of `dhcp-host` options.
-    pub(super) fn dhcp_hosts(&self, text: &str, imported: &mut Imported) {
-        let mut lines = Lines::default();
-        text.lines().for_each(|line| lines.push(&format!("dhcp-host= {line}"), &imported.report));
-        lines.all.iter().for_each(|line| self.dhcp_host(line, imported));
+    /// Imports the `dhcp-host` options and files. It runs last, because all other records take precedence.
+    pub(super) fn dhcp_hosts(&self, lines: &Lines, includes: &mut Includes, imported: &mut Imported) {
+        let taken = BTreeSet::from_iter(imported.names.keys().cloned());
+        let mut in_files = Lines::default();
+        for line in lines.with("dhcp-hostsfile").chain(lines.with("dhcp-hostsdir")) {
+            for file in includes.read(line.part(0), &|_| true, imported.report.at(line.id)) {
+                file.text.lines().for_each(|line| in_files.push(&format!("dhcp-host= {line}"), &imported.report));
+            }
+        }
+        for line in lines.with("dhcp-host").chain(&in_files.all) {
+            imported.report.at(line.id);
+            self.dhcp_host(line, &taken, imported);
+        }
     }
 
     /// A device with a fixed address or name. dnsmasq resolves its name while it has a lease.
-    fn dhcp_host(&self, line: &Line, imported: &mut Imported) {
+    fn dhcp_host(&self, line: &Line, taken: &BTreeSet<Name>, imported: &mut Imported) {
         let is_time = |part: &str| part.strip_suffix(['s', 'm', 'h', 'd', 'w']).unwrap_or(part).parse::<u32>().is_ok();
         let is_name = |part: &&String| {
             !matches!(part.as_str(), "" | "infinite" | "ignore")
@@ -146,7 +157,9 @@ impl Records {
         for address in
             line.parts.iter().filter(|it| !it.starts_with("[::")).flat_map(|it| it.trim_matches(['[', ']']).parse())
         {
-            imported.machine(address, &expanded(name, self.domain_of(Some(address))), self.ttl);
+            let mut names = expanded(name, self.domain_of(Some(address)));
+            names.retain(|name| !name.parse().is_ok_and(|name| taken.contains(&name)));
+            imported.machine(address, &names, self.ttl);
         }
         imported
             .report
@@ -167,10 +180,10 @@ pub(super) fn note_differences(imported: &mut Imported) {
         let report = imported.report.at(imported.origins[name]);
         if answers.iter().all(|data| matches!(data.as_str(), "A 0.0.0.0" | "AAAA ::")) && !is_closed {
             report.note("the name is blocked for all record types; dnsmasq forwards the others");
-        } else if has("A ") != has("AAAA ") && !is_closed {
+        } else if ["A ", "AAAA ", "HTTPS "].map(has).windows(2).any(|pair| pair[0] != pair[1]) && !is_closed {
             report.note(
-                "queries for the other address family get no data; dnsmasq may forward them. \
-                 Add such an address with `grapevine local add`",
+                "A, AAAA and HTTPS records hide each other here; dnsmasq may forward the other address family \
+                 and HTTPS queries. Add missing records with `grapevine local add`",
             );
         }
     }

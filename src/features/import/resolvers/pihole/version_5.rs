@@ -34,7 +34,9 @@ pub(super) fn options(text: &str) -> OptionTree {
             _ => tree.insert(key, key, value.into()),
         }
     }
-    tree.insert("dns.upstreams", "PIHOLE_DNS_n", upstreams.into_values().collect());
+    if !upstreams.is_empty() {
+        tree.insert("dns.upstreams", "PIHOLE_DNS_n", upstreams.into_values().collect());
+    }
     if *tree.peek("DNS_FQDN_REQUIRED") == "true" {
         tree.insert("dns.expandHosts", "DNS_FQDN_REQUIRED", true.into());
     }

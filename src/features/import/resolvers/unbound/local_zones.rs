@@ -1,12 +1,13 @@
 //! Unbound's local zones and their data. The closest zone decides about a name, before any forward zone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::net::IpAddr;
 
 use super::syntax::{Clause, Statement};
 use crate::features::import::resolvers::imported::{Imported, NO_DATA};
 use crate::net::reverse_zones;
+use crate::resolver::is_special_use;
 use crate::zone::Name;
 
 /// The `local-zone` statements by name.
@@ -29,7 +30,7 @@ impl LocalZones<'_> {
 }
 
 pub(super) fn import(server: &Clause, imported: &mut Imported) {
-    let mut zones = LocalZones(BTreeMap::new());
+    let (mut zones, mut opened) = (LocalZones(BTreeMap::new()), BTreeSet::new());
     for statement in server.with("local-zone") {
         imported.report.at(statement.id);
         match (imported.domain_name(statement.value(0)), statement.value(1)) {
@@ -37,9 +38,9 @@ pub(super) fn import(server: &Clause, imported: &mut Imported) {
             (Some(name), _) if name.is_root() => imported
                 .report
                 .note("a rule for all names is not imported; the record `*` in a policy zone has that effect"),
-            (Some(name), "nodefault") if imported.settings.routes.contains_key(&name.to_string()) => {}
-            (Some(_), "nodefault") => {
-                imported.report.note("special-use names are forwarded only by a route in resolver.routes")
+            (Some(name), "nodefault") => {
+                note_unrouted(&name, imported);
+                opened.insert(name);
             }
             // Of two zones with one name, the first applies.
             (Some(name), _) => _ = zones.0.entry(name).or_insert(statement),
@@ -60,6 +61,8 @@ pub(super) fn import(server: &Clause, imported: &mut Imported) {
         add_null(&name, imported);
     }
     hide_routes(&zones, imported);
+    opened.extend(zones.0.into_keys());
+    note_built_in_zones(&opened, server.is_on("unblock-lan-zones"), imported);
     imported.note_local_differences();
 }
 
@@ -94,7 +97,7 @@ fn add_record(statement: &Statement, zones: &LocalZones<'_>, imported: &mut Impo
     match zones.kind_at(&name) {
         kind if kind.starts_with("always_") && kind != "always_null" => return imported.report.without_effect(),
         "redirect" | "inform_redirect" => return imported.domain(&name, &data, ttl),
-        "transparent" | "inform" | "always_null" if !data.starts_with("PTR") => imported.report.note(
+        "transparent" | "inform" | "noview" | "always_null" if !data.starts_with("PTR") => imported.report.note(
             "queries for other record types are forwarded, and get NODATA in Unbound; \
              `grapevine local domain add` keeps a domain local",
         ),
@@ -111,8 +114,9 @@ fn add_zone(name: &Name, kind: &str, imported: &mut Imported) {
     let is_null = |data: &String| matches!(data.as_str(), "A 0.0.0.0" | "AAAA ::" | "A 127.0.0.1" | "AAAA ::1");
     let has_data = imported.names.get(name).map(|all| !all.iter().all(is_null));
     match (kind, has_data) {
-        ("transparent" | "typetransparent" | "always_transparent" | "inform", _) => {
-            _ = imported.forwarded.insert(name.clone())
+        ("transparent" | "typetransparent" | "always_transparent" | "inform" | "noview", _) => {
+            note_unrouted(name, imported);
+            imported.forwarded.insert(name.clone());
         }
         ("always_nodata", _) | ("redirect" | "inform_redirect", None) => {
             // The policy rule applies only if no local rule above it does.
@@ -175,6 +179,28 @@ fn hide_routes(zones: &LocalZones<'_>, imported: &mut Imported) {
             successors(Some(name.clone()), Name::parent).find_map(|domain| routes.get_key_value(&domain.to_string()));
         if let Some((_, route)) = closest.filter(|(domain, _)| !imported.settings.routes.contains_key(*domain)) {
             imported.route(name, route.upstreams.clone());
+        }
+    }
+}
+
+/// Reports a special-use domain that Unbound resolves, if it has no route.
+fn note_unrouted(name: &Name, imported: &mut Imported) {
+    if is_special_use(name) && !imported.settings.routes.contains_key(&name.to_string()) {
+        imported.report.note("special-use names are forwarded only by a route in resolver.routes");
+    }
+}
+
+/// Reports the routes that Unbound's built-in zones hide. They stay, because they were meant to apply.
+fn note_built_in_zones(opened: &BTreeSet<Name>, has_lan_open: bool, imported: &mut Imported) {
+    for (text, route) in &imported.settings.routes {
+        let is_open =
+            text == "local." || has_lan_open && (text.ends_with(".in-addr.arpa.") || text.ends_with(".ip6.arpa."));
+        let mut domains = successors(text.parse::<Name>().ok(), Name::parent).take_while(is_special_use).peekable();
+        if !is_open && domains.peek().is_some() && !domains.any(|it| opened.contains(&it)) {
+            imported.report.at(route.option).note(
+                "a built-in local zone hides this forward zone in Unbound; here it applies, unless you remove it from \
+                 resolver.routes",
+            );
         }
     }
 }

@@ -70,7 +70,10 @@ pub(super) const OTHERS: OptionTable = OptionTable {
         ),
         ("response-ip*", NO_ADDRESS_FILTER),
         ("send-client-subnet client-subnet-zone client-subnet-always-forward edns-client-string", NO_ECS),
-        ("dns64-ignore-aaaa", "add the unreachable IPv6 networks to resolver.dns64-exclude"),
+        (
+            "dns64-ignore-aaaa",
+            "AAAA records are ignored by address, not by name; add their networks to resolver.dns64-exclude",
+        ),
         ("dnstap-enable", "set log.dnstap in each node's file"),
         ("name-v4 name-v6", NO_FIREWALL),
         ("python-script dynlib-file ipsecmod-enabled", "nodes run no modules; keep Unbound as an upstream for that"),
