@@ -61,7 +61,7 @@ impl Asker {
                 let mut device = devices.device_with(hardware);
                 match device.addresses.last() {
                     Some(own) => self.address = *own,
-                    None => device.addresses.push(self.address),
+                    None => (device.addresses, device.forwarder) = (vec![self.address], Some(self.address)),
                 }
                 self.device = Some(Arc::new(device));
             }

@@ -111,7 +111,8 @@ impl DeviceRuleIndex {
     pub fn matching(&self, client: IpAddr, device: Option<&ClientDevice>, name: &[u8]) -> Vec<&DeviceRule> {
         let current =
             || [&client].into_iter().chain(device.into_iter().flat_map(|it| &it.addresses).filter(|it| **it != client));
-        let singles = current().chain(device.into_iter().flat_map(|it| &it.former)).map(|it| IpNet::from(*it));
+        let own = current().filter(|address| device.is_none_or(|it| it.forwarder != Some(**address)));
+        let singles = own.chain(device.into_iter().flat_map(|it| &it.former)).map(|it| IpNet::from(*it));
         let around = self.prefixes.iter().rev().flat_map(|prefix| current().flat_map(|it| IpNet::new(*it, *prefix)));
         let networks = singles.chain(around).map(|network| GroupMember::Network(network.trunc()));
         let marks = device.map(|it| GroupMember::Hardware(it.hardware)).into_iter().chain(networks);

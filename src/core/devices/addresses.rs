@@ -31,6 +31,8 @@ pub struct KnownAddress {
     pub told_s: u64,
     /// How and when the device stopped using it.
     pub end: Option<(AddressEnd, u64)>,
+    /// The MAC address and the host name in its last lease. A repeater replaces that MAC address by its own in frames.
+    lease: Option<(HardwareAddress, String)>,
 }
 
 impl KnownAddress {
@@ -81,6 +83,20 @@ impl DeviceTable {
     /// Records a sighting. If it knows the device already, a client has used the address again. Returns the addresses
     /// whose device information changed.
     pub fn learn(&mut self, seen: &Sighting, now_s: u64) -> Vec<IpAddr> {
+        let mut changed = self.learn_hardware(seen, now_s);
+        // Only leases have host names.
+        let lease = seen.hardware.zip(seen.host.as_deref().map(shown_host));
+        if let Some(known) = self.addresses.get_mut(&seen.address).filter(|it| lease.is_some() && it.lease != lease)
+            && (known.lease.is_none() || known.hardware == seen.hardware)
+        {
+            known.lease = lease;
+            let other = known.hardware.filter(|hardware| Some(*hardware) != seen.hardware);
+            changed.extend(other.into_iter().flat_map(|hardware| self.addresses_of(hardware)));
+        }
+        changed
+    }
+
+    fn learn_hardware(&mut self, seen: &Sighting, now_s: u64) -> Vec<IpAddr> {
         // The clock of another node can be ahead.
         let seen_s = seen.seen_s.min(now_s);
         let host = seen.host.as_deref().map(shown_host);
@@ -104,8 +120,8 @@ impl DeviceTable {
             (known.hardware, known.host, known.end) = (seen.hardware, host, None);
         } else {
             self.make_room();
-            self.addresses
-                .insert(seen.address, KnownAddress { hardware: seen.hardware, host, told_s: seen_s, end: None });
+            let known = KnownAddress { hardware: seen.hardware, host, told_s: seen_s, end: None, lease: None };
+            self.addresses.insert(seen.address, known);
         }
         let mut changed = before.map(|before| self.leave(seen.address, before)).unwrap_or_default();
         if let Some(hardware) = seen.hardware {
@@ -178,6 +194,14 @@ impl DeviceTable {
         } else {
             Vec::new()
         };
+        if let Some(known) = self.addresses.get_mut(&address).filter(|it| it.hardware != seen.hardware)
+            && known
+                .lease
+                .take_if(|(holder, _)| end == AddressEnd::Released && Some(*holder) == seen.hardware)
+                .is_some()
+        {
+            changed.extend(known.hardware.into_iter().flat_map(|hardware| self.addresses_of(hardware)));
+        }
         let applies = |it: &&mut KnownAddress| {
             it.hardware == seen.hardware && it.told_s <= end_s && it.end.is_none_or(|(known, _)| known < end)
         };
@@ -187,6 +211,7 @@ impl DeviceTable {
             Some((hardware, device)) if !device.is_shared => {
                 // A later return to another address is no sign of several devices.
                 device.ipv4.take_if(|used| *used == address);
+                device.returns = if address.is_ipv4() { 0 } else { device.returns };
                 changed.extend(&device.all);
                 self.count_ipv4(hardware);
             }
@@ -211,11 +236,14 @@ impl DeviceTable {
     pub fn used(&mut self, address: IpAddr, now_s: u64) -> Vec<IpAddr> {
         let Some(known) = self.addresses.get_mut(&address) else { return Vec::new() };
         let had_ended = known.end.take().is_some();
+        let lease = known.lease.clone();
         let Some(device) = known.hardware.and_then(|hardware| self.devices.get_mut(&hardware)) else {
             return Vec::new();
         };
         let is_other = address.is_ipv4() && device.ipv4 != Some(address);
         if is_other {
+            // Two leases for one MAC address and host name are those of one device.
+            device.ipv4.take_if(|used| lease.is_some() && self.addresses.get(used).is_some_and(|it| it.lease == lease));
             device.uses(address, now_s);
         }
         if is_other || had_ended { device.all.clone() } else { Vec::new() }
@@ -230,14 +258,32 @@ impl DeviceTable {
 
     /// The device that has an address.
     pub fn device_of(&self, address: IpAddr) -> Option<ClientDevice> {
+        if let Some((holder, _)) = self.behind_repeater(address) {
+            return Some(ClientDevice::new(holder, vec![address]));
+        }
         Some(self.device_with(self.get(address).filter(|known| !known.is_released())?.hardware?))
+    }
+
+    /// The holder of an address's lease and its host name, if a repeater answers for it. One foreign lease is not enough to make
+    /// a repeater: a device could otherwise take the address of another one to get its rules.
+    pub fn behind_repeater(&self, address: IpAddr) -> Option<(HardwareAddress, &str)> {
+        let foreign = |address: &IpAddr| {
+            let known = self.get(*address)?;
+            let (holder, host) = known.lease.as_ref().filter(|(holder, _)| known.hardware != Some(*holder))?;
+            Some((*holder, host.as_str()))
+        };
+        let (lease, repeater) = (foreign(&address)?, self.get(address)?.hardware?);
+        let mut current =
+            self.addresses_of(repeater).iter().filter(|it| self.get(**it).is_some_and(|it| it.end.is_none()));
+        let has_others = current.any(|other| foreign(other).is_some_and(|(holder, _)| holder != lease.0));
+        (has_others || self.is_shared(repeater)).then_some(lease)
     }
 
     /// The addresses of the device with this MAC address.
     pub fn device_with(&self, hardware: HardwareAddress) -> ClientDevice {
         let all = self.addresses_of(hardware).iter().filter(|_| !self.is_shared(hardware));
         let (former, addresses) = all.partition(|address| self.is_former(**address));
-        ClientDevice { hardware, addresses, former }
+        ClientDevice { former, ..ClientDevice::new(hardware, addresses) }
     }
 
     /// Whether several devices are behind a MAC address.

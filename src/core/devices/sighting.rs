@@ -15,12 +15,14 @@ pub struct ClientDevice {
     pub addresses: Vec<IpAddr>,
     /// Its earlier addresses that no other device has taken. A group or a rule can still name it by one.
     pub former: Vec<IpAddr>,
+    /// The address of the forwarder that it shares, if its own is unknown. Device rules for that address are not its own.
+    pub forwarder: Option<IpAddr>,
 }
 
 impl ClientDevice {
     /// A device without former addresses.
     pub fn new(hardware: HardwareAddress, addresses: Vec<IpAddr>) -> ClientDevice {
-        ClientDevice { hardware, addresses, former: Vec::new() }
+        ClientDevice { hardware, addresses, former: Vec::new(), forwarder: None }
     }
 }
 

@@ -103,6 +103,43 @@ fn successive_addresses_belong_to_one_device_even_without_their_ends() {
     }
 }
 
+fn leased(address: &str, device: u8, host: &str) -> Sighting {
+    Sighting { host: Some(host.to_owned()), ..seen(address, device, 100) }
+}
+
+#[test]
+fn leases_identify_the_devices_behind_a_repeater() {
+    let mut table = DeviceTable::default();
+    let holder = |table: &DeviceTable, address| table.device_of(ip(address)).map(|device| device.hardware);
+    table.learn(&leased("192.0.2.41", 1, "tablet"), 100);
+    table.learn(&seen("192.0.2.41", 9, 110), 110);
+    assert_eq!(holder(&table, "192.0.2.41"), Some(hardware(9)), "it may have taken the address");
+    // The lease file can be read after the neighbour table.
+    table.learn(&seen("192.0.2.42", 9, 120), 120);
+    assert!(table.learn(&leased("192.0.2.42", 2, "laptop"), 120).contains(&ip("192.0.2.41")));
+    assert_eq!((holder(&table, "192.0.2.41"), holder(&table, "192.0.2.42")), (Some(hardware(1)), Some(hardware(2))));
+    assert!(table.end(&seen("192.0.2.42", 2, 130), AddressEnd::Released, 130).contains(&ip("192.0.2.42")));
+    assert_eq!(holder(&table, "192.0.2.42"), Some(hardware(9)));
+}
+
+#[test]
+fn a_device_that_roams_between_two_addresses_is_no_router() {
+    let addresses = ["192.0.2.31", "192.0.2.32"];
+    let (mut with_leases, mut with_ends) = (DeviceTable::default(), DeviceTable::default());
+    for address in addresses {
+        with_leases.learn(&leased(address, 1, "tablet"), 100);
+        with_ends.learn(&seen(address, 1, 100), 100);
+    }
+    for turn in 0..8 {
+        let (now_s, new, old) = (110 + turn as u64, addresses[turn % 2], addresses[1 - turn % 2]);
+        with_leases.used(ip(new), now_s);
+        // The end arrives after the first query from the new address.
+        with_ends.used(ip(new), now_s);
+        with_ends.end(&seen(old, 1, now_s), AddressEnd::Idle, now_s);
+        assert!(!with_leases.is_shared(hardware(1)) && !with_ends.is_shared(hardware(1)), "at turn {turn}");
+    }
+}
+
 #[test]
 fn the_names_of_devices_are_readable_and_the_table_has_a_limit() {
     let mut table = DeviceTable::default();

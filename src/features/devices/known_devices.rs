@@ -154,11 +154,11 @@ impl KnownDevices {
         if let Some(known) = self.part(client).read().unwrap_or_else(PoisonError::into_inner).get(&client) {
             known.seen_s.store(now_s, Ordering::Relaxed);
         }
-        let device = self.known(client);
-        if let Some(device) = &device {
-            self.tell(Sighting { hardware: Some(device.hardware), ..seen });
+        let hardware = self.table().get(client).filter(|known| !known.is_released()).and_then(|known| known.hardware);
+        if hardware.is_some() {
+            self.tell(Sighting { hardware, ..seen });
         }
-        Ok(device)
+        Ok(self.known(client))
     }
 
     /// Looks up the MAC address of a client in a local network. If the kernel does not know it yet, this waits briefly.
@@ -342,11 +342,10 @@ impl DeviceIndex for KnownDevices {
         let known: Vec<Sighting> = table
             .iter()
             .filter(|(address, _)| !table.is_former(*address))
-            .map(|(address, known)| Sighting {
-                address,
-                hardware: known.hardware,
-                host: known.host.clone(),
-                seen_s: known.told_s,
+            .map(|(address, known)| {
+                let leased = table.behind_repeater(address).map(|(holder, host)| (Some(holder), Some(host.to_owned())));
+                let (hardware, host) = leased.unwrap_or_else(|| (known.hardware, known.host.clone()));
+                Sighting { address, hardware, host, seen_s: known.told_s }
             })
             .collect();
         drop(table);
