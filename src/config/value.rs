@@ -335,7 +335,8 @@ pub(super) fn upstream_advice(text: &str) -> Option<String> {
     let (scheme, rest) = text.split_once("://").or_else(|| text.split_once(':')).unwrap_or(("", text));
     let end = rest.find(['/', ':', '#', '@']).unwrap_or(rest.len());
     let (host, path) = rest.split_at(end);
-    let is_name = host.contains('.') && host.parse::<IpAddr>().is_err() && host.parse::<Name>().is_ok();
+    let is_name =
+        host.contains('.') && !host.contains('*') && host.parse::<IpAddr>().is_err() && host.parse::<Name>().is_ok();
     let form = match scheme {
         "tls" | "tcp-tls" | "dot" => format!("tls://{host}"),
         "https" | "doh" => format!("https://{host}{path}"),

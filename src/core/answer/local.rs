@@ -145,7 +145,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// Writes the records of the queried type. Returns whether there are some.
     fn local_records(&mut self, entry: NameEntry<'_>, name: &NameBuf<'q>) -> Result<bool, Full> {
         let rrset = if self.rtype == RecordType::ANY { entry.rrsets().next() } else { entry.get(self.rtype) };
-        let Some(rrset) = rrset else { return self.translated(false, entry, name) };
+        let Some(rrset) = rrset else { return self.translated(None, entry, name) };
         let records = rrset.rdatas().map(|rdata| (rrset.rtype, rrset.ttl, rdata));
         self.message.push_records(Section::Answer, name.owner(), records).map(|()| true)
     }

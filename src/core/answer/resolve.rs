@@ -483,7 +483,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             name.set(target, self.message.rdata_of(alias_at));
             return Ok(NextStep::Follow { alias_at, endless: false });
         }
-        if self.translated(zone.signer().is_some(), node, name)? {
+        if self.translated(Some(zone), node, name)? {
             return Ok(NextStep::End(Ending::Answer(zone)));
         }
         Ok(NextStep::End(Ending::NoData { zone, encloser }))
@@ -493,7 +493,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// there are some. Clients that validate a signed zone get its proof.
     pub(super) fn translated(
         &mut self,
-        has_signer: bool,
+        zone: Option<&Zone>,
         node: NameEntry<'_>,
         name: &NameBuf<'_>,
     ) -> Result<bool, Full> {
@@ -503,13 +503,15 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             return Ok(false);
         };
         let Some(ipv4) = node.get(RecordType::A) else { return Ok(false) };
-        let is_signed = has_signer || node.signatures(RecordType::A).next().is_some();
+        let is_signed =
+            zone.is_some_and(|zone| zone.signer().is_some()) || node.signatures(RecordType::A).next().is_some();
         if self.message.signatures() && is_signed {
             return Ok(false);
         }
         let octets = ipv4.rdatas().filter_map(|rdata| <[u8; 4]>::try_from(rdata).ok());
         let addresses: Vec<[u8; 16]> = octets.filter_map(|ip| Some(dns64.synthesize(ip.into())?.octets())).collect();
-        let ttl = ipv4.ttl.min(self.max_ttl);
+        // It lasts no longer than the denial that it replaces (§5.1.7).
+        let ttl = ipv4.ttl.min(self.max_ttl).min(zone.map_or(u32::MAX, |zone| zone.soa().minimum.min(zone.soa().ttl)));
         let records = addresses.iter().map(|address| (RecordType::AAAA, ttl, &address[..]));
         self.message.push_records(Section::Answer, name.owner(), records)?;
         self.is_synthetic = !addresses.is_empty();

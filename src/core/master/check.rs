@@ -490,6 +490,9 @@ impl Checks<'_> {
             let host = url.split(['/', ':']).next().unwrap_or_default();
             return format!("; this is a URL: write only {host}.");
         }
+        if let Some(meant) = written.and_then(|written| written.strip_suffix(".\\@")) {
+            return format!("; @ means the zone only by itself, so write {meant}");
+        }
         if written.is_some_and(|written| written.parse::<Ipv4Addr>().is_ok()) {
             return "; this is an address, where a name belongs".to_owned();
         }

@@ -26,10 +26,12 @@ pub enum Modification {
     Stale,
     /// The upstream reported that it filters the name.
     UpstreamFilter,
+    /// The node described its own encrypted service (RFC 9462).
+    Discovery,
 }
 
 /// The stored form is text, which earlier releases can show too. So these labels never change.
-const LABELS: [(Modification, &str); 8] = [
+const LABELS: [(Modification, &str); 9] = [
     (Modification::LocalName, "local name"),
     (Modification::Dns64, "DNS64"),
     (Modification::Rebinding, "rebinding protection"),
@@ -38,6 +40,7 @@ const LABELS: [(Modification, &str); 8] = [
     (Modification::SpecialUse, "special-use name"),
     (Modification::Stale, "stale cache"),
     (Modification::UpstreamFilter, "upstream's filter"),
+    (Modification::Discovery, "resolver discovery"),
 ];
 const REWRITE: &str = "rewrite in ";
 

@@ -3,6 +3,7 @@
 //! The text has no spaces, because a stored token is `NAME SCOPE HASH`. `,` and `:` separate its parts, so names have them
 //! escaped.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
@@ -99,6 +100,15 @@ impl TokenScope {
             return Some(format!("{zone} matches no zone, because a scope has no wildcards for zones; list each one"));
         }
         let TokenScope::Records(RecordsScope { zones, limits }) = self else { return None };
+        let known = BTreeSet::from_iter(existing.iter().map(|zone| zone.without_view()));
+        if let Some(zone) = zones.iter().find(|zone| !known.is_empty() && !known.contains(&zone.without_view())) {
+            let parent = known.iter().filter(|it| zone.is_at_or_below(it)).max_by_key(|it| it.as_wire().len());
+            let meant = parent.map(|it| format!("; for that name in {it}, write records:{it}:{zone}"));
+            return Some(format!(
+                "the scope permits nothing in {zone} until that zone exists{}",
+                meant.unwrap_or_default()
+            ));
+        }
         limits.warning(&if zones.is_empty() { existing.to_vec() } else { zones.iter().collect() })
     }
 

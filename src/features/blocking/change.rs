@@ -358,7 +358,7 @@ impl BlockingFeature {
         if let Some(member) = self.cluster.status_handle.last().member_lacking(RESOLVER_RULES) {
             return Err(ApiError::new(
                 StatusCode::CONFLICT,
-                format!("{member} runs a release without device rules; upgrade it first"),
+                format!("{member} is not known to support device rules; upgrade and start it, or remove the member"),
             ));
         }
         self.devices.rule_client(device).map(ForWhom::Device)

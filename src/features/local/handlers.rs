@@ -126,7 +126,7 @@ impl LocalFeature {
         if let Some(member) = self.cluster.node_status().await.member_lacking(LOCAL_NAMES).filter(|_| !added.is_empty())
         {
             let message = format!(
-                "{member} runs a release without local names; upgrade and start it, or run `grapevine member remove {member}`"
+                "{member} is not known to support local names; upgrade and start it, or run `grapevine member remove {member}`"
             );
             return Err(ApiError::new(StatusCode::CONFLICT, message));
         }

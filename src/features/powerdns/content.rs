@@ -67,8 +67,12 @@ fn each_word(text: &str, change: impl Fn(usize, &str) -> String) -> String {
 /// Parses rdata in which all names are fully qualified.
 pub(super) fn read_content(rtype: RecordType, content: &str) -> Result<Rdata, ContentError> {
     let mut text = with_short_strings(rtype, content)?;
-    // A zone file would split unquoted text at each space, and clients would join the parts without it.
-    if rtype == RecordType::TXT && content.contains(' ') && !content.contains('"') && !content.starts_with("\\#") {
+    // A zone file would split unquoted text at spaces and parentheses, and clients would join the parts without them.
+    if is_text(rtype)
+        && content.contains([' ', '\t', '(', ')'])
+        && !content.contains('"')
+        && !content.starts_with("\\#")
+    {
         text = with_short_strings(rtype, &format!("\"{content}\""))?;
     }
     let read = |origin: Name| parse_rdata(rtype, &text, &origin).map_err(ContentError::Syntax);
@@ -78,6 +82,10 @@ pub(super) fn read_content(rtype: RecordType, content: &str) -> Result<Rdata, Co
         Ok(other) if other == rdata => Ok(rdata),
         _ => Err(ContentError::RelativeName),
     }
+}
+
+fn is_text(rtype: RecordType) -> bool {
+    matches!(rtype, RecordType::TXT | RecordType::SPF)
 }
 
 /// Splits quoted strings that are too long for one, as PowerDNS does: DKIM keys are sent unsplit. In a zone file, a
@@ -91,7 +99,7 @@ fn with_short_strings(rtype: RecordType, content: &str) -> Result<String, Conten
             ';' if !is_quoted => return Err(ContentError::Unquoted),
             _ => {
                 bytes += char.len_utf8();
-                if is_quoted && bytes > MAX_STRING && rtype == RecordType::TXT {
+                if is_quoted && bytes > MAX_STRING && is_text(rtype) {
                     text.push_str("\" \"");
                     bytes = char.len_utf8();
                 }
@@ -129,6 +137,8 @@ mod tests {
             (RecordType::TXT, "\"v=spf1 ; -all\"", Ok("\"v=spf1 ; -all\"")),
             (RecordType::TXT, "v=spf1 ; -all", Err(())),
             (RecordType::TXT, "v=spf1 -all", Ok("\"v=spf1 -all\"")),
+            (RecordType::TXT, "a(b)", Ok("\"a(b)\"")),
+            (RecordType::SPF, &format!("\"{long}\""), Ok(split.as_str())),
             (RecordType::TXT, &format!("\"{long}\""), Ok(split.as_str())),
             (RecordType::TXT, "\"x\\", Err(())),
         ] {

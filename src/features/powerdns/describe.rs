@@ -139,7 +139,8 @@ pub(super) fn with_rrsets(zone: &Zone, zones: &ClusterSnapshot, caller: &Caller,
 }
 
 fn rrsets(zone: &Zone, comments: &Comments, wanted: &ZoneQuery) -> Vec<PowerRrset> {
-    let is_name = |name: &str| wanted.rrset_name.as_ref().is_none_or(|wanted| wanted.eq_ignore_ascii_case(name));
+    let wanted_name = wanted.rrset_name.as_ref().map(|name| format!("{}.", name.trim_end_matches('.')));
+    let is_name = |name: &str| wanted_name.as_ref().is_none_or(|wanted| wanted.eq_ignore_ascii_case(name));
     let is_type = |rtype: &str| wanted.rrset_type.as_ref().is_none_or(|wanted| wanted.eq_ignore_ascii_case(rtype));
     let mut found = Vec::new();
     for node in zone.sorted() {

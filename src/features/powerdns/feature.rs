@@ -35,6 +35,8 @@ impl Feature for PowerDnsFeature {
             put("/api/v1/servers/localhost/tsigkeys/{id}", Admin, tsig_keys::change),
             delete("/api/v1/servers/localhost/tsigkeys/{id}", Admin, tsig_keys::remove),
             get("/api/v1/servers/localhost/zones/{id}/cryptokeys", Reader, super::keys),
+            post("/api/v1/servers/localhost/zones/{id}/cryptokeys", Editor, super::add_key),
+            put("/api/v1/servers/localhost/cache/flush", RecordEditor, super::flush),
         ]
     }
 }

@@ -5,6 +5,7 @@ use axum::extract::{Path, State};
 use serde_json::{Value, json};
 
 use super::content::content_text;
+use super::forms::refusal;
 use super::state::{Ctx, PowerDnsFeature};
 use crate::admin::ApiError;
 use crate::dnssec::{KeyUse, PlannedKey, SigningPlan};
@@ -41,4 +42,10 @@ pub(crate) async fn keys(State(shared): Ctx, Path(id): Path<String>) -> Result<J
         })
     });
     Ok(Json(keys.collect()))
+}
+
+/// The cluster generates and rolls the keys itself.
+pub(crate) async fn add_key(State(shared): Ctx, Path(id): Path<String>) -> Result<(), ApiError> {
+    let origin = shared.power_zone(&id)?.origin().clone();
+    Err(refusal(format!("Keys cannot be added through this API; run `grapevine dnssec sign {origin}`")))
 }

@@ -24,8 +24,8 @@ mod zones;
 
 pub(crate) use change::patch;
 pub(crate) use describe::{export, list, zone};
-pub(crate) use keys::keys;
+pub(crate) use keys::{add_key, keys};
 pub(crate) use search::search;
-pub(crate) use server_info::{config, server, servers, statistics, versions};
+pub(crate) use server_info::{config, flush, server, servers, statistics, versions};
 pub(crate) use state::PowerDnsFeature;
 pub(crate) use zones::{configure, create, delete, notify, rectify};

@@ -23,6 +23,11 @@ pub(crate) async fn server() -> Json<Value> {
     Json(describe_server())
 }
 
+/// Clients call this after an edit. Nodes have no cache in front of their zones, so it is always empty.
+pub(crate) async fn flush() -> Json<Value> {
+    Json(json!({ "count": 0, "result": "Flushed cache." }))
+}
+
 fn describe_server() -> Value {
     json!({
         "type": "Server", "id": "localhost", "daemon_type": "authoritative", "version": VERSION,

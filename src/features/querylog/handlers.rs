@@ -7,6 +7,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
+use domain::base::iana::Rcode;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Ctx, QueryLogFeature};
@@ -522,9 +523,12 @@ impl QueryLogFeature {
             device: names.of(&query.client).map(str::to_owned),
             name: shown(&query.name),
             rtype: query.rtype.to_string(),
-            rcode: domain::base::iana::Rcode::masked_from_int(query.rcode).to_string(),
+            rcode: Rcode::masked_from_int(query.rcode).to_string(),
             from: from.to_owned(),
-            source: query.source.to_string(),
+            source: match &query.source {
+                AnswerSource::Own if query.rcode == Rcode::REFUSED.to_int() => "refused".to_owned(),
+                source => source.to_string(),
+            },
             view: if let AnswerSource::View(view) = &query.source { Some(view.clone()) } else { None },
             why: self.why(&query),
             took_us: query.took_us,

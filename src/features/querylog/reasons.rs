@@ -25,6 +25,7 @@ pub(super) fn describe(modification: &Modification, name: &Name) -> String {
             "resolver.domain-needed kept it local; resolver.single-label can forward it".into()
         }
         Modification::SpecialUse => "special-use names are answered locally; resolver.routes can forward it".into(),
+        Modification::Discovery => "the node named its encrypted service (RFC 9462), which dns.tls configures".into(),
         Modification::Stale => "no upstream responded, so the client got a stale answer from the cache".into(),
         Modification::UpstreamFilter => "the upstream reported that it blocks or filters the name".into(),
     }

@@ -70,14 +70,17 @@ impl ResolverFeature {
             let reason = "/etc/resolv.conf names no resolver except this node";
             return vec![format!("recursive resolution fails: {reason}")];
         }
-        let upstreams = resolver.failing();
-        let by_domain = upstreams.chunk_by(|a, b| a.domain == b.domain);
+        let (upstreams, replaced) = (resolver.failing(), resolver.replaced_by_fallback());
+        let by_domain = upstreams.chunk_by(|a, b| a.domain == b.domain).chain(replaced.chunk_by(|_, _| true));
         let failing = by_domain.filter_map(|upstreams| {
             let problems = upstreams.iter().map(|upstream| {
                 upstream.problem.as_ref().map(|problem| format!("{} {}", upstream.address, problem.reason))
             });
             let problems = problems.collect::<Option<Vec<_>>>()?.join(", ");
             Some(match upstreams[0].domain.as_str() {
+                "." if !replaced.is_empty() => {
+                    format!("it uses resolver.fallback, because its upstreams fail: {problems}")
+                }
                 "." if resolver.is_relayed() => {
                     format!("other members resolve for it, because its upstreams fail: {problems}")
                 }

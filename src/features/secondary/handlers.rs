@@ -22,7 +22,7 @@ use crate::node::NodeStatus;
 use crate::replica::following_zones;
 use crate::secondary::{CatalogZone, MirrorState, MirroredZone, MirroredZoneError, all_mirrored_zones, member_owner};
 use crate::tables::{Kind, RowChange, Trouble};
-use crate::zone::Name;
+use crate::zone::{Name, RecordType, Zone};
 
 /// The most failing zones in a node report.
 const MAX_FAILURES: usize = 1000;
@@ -89,9 +89,31 @@ pub(crate) async fn catalog(
         let message = format!("{origin} is too long for a catalog: the names in it would have more than 255 bytes");
         return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
     }
+    let zones = shared.cluster.zones.load();
+    let is_catalog = zones.state().decisions().tables().get::<CatalogZone>(&origin.to_string()).is_some();
+    // Both directions delete records: those below `zones`, or the whole zone.
+    if let Some(name) = zones.get(&origin).filter(|_| !is_catalog).and_then(|zone| ordinary_name(zone)) {
+        let remedy = if is_kept {
+            format!("give the catalog a name of its own, such as catalog.{origin}")
+        } else {
+            format!("`grapevine zone remove {origin}` removes it")
+        };
+        let message = format!("{origin} is an ordinary zone, with names such as {name}; {remedy}");
+        return Err(ApiError::new(StatusCode::CONFLICT, message));
+    }
     let zone = CatalogZone { origin };
     let change = if is_kept { RowChange::put(&zone) } else { RowChange::discard::<CatalogZone>(&zone.key()) };
     shared.cluster.decide_for_all(change.into(), &caller).await.map(Json)
+}
+
+/// A name that shows that a zone is no catalog, and was not just created for one.
+fn ordinary_name(zone: &Zone) -> Option<Name> {
+    let has_version = zone.get(zone.origin().child(b"version").ok()?.as_wire()).is_some();
+    let servers = zone.apex().get(RecordType::NS);
+    let is_server =
+        |owner: &[u8]| servers.is_some_and(|servers| servers.rdatas().any(|it| it.eq_ignore_ascii_case(owner)));
+    let mut entries = zone.sorted().into_iter().filter(|it| !has_version && it.rrsets().next().is_some());
+    entries.find(|it| it.owner() != zone.origin().as_wire() && !is_server(it.owner())).map(|it| it.name())
 }
 
 /// The command that configures a secondary zone with its primaries.

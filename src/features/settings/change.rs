@@ -324,7 +324,9 @@ impl SettingsFeature {
         {
             return Err(ApiError::new(
                 StatusCode::CONFLICT,
-                format!("{member} runs a release that cannot use this value of {key}; upgrade it first"),
+                format!(
+                    "{member} is not known to support this value of {key}; upgrade and start it, or remove the member"
+                ),
             ));
         }
         if key == SERVICE {

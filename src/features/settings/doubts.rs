@@ -1,6 +1,7 @@
 //! Checks of a valid value against the state of the cluster.
 
 use crate::blocking::{Blocking, GroupMember};
+use crate::net::{network, unmapped};
 use crate::resolver::UpstreamAddress;
 use crate::settings::strings;
 
@@ -31,8 +32,17 @@ pub(super) fn without_effect(key: &str, value: Option<&str>, blocking: &Blocking
             },
             "it is read as one literal name; write each domain as a value of its own, without wildcards",
         ),
+        "resolver.private-networks" => (
+            &|text| network(text).is_some_and(|it| it.prefix_len() > 96 && unmapped(it) != it),
+            "it matches no A record; write the IPv4 network, which covers the mapped addresses too",
+        ),
+        "resolver.dns64" => (
+            &|text| network(text).is_some_and(|it| it.addr().is_multicast() || unmapped(it) != it),
+            "clients send no packets to a translator at such addresses; use 64:ff9b::/96 or the translator's own prefix",
+        ),
         _ => return None,
     };
-    let void = strings(value).find(|text| is_void(text))?;
+    let single = value.filter(|text| text.starts_with('"')).map(|text| text.trim_matches('"').to_owned());
+    let void = strings(value).chain(single).find(|text| is_void(text))?;
     Some(format!("{} in {key} has no effect: {why}", void.split('=').next().unwrap_or_default()))
 }

@@ -33,6 +33,9 @@ pub struct UserReport {
     /// Whether the scope or the password was set to different values concurrently.
     #[serde(default)]
     pub has_conflict: bool,
+    /// Why a part of the scope matches nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }
 
 /// A new user, or a new scope or password for an existing one.
@@ -56,13 +59,16 @@ pub(crate) const USERS: ApiRequest<(), Vec<UserReport>> = get("/v1/people", "The
 pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<UserReport>> {
     let uses = shared.access.credential_uses().await;
     let decisions = shared.cluster.decisions();
+    let zones = shared.cluster.zones.load();
+    let origins = zones.ordinary_origins();
     let report = |person: Row<'_, User>| {
         let made = MadeBy::of(&person);
         // Another password does not make another user.
         let last_use = uses.last(CredentialKind::Person, &person.name, None);
         let (name, rights) = (person.name.clone(), person.rights.clone());
         let has_conflict = decisions.tables().has_trouble::<User>(&person.key(), Trouble::Conflict);
-        UserReport { name, rights, made, last_use, unknown_on: uses.unknown_on(), has_conflict }
+        let warning = rights.scope.warning(&origins);
+        UserReport { name, rights, made, last_use, unknown_on: uses.unknown_on(), has_conflict, warning }
     };
     let mut people: Vec<UserReport> = decisions.tables().all().map(report).collect();
     people.sort_by(|a, b| a.name.cmp(&b.name));

@@ -95,6 +95,7 @@ pub(crate) async fn declare(
     }
     shared.catch_up(&origin, request.expect, wait).await?;
     let unused = shared.permissions.unused_serial(&caller, &content);
+    let of_new = if shared.cluster.zones.load().get(&origin).is_none() { all_doubts(&content) } else { Vec::new() };
     let content = Box::new(content);
     let (prune, may_shrink, dry_run, expect) = (request.prune, request.may_shrink, request.dry_run, request.expect);
     // Another program makes a signed zone as a whole. Merging it with other records would break its signatures.
@@ -110,13 +111,13 @@ pub(crate) async fn declare(
     // A client that does not wait may have many zones to deploy.
     let aliases =
         if wait.is_some() { shared.alias.await_aliases(&origin, &applied, dry_run).await } else { Vec::new() };
-    let warnings =
-        [unfit, shared.doubts(&origin, &applied), aliases, nesting::of_new_zone(&shared.served.0.load(), &origin)]
-            .into_iter()
-            .flatten()
-            .chain(readable)
-            .chain(unused)
-            .collect();
+    let doubts = if of_new.is_empty() { shared.doubts(&origin, &applied) } else { of_new };
+    let warnings = [unfit, doubts, aliases, nesting::of_new_zone(&shared.served.0.load(), &origin)]
+        .into_iter()
+        .flatten()
+        .chain(readable)
+        .chain(unused)
+        .collect();
     let edited = Edited { held, warnings, ..report(&origin, &applied, dry_run) };
     if edited.changed && !edited.dry_run {
         tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "zone deployed");

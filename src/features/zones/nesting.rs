@@ -1,12 +1,15 @@
 //! Warnings about a zone below another zone of the cluster that does not delegate it.
 
+use std::collections::BTreeSet;
 use std::iter::successors;
 
 use crate::cluster_state::ClusterSnapshot;
-use crate::zone::{Name, RecordType, Zone};
+use crate::zone::{Change, Name, RecordType, Zone};
 
 /// The most zones that one list of warnings names.
 const MAX_WARNINGS: usize = 10;
+/// The types of a delegation and its glue, which belong in the parent zone.
+const OF_DELEGATION: [RecordType; 4] = [RecordType::NS, RecordType::DS, RecordType::A, RecordType::AAAA];
 
 /// The warnings for the zones whose parent is signed, and so proves that they do not exist.
 pub(crate) fn denied_zones(zones: &ClusterSnapshot, is_signed: impl Fn(&Zone) -> bool) -> Vec<String> {
@@ -23,6 +26,23 @@ pub(super) fn of_new_zone(served: &ClusterSnapshot, origin: &Name) -> Vec<String
     is_signed(parent).then(|| denial(origin, parent)).into_iter().chain(hidden).collect()
 }
 
+/// The warnings for an edit that adds records which a child zone hides, or removes the delegation of one.
+pub(super) fn of_edit(served: &ClusterSnapshot, parent: &Zone, changes: &[Change]) -> Vec<String> {
+    let (origin, is_signed) = (parent.origin(), served.get(parent.origin()).is_some_and(|it| is_signed(it)));
+    let warning = |change: &Change| {
+        let owner = change.owner()?;
+        let child = served.find(owner.as_wire()).map(|it| it.origin()).filter(|it| *it != origin && !it.has_view())?;
+        let is_delegated = is_delegated(parent, child);
+        match change {
+            Change::Add(record) if is_delegated && OF_DELEGATION.contains(&record.rtype) => None,
+            Change::Add(_) => Some(format!("{owner} is in the zone {child}, which hides this record; add it there")),
+            _ => (is_signed && !is_delegated && owner == child).then(|| denial(child, parent)),
+        }
+    };
+    let warnings = changes.iter().filter(|_| !origin.is_root() && !origin.has_view()).filter_map(warning);
+    BTreeSet::from_iter(warnings.take(MAX_WARNINGS)).into_iter().collect()
+}
+
 pub(super) fn is_signed(served: &Zone) -> bool {
     served.is_signed() || served.signer().is_some()
 }
@@ -32,9 +52,12 @@ fn undelegating_parent<'z>(zones: &'z ClusterSnapshot, origin: &Name) -> Option<
     let parent = zones
         .find(origin.parent()?.as_wire())
         .filter(|it| !it.origin().is_root() && !it.is_hidden() && !origin.has_view())?;
+    (!is_delegated(parent, origin)).then_some(parent)
+}
+
+fn is_delegated(parent: &Zone, origin: &Name) -> bool {
     let mut between = successors(Some(origin.clone()), Name::parent).take_while(|name| name != parent.origin());
-    let is_cut = |name: Name| parent.get(name.as_wire()).is_some_and(|entry| entry.get(RecordType::NS).is_some());
-    (!between.any(is_cut)).then_some(parent)
+    between.any(|name| parent.get(name.as_wire()).is_some_and(|entry| entry.get(RecordType::NS).is_some()))
 }
 
 fn denial(origin: &Name, parent: &Zone) -> String {

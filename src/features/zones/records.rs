@@ -221,6 +221,7 @@ impl ZonesFeature {
             found.extend(doubts(zone, &added.iter().collect::<Vec<_>>()));
         }
         found.extend(self.checks.unprobed(zone, &added));
+        found.extend(super::nesting::of_edit(&self.served.0.load(), zone, &detail.changes));
         if let Ok(Some(plan)) = self.dnssec.present_plan(origin) {
             let mut of_signing = added.iter().filter(|record| record.rtype.belongs_to_signing());
             found.extend(of_signing.find_map(|record| unserved(&plan, zone, record)));

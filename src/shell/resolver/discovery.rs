@@ -79,8 +79,9 @@ fn reachable<'a>(listeners: impl Iterator<Item = &'a SocketAddr>) -> (Vec<Ipv4Ad
     }
     all.retain(|ip| !matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local()));
     let (is_local, mut v4, mut v6) = (all.iter().all(IpAddr::is_loopback), Vec::new(), Vec::new());
-    // A host can have many container bridges. Clients are most likely in the network of its router.
+    // A host can have many container bridges, mostly in 172.16.0.0/12. Clients are most likely in the network of its router.
     let (mut all, routers) = (Vec::from_iter(all), gateways().unwrap_or_default());
+    all.sort_by_key(|ip| matches!(ip, IpAddr::V4(ip) if ip.is_private() && ip.octets()[0] == 172));
     all.sort_by_key(|ip| !networks.iter().any(|it| it.addr() == *ip && routers.iter().any(|ip| it.contains(ip))));
     for ip in all.into_iter().filter(|ip| ip.is_loopback() == is_local) {
         match ip {

@@ -253,8 +253,10 @@ impl Resolver {
             return Some(answer.modified_by(Modification::Dns64));
         }
         let service = self.settings.encrypted.as_ref();
-        let message = service.and_then(|service| discovery::answer(service, &key.name, key.rtype));
-        let message = message.or_else(|| if self.is_local(key) { local::answer(&key.name, key.rtype) } else { None });
+        if let Some(message) = service.and_then(|service| discovery::answer(service, &key.name, key.rtype)) {
+            return Some(Answer::local(message)?.modified_by(Modification::Discovery));
+        }
+        let message = if self.is_local(key) { local::answer(&key.name, key.rtype) } else { None };
         let no_data = || local::no_data(&key.name, key.rtype, local::TTL);
         let (message, cause) = match message {
             Some(message) => (message, Modification::SpecialUse),
@@ -335,6 +337,11 @@ impl Resolver {
     /// The upstreams of the routes in which all fail.
     pub fn failing(&self) -> Vec<UpstreamReport> {
         self.report_routes(|upstreams| upstreams.iter().all(|upstream| upstream.is_failing()))
+    }
+
+    /// The default upstreams, if the fallback upstreams answer in their place.
+    pub fn replaced_by_fallback(&self) -> Vec<UpstreamReport> {
+        self.routes.find(&[0]).1.replaced().iter().map(|upstream| upstream.report(".")).collect()
     }
 
     /// The upstreams of the wanted routes, in the order of the settings.

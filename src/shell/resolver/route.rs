@@ -104,6 +104,12 @@ impl Upstreams {
         self
     }
 
+    /// The main upstreams, if all of them fail and a fallback upstream does not.
+    pub(super) fn replaced(&self) -> &[Arc<Upstream>] {
+        let (main, fallback) = self.list.split_at(self.fallback_from);
+        if all_fail(main) && !all_fail(fallback) { main } else { &[] }
+    }
+
     /// Whether none of them seems to answer.
     pub(super) fn are_silent(&self) -> bool {
         !self.list.is_empty() && self.list.iter().all(|upstream| upstream.is_silent_for(SILENT_TIME))

@@ -155,7 +155,7 @@ pub enum UpstreamProtocol {
 
 impl UpstreamAddress {
     /// Whether it is in a private network. Then it can know names that only exist there.
-    pub(super) fn is_private(&self) -> bool {
+    pub fn is_private(&self) -> bool {
         is_private(self.socket.ip())
     }
 
@@ -209,8 +209,9 @@ fn endpoint(text: &str, port: u16) -> Result<(SocketAddr, Option<String>), ()> {
 /// An address with or without a port.
 fn socket(text: &str, port: u16) -> Result<SocketAddr, ()> {
     let bare = text.trim_start_matches('[').trim_end_matches(']');
-    let socket: SocketAddr =
+    let mut socket: SocketAddr =
         text.parse().or_else(|_| bare.parse().map(|ip| SocketAddr::new(ip, port))).map_err(drop)?;
+    socket.set_ip(socket.ip().to_canonical());
     let is_usable = socket.port() != 0 && !socket.ip().is_unspecified();
     is_usable.then_some(socket).ok_or(())
 }
@@ -251,6 +252,7 @@ mod tests {
             ("192.0.2.53", "192.0.2.53:53"),
             ("192.0.2.53:5353", "192.0.2.53:5353"),
             ("2001:db8::53", "[2001:db8::53]:53"),
+            ("::ffff:192.0.2.53", "192.0.2.53:53"),
             ("[2001:db8::53]:5353", "[2001:db8::53]:5353"),
             ("tls://192.0.2.53#dns.example.net", "tls://192.0.2.53:853#dns.example.net"),
             ("tls://[2001:db8::53]#dns.example.net", "tls://[2001:db8::53]:853#dns.example.net"),

@@ -92,7 +92,7 @@ impl Updates {
         let Some(mirror) = mirrors.into_iter().find(|mirror| mirror.origin == *zone) else {
             return ResponseCode::NotAuth;
         };
-        let is_primary = mirror.primaries.iter().any(|primary| primary.ip() == requester.address);
+        let is_primary = mirror.primaries.iter().any(|primary| primary.ip().to_canonical() == requester.address);
         if !is_primary && !self.is_allowed(requester, ClientAction::Notify, zone) {
             self.metrics.notifications_refused.inc();
             return ResponseCode::Refused;

@@ -43,6 +43,20 @@ fn a_device_rule_comes_before_the_group_and_follows_the_device() {
 }
 
 #[test]
+fn a_node_that_restarts_alone_still_accepts_the_rules_that_the_cluster_uses() {
+    let (mut cluster, upstream) = (Cluster::start(2), Upstream::with_address(REAL));
+    command(
+        &cluster.nodes[0],
+        &format!("settings set resolver.upstreams {}\nblock --device 127.0.0.8 a.example", upstream.address),
+    );
+    cluster.nodes.iter_mut().for_each(Node::kill);
+    let node = &mut cluster.nodes[0];
+    node.start();
+    command(node, "block --device 127.0.0.8 b.example\nlocal add nas.example A 192.0.2.9");
+    assert_outcomes(node.dns, &[("b.example A 127.0.0.8", "NXDOMAIN"), ("nas.example", "192.0.2.9")]);
+}
+
+#[test]
 fn no_ttl_outlasts_the_schedule_or_the_pause_that_allowed_it() {
     let upstream = Upstream::start(|name, _| {
         if name == "alias.example" { "CNAME later.example." } else { "A 192.0.2.1" }.to_owned()
@@ -112,6 +126,8 @@ fn devices_stay_apart_when_leases_end_and_names_repeat() {
         ["+ednsopt=65001:00005e005301", "+noednsopt", "+ednsopt=65001:00005e005302"].map(is_blocked),
         [true, false, false]
     );
+    command(&other, "allow --device 127.0.0.1 games.example\ngroup add kids 00:00:5e:00:53:03");
+    assert!(is_blocked("+ednsopt=65001:00005e005303"), "a rule for the forwarder is none for the devices behind it");
     command(&other, "block --device phone-005302 games.example");
     assert!(is_blocked("+subnet=192.0.2.99/32"));
 }

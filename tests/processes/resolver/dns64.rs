@@ -92,6 +92,8 @@ fn a_private_prefix_works_with_rebinding_protection_and_exceptions() {
             upstream.address
         ),
     );
+    command(&node, "zone add own.example\nrecord add own.example v4 86400 A 198.18.0.1");
+    assert!(matches!(Outcome::of(node.dns, "v4.own.example AAAA").ttl, Some(..=3600)), "5.1.7: the negative TTL");
     command(&node, "settings set resolver.dns64-exclude *.old.example 2001:db8::/32");
     assert_outcomes(
         node.dns,

@@ -59,6 +59,7 @@ fn fallback_upstreams_see_only_the_queries_without_a_response() {
     assert!(!["a.example", "bogus.example", "b.example"].iter().any(|name| fallback.has_seen(name)));
     drop(main);
     assert_outcomes(node.dns, &[("c.example", "192.0.2.2")]);
+    until("the warning", || said(&node.ctl(&["status"])).contains("it uses resolver.fallback"));
 }
 
 #[test]

@@ -85,6 +85,7 @@ pub(crate) fn run(command: &UserCommand) -> Result<Exit, CommandFailure> {
             let hash = Some(hashed(&ask_new(name)?)?);
             let (name, rights) = (name.clone(), Some(rights.to_string()));
             control.ask(ADD_USER.with(&SetUser { name: name.clone(), hash, rights, password: None }))?;
+            warn_of_scope(control, &name)?;
             print(&format!("{name} can log in {}\n", where_to(control)?))?;
         }
         UserCommand::Set(UserSetCommand::Password(UserArgs { name, control })) => {
@@ -95,7 +96,8 @@ pub(crate) fn run(command: &UserCommand) -> Result<Exit, CommandFailure> {
         }
         UserCommand::Set(UserSetCommand::Scope(UserScopeArgs { name, rights, control })) => {
             let change = SetUser { name: name.clone(), rights: Some(rights.to_string()), ..SetUser::default() };
-            return revoke(control, CHANGE_USER.with(&change), |(), _| format!("{name} has scope {rights}"));
+            let exit = revoke(control, CHANGE_USER.with(&change), |(), _| format!("{name} has scope {rights}"))?;
+            return warn_of_scope(control, name).map(|()| exit);
         }
         UserCommand::List(args) => list(args)?,
         UserCommand::Show(args) => {
@@ -107,6 +109,12 @@ pub(crate) fn run(command: &UserCommand) -> Result<Exit, CommandFailure> {
         }
     }
     Ok(Exit::Ok)
+}
+
+fn warn_of_scope(control: &ControlArgs, name: &str) -> Result<(), CommandFailure> {
+    let users = control.ask(USERS)?.into_iter().filter(|user| user.name == name);
+    users.filter_map(|user| user.warning).for_each(|warning| eprintln!("warning: {warning}"));
+    Ok(())
 }
 
 fn list(args: &UserListArgs) -> Result<(), CommandFailure> {

@@ -68,6 +68,9 @@ impl Answer {
             // A real denial can have a DNSSEC proof.
             return if self.has_soa() && !self.is_failure() && !new.is_failure() && !new.is_withheld() {
                 self
+            } else if self.modification == Some(Modification::Dns64) && new.modification.is_none() && !new.is_failure()
+            {
+                new.modified_by(Modification::Dns64)
             } else {
                 new
             };
