@@ -24,6 +24,13 @@ pub struct ListedName {
     pub hours: Option<String>,
 }
 
+impl ListedName {
+    /// Whether clients get the real answer.
+    pub fn is_allowed(&self) -> bool {
+        self.action == REAL_ANSWER
+    }
+}
+
 /// All names in a policy zone in their order, and then all regular expressions.
 pub fn listed_names(zone: &Zone) -> Vec<ListedName> {
     let below = format!(".{}", zone.origin());

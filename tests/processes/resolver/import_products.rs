@@ -239,3 +239,59 @@ fn of_two_unbound_clauses_for_one_name_the_last_counts() {
     assert_outcomes(node.dns, &[("a.example", REAL), ("b.example", REAL)]);
     assert!(!command(&node, "upstream list").contains(&first.address.to_string()));
 }
+
+#[test]
+fn the_clusters_rules_stay_and_their_opposites_are_reported() {
+    let (scene, upstream) = (Scene::new(), Upstream::with_address(REAL));
+    let node = scene.serving_node("one");
+    command(&node, "block a.example\nallow b.example\ndevice set 127.0.0.8 tablet\nblock --device tablet c.example");
+    let rules = ["@@||a.example^", "||b.example^", "@@||c.example^$client=127.0.0.8", "||d.example^", "@@||e.example^"];
+    let config = format!(
+        "dns: {{upstream_dns: ['{}']}}\nuser_rules: {rules:?}\nschema_version: 29\nfiltering:\n  rewrites:\n  \
+         - {{domain: '*.e.example', answer: 0.0.0.0}}\n  - {{domain: '*.f.example', answer: 0.0.0.0}}\n  \
+         - {{domain: g.example, answer: www.f.example}}",
+        upstream.address
+    );
+    assert_mentions(
+        &import(&node, "AdGuardHome.yaml", &config, &[]),
+        &["allow a.example` replaces it", "allow --device 127.0.0.8 c.example`", "which an allow rule overrides here"],
+    );
+    assert_outcomes(
+        node.dns,
+        &[
+            ("a.example", "NXDOMAIN"),
+            ("b.example", REAL),
+            ("c.example A 127.0.0.8", "NXDOMAIN"),
+            ("d.example", "NXDOMAIN"),
+            ("g.example", "0.0.0.0"),
+        ],
+    );
+}
+
+#[test]
+fn the_directory_that_debians_service_adds_to_dnsmasq_is_read() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    std::fs::create_dir(node.home.join("dnsmasq.d")).expect("the directory is ours");
+    for (name, text) in [
+        ("lan", "host-record=nas.lan,10.0.0.9\nptr-record=_ipp._tcp.lan,My Printer._ipp._tcp.lan"),
+        ("lan.dpkg-old", "host-record=nas.lan,10.0.0.8"),
+    ] {
+        std::fs::write(node.home.join("dnsmasq.d").join(name), text).expect("the directory is ours");
+    }
+    assert_mentions(&import(&node, "dnsmasq.conf", "no-resolv", &[]), &["Debian's service does"]);
+    assert_outcomes(node.dns, &[("nas.lan", "10.0.0.9")]);
+    assert!(command(&node, "local list").to_lowercase().contains("printer._ipp._tcp.lan"));
+}
+
+#[test]
+fn unbounds_private_trust_anchors_and_overridden_stub_zones_are_reported() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    std::fs::write(node.home.join("corp.key"), "corp.example. IN DS 1 13 2 00").expect("the directory is ours");
+    let config = "server:\n trust-anchor-file: corp.key\nforward-zone:\n name: corp.example\n forward-tls-upstream: yes\n \
+        forward-addr: 192.0.2.1#dns.example\nstub-zone:\n name: corp.example\n stub-addr: 192.0.2.2";
+    let output = import(&node, "unbound.conf", config, &["--dry-run"]);
+    assert_mentions(&output, &["only the root zone has a trust anchor", "=tls://192.0.2.1:853#dns.example\"]"]);
+    assert!(!output.contains("resolver.validate = true"), "{output}");
+}

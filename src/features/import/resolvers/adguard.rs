@@ -42,6 +42,14 @@ pub(super) fn read(text: &str, includes: &mut Includes) -> Result<Imported, Impo
             "types such as MX and TXT are forwarded here, and empty there; `grapevine local domain add NAME` stops that",
         );
     }
+    imported.note_weaker_blocks(&[]);
+    if imported.lists.iter().any(|(list, _)| !list.allow) && !imported.rules.is_empty() {
+        imported.report.begin_key("own rules and lists");
+        imported.report.note(
+            "your own rules and hosts come before all lists here, even before their exceptions and $important rules; \
+             `grapevine explain NAME` shows the rule that decides",
+        );
+    }
     tree.finish(&options::OTHERS, &mut imported.report);
     Ok(imported)
 }
@@ -78,7 +86,7 @@ fn answers(tree: &mut OptionTree, imported: &mut Imported) {
     }
     let prefixes = tree.texts("dns.dns64_prefixes", &mut imported.report);
     if tree.switch("dns.use_dns64", &mut imported.report) == Some(true) {
-        imported.set("resolver.dns64", prefixes.first().map_or("64:ff9b::/96", String::as_str));
+        imported.dns64(prefixes.first().map_or("64:ff9b::/96", String::as_str));
         imported.add_to("resolver.dns64-exclude", prefixes.iter().skip(1));
     }
     if *tree.peek("dns.upstream_mode") == "fastest_addr" {

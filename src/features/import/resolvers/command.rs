@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::imported::ZONE;
+use super::existing_rules::ExistingRules;
+use super::imported::{Imported, ZONE};
 use super::plan::Existing;
 use super::{detect, salvage};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
@@ -51,7 +52,7 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     let mut imported = detect::read(&args.file, &bytes)
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("{shown}: {error}")))?;
     let client = args.control.client()?;
-    let existing = existing(&args.control, &client, !imported.devices.is_empty())?;
+    let existing = existing(&args.control, &client, &imported)?;
     if existing.local.is_none() && !imported.names.is_empty() {
         eprintln!(
             "warning: local names go into the policy zone `imported`; repeat the import once all members are upgraded"
@@ -108,13 +109,17 @@ fn refusal(client: &ControlClient, changes: &[OneChange]) -> Result<Option<Strin
     })
 }
 
-fn existing(control: &ControlArgs, client: &ControlClient, needs_devices: bool) -> Result<Existing, CommandFailure> {
+fn existing(control: &ControlArgs, client: &ControlClient, imported: &Imported) -> Result<Existing, CommandFailure> {
     // A node of an earlier release does not have this route.
     let local = ask(async { if_known(client.send(LOCAL).await) })?;
+    let blocking = control.ask(BLOCKING)?;
+    let needs_devices = !imported.devices.is_empty() || !blocking.device_rules.is_empty();
+    let devices = if needs_devices { control.ask(DEVICES)?.devices } else { Vec::new() };
     Ok(Existing {
+        rules: ExistingRules::fetch(control, imported.rules.keys(), (&blocking, &devices))?,
         settings: control.ask(SETTINGS)?,
-        blocking: control.ask(BLOCKING)?,
-        devices: if needs_devices { control.ask(DEVICES)?.devices } else { Vec::new() },
+        blocking,
+        devices,
         local: local.filter(|report| report.old_member.is_none()).map(|report| report.records),
         zone: policy_zone(control)?,
     })

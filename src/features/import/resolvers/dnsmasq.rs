@@ -27,6 +27,9 @@ const MAX_MIN_TTL: u32 = 3600;
 pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Option<Imported> {
     let (mut imported, mut lines) = (Imported::default(), Lines::default());
     lines.add_file(file, includes, &mut imported.report);
+    if file.name == "dnsmasq.conf" {
+        lines.add_debian_directory(includes, &mut imported.report);
+    }
     let mut hosts = Vec::new();
     let path = includes.sibling("hosts").filter(|_| !lines.has("no-hosts"));
     let count = imported.report.len();
@@ -144,6 +147,9 @@ fn setting(line: &Line, lines: &Lines, imported: &mut Imported) -> bool {
             );
         }
         ("rebind-domain-ok", _) => {
+            if line.part(0).is_empty() || line.part(0).contains("//") {
+                imported.report.note("single-label names are exempt only with a route; set resolver.single-label");
+            }
             for domain in line.part(0).split('/').filter(|domain| !domain.is_empty()) {
                 let domain = imported.domain_name(domain.trim_start_matches('.'));
                 imported.add_to("resolver.private-domains", domain);

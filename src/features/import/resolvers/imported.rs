@@ -107,6 +107,14 @@ impl Imported {
         self.record(&format!("*.{domain}"), data, ttl);
     }
 
+    /// The answers of a name, or those of the closest wildcard above it.
+    pub(super) fn answers_of(&self, name: &Name) -> Option<&Vec<String>> {
+        let domains = successors(Some(name.clone()), Name::parent).take_while(|it| !self.forwarded.contains(it));
+        let mut wildcards =
+            domains.skip(1).flat_map(|domain| domain.child(b"*")).filter(|_| !self.excepted.contains(name));
+        self.names.get(name).or_else(|| wildcards.find_map(|it| self.names.get(&it)))
+    }
+
     pub(super) fn is_below_wildcard(&self, name: &Name) -> bool {
         successors(name.parent(), Name::parent)
             .any(|domain| domain.child(b"*").is_ok_and(|it| self.names.contains_key(&it)))
@@ -170,7 +178,7 @@ impl Imported {
             self.names.iter().filter(|(_, data)| target(data).is_some()).map(|(name, _)| name.clone()).collect();
         for name in aliases {
             let (mut data, mut hops) = (self.names[&name].clone(), 0);
-            while let Some(next) = target(&data).and_then(|next| self.names.get(&next))
+            while let Some(next) = target(&data).and_then(|next| self.answers_of(&next)).filter(|it| !it.is_empty())
                 && hops < MAX_ALIASES
             {
                 (data, hops) = (next.clone(), hops + 1);

@@ -33,10 +33,10 @@ impl Includes {
         Includes { main: std::path::absolute(main).ok(), ..Includes::default() }
     }
 
-    /// The path of a file with this name beside the main file, if there is one.
+    /// The path of a file or directory with this name beside the main file, if there is one.
     pub(super) fn sibling(&self, name: &str) -> Option<String> {
         Some(self.main.as_ref()?.with_file_name(name))
-            .filter(|it| it.is_file())
+            .filter(|it| it.exists())
             .map(|it| it.to_string_lossy().into_owned())
     }
 

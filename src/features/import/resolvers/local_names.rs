@@ -93,7 +93,8 @@ impl Imported {
         removals + &additions
     }
 
-    fn local_names(&self) -> BTreeSet<Name> {
+    /// The names that become local names. The others become rules.
+    pub(super) fn local_names(&self) -> BTreeSet<Name> {
         let is_loopback = |data: &String| address(data).is_some_and(|address| address.is_loopback());
         let has_list = self.names.values().filter(|all| all.iter().any(is_loopback)).count() > MAX_BY_HAND;
         let blocks = |data: &String| {
@@ -103,7 +104,7 @@ impl Imported {
         // The target of a local CNAME is not blocked, so such an alias stays a rule.
         let leads_to_block = |data: &String| {
             let Some(target) = data.strip_prefix("CNAME ").and_then(|it| it.parse::<Name>().ok()) else { return false };
-            match self.names.get(&target) {
+            match self.answers_of(&target) {
                 Some(all) => all.iter().all(|data| blocks(data) && data != REAL_ANSWER),
                 None => [&self.closed, &self.local_only].map(|it| it.contains(&target)) == [true, false],
             }
@@ -155,11 +156,17 @@ impl Imported {
 
     /// Reports where local names differ from those of both dnsmasq and Unbound.
     pub(super) fn note_local_differences(&mut self) {
+        let local = self.local_names();
         for (name, answers) in self.names.iter().filter(|(name, _)| !name.is_wildcard()) {
             let report = self.report.at(self.origins[name]);
             if answers[0].starts_with("CNAME") && ![BLOCKED, REAL_ANSWER, NO_DATA].contains(&answers[0].as_str()) {
                 report
                     .note("nodes always resolve the target of a local CNAME; the old server may return only the CNAME");
+                if !local.contains(name) {
+                    report.note(
+                        "its target is blocked, so it becomes a block rule, and does not make the names above it exist",
+                    );
+                }
             }
             let addresses =
                 answers.iter().filter_map(|data| address(data)).filter(|it| !it.is_unspecified() && !it.is_loopback());

@@ -9,6 +9,7 @@ mod command;
 mod detect;
 mod dnsmasq;
 mod error;
+mod existing_rules;
 mod imported;
 mod includes;
 mod local_names;

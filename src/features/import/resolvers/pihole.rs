@@ -182,6 +182,8 @@ impl Backup {
         dnsmasq::access(&lines, &mut imported);
         Gravity(&self.tables).import(&mut imported);
         settings::import(&mut tree, &mut imported);
+        let exempt = imported.groups.iter().filter(|(group, _)| group.exempt == Some(true));
+        imported.note_weaker_blocks(&Vec::from_iter(exempt.map(|(group, _)| group.name.clone())));
         tree.finish(&settings::OTHERS, &mut imported.report);
 
         Ok(imported)

@@ -5,6 +5,7 @@ use std::iter::successors;
 
 use ipnet::IpNet;
 
+use super::existing_rules::ExistingRules;
 use super::imported::{Imported, ZONE, short_name};
 use super::report::OptionId;
 use super::settings::{WantedRoute, route_key};
@@ -29,6 +30,7 @@ pub(super) struct Existing {
     pub(super) settings: SettingsReport,
     pub(super) blocking: BlockingReport,
     pub(super) devices: Vec<DeviceReport>,
+    pub(super) rules: ExistingRules,
     /// `None` while a member has no local names.
     pub(super) local: Option<Vec<LocalRecord>>,
     /// The policy zone of earlier imports.
@@ -66,7 +68,7 @@ impl Imported {
         pieces.extend(self.device_pieces(&existing));
         pieces.extend(self.group_pieces(&existing));
         pieces.extend(self.list_pieces(&existing));
-        pieces.extend(rules);
+        pieces.extend(rules.into_iter().filter(|rule| !existing.rules.contradict(rule, &mut self.report)));
         pieces.extend(local.into_iter().map(|(request, option)| (OneChange::Local(request), option)));
         let policy = (has_rules || existing.zone.is_some() && !self.names.is_empty())
             .then(|| self.policy_change(existing.zone.take()));

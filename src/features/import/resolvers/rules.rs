@@ -206,6 +206,36 @@ impl Imported {
         }
     }
 
+    /// Reports the hosts and rewrites that block. They come before all rules there, and become rules themselves here.
+    /// `exempt` has the groups that would then get the real answer.
+    pub(super) fn note_weaker_blocks(&mut self, exempt: &[String]) {
+        let (local, pairs) = (self.local_names(), Vec::from_iter(self.rules.values().map(|it| RuleIndex::pair(it))));
+        let names = self.names.keys().filter(|name| !local.contains(name)).map(|name| match name.parent() {
+            Some(domain) if name.is_wildcard() => (name, Pattern::Domain(domain)),
+            _ => (name, Pattern::Exact(name.clone())),
+        });
+        let closed = self.closed.difference(&self.local_only).map(|name| (name, Pattern::Domain(name.clone())));
+        let has_other_reply = self.settings.values.get("resolver.blocked").is_some_and(|(it, _)| it != "nxdomain");
+        for (name, pattern) in names.chain(closed) {
+            let report = self.report.at(self.origins.get(name).copied().unwrap_or_default());
+            if pairs.iter().any(|[_, allows]| !allows.overlapping(&pattern).is_empty()) {
+                report.note_part(
+                    dotted(name),
+                    "it becomes a block rule, which an allow rule overrides here; narrow that rule",
+                );
+            }
+            if !exempt.is_empty() {
+                report.note(format!(
+                    "what it blocks is not blocked for the groups {}; `grapevine block --group GROUP NAME` does that",
+                    exempt.join(", ")
+                ));
+            }
+            if has_other_reply && self.closed.contains(name) {
+                report.note("it becomes a block rule, with the response in resolver.blocked");
+            }
+        }
+    }
+
     /// Converts the rules to changes, and to names in the policy zone. The cluster keeps its `local` names.
     pub(super) fn take_rules(&mut self, local: &BTreeSet<&Name>) -> Vec<(OneChange, OptionId)> {
         let (scopes, mut changes) = (std::mem::take(&mut self.rules), Vec::new());

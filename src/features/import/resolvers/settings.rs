@@ -1,14 +1,14 @@
 //! The cluster settings that an import wants, and the conversions that several products share.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
 use ipnet::IpNet;
 
 use super::imported::Imported;
 use super::report::OptionId;
-use crate::net::{network, reverse_zones, unmapped};
+use crate::net::{Nat64Prefix, network, reverse_zones, unmapped};
 use crate::resolver::UpstreamAddress;
 use crate::text::shell_word;
 use crate::zone::Name;
@@ -165,6 +165,17 @@ impl Imported {
                 (false, 0) if !entries.iter().any(|(it, (is_allowed, _))| *is_allowed && it.prefix_len() == 0) => {}
                 (false, _) => self.add_to("resolver.deny", [network]),
             }
+        }
+    }
+
+    /// Enables DNS64.
+    pub(super) fn dns64(&mut self, prefix: &str) {
+        self.set("resolver.dns64", prefix);
+        if prefix.parse().is_ok_and(|prefix: Nat64Prefix| prefix.embed(Ipv4Addr::new(10, 0, 0, 1)).is_none()) {
+            self.report.note(
+                "private IPv4 addresses are not translated into the well-known prefix (RFC 6052 §3.1); \
+                 set resolver.dns64 to a prefix of your own for them",
+            );
         }
     }
 

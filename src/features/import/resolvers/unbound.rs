@@ -11,10 +11,13 @@ use self::options::{OTHERS, VIEWS};
 use self::syntax::{CLAUSES, Clause, Clauses, Statement};
 use super::imported::Imported;
 use super::includes::{ConfigFile, Includes};
+use super::report::Report;
 use super::settings::{LOG_FILE_AGE, endpoint, is_public_root_key};
 use crate::net::network;
 use crate::text::shell_word;
 use crate::zone::Name;
+
+const ONLY_ROOT_ANCHOR: &str = "only the root zone has a trust anchor; see resolver.trust-anchor and resolver.validate";
 
 /// Whether a line occurs only in Unbound's files.
 pub(super) fn is_typical(line: &str) -> bool {
@@ -29,12 +32,17 @@ pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Imported {
     let (server, is_complete) = (&clauses[0], !imported.report.has_notes());
     let (uses_tls, mut has_forwarders) = (server.is_on("tls-upstream"), false);
     let last: BTreeMap<_, _> = clauses.iter().enumerate().map(|(index, clause)| (zone_of(clause), index)).collect();
+    let is_overridden = |clause: &Clause, index| {
+        zone_of(clause).is_some_and(|(kind, name)| {
+            last.get(&Some(("forward-zone", name.clone()))).or(last.get(&Some((kind, name)))) != Some(&index)
+        })
+    };
     for (index, clause) in clauses.iter().enumerate().skip(1) {
         match clause.kind.as_str() {
-            "forward-zone" | "stub-zone" if zone_of(clause).is_some() && last[&zone_of(clause)] != index => {
+            "forward-zone" | "stub-zone" if is_overridden(clause, index) => {
                 for statement in &clause.statements {
                     imported.report.at(statement.id).note(
-                        "Unbound uses only the last clause for a name, and so does the import; \
+                        "Unbound uses only the last clause for a name, and a forward zone before a stub zone; \
                          add these servers to resolver.upstreams or resolver.routes if you want them",
                     );
                 }
@@ -47,7 +55,7 @@ pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Imported {
     let modules = Modules::of(server);
     for statement in &server.statements {
         imported.report.at(statement.id);
-        if !setting(statement, &modules, &mut imported) {
+        if !(anchor_file(statement, &modules, includes, &mut imported) || setting(statement, &modules, &mut imported)) {
             imported.report.classify(&OTHERS, &statement.key, statement.value(0));
         }
     }
@@ -55,6 +63,13 @@ pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Imported {
         imported.report.at(*option).note(
             "an answer with a private address, even an IPv4-mapped one, loses its public ones too; \
              resolver.private-domains exempts a domain",
+        );
+    }
+    if let Some((_, option)) =
+        imported.settings.values.get("resolver.no-rebinding").filter(|_| modules.dns64_prefix.is_some())
+    {
+        imported.report.at(*option).note(
+            "DNS64 does not replace a private AAAA record here; add its network to resolver.dns64-exclude for that",
         );
     }
     access(server, &mut imported);
@@ -95,6 +110,28 @@ impl Modules<'_> {
     }
 }
 
+/// Imports an option that names a file with trust anchors. Returns whether it is one.
+fn anchor_file(statement: &Statement, modules: &Modules<'_>, includes: &mut Includes, imported: &mut Imported) -> bool {
+    if !matches!(&*statement.key, "auto-trust-anchor-file" | "trust-anchor-file" | "trusted-keys-file") {
+        return false;
+    }
+    let path = statement.value(0);
+    if path.is_empty() || !modules.validates {
+        return true;
+    }
+    // The root's file is rarely copied with the configuration, and nodes do not need it.
+    let files = includes.read(path, &|_| true, &mut Report::default());
+    let lines = files.iter().flat_map(|file| file.text.lines()).filter(|line| !line.starts_with([';', '#', '/']));
+    let is_key = |line: &&str| line.split_whitespace().any(|word| matches!(word, "DS" | "DNSKEY" | "257"));
+    let owners = Vec::from_iter(lines.filter(is_key).filter_map(|line| line.split_whitespace().next()));
+    let is_root = |owner: &&str| owner.trim_matches('"') == ".";
+    imported.enable("resolver.validate", Some(owners.is_empty() || owners.iter().any(is_root)));
+    if !owners.iter().all(is_root) || owners.is_empty() && !path.contains("root") {
+        imported.report.note(ONLY_ROOT_ANCHOR);
+    }
+    true
+}
+
 /// Imports an option of the `server` clause. Returns whether it has an equivalent.
 fn setting(statement: &Statement, modules: &Modules<'_>, imported: &mut Imported) -> bool {
     let value = statement.value(0);
@@ -115,16 +152,10 @@ fn setting(statement: &Statement, modules: &Modules<'_>, imported: &mut Imported
             imported.report.note("its value must be a number")
         }
         ("log-queries" | "log-replies", _) if value == "yes" => imported.query_log(LOG_FILE_AGE, true),
-        ("module-config" | "dns64-prefix", _) => {
-            modules.dns64_prefix.iter().for_each(|prefix| imported.set("resolver.dns64", prefix))
-        }
+        ("module-config" | "dns64-prefix", _) => modules.dns64_prefix.iter().for_each(|prefix| imported.dns64(prefix)),
         ("dns64-synthall", _) => imported.add_to("resolver.dns64-exclude", (value == "yes").then_some("::/0")),
-        ("trust-anchor", _) if !is_public_root_key(value) => imported
-            .report
-            .note("only the root zone has a trust anchor; set resolver.trust-anchor and resolver.validate"),
-        ("auto-trust-anchor-file" | "trust-anchor-file" | "trusted-keys-file" | "trust-anchor", _) => {
-            imported.enable("resolver.validate", Some(modules.validates && !value.is_empty()))
-        }
+        ("trust-anchor", _) if !is_public_root_key(value) => imported.report.note(ONLY_ROOT_ANCHOR),
+        ("trust-anchor", _) => imported.enable("resolver.validate", Some(modules.validates)),
         ("domain-insecure", _) => {
             let is_routed = successors(value.parse().ok(), Name::parent)
                 .any(|it| imported.settings.routes.contains_key(&it.to_string()));

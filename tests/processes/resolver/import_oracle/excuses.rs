@@ -21,7 +21,8 @@ impl Difference<'_> {
         };
         // `expand-hosts` appends a domain to single labels.
         let is_named = |name: &str| words().any(|word| word == name || name.split('.').next() == Some(word));
-        let is_covered = is_named(self.name) || words().any(|word| self.name.ends_with(&format!(".{word}")));
+        let covers = |name: &str| is_named(name) || words().any(|word| name.ends_with(&format!(".{word}")));
+        let (is_covered, is_synthetic) = (covers(self.name), self.rtype == "AAAA" && old.contains("64:"));
         let is_above = words().any(|word| word.ends_with(&format!(".{}", self.name)));
         let exists_now = old == "NXDOMAIN" && new == "NODATA";
         let (is_address, was_empty) = (matches!(self.rtype, "A" | "AAAA"), self.old.data.is_empty());
@@ -34,7 +35,7 @@ impl Difference<'_> {
             ("blocked for all record types", is_covered && new == "NODATA"),
             ("other record types are forwarded", is_named(self.name) && old == "NODATA"),
             ("the target of a local CNAME", is_named(self.name) && !self.old.targets.is_empty()),
-            ("also gets a PTR record", self.rtype == "PTR" && is_named(new.trim_end_matches('.'))),
+            ("also gets a PTR record", self.rtype == "PTR" && covers(new.trim_end_matches('.'))),
             ("the domain itself gets NODATA", is_named(self.name) && exists_now),
             ("the names above it get NODATA", (is_covered || is_above) && exists_now),
             ("single-label names get NODATA", !self.name.contains('.') && is_address && was_empty),
@@ -56,12 +57,19 @@ impl Difference<'_> {
             ("put the name into a zone", is_named(self.name) && matches!(self.rtype, "NS" | "SOA")),
             (
                 "does not apply to routed domains",
-                was_empty
+                (was_empty || is_synthetic)
                     && (self.rtype == "AAAA" || self.name.starts_with(['x', 'y']))
                     && is_address
                     && !self.new.data.is_empty(),
             ),
             ("DNS64 applies to local names", was_empty && new.contains("64:") && self.new.ttl == Some(60)),
+            ("does not replace a private AAAA", is_synthetic && new == "NODATA"),
+            ("ignored by address, not by name", is_synthetic && is_covered),
+            ("does not make the names above it exist", is_above && old == "NODATA" && new == "NXDOMAIN"),
+            (
+                "into the well-known prefix",
+                ["64:ff9b::a", "64:ff9b::7f"].iter().any(|it| old.starts_with(it)) && new == "NODATA",
+            ),
             ("filtered by address", self.name.starts_with('x') && old == "NXDOMAIN"),
             ("are not translated", old == "10.8.8.8"),
         ]

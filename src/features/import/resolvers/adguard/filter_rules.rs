@@ -106,7 +106,9 @@ fn rule(line: &str, clients: &[Client], rewritten: &BTreeSet<Name>, imported: &m
         }
         (Some(Some(data)), ..) => return rewrite(text, &pattern, &data, scopes == [Scope::All], imported),
         (Some(None), ..) => {
-            imported.report.note("it becomes a block rule, with the response in resolver.blocked");
+            imported
+                .report
+                .note("it becomes a block rule, with the response in resolver.blocked; local names come before it");
             Rank::ImportantBlock
         }
         (None, false, false) => Rank::Block,

@@ -1,7 +1,10 @@
 //! AdGuard Home's DNS rewrites. They come before all rules, as local names do.
 
+use std::iter::successors;
+
 use crate::features::import::resolvers::imported::{Imported, address_data};
 use crate::features::import::resolvers::option_tree::OptionTree;
+use crate::zone::Name;
 
 pub(super) fn import(tree: &mut OptionTree, imported: &mut Imported) {
     let is_on = tree.switch("filtering.rewrites_enabled", &mut imported.report) != Some(false);
@@ -16,11 +19,24 @@ pub(super) fn import(tree: &mut OptionTree, imported: &mut Imported) {
         imported.report.begin("filtering.rewrites", None, &format!("the rewrite of {name} to {answer}"));
         match answer.parse() {
             _ if !is_enabled => imported.report.note("it is disabled there; `grapevine local add` adds it"),
-            Ok(address) => imported.answer(name, &address_data(address)),
+            Ok(address) => {
+                if is_below_alias(name, imported) {
+                    imported.report.note(
+                        "it applies here, while the CNAME of a wildcard overrides it there; see `grapevine local list`",
+                    );
+                }
+                imported.answer(name, &address_data(address));
+            }
             Err(_) if matches!(answer, "A" | "AAAA") || answer == name => except(name, answer != name, imported),
             Err(_) => imported.answer(name, &format!("CNAME {answer}")),
         }
     }
+}
+
+fn is_below_alias(name: &str, imported: &Imported) -> bool {
+    let domains = successors(name.trim_start_matches("*.").parse().ok(), Name::parent).skip(1);
+    let mut wildcards = domains.filter_map(|domain| imported.names.get(&domain.child(b"*").ok()?));
+    wildcards.any(|answers| answers.iter().any(|data| data.starts_with("CNAME")))
 }
 
 /// Exempts a name from the rewrite of a wildcard.

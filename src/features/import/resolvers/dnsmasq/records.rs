@@ -46,13 +46,13 @@ impl Records {
     /// Reads a line. Returns whether it has records.
     pub(super) fn read(&self, line: &Line, imported: &mut Imported) -> bool {
         let or = |index, default| Some(line.part(index)).filter(|part| !part.is_empty()).unwrap_or(default);
-        let (mut name, quote) = (line.part(0).to_owned(), |index| quoted(line.part(index)));
+        let (mut name, quote) = (escaped(line.part(0)), |index| quoted(line.part(index)));
         let data = match line.key.as_str() {
             "host-record" | "cname" => {
                 self.hosts_or_aliases(line, imported);
                 return true;
             }
-            "ptr-record" => format!("PTR {}", line.part(1)),
+            "ptr-record" => format!("PTR {}", escaped(line.part(1))),
             "mx-host" if or(1, &self.mx_target).is_empty() => {
                 imported.report.note("its target is the old machine's host name; add it with `grapevine local add`");
                 return true;
@@ -178,6 +178,11 @@ pub(super) fn note_differences(imported: &mut Imported) {
         let (has, is_closed) =
             (|start: &str| answers.iter().any(|data| data.starts_with(start)), imported.is_closed(name));
         let report = imported.report.at(imported.origins[name]);
+        // dnsmasq forgets these types when it checks whether a name exists.
+        if is_closed && !["A ", "AAAA ", "CNAME ", "TXT ", "MX ", "SRV ", "PTR ", "NAPTR "].into_iter().any(has) {
+            report
+                .note("other record types and the names above it get NODATA instead of NXDOMAIN, as RFC 8020 requires");
+        }
         if answers.iter().all(|data| matches!(data.as_str(), "A 0.0.0.0" | "AAAA ::")) && !is_closed {
             report.note("the name is blocked for all record types; dnsmasq forwards the others");
         } else if ["A ", "AAAA ", "HTTPS "].map(has).windows(2).any(|pair| pair[0] != pair[1]) && !is_closed {
@@ -197,6 +202,12 @@ fn expanded(name: &str, domain: Option<&str>) -> Vec<String> {
         .into_iter()
         .chain([name.to_owned()])
         .collect()
+}
+
+/// A name as in a zone file. The instance names of DNS-SD have spaces and punctuation (RFC 6763 §4.1.1).
+fn escaped(name: &str) -> String {
+    let escape = |it: char| if " ;()\"".contains(it) { format!("\\{:03}", u32::from(it)) } else { it.to_string() };
+    name.chars().map(escape).collect()
 }
 
 /// A text as character-strings of a zone file.

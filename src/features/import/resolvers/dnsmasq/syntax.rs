@@ -57,6 +57,27 @@ impl Lines {
         }
     }
 
+    /// Adds `dnsmasq.d` beside the main file, unless a line has included from it. Debian's service passes it as an option.
+    pub(super) fn add_debian_directory(&mut self, includes: &mut Includes, report: &mut Report) {
+        let is_unread = !self.files.iter().any(|file| file.contains("dnsmasq.d/"));
+        let Some(directory) = includes.sibling("dnsmasq.d").filter(|_| is_unread) else { return };
+        let (filters, mut failures) = ([".dpkg-dist", ".dpkg-old", ".dpkg-new"].map(str::to_owned), Report::default());
+        let files = includes.read(&directory, &|name| passes(name, &filters), &mut failures);
+        if failures.has_notes() {
+            report.begin_key("dnsmasq.d");
+            report.note(
+                "Debian's service reads this directory, but not all of its files can be read; check their permissions",
+            );
+        }
+        for file in files.iter().filter(|file| file.text.lines().any(|line| parse(line).is_some())) {
+            report.begin_key(&file.name);
+            report.note(
+                "no line includes it, but Debian's service does; move it away and repeat the import if yours does not",
+            );
+            self.add_file(file, includes, report);
+        }
+    }
+
     pub(super) fn with<'l>(&'l self, key: &'l str) -> impl DoubleEndedIterator<Item = &'l Line> {
         self.all.iter().filter(move |line| line.key == key)
     }

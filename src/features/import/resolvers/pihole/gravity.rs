@@ -56,6 +56,7 @@ impl Gravity<'_> {
                 .filter_map(|row| network(text(row, "ip")))
                 .filter(|it| it.prefix_len() < it.max_prefix_len()),
         );
+        let has_addresses = self.rows("client").iter().any(|row| network(text(row, "ip")).is_some());
         for row in self.rows("client") {
             let (client, comment) = (text(row, "ip"), text(row, "comment"));
             imported.report.begin("client", None, &format!("the client {client}"));
@@ -66,6 +67,12 @@ impl Gravity<'_> {
                 .for_each(|hardware| imported.device(hardware, comment));
             let groups = number(row, "id").and_then(|id| assigned.get(&id)).cloned().unwrap_or_default();
             let is_nested = network.is_some_and(|inner| networks.iter().any(|it| *it != inner && it.contains(&inner)));
+            if hardware.is_some() && has_addresses {
+                imported.report.note(
+                    "a MAC address selects the group before an address or network here, and after them there; \
+                     see `grapevine device list`",
+                );
+            }
             match hardware.map(|it| it.to_string()).or(network.map(|it| it.trunc().to_string())) {
                 _ if groups == BTreeSet::from([DEFAULT_GROUP]) && !is_nested => {}
                 Some(member) => sets.entry(groups).or_default().push(member),

@@ -1,0 +1,79 @@
+//! The block and allow rules that the cluster has before an import. They stay, and each opposite rule is reported.
+
+use std::collections::BTreeMap;
+
+use super::plan::Piece;
+use super::report::Report;
+use super::rules::Scope;
+use crate::blocking::{GroupMember, group_origin, policy_zone};
+use crate::cli::{CommandFailure, ControlArgs};
+use crate::features::blocking::BlockingReport;
+use crate::features::blocking::report::POLICY_NAMES;
+use crate::features::devices::DeviceReport;
+use crate::features::history::{NamesFor, OneChange};
+use crate::text::shell_word;
+
+/// Whether the cluster allows a subject, for the rules without a schedule.
+#[derive(Default)]
+pub(super) struct ExistingRules(BTreeMap<(Scope, String), bool>);
+
+impl ExistingRules {
+    /// Fetches the rules for all clients, for these groups, and for all devices.
+    pub(super) fn fetch<'s>(
+        control: &ControlArgs,
+        scopes: impl Iterator<Item = &'s Scope>,
+        (blocking, devices): (&BlockingReport, &[DeviceReport]),
+    ) -> Result<ExistingRules, CommandFailure> {
+        let mut rules = BTreeMap::new();
+        for scope in scopes {
+            let zone = match scope {
+                Scope::All => Some(policy_zone()),
+                Scope::Group(name) if blocking.groups.iter().any(|it| it.name == *name) => group_origin(name),
+                _ => None,
+            };
+            let listed = zone.map(|zone| control.ask(POLICY_NAMES.of(&zone))).transpose()?.unwrap_or_default();
+            let permanent = listed.into_iter().filter(|it| it.hours.is_none());
+            rules.extend(permanent.map(|it| (key(scope.clone(), &it.name), it.is_allowed())));
+        }
+        let named = BTreeMap::from_iter(devices.iter().filter_map(|it| Some((it.name.as_ref()?, it))));
+        for rule in blocking.device_rules.iter().filter(|rule| rule.hours.is_none()) {
+            // An import gives a named device by one of its addresses.
+            let addresses = named.get(&rule.device).into_iter().flat_map(|device| {
+                device.hardware.iter().cloned().chain(device.addresses.iter().map(ToString::to_string))
+            });
+            let clients = addresses.chain([rule.device.clone()]);
+            rules.extend(clients.map(|client| (key(Scope::Device(client), &rule.name), rule.allow)));
+        }
+        Ok(ExistingRules(rules))
+    }
+
+    /// Whether a rule would replace its opposite. That is reported.
+    pub(super) fn contradict(&self, (change, option): &Piece, report: &mut Report) -> bool {
+        let (NamesFor { group, device, names, .. }, allows) = match change {
+            OneChange::Allow(names) => (names, true),
+            OneChange::Block(names) => (names, false),
+            _ => return false,
+        };
+        let (scope, flag) = match (group, device) {
+            (Some(group), _) => (Scope::Group(group.clone()), format!(" --group {group}")),
+            (_, Some(device)) => (Scope::Device(device.clone()), format!(" --device {}", shell_word(device))),
+            _ => (Scope::All, String::new()),
+        };
+        let Some(name) = names.iter().find(|name| self.0.get(&key(scope.clone(), name)) == Some(&!allows)) else {
+            return false;
+        };
+        let (verb, name) = (if allows { "allow" } else { "block" }, shell_word(name));
+        report
+            .at(*option)
+            .note(format!("the cluster keeps its opposite rule; `grapevine {verb}{flag} {name}` replaces it"));
+        true
+    }
+}
+
+fn key(scope: Scope, subject: &str) -> (Scope, String) {
+    let scope = match scope {
+        Scope::Device(client) => Scope::Device(GroupMember::read(&client).map_or(client, |it| it.short_text())),
+        other => other,
+    };
+    (scope, subject.trim_end_matches('.').to_owned())
+}
