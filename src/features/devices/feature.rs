@@ -61,6 +61,7 @@ impl Feature for DevicesFeature {
 
     fn reconfigure(&self, config: &Config) {
         publish(&self.leases, config.leases.clone());
+        publish(&self.forwarders, config.forwarders.clone());
         publish(&self.unlogged, config.queries.ignored_clients.clone());
     }
 }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::known_devices::KnownDevices;
 use super::state::{Ctx, DevicesFeature};
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, Needs};
 use crate::answer::FindsDevices;
 use crate::blocking::{BlockingChange, ClientGroup, GroupMember, NamedDevice};
 use crate::cluster::Answers;
@@ -103,7 +103,7 @@ pub(crate) async fn name(
 ) -> ChangeAnswer {
     let request: NameDevice = read(&body)?;
     shared.find_devices(vec![&request]).await;
-    let change = shared.device_name(&request)?;
+    let change = shared.device_name(&request, &caller)?;
     let warning = shared.merge_warning(&change);
     let mut answer = blocking.change_blocking(change, options, &caller).await?;
     answer.1.warnings.extend(warning);
@@ -137,12 +137,23 @@ impl DevicesFeature {
     }
 
     /// The change that names a device, after [`DevicesFeature::find_devices`].
-    pub(crate) fn device_name(&self, NameDevice { device, name }: &NameDevice) -> Result<BlockingChange, ApiError> {
+    pub(crate) fn device_name(
+        &self,
+        NameDevice { device, name }: &NameDevice,
+        caller: &Caller,
+    ) -> Result<BlockingChange, ApiError> {
         let missing =
             || format!("there is no device {device}; `grapevine device list` lists all, and an address works too");
         let marks = self.marks_of(device);
         let mark = marks.first().ok_or_else(|| ApiError::new(StatusCode::CONFLICT, missing()))?.clone();
         self.check_unlogged(&mark, name)?;
+        let (zones, named) = (self.cluster.zones.load(), GroupMember::Device(name.to_ascii_lowercase()));
+        let is_new =
+            zones.state().blocking().device(&named.short_text()).is_none_or(|it| it.marks().all(|it| it != mark));
+        if is_new && self.unlogged.borrow().contains(&named) && !caller.may(Needs::Admin, None) {
+            let message = format!("the query log omits the device {name}, so only the scope admin can give that name");
+            return Err(ApiError::new(StatusCode::FORBIDDEN, message));
+        }
         let addresses = marks.iter().filter_map(GroupMember::address);
         Ok(BlockingChange::NameDevice { addresses: addresses.collect(), mark, name: name.clone() })
     }
@@ -281,10 +292,20 @@ impl DevicesFeature {
         self.marks_of(text).iter().find_map(addresses)
     }
 
+    /// The address that a logged client has now. Its former one can belong to another device.
+    pub(crate) fn present_address(&self, client: &AskingClient) -> Option<IpAddr> {
+        let Some(hardware) = client.hardware else { return client.address };
+        let is_its = |address: &IpAddr| self.known.known(*address).is_some_and(|device| device.hardware == hardware);
+        let is_free = |address: &IpAddr| self.known.known(*address).is_none();
+        let present = client.address.filter(is_its).or_else(|| self.known.device_with(hardware).addresses.pop());
+        present.or(client.address.filter(is_free))
+    }
+
     /// A note if the network's router forwards the queries of all devices behind it, so that they look like one.
     async fn hiding_router(&self) -> Option<String> {
         let gateways = crate::cluster::blocking(gateways).await.ok()?.ok()?;
-        let router = gateways.into_iter().find(|gateway| self.known.has_asked(*gateway))?;
+        let is_trusted = |gateway: &IpAddr| self.forwarders.borrow().iter().any(|network| network.contains(gateway));
+        let router = gateways.into_iter().find(|gateway| self.known.has_asked(*gateway) && !is_trusted(gateway))?;
         Some(format!(
             "the router {router} forwards queries for the devices behind it, so they look like one: let them query \
              this cluster directly, by the router's DHCP settings; or if the router can identify them, as dnsmasq \

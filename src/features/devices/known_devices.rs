@@ -38,6 +38,8 @@ pub struct KnownDevices {
     lookup: Mutex<NeighbourLookup>,
     /// Wakes the tasks that wait for an address.
     arrivals: Notify,
+    /// Wakes the task of the lease files when a client has no MAC address. Its lease may be new.
+    pub(super) strangers: Notify,
     /// Sightings for the other members.
     news: mpsc::Sender<DeviceNews>,
     /// The problems that limit device discovery, each with its remedy.
@@ -94,6 +96,7 @@ impl KnownDevices {
             table: Mutex::default(),
             lookup: Mutex::default(),
             arrivals: Notify::new(),
+            strangers: Notify::new(),
             news,
             problems: Mutex::default(),
             leases: watch::Sender::default(),
@@ -213,6 +216,7 @@ impl KnownDevices {
 
     /// Records a client without a MAC address. It takes a released address from its former device.
     fn learn_unknown(&self, seen: &Sighting) -> Vec<IpAddr> {
+        self.strangers.notify_one();
         let mut table = self.table();
         let is_released = table.get(seen.address).is_some_and(|known| known.is_released());
         let former = if is_released { table.forget(seen.address) } else { Vec::new() };

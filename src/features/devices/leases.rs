@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -22,6 +23,8 @@ use crate::text::{shell_word, text_of};
 
 /// How often the files are polled.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// The shortest pause before a poll for a new client.
+const LEAST_PAUSE: Duration = Duration::from_millis(50);
 /// An unchanged file is read again after this many seconds, because its leases expire.
 const REREAD_S: u64 = 60;
 /// A lease ends when it is missing from this many polls. dnsmasq empties its file before it rewrites it.
@@ -49,10 +52,14 @@ struct ValidLeases {
 }
 
 impl ValidLeases {
+    fn has_missed(&self) -> bool {
+        self.leases.values().any(|(_, missed)| *missed > 0)
+    }
+
     /// Takes the result of a poll. Returns the leases if they may have changed.
     fn update(&mut self, files: &BTreeMap<PathBuf, ReadFile>) -> Option<Arc<[Sighting]>> {
         let before = self.states.replace(files.values().map(|file| file.state).collect());
-        if before == self.states && self.leases.values().all(|(_, missed)| *missed == 0) {
+        if before == self.states && !self.has_missed() {
             return None;
         }
         self.leases.values_mut().for_each(|(_, missed)| *missed += 1);
@@ -107,6 +114,8 @@ pub(crate) async fn follow_leases(
             }
             tokio::select! {
                 () = sleep(LOOK_EVERY) => {}
+                // Polls for new clients must not count a file that is being rewritten as the end of its leases.
+                () = sleep(LEAST_PAUSE).then(|()| devices.strangers.notified()), if !valid.has_missed() => {}
                 // Without a sender the settings stay.
                 Ok(()) = files.changed() => {}
             }

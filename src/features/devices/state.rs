@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use axum::extract::State;
+use ipnet::IpNet;
 use tokio::sync::watch;
 
 use super::known_devices::KnownDevices;
@@ -17,6 +18,8 @@ pub(crate) struct DevicesFeature {
     pub(super) leases: watch::Sender<Vec<PathBuf>>,
     /// The setting `queries.ignore-clients`.
     pub(super) unlogged: watch::Sender<Vec<GroupMember>>,
+    /// The setting `devices.forwarders`.
+    pub(super) forwarders: watch::Sender<Vec<IpNet>>,
 }
 
 pub(super) type Ctx = State<Arc<DevicesFeature>>;
@@ -28,6 +31,7 @@ impl Component for DevicesFeature {
             known: parts.get(),
             leases: Default::default(),
             unlogged: Default::default(),
+            forwarders: Default::default(),
         }
     }
 }

@@ -282,7 +282,7 @@ impl HistoryFeature {
                 change
             }
             OneChange::Group(request) => self.blocking.group_change(request)?,
-            OneChange::Device(request) => self.devices.device_name(&request)?,
+            OneChange::Device(request) => self.devices.device_name(&request, caller)?,
         };
         self.permissions.check_right(caller, Needs::Editor, Some(&change.zone()))?;
         Ok(vec![Part::Decide(change.into())])

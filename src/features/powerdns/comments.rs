@@ -44,6 +44,11 @@ impl Comments {
         self.texts(owner, rtype).filter_map(|text| serde_json::from_str(text).ok()).collect()
     }
 
+    /// All comments, each with the owner and the type of its RRset.
+    pub(super) fn all(&self) -> impl Iterator<Item = (&Name, RecordType, PowerComment)> {
+        self.0.keys().flat_map(|(owner, rtype)| self.of(owner, *rtype).into_iter().map(move |it| (owner, *rtype, it)))
+    }
+
     fn texts(&self, owner: &Name, rtype: RecordType) -> impl Iterator<Item = &String> {
         self.0.get(&(owner.clone(), rtype)).into_iter().flatten()
     }

@@ -70,10 +70,10 @@ pub(super) fn read_content(rtype: RecordType, content: &str) -> Result<Rdata, Co
     // A zone file would split unquoted text at spaces and parentheses, and clients would join the parts without them.
     if is_text(rtype)
         && content.contains([' ', '\t', '(', ')'])
-        && !content.contains('"')
+        && !content.starts_with('"')
         && !content.starts_with("\\#")
     {
-        text = with_short_strings(rtype, &format!("\"{content}\""))?;
+        text = with_short_strings(rtype, &format!("\"{}\"", content.replace("\\\"", "\"").replace('"', "\\\"")))?;
     }
     let read = |origin: Name| parse_rdata(rtype, &text, &origin).map_err(ContentError::Syntax);
     let rdata = read(Name::root())?;
@@ -137,6 +137,7 @@ mod tests {
             (RecordType::TXT, "\"v=spf1 ; -all\"", Ok("\"v=spf1 ; -all\"")),
             (RecordType::TXT, "v=spf1 ; -all", Err(())),
             (RecordType::TXT, "v=spf1 -all", Ok("\"v=spf1 -all\"")),
+            (RecordType::TXT, r#"say "hi" now"#, Ok(r#""say \"hi\" now""#)),
             (RecordType::TXT, "a(b)", Ok("\"a(b)\"")),
             (RecordType::SPF, &format!("\"{long}\""), Ok(split.as_str())),
             (RecordType::TXT, &format!("\"{long}\""), Ok(split.as_str())),

@@ -6,6 +6,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::apex::is_shown;
+use super::comments::Comments;
 use super::content::content_text;
 use super::describe::id_of;
 use super::state::Ctx;
@@ -34,6 +35,16 @@ pub(crate) async fn search(State(shared): Ctx, caller: Caller, Query(query): Que
         let zone_id = id_of(&zone_name);
         if wants("zone") && matches(&wanted, &zone_name) {
             found.push(json!({ "object_type": "zone", "name": zone_name, "zone_id": zone_id }));
+        }
+        let comments = if wants("comment") { Comments::read(&zones, zone.origin()) } else { Comments::default() };
+        for (owner, rtype, comment) in comments.all() {
+            let name = owner.to_string();
+            if found.len() < max && (matches(&wanted, &name) || matches(&wanted, &comment.content)) {
+                found.push(json!({
+                    "object_type": "comment", "name": name, "type": rtype.to_string(), "content": comment.content,
+                    "zone": zone_name, "zone_id": zone_id,
+                }));
+            }
         }
         if !wants("record") {
             continue;

@@ -49,8 +49,7 @@ pub(super) struct PowerSettings {
     api_rectify: Option<bool>,
     #[serde(deserialize_with = "or_default")]
     masters: Vec<String>,
-    #[serde(deserialize_with = "or_default")]
-    pub(super) dnssec: bool,
+    pub(super) dnssec: Option<bool>,
     #[serde(deserialize_with = "or_default")]
     nsec3param: String,
     #[serde(deserialize_with = "or_default")]
@@ -93,7 +92,7 @@ impl PowerSettings {
         if !self.masters.iter().all(follows) || !self.slave_tsig_key_ids.is_empty() {
             return Err(refusal(NO_MIRROR.to_owned()));
         }
-        if self.dnssec || !self.nsec3param.is_empty() {
+        if self.dnssec == Some(true) || !self.nsec3param.is_empty() {
             let message = "this interface does not sign zones; `grapevine dnssec sign` does";
             return Err(refusal(message.to_owned()));
         }

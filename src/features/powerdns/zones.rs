@@ -176,7 +176,11 @@ pub(crate) async fn configure(
     let zone = shared.power_zone(&id)?;
     let (origin, mut request): (&Name, ChangedPowerZone) = (zone.origin(), read(&body)?);
     // Tools send back what they have read.
-    request.settings.dnssec &= !shared.is_signed(origin);
+    if shared.is_signed(origin) && request.settings.dnssec.take() == Some(false) {
+        return Err(refusal(format!(
+            "this interface does not remove signatures; see `grapevine dnssec unsign {origin}`"
+        )));
+    }
     let zones = Arc::clone(&shared.cluster.zones.load());
     let old = KeptSettings::read(&zones, origin);
     let mut kept = request.settings.applied_to(old.clone(), mirrors(&zones).get(origin))?;

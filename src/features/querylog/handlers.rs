@@ -541,7 +541,8 @@ impl QueryLogFeature {
             return Modification::of(&query.source)
                 .map_or_else(|| reason.to_string(), |it| super::reasons::describe(&it, &query.name));
         }
-        let (why, rule) = self.explain.reason_now(&query.name, query.rtype, query.client.address);
+        let (why, rule) =
+            self.explain.reason_now(&query.name, query.rtype, self.devices.present_address(&query.client));
         match &query.source {
             AnswerSource::Blocked(zone) if rule.as_ref().is_none_or(|rule| rule.zone.to_string() != **zone) => {
                 // The rule can also be about an alias behind the name.

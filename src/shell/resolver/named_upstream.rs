@@ -1,9 +1,10 @@
 //! An upstream that is given by its host name: looks up its addresses, and fails over between them.
 
+use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -32,6 +33,11 @@ const ADDRESS_TIME: Duration = Duration::from_millis(1500);
 /// The most addresses that are used in each family.
 const MAX_ADDRESSES: usize = 4;
 
+/// The last addresses of each host name, by the servers that gave them. They outlast a resolver, which every change of its
+/// settings replaces, because those servers may be down by then.
+static LAST_FOUND: LazyLock<ArcSwap<LastFound>> = LazyLock::new(ArcSwap::default);
+type LastFound = HashMap<(String, Vec<UpstreamAddress>), Vec<IpAddr>>;
+
 /// The transports to the current addresses of a host name.
 #[derive(Debug)]
 pub(super) struct NamedTransport {
@@ -52,7 +58,7 @@ impl NamedTransport {
     /// Must be called on the runtime that the connections belong to.
     pub(super) fn new(upstream: &UpstreamAddress, host: &str, factory: TransportFactory) -> NamedTransport {
         let (addresses, preferred, looked_up) = Default::default();
-        NamedTransport {
+        let named = NamedTransport {
             upstream: upstream.clone(),
             host: host.to_owned(),
             factory,
@@ -60,7 +66,13 @@ impl NamedTransport {
             addresses,
             preferred,
             looked_up,
-        }
+        };
+        named.replace_addresses(LAST_FOUND.load().get(&named.lookup_key()).cloned().unwrap_or_default());
+        named
+    }
+
+    fn lookup_key(&self) -> (String, Vec<UpstreamAddress>) {
+        (self.host.clone(), if self.factory.uses_system { Vec::new() } else { self.factory.bootstrap.to_vec() })
     }
 
     /// Sends a query to the address that worked last, and then to the others.
@@ -95,7 +107,13 @@ impl NamedTransport {
         let Some(mut looked_up) = idle.filter(|at| at.is_none_or(|at| at.elapsed() >= age)) else { return };
         let named = Arc::clone(self);
         self.runtime.spawn(async move {
-            named.replace_addresses(named.look_up().await);
+            let found = named.look_up().await;
+            if !found.is_empty() {
+                LAST_FOUND.rcu(|all| {
+                    LastFound::from_iter((**all).clone().into_iter().chain([(named.lookup_key(), found.clone())]))
+                });
+            }
+            named.replace_addresses(found);
             *looked_up = Some(Instant::now());
         });
     }

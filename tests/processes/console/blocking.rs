@@ -104,6 +104,17 @@ fn allowing_a_name_for_a_device_does_not_put_it_into_a_group_of_the_same_name() 
 }
 
 #[test]
+fn a_device_rule_is_listed_and_can_be_removed() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    [KID, TEEN].into_iter().for_each(|device| drop(node.told(&["block", "--device", device, "game.example"])));
+    let browser = logged_in(node, "admin", "blocking");
+    browser.click(&format!("tr[data-key^='{KID} game.example'] button"));
+    until("the rule to end", || !is_blocked(node, KID, "game.example"));
+    assert!(is_blocked(node, TEEN, "game.example"));
+}
+
+#[test]
 fn a_schedule_shows_its_time_zone_and_needs_a_start_and_an_end() {
     let cluster = cluster_with_pages(1);
     let node = &cluster.nodes[0];

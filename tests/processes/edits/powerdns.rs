@@ -111,6 +111,7 @@ fn tools_see_that_a_zone_is_signed_and_its_public_keys() {
     let served = dig(nodes[1].dns, &["+short", ORIGIN, "DNSKEY"]).replace(' ', "");
     assert_eq!(served.trim(), keys[0]["dnskey"].as_str().expect("a key").replace(' ', ""));
     tool.succeed("204", "PUT", &zone, &json!({"name": seen["name"], "kind": seen["kind"], "dnssec": true}));
+    tool.succeed("422", "PUT", &zone, &json!({"dnssec": false}));
 }
 
 #[test]

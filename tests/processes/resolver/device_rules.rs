@@ -131,6 +131,15 @@ fn devices_stay_apart_when_leases_end_and_names_repeat() {
     );
     command(&other, "allow --device 127.0.0.1 games.example\ngroup add kids 00:00:5e:00:53:03");
     assert!(is_blocked("+ednsopt=65001:00005e005303"), "a rule for the forwarder is none for the devices behind it");
+    command(&other, "settings set queries.keep 1d\nsettings add resolver.allow 192.0.2.0/24");
     command(&other, "block --device phone-005302 games.example");
     assert!(is_blocked("+subnet=192.0.2.99/32"));
+    std::fs::write(&leases, "0 00:00:5e:00:53:01 192.0.2.99 tablet *\n0 00:00:5e:00:53:02 192.0.2.98 tv *\n")
+        .expect("ours");
+    wait_for("the reason for the device that asked, at its new address", || {
+        let (list, log) =
+            (command(&other, "device list"), command(&other, "query list --why --client 00:00:5e:00:53:02"));
+        let is_explained = list.contains("192.0.2.98") && log.replace('\n', " ").contains("--device");
+        if is_explained { Ok(()) } else { Err(log) }
+    });
 }

@@ -21,6 +21,12 @@ fn an_encrypted_upstream_is_found_by_its_host_name() {
         assert!(command(&node, "upstream list").contains(&upstream));
     }
     assert!(bootstrap.has_seen(SERVER) && !bootstrap.has_seen("www.corp.example"));
+    let address = bootstrap.address;
+    drop(bootstrap);
+    command(&node, "settings set resolver.min-ttl 30");
+    assert_outcomes(node.dns, &[("www.corp.example", "192.0.2.80")]);
+    let bootstrap = Upstream::with_address("127.0.0.1");
+    command(&node, &format!("settings set resolver.bootstrap {address} {}", bootstrap.address));
     command(&node, &format!("settings add resolver.routes corp.example=tls://other.example:{}", tls.port()));
     assert!(dig(node.dns, &["+rec", "www.corp.example"]).contains("certificate is for another name"));
 

@@ -14,7 +14,7 @@ import { select } from "./zones.js";
 
 /** @typedef {import("./types").BlockingReport} Report */
 /** @typedef {import("./types").ListReport} List */
-/** @typedef {{ name: string, action: string, hours: string | null, group: string }} Named */
+/** @typedef {{ name: string, action: string, hours: string | null, group: string, device?: string }} Named */
 
 /** The names that are shown at once. */
 const SHOWN = 100;
@@ -92,7 +92,8 @@ export function open(main, place) {
         (/** @type {Named[]} */ all) => all.map(it => ({ ...it, group })), () => /** @type {Named[]} */ ([]))));
       const seen = live.session?.sees_queries ? (await get("/v1/devices")).devices : [];
       if (mine !== turn) return;
-      [report, names, devices, timeZone, problem] = [next, found.flat(), seen, zone, ""];
+      const ofDevices = next.device_rules.map(it => ({ ...it, action: it.allow ? "the real answer" : "blocked", group: "" }));
+      [report, names, devices, timeZone, problem] = [next, [...ofDevices, ...found.flat()], seen, zone, ""];
       // The selected group may have been removed.
       for (const values of [form, pause, list]) if (!zones.includes(values.group)) values.group = "";
     } catch (error) {
@@ -121,9 +122,9 @@ export function open(main, place) {
   function removeRule(rule) {
     const url = `/v1/zones/${zoneOf(rule.group)}`;
     // Without a schedule, `unblock` removes all rules for the name.
-    const hasOthers = names.some(it => it.name === rule.name && it.group === rule.group && it.hours);
-    if (!rule.hours && hasOthers) return post(`${url}/records`, { verb: "delete", lines: `${rule.name}\n*.${rule.name}`, wait: "all" });
-    return post(`${url}/unblock?wait=all`, { names: [rule.name], hours: rule.hours ? reportedHours(rule.hours) : undefined });
+    const hasOthers = names.some(it => it.name === rule.name && it.group === rule.group && it.hours && !it.device);
+    if (!rule.hours && hasOthers && !rule.device) return post(`${url}/records`, { verb: "delete", lines: `${rule.name}\n*.${rule.name}`, wait: "all" });
+    return post(`${url}/unblock?wait=all`, { names: [rule.name], device: rule.device, hours: rule.hours ? reportedHours(rule.hours) : undefined });
   }
   const withZone = (/** @type {string} */ hours) => (timeZone ? `${hours} (${timeZone})` : hours);
 
@@ -250,8 +251,8 @@ export function open(main, place) {
         make("section", {}, make("h2", {}, words.byHand, " ", make("small", {}, words.beforeLists)),
           names.length > 10 && make("input", { class: "plain-input more", "aria-label": words.filter, placeholder: words.anyName, value: filter, oninput: (/** @type {Event} */ event) => { filter = /** @type {HTMLInputElement} */ (event.target).value; show(); } }),
           found.length === 0 ? make("p", { class: "more soft" }, words.nothingYet) : make("table", { class: "rows fold" }, make("tbody", {}, found.slice(0, shown).map(it =>
-            make("tr", { "data-key": `${it.group} ${it.name} ${it.hours}` }, make("th", { scope: "row", class: "name" }, plain(it.name)),
-              make("td", { class: "break" }, effect(it.action), ` ${words.for} ${it.group || words.everybody}`, it.hours && `, ${withZone(it.hours)}`),
+            make("tr", { "data-key": `${it.device ?? it.group} ${it.name} ${it.hours}` }, make("th", { scope: "row", class: "name" }, plain(it.name)),
+              make("td", { class: "break" }, effect(it.action), ` ${words.for} ${it.device ?? (it.group || words.everybody)}`, it.hours && `, ${withZone(it.hours)}`),
               make("td", { class: "number" }, make("button", { type: "button", onclick: () => save(() => removeRule(it), said(words.done)) }, words.remove, make("span", { class: "unseen" }, ` ${it.name}`))))))),
           found.length > shown && make("p", { class: "more soft" }, words.shownOf(shown, found.length), " ", make("button", { type: "button", onclick: () => { shown += SHOWN; show(); } }, words.more100))),
         make("section", {}, make("h2", {}, words.groups),

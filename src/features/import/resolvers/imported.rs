@@ -149,7 +149,15 @@ impl Imported {
 
     /// Adds a group, and returns its name.
     pub(super) fn group(&mut self, title: &str, add: Vec<String>, is_exempt: bool) -> String {
-        let name = short_name(title, "unfiltered", |name| self.groups.iter().any(|(group, _)| group.name == name));
+        let is_foreign = title.chars().any(char::is_alphabetic) && !title.chars().any(|it| it.is_ascii_alphabetic());
+        let usual = if is_foreign { "group" } else { "unfiltered" };
+        let name = short_name(title, usual, |name| self.groups.iter().any(|(group, _)| group.name == name));
+        if is_foreign {
+            self.report.note_part(
+                format!("the group {title}"),
+                format!("its name is {name} here, because names are in ASCII"),
+            );
+        }
         let group =
             GroupRequest { name: name.clone(), clients: None, add, remove: Vec::new(), exempt: Some(is_exempt) };
         self.groups.push((group, self.report.current));

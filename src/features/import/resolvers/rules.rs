@@ -258,6 +258,7 @@ impl Imported {
             let is_exempt =
                 self.groups.iter().any(|(it, _)| Some(&it.name) == group.as_ref() && it.exempt == Some(true));
             let rules = if *scope == Scope::All || is_exempt { own.clone() } else { with_winners(own, &outer) };
+            self.note_blocked_exemptions(scope, &rules[own.len()..]);
             let rules = without_losers(&rules);
             let (index, mut subjects) = (RuleIndex::pair(&rules), BTreeMap::new());
             for rule in &rules {
@@ -276,6 +277,21 @@ impl Imported {
             }
         }
         changes
+    }
+
+    /// Reports the block rules that were copied to a network with unfiltered clients. Device rules come before their group.
+    fn note_blocked_exemptions(&mut self, scope: &Scope, copies: &[Rule]) {
+        let Some(outer) = scope.network().filter(|_| !copies.is_empty()) else { return };
+        // The address of a device is unknown here.
+        let is_inside = |client: &String| network(client).is_none_or(|it| outer.contains(&it) || it.contains(&outer));
+        for (group, _) in self.groups.iter().filter(|(it, _)| it.exempt == Some(true) && it.add.iter().any(is_inside)) {
+            for rule in copies.iter().filter(|rule| !rule.rank.allows()) {
+                self.report.at(rule.option).note(format!(
+                    "in {outer}, it also blocks the unfiltered group {}; see `grapevine allow --device`",
+                    group.name
+                ));
+            }
+        }
     }
 
     /// Reports the rules for a MAC address that lose if the device is in a network. The import does not know that.
