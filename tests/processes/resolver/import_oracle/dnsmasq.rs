@@ -132,7 +132,7 @@ fn rare_rule(config: &mut Config) -> String {
         10 => format!("dns-rr={domain},65,00:01:00"),
         11 => format!("{}={domain}", config.pick(&["txt-record", "mx-host"])),
         12 => format!("rev-server=fd00::/16,127.0.0.1#{}", config.port("arpa")),
-        13 => format!("dhcp-host=00:00:5e:00:53:01,printer,10.0.0.{}", 1 + config.below(2)),
+        13 if !config.has("dhcp-host") => format!("dhcp-host=00:00:5e:00:53:01,printer,10.0.0.{}", 1 + config.below(2)),
         _ => {
             config.add("more-hosts", &format!("{address}\t{upper}. {other} # printer"));
             String::new()

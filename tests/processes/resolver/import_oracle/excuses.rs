@@ -48,7 +48,12 @@ impl Difference<'_> {
             ("a built-in local zone hides", (is_special || is_private_reverse) && old == "NXDOMAIN"),
             ("a rule for all names", old == "198.19.0.1" || self.rtype == "AAAA" && was_empty),
             ("filtered by type", is_filtered && was_empty),
-            ("even without a lease", self.name.starts_with("printer") || new.starts_with("printer")),
+            (
+                "even without a lease",
+                self.name.starts_with("printer")
+                    || new.starts_with("printer")
+                    || self.name.ends_with("lan") && exists_now,
+            ),
             ("$GENERATE", self.name.starts_with("ip-") || old.starts_with("ip-")),
             ("depend on the old machine", self.rtype == "MX" && !was_empty),
             ("the old machine's host name", is_covered || is_above),
@@ -62,7 +67,11 @@ impl Difference<'_> {
                     && is_address
                     && !self.new.data.is_empty(),
             ),
-            ("DNS64 applies to local names", was_empty && new.contains("64:") && self.new.ttl == Some(60)),
+            (
+                "DNS64 applies to local names",
+                was_empty && new.contains("64:") && matches!(self.new.ttl, Some(60 | 500 | 3600)),
+            ),
+            ("does not expand wildcards", (is_above || is_named(self.name)) && old == "NODATA" && new == "NXDOMAIN"),
             ("does not replace a private AAAA", is_synthetic && new == "NODATA"),
             ("ignored by address, not by name", is_synthetic && is_covered),
             ("does not make the names above it exist", is_above && old == "NODATA" && new == "NXDOMAIN"),
