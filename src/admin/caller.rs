@@ -84,6 +84,11 @@ impl Caller {
         Caller { name: name.into(), is_admin: true, ..Caller::default() }
     }
 
+    /// A client with the scope `admin`.
+    pub(crate) fn administrator() -> Caller {
+        Caller::default().with_token("", &TokenScope::Admin)
+    }
+
     /// A client without a token.
     pub(crate) fn public_reader() -> Caller {
         Caller { is_public_reader: true, ..Caller::default() }
@@ -203,6 +208,15 @@ impl Caller {
         self.may(needs, zone) && !is_hidden
     }
 
+    /// The zones that its scope names.
+    pub(crate) fn named_zones(&self) -> &[Name] {
+        match self.scope.as_deref() {
+            Some(TokenScope::Edit(zones)) => zones,
+            Some(TokenScope::Records(records)) => records.zones(),
+            _ => &[],
+        }
+    }
+
     /// The name of its token.
     pub(crate) fn token(&self) -> Option<&str> {
         self.scope.as_ref().and_then(|_| self.name.strip_prefix(TOKEN))
@@ -264,9 +278,10 @@ impl Caller {
     pub(crate) fn shown(&self, zones: &ClusterSnapshot, zone: &Name, mut change: LogEntry) -> LogEntry {
         if !self.may_read(zones, zone) {
             change.more_changes += change.changes.len() as u64;
-            change.changes.clear();
+            (change.changes, change.rows, change.rules) = Default::default();
             change.by.iter_mut().for_each(|by| by.note.clear());
         }
+        change.rows.retain(|row| row.read_by.is_some_and(|permission| self.has(permission)));
         change
     }
 }

@@ -82,7 +82,7 @@ mod tests {
     fn a_refused_part_of_a_change_set_keeps_its_remedy() {
         let reason = Box::new(CommandError::Decision(BlockingRefusal::EmptyGroup("kids".to_owned()).into()));
         let error = CommandError::Part { zone: "rpz.".parse().expect("a name"), reason };
-        let message = "nothing was changed, because of rpz.: a group has a client at least; `grapevine group remove kids` removes it";
+        let message = "nothing was changed, because of rpz.: a group needs at least one client; `grapevine group remove kids` removes it";
         assert_eq!(error.with_remedy(), message);
     }
 }

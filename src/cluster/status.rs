@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use super::problem::Notice;
 use crate::node::{NodeStatus, ZoneStatus};
 use crate::report::MemberHealth;
 use crate::secondary::MirrorState;
@@ -152,6 +153,9 @@ pub struct Overview {
     pub is_well: bool,
     /// Problems, without held files. The most urgent comes first.
     pub notices: Vec<String>,
+    /// The same problems as data.
+    #[serde(default)]
+    pub problems: Vec<Notice>,
     /// Warnings about zone files of this node that are served anyway.
     #[serde(default)]
     pub remarks: Vec<String>,

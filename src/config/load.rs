@@ -12,11 +12,11 @@ use super::layers::{Effective, Layers};
 use super::resolver::{ResolverAccess, UpstreamLists, read_anchors, read_resolver};
 use super::selectors::Domain;
 use super::settings::*;
-use super::value::{Age, Label, LogFilter, LogFormat, Number, QueryAge, SettingValue, Size};
+use super::value::{Age, DirectoryUrl, Label, LogFilter, LogFormat, Number, QueryAge, SettingValue, Size};
 use super::{ConfigErrors, GOSSIP_PORT, Overrides, Seed, rules, service};
 use crate::answer::BlockedReply;
 use crate::bgp::BgpSettings;
-use crate::blocking::{POLICY_ZONE, TimeZone};
+use crate::blocking::{FILTER_SOURCE, POLICY_ZONE, TimeZone};
 use crate::devices::USUAL_LEASE_FILES;
 
 use crate::node::{Wait, WaitFor};
@@ -78,6 +78,8 @@ pub struct Config {
     pub policies: Vec<Name>,
     /// The time zone in which people mean the hours of rules.
     pub time_zone: TimeZone,
+    /// The URL of the directory with the rules of content filters, without a final slash.
+    pub filter_source: String,
     /// The lease files that tell the devices of clients.
     pub leases: Vec<PathBuf>,
     /// The networks of forwarders that may name the clients for whom they ask.
@@ -337,6 +339,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let policies = layers.list(RESOLVER_POLICIES, vec![POLICY_ZONE.parse().expect("a name")]);
     let blocked = layers.one(RESOLVER_BLOCKED, BlockedReply::NoName);
     let time_zone = layers.one(RESOLVER_TIME_ZONE, TimeZone::default());
+    let DirectoryUrl(filter_source) = layers.one(RESOLVER_FILTER_SOURCE, DirectoryUrl(FILTER_SOURCE.to_owned()));
     let leases = layers.list(DEVICES_LEASES, USUAL_LEASE_FILES.map(PathBuf::from).to_vec());
     let forwarders = layers.list(DEVICES_FORWARDERS, Vec::new());
     let device_domain = read_device_domain(layers);
@@ -366,6 +369,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
         resolver_access,
         policies,
         time_zone,
+        filter_source,
         leases,
         forwarders,
         device_domain,

@@ -75,6 +75,7 @@ pub(super) fn read_resolver(
         upstreams,
         fallback,
         bootstrap,
+        own: dns.addresses(),
         single_label,
         order,
         routes,

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use super::Config;
 use super::layers::Layers;
 use super::settings::{
     BGP_PREFIXES, CONTROL, DATA, DECLARED, DNS_ANYCAST, DNS_LISTEN, DNS_SERVICE, DNS_SERVICE_SITES, GOSSIP_ADVERTISE,
     GOSSIP_KEY_FILE, GOSSIP_LISTEN, RESOLVER_FALLBACK, RESOLVER_ROUTES, RESOLVER_SINGLE_LABEL, RESOLVER_UPSTREAMS,
     ZONES,
 };
-use super::{Config, system_resolvers};
 use crate::named_file::open_at_once;
 use crate::resolver::UpstreamAddress;
 
@@ -87,7 +87,7 @@ fn check_dns(config: &Config, layers: &mut Layers<'_>) {
     if let Some(resolver) = &config.resolver {
         let addresses = config.dns.addresses();
         let own = |upstream: &&UpstreamAddress| {
-            upstream.host.is_none() && system_resolvers::is_node(upstream.socket, &addresses)
+            upstream.host.is_none() && crate::late_address::is_own(upstream.socket, &addresses)
         };
         let routed = resolver.routes.iter().flat_map(|route| &route.upstreams);
         for (setting, found) in [

@@ -18,19 +18,11 @@ pub(super) fn read(own: &[SocketAddr]) -> Vec<UpstreamAddress> {
         interface.parse().ok().or_else(|| std::fs::read_to_string(path).ok()?.trim().parse().ok())
     };
     let mut found = parse(&String::from_utf8_lossy(&text), index);
-    found.retain(|socket| !is_node(*socket, own));
+    found.retain(|socket| !late_address::is_own(*socket, own));
     found.into_iter().map(|socket| UpstreamAddress { socket, host: None, protocol: UpstreamProtocol::Plain }).collect()
 }
 
 /// Whether a query to this address reaches a node that answers at `own`. Where it listens on all addresses, nothing else
-/// can listen on a port of this machine.
-pub(super) fn is_node(socket: SocketAddr, own: &[SocketAddr]) -> bool {
-    own.iter().any(|own| {
-        let is_everywhere = own.ip().is_unspecified() && own.is_ipv4() == socket.is_ipv4();
-        own.port() == socket.port() && (own.ip() == socket.ip() || is_everywhere && late_address::is_here(socket.ip()))
-    })
-}
-
 /// The addresses in the file. `index` returns the number of an interface.
 fn parse(text: &str, index: impl Fn(&str) -> Option<u32>) -> Vec<SocketAddr> {
     let mut found = Vec::new();
@@ -72,8 +64,9 @@ mod tests {
 
     #[test]
     fn a_node_that_listens_everywhere_is_on_all_addresses_of_the_machine() {
-        let is_node =
-            |socket: &str, own: &str| is_node(socket.parse().expect("an address"), &[own.parse().expect("an address")]);
+        let is_node = |socket: &str, own: &str| {
+            late_address::is_own(socket.parse().expect("an address"), &[own.parse().expect("an address")])
+        };
         assert!(is_node("127.0.0.1:53", "0.0.0.0:53") && is_node("[::1]:53", "[::]:53"));
         assert!(!is_node("192.0.2.77:53", "0.0.0.0:53"), "another machine");
         assert!(!is_node("127.0.0.1:53", "0.0.0.0:5300") && !is_node("127.0.0.1:53", "[::]:53"));

@@ -215,6 +215,26 @@ impl SettingValue for TimeZone {
     }
 }
 
+/// An HTTP URL to which file names can be appended.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct DirectoryUrl(pub(super) String);
+
+impl SettingValue for DirectoryUrl {
+    fn wanted() -> String {
+        "the URL of a directory without parameters, such as https://lists.example.net/assets".to_owned()
+    }
+
+    fn parse(text: &str) -> Option<DirectoryUrl> {
+        let url = crate::blocking::checked_source(text).ok()?;
+        (url.starts_with("http") && !url.contains(['?', '#']))
+            .then(|| DirectoryUrl(url.trim_end_matches('/').to_owned()))
+    }
+
+    fn show(&self) -> String {
+        self.0.clone()
+    }
+}
+
 impl SettingValue for Nat64Prefix {
     fn wanted() -> String {
         "the network of a translator, such as 64:ff9b::/96, with a prefix of 32, 40, 48, 56, 64 or 96 bits".to_owned()

@@ -48,6 +48,14 @@ pub fn is_here(ip: IpAddr) -> bool {
     UdpSocket::bind((ip, 0)).map_or_else(|error| error.kind() != io::ErrorKind::AddrNotAvailable, |_| true)
 }
 
+/// can listen on a port of this machine.
+pub fn is_own(socket: SocketAddr, own: &[SocketAddr]) -> bool {
+    own.iter().any(|own| {
+        let is_everywhere = own.ip().is_unspecified() && own.is_ipv4() == socket.is_ipv4();
+        own.port() == socket.port() && (own.ip() == socket.ip() || is_everywhere && is_here(socket.ip()))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

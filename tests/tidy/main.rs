@@ -64,6 +64,9 @@ const ENCODED: &[&str] = &[
 const ONLY_JSON: &[&str] = &[
     "AddressEnd",
     "HeldOn",
+    "RuleEffect",
+    "Schedule",
+    "ChangedRule",
     "ResolverReport",
     "UpstreamReport",
     "UpstreamProblem",

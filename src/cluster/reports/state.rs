@@ -8,6 +8,7 @@ use super::cluster_facts::ClusterFacts;
 use super::gauge::Gauge;
 use super::observation::Observations;
 use super::own_report::OwnReport;
+use crate::cluster::Notice;
 use crate::cluster::handle::Cluster;
 use crate::cluster::parts::{Component, Parts};
 use crate::cluster::status::{Process, Status};
@@ -25,9 +26,9 @@ pub(crate) trait ReportSource: Send + Sync {
 /// The problems that `status` shows, each with its remedy.
 #[derive(Default)]
 pub(crate) struct Notices {
-    pub(crate) public: Vec<String>,
+    pub(crate) public: Vec<Notice>,
     /// Callers without the scope `read` see only their number.
-    pub(crate) restricted: Vec<String>,
+    pub(crate) restricted: Vec<Notice>,
 }
 
 /// This node's report, and its observations of the members.

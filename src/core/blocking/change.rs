@@ -50,6 +50,13 @@ pub enum BlockingChange {
         /// The groups. Empty means all clients.
         groups: Vec<String>,
     },
+    /// Disables or enables a list.
+    SwitchList {
+        /// Its short name.
+        name: String,
+        /// Whether it is disabled afterwards.
+        is_off: bool,
+    },
     /// Refreshes these lists now, or all if no name is given.
     RefreshLists(Vec<String>),
     /// Removes a list.

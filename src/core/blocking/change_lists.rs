@@ -29,7 +29,7 @@ impl BlockingDraft {
         let source = self.tables.open_url(&checked_source(source).map_err(BlockingRefusal::Source)?);
         let groups = self.known_groups(groups)?;
         let (is_allowlist, is_for_all) = (purpose == ListPurpose::Allow, groups.is_empty());
-        let list = Subscription { name: name.clone(), source, is_allowlist, is_for_all, groups, hours };
+        let list = Subscription { name: name.clone(), source, is_allowlist, is_for_all, groups, hours, is_off: false };
         let known = self.list(&name).cloned();
         // After a conflict, its zone can have the rules of both sources.
         if self.tables.has_trouble::<Subscription>(&name, Trouble::Conflict)
@@ -55,16 +55,28 @@ impl BlockingDraft {
         Ok(ChangeTexts::done(format!("blocklist {name}"), said))
     }
 
+    pub(super) fn switch_list(&mut self, name: &str, is_off: bool) -> DraftResult {
+        let name = list_name(name)?;
+        let Some(known) = self.list(&name) else { return refuse(BlockingRefusal::NoList(name)) };
+        if is_off && !self.tables.is_switched() {
+            return refuse(BlockingRefusal::OldMembers);
+        }
+        self.update_list(Subscription { is_off, ..known.clone() })?;
+        let state = if is_off { "disabled" } else { "enabled" };
+        Ok(ChangeTexts::done(format!("blocklist {name} {state}"), format!("list {name} is {state}\n")))
+    }
+
     pub(super) fn refresh_lists(&mut self, names: &[String]) -> DraftResult {
         let names: Vec<String> = match names {
-            [] => self.all_lists().map(|list| list.name.clone()).collect(),
+            [] => self.all_lists().filter(|list| !list.is_off).map(|list| list.name.clone()).collect(),
             names => names.iter().map(|name| name.to_ascii_lowercase()).collect(),
         };
         for name in &names {
-            if self.list(name).is_none() {
-                return refuse(BlockingRefusal::NoList(name.clone()));
+            match self.list(name) {
+                None => return refuse(BlockingRefusal::NoList(name.clone())),
+                Some(list) if list.is_off => return refuse(BlockingRefusal::ListIsOff(name.clone())),
+                Some(_) => self.request_refresh(name),
             }
-            self.request_refresh(name);
         }
         let note = if names.is_empty() { "" } else { "blocklists refreshed" };
         Ok(ChangeTexts { note: note.to_owned(), said: vec![ChangeOutcome::Refreshing(names)] })
@@ -182,6 +194,7 @@ fn told(known: &Subscription, list: &Subscription) -> String {
         let when = |hours: Option<Hours>| hours.map_or("always".to_owned(), |hours| hours.to_string());
         changes.push(format!("it counted {}, and counts {} now", when(known.hours), when(hours)));
     }
+    changes.extend(known.is_off.then(|| "it is enabled again".to_owned()));
     if changes.is_empty() {
         return format!("list {name} was there already, and nothing has changed\n");
     }

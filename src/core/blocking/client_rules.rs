@@ -8,6 +8,7 @@ use ipnet::IpNet;
 
 use super::compiled::CompiledRules;
 use super::config::{Blocking, Blocklist, NamedDevice};
+use super::content_filter::service_of;
 use super::device_rule_index::DeviceRuleIndex;
 use super::group_member::GroupMember;
 use super::hours::Hours;
@@ -94,8 +95,13 @@ impl ClientRules {
     pub(crate) fn new(blocking: &Blocking, zones: &NameMap<Arc<ZoneRules>>) -> ClientRules {
         let ready = |name: &Name| PolicyZone::new(name, zones);
         let ready_list = |list: &Blocklist| PolicyZone { hours: list.hours, ..ready(&list.zone) };
-        let mut lists: Vec<_> = blocking.lists.iter().map(|list| (ready_list(list), &list.groups)).collect();
-        lists.sort_by_key(|(list, _)| !zones.get(&list.name).is_some_and(|rules| rules.has_answers));
+        let enabled = blocking.lists.iter().filter(|list| !list.is_off);
+        // Otherwise the rewrites of YouTube's Restricted Mode would lead around a block of YouTube.
+        let services =
+            HashSet::<_>::from_iter(enabled.clone().filter(|it| service_of(&it.source).is_some()).map(|it| &it.zone));
+        let mut lists: Vec<_> = enabled.map(|list| (ready_list(list), &list.groups)).collect();
+        let has_answers = |list: &PolicyZone| zones.get(&list.name).is_some_and(|rules| rules.has_answers);
+        lists.sort_by_key(|(list, _)| (!services.contains(&list.name), !has_answers(list)));
         let is_common = |(list, groups): &(PolicyZone, &Vec<String>)| groups.is_empty().then(|| list.clone());
         let common: Vec<PolicyZone> = lists.iter().filter_map(is_common).collect();
         let mut by_group = HashMap::<&str, Vec<&PolicyZone>>::new();
@@ -108,7 +114,11 @@ impl ClientRules {
             let lists = match (by_group.remove(&group.name[..]), group.is_exempt) {
                 (None, false) => Arc::clone(&shared),
                 (own, true) => own.into_iter().flatten().cloned().collect(),
-                (Some(own), false) => own.into_iter().chain(&common).cloned().collect(),
+                (Some(own), false) => {
+                    let mut all = Vec::from_iter(own.into_iter().chain(&common).cloned());
+                    all.sort_by_key(|list| !services.contains(&list.name));
+                    all.into()
+                }
             };
             rules.groups.push(RulesOfGroup {
                 own: PolicyZone::with_parts(&group.zone, zones),

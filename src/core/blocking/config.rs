@@ -60,6 +60,8 @@ pub struct Blocklist {
     pub groups: Vec<String>,
     /// The schedule. `None` means always.
     pub hours: Option<Hours>,
+    /// Whether it is disabled.
+    pub is_off: bool,
 }
 
 /// A device that has a name.
@@ -232,6 +234,7 @@ impl Blocking {
                 purpose: if row.is_allowlist { ListPurpose::Allow } else { ListPurpose::Block },
                 groups: row.groups.clone(),
                 hours: row.hours,
+                is_off: row.is_off,
             });
         }
     }

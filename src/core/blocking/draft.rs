@@ -109,6 +109,7 @@ impl BlockingDraft {
                 self.set_list(name, source, *purpose, groups, *hours)
             }
             BlockingChange::SetListGroups { name, groups } => self.set_list_groups(name, groups),
+            BlockingChange::SwitchList { name, is_off } => self.switch_list(name, *is_off),
             BlockingChange::RefreshLists(names) => self.refresh_lists(names),
             BlockingChange::RemoveList(name) => self.remove_list(name),
             BlockingChange::SetGroup { name, clients, exempt } => self.set_group(name, clients, *exempt),
@@ -172,7 +173,8 @@ impl BlockingDraft {
         (self.lists, self.refreshes) = (stored(&rows.lists, &ids), stored(&rows.refreshes, &ids));
         (self.groups, self.devices) = (stored(&rows.groups, &ids), stored(&rows.devices, &ids));
         self.pauses = stored(&rows.pauses, &ids);
-        self.lists.retain(|_, list| list.as_ref().is_none_or(|list| list.source != Subscription::LOCKED_SOURCE));
+        let has_records = |list: &Subscription| list.source != Subscription::LOCKED_SOURCE && !list.is_off;
+        self.lists.retain(|_, list| list.as_ref().is_none_or(has_records));
         ChangeTexts::default()
     }
 

@@ -138,7 +138,8 @@ pub(super) fn rules_for(record: &Rdata, expression: &str) -> bool {
     read(record.as_wire()).is_some_and(|rule| rule.expression == expression)
 }
 
-fn read(record: &[u8]) -> Option<NamePattern> {
+/// `None` for an unknown format.
+pub(super) fn read(record: &[u8]) -> Option<NamePattern> {
     let (&length, rest) = record.split_first()?;
     let (action, expression) = rest.split_at_checked(length.into())?;
     let (action, _) = ACTIONS.iter().find(|(_, name)| name.as_bytes() == action)?;

@@ -20,6 +20,28 @@ pub struct Hours {
     days: u8,
 }
 
+/// A weekly schedule in the API, in the cluster's time zone.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "HoursRequest")]
+pub struct Schedule {
+    /// The start time, such as `20:00`.
+    pub from: String,
+    /// The end time, such as `07:00`, which can be on the next day.
+    pub to: String,
+    /// The days on which it starts: `weekdays`, `weekends`, or days such as `mon,wed` and `sun-thu`. Default: every
+    /// day. Responses list single days.
+    #[serde(default)]
+    pub days: Option<String>,
+}
+
+impl Schedule {
+    /// Parses it.
+    pub fn read(&self) -> Result<Hours, HoursError> {
+        Hours::read(&self.from, &self.to, self.days.as_deref())
+    }
+}
+
 /// A minute of a week.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LocalMinute {
@@ -87,6 +109,12 @@ impl Hours {
     /// A daily schedule that begins when a period of this one ends.
     pub fn end(self) -> Hours {
         Hours { from: self.to % DAY, to: self.from, days: ALL_DAYS }
+    }
+
+    /// The schedule for the API.
+    pub fn to_schedule(self) -> Schedule {
+        let [from, to] = [self.from, self.to].map(|minute| format!("{:02}:{:02}", minute / 60, minute % 60));
+        Schedule { from, to, days: (self.days != ALL_DAYS).then(|| Vec::from_iter(self.names()).join(",")) }
     }
 
     /// The schedule as a DNS label, such as `2000-0700-sat-sun`.

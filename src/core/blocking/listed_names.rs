@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::expressions::read_expressions;
-use super::hours::Hours;
+use super::hours::{Hours, Schedule};
 use super::name_pattern::PatternAction;
 use super::policy_zones::special_label;
 use super::zone_rules::TIMED;
@@ -22,42 +22,76 @@ pub struct ListedName {
     /// Its schedule, such as `from 20:00 to 07:00 on weekdays`. `null` if always.
     #[serde(default)]
     pub hours: Option<String>,
+    /// The action as data.
+    #[serde(default)]
+    pub effect: RuleEffect,
+    /// The schedule as data.
+    #[serde(default)]
+    pub schedule: Option<Schedule>,
 }
 
-impl ListedName {
-    /// Whether clients get the real answer.
-    pub fn is_allowed(&self) -> bool {
-        self.action == REAL_ANSWER
+/// The effect of a rule on the answers for its names.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum RuleEffect {
+    /// They are blocked.
+    #[default]
+    Blocked,
+    /// They are resolved, even if a list has them.
+    Allowed,
+    /// They get another response, such as an address.
+    Replaced,
+}
+
+impl RuleEffect {
+    pub(super) fn of(is_allowed: bool) -> RuleEffect {
+        if is_allowed { RuleEffect::Allowed } else { RuleEffect::Blocked }
+    }
+
+    pub(super) fn of_pattern(action: PatternAction) -> RuleEffect {
+        RuleEffect::of(matches!(action, PatternAction::Allow | PatternAction::AllowAlways))
+    }
+
+    /// The effect of a rule with this CNAME target in wire form, or with other records.
+    pub(super) fn of_target(target: Option<&[u8]>) -> RuleEffect {
+        match target {
+            Some(b"\0") => RuleEffect::Blocked,
+            Some(b"\x0crpz-passthru\0") => RuleEffect::Allowed,
+            _ => RuleEffect::Replaced,
+        }
     }
 }
 
 /// All names in a policy zone in their order, and then all regular expressions.
 pub fn listed_names(zone: &Zone) -> Vec<ListedName> {
-    let below = format!(".{}", zone.origin());
-    let names = zone.iter().filter_map(|entry| {
-        if entry.owner().starts_with(WILDCARD) {
-            return None;
-        }
-        let name = entry.name().to_string().strip_suffix(&below)?.to_owned();
-        if special_label(entry.owner(), zone.origin()).is_none() {
-            return Some(ListedName { action: describe(entry)?, name, hours: None });
-        }
-        // Other records are about lists and clients.
-        let (name, label) = name.strip_suffix(TIMED)?.strip_suffix('.')?.rsplit_once('.')?;
+    let names = zone.iter().filter(|entry| !entry.owner().starts_with(WILDCARD)).filter_map(|entry| {
+        let (name, hours) = name_and_hours(&entry.name(), zone.origin())?;
         Some(ListedName {
             action: describe(entry)?,
-            name: name.to_owned(),
-            hours: Some(Hours::of_label(label)?.to_string()),
+            name,
+            hours: hours.map(|hours| hours.to_string()),
+            effect: RuleEffect::of_target(entry.get(RecordType::CNAME).and_then(|it| it.rdatas().next())),
+            schedule: hours.map(Hours::to_schedule),
         })
     });
     let mut names: Vec<ListedName> = names.collect();
     names.sort_by(|a, b| (&a.name, &a.hours).cmp(&(&b.name, &b.hours)));
     names.extend(read_expressions(zone).into_iter().map(|rule| {
-        let is_allowed = matches!(rule.action, PatternAction::Allow | PatternAction::AllowAlways);
-        let action = if is_allowed { REAL_ANSWER } else { BLOCKED }.to_owned();
-        ListedName { name: rule.to_string(), action, hours: None }
+        let effect = RuleEffect::of_pattern(rule.action);
+        let action = if effect == RuleEffect::Allowed { REAL_ANSWER } else { BLOCKED }.to_owned();
+        ListedName { name: rule.to_string(), action, hours: None, effect, schedule: None }
     }));
     names
+}
+
+/// The name that an owner in a policy zone has a rule for, and its schedule. Other owners are about lists and clients.
+pub(super) fn name_and_hours(owner: &Name, origin: &Name) -> Option<(String, Option<Hours>)> {
+    let name = owner.to_string().strip_suffix(&format!(".{origin}"))?.to_owned();
+    if special_label(owner.as_wire(), origin).is_none() {
+        return Some((name, None));
+    }
+    let (name, label) = name.strip_suffix(TIMED)?.strip_suffix('.')?.rsplit_once('.')?;
+    Some((name.to_owned(), Some(Hours::of_label(label)?)))
 }
 
 fn describe(entry: NameEntry<'_>) -> Option<String> {

@@ -19,10 +19,12 @@ mod change_devices;
 mod change_groups;
 mod change_lists;
 mod change_names;
+mod changed_rules;
 mod client_index;
 mod client_rules;
 mod compiled;
 mod config;
+mod content_filter;
 mod device_rule;
 mod device_rule_index;
 mod draft;
@@ -51,9 +53,11 @@ mod zone_rules;
 
 pub use change::{BlockingChange, ChangeOutcome, CheckedChange, ForWhom, GroupClients};
 pub use change_lists::{checked_source, file_of, zone_of_removed};
+pub use changed_rules::{ChangedRule, changed_rules};
 pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
 pub(crate) use compiled::CompiledRules;
 pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, NamedDevice, pause_text};
+pub use content_filter::{FILTER_SOURCE, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, service_of};
 pub use device_rule::{DeviceRule, device_rules};
 pub use device_rule_index::DeviceRuleIndex;
 pub use draft::BlockingDraft;
@@ -63,9 +67,9 @@ pub use expressions::{
 };
 pub use generated_zone::{is_generated, new_policy_zone};
 pub use group_member::{EXEMPT, GroupMember, InvalidShortName, check_short_name, is_short_name};
-pub use hours::{Hours, HoursError, LocalMinute};
+pub use hours::{Hours, HoursError, LocalMinute, Schedule};
 pub use list_state::{ListState, without_quote};
-pub use listed_names::ListedName;
+pub use listed_names::{ListedName, RuleEffect, listed_names};
 pub use name_pattern::{NamePattern, PatternAction};
 pub use policy_zones::{
     POLICY_ZONE, group_of, group_origin, is_list_record, list_of, list_origin, policy_zone, special_label,
@@ -82,5 +86,3 @@ pub use timed_rules::Key;
 pub use undo::{BlockingUndo, row_of};
 pub(crate) use zone_rules::ZoneRules;
 pub use zone_rules::{answers_owner, disabled_owner};
-
-pub use listed_names::listed_names;

@@ -103,7 +103,7 @@ pub enum BlockingRefusal {
     #[error("there is no device {0}")]
     NoDevice(String),
     /// This group would have no clients.
-    #[error("a group has a client at least")]
+    #[error("a group needs at least one client")]
     EmptyGroup(String),
     /// A client is in another group.
     #[error("the group {group} has {client} already")]
@@ -157,6 +157,12 @@ pub enum BlockingRefusal {
     /// This list does not exist.
     #[error("there is no list {0}")]
     NoList(String),
+    /// This list is disabled, so it is not refreshed.
+    #[error("the list {0} is disabled")]
+    ListIsOff(String),
+    /// A member's release would apply a disabled list.
+    #[error("a list can be disabled only once all members are upgraded")]
+    OldMembers,
     /// The URL of a list cannot be decrypted.
     #[error("the list {} cannot be changed: {}", .0.list, .0)]
     LockedList(LockedUrl),
@@ -179,6 +185,8 @@ impl BlockingRefusal {
                 | BlockingRefusal::OnlyInNetwork { .. }
                 | BlockingRefusal::NotInGroup { .. }
                 | BlockingRefusal::NoList(_)
+                | BlockingRefusal::ListIsOff(_)
+                | BlockingRefusal::OldMembers
                 | BlockingRefusal::LockedList(_)
         )
     }

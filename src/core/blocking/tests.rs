@@ -294,7 +294,7 @@ fn groups_have_one_name_in_any_letters() {
     decided.make(more(&["2001:db8::1", "192.0.2.17"], &[]));
     let kids = decided.snapshot().state().blocking().group("kids").cloned().expect("the group");
     assert_eq!((kids.clients.len(), kids.is_exempt), (2, true));
-    assert!(decided.refusal(more(&[], &["2001:db8::1", "192.0.2.17"])).contains("a group has a client at least"));
+    assert!(decided.refusal(more(&[], &["2001:db8::1", "192.0.2.17"])).contains("a group needs at least one client"));
     assert_eq!(decided.refusal(more(&[], &["192.0.2.9"])), "192.0.2.9 is not in the group kids");
     decided.make(more(&["198.51.100.0/24"], &[]));
     let part = decided.refusal(more(&[], &["198.51.100.7"]));

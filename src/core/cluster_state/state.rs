@@ -208,7 +208,7 @@ impl ClusterState {
 
     /// The lines of lists for all clients that disable rules, also those of other lists. They are sorted.
     pub fn disabling(&self) -> Vec<String> {
-        let common = self.blocking.lists.iter().filter(|list| list.groups.is_empty());
+        let common = self.blocking.lists.iter().filter(|list| list.groups.is_empty() && !list.is_off);
         let rules = common.filter_map(|list| self.zones.get(&list.zone));
         let mut lines: Vec<String> = rules.flat_map(|rules| rules.disabling.iter().cloned()).collect();
         lines.sort_unstable();

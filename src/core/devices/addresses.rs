@@ -279,6 +279,12 @@ impl DeviceTable {
         (has_others || self.is_shared(repeater)).then_some(lease)
     }
 
+    /// Whether another MAC address answers for a leased address, without being known as a repeater.
+    pub fn is_disputed(&self, address: IpAddr) -> bool {
+        let is_foreign = |it: &KnownAddress| it.lease.as_ref().is_some_and(|(holder, _)| it.hardware != Some(*holder));
+        self.get(address).is_some_and(is_foreign) && self.behind_repeater(address).is_none()
+    }
+
     /// The addresses of the device with this MAC address.
     pub fn device_with(&self, hardware: HardwareAddress) -> ClientDevice {
         let all = self.addresses_of(hardware).iter().filter(|_| !self.is_shared(hardware));

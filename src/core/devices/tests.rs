@@ -114,6 +114,7 @@ fn leases_identify_the_devices_behind_a_repeater() {
     table.learn(&leased("192.0.2.41", 1, "tablet"), 100);
     table.learn(&seen("192.0.2.41", 9, 110), 110);
     assert_eq!(holder(&table, "192.0.2.41"), Some(hardware(9)), "it may have taken the address");
+    assert!(table.is_disputed(ip("192.0.2.41")));
     // The lease file can be read after the neighbour table.
     table.learn(&seen("192.0.2.42", 9, 120), 120);
     assert!(table.learn(&leased("192.0.2.42", 2, "laptop"), 120).contains(&ip("192.0.2.41")));

@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use super::state::NodeState;
 use super::{Command, CommandError, Decide, Part, Together};
-use crate::blocking::{BlockingChange, device_rules, policy_zone};
+use crate::blocking::{BlockingChange, policy_zone};
 use crate::cluster_state::{EntryChange, EntryDraft};
-use crate::local::LocalRecord;
 use crate::membership::{Identity, Member, MemberState};
 use crate::rendezvous::choose_member;
 use crate::replica::{ClientRequest, EditOrigin, EditSource, alias_notes};
@@ -50,18 +49,15 @@ impl NodeState {
     }
 
     /// A member that would misread observations and CHECK records. Members that this node has not reached since its start count
-    /// as such, unless the cluster uses them already, or a later feature that needs all members too.
+    /// as such, unless the cluster uses them already, or has completed its upgrade to tables.
     pub(super) fn member_without_observations(&self) -> Option<String> {
-        let has_later_features = || {
+        let was_upgraded = || {
             let mut tables = self.tables.clone();
             tables.advance(Some(self.replica.catalog_snapshot()));
-            tables.all::<LocalRecord>().next().is_some()
-                || self.replica.served().get(&policy_zone()).is_some_and(|zone| !device_rules(zone).is_empty())
+            tables.is_switched()
         };
-        let is_in_use = || {
-            self.replica.served().iter().any(|zone| zone.has_observations() || zone.has_checks())
-                || has_later_features()
-        };
+        let is_in_use =
+            || self.replica.served().iter().any(|zone| zone.has_observations() || zone.has_checks()) || was_upgraded();
         let is_unsure = self.is_rejoining() || !self.unreached().is_empty();
         let unknown = || self.facts.peers.first().filter(|_| is_unsure && !is_in_use()).map(ToString::to_string);
         self.member_lacking(Identity::supports_observations).map(str::to_owned).or_else(unknown)

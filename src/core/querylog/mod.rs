@@ -14,6 +14,7 @@ mod exclusions;
 mod figures;
 mod modification;
 mod open_block;
+mod policy_hits;
 mod sealed_block;
 pub mod search;
 mod top_counts;
@@ -24,6 +25,7 @@ pub use exclusions::Exclusions;
 pub use figures::{FigureSum, Figures, NodeFigures, Traffic, UpstreamFigures};
 pub use modification::Modification;
 pub use open_block::{NewQuery, OpenBlock};
+pub use policy_hits::{PolicyHits, add_policy_hits};
 pub use query::{
     AnswerSource, AskingClient, FoundQueries, GapCause, KeptQuery, KeptSpan, QueryGap, QuerySearch, WantedAnswers,
     WantedClients, WantedNames,

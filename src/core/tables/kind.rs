@@ -125,6 +125,7 @@ pub struct Field {
     pub(super) merge: Merge,
     pub(super) secrecy: Secrecy,
     pub(super) is_listed: bool,
+    pub(super) is_flag: bool,
 }
 
 /// How concurrent values of a field merge.
@@ -146,12 +147,17 @@ pub(super) enum Secrecy {
 
 impl Field {
     const fn new(name: &'static str, merge: Merge) -> Field {
-        Field { name, merge, secrecy: Secrecy::Plain, is_listed: true }
+        Field { name, merge, secrecy: Secrecy::Plain, is_listed: true, is_flag: false }
     }
 
     /// Of concurrent values, the latest wins.
     pub const fn latest(name: &'static str) -> Field {
         Field::new(name, Merge::Latest)
+    }
+
+    /// A boolean that has no cell until it is first true, so rows without it keep their bytes. The latest value wins.
+    pub const fn flag(name: &'static str) -> Field {
+        Field { is_flag: true, ..Field::latest(name) }
     }
 
     /// A number or a string. Of concurrent values, the highest wins, and that is no conflict.

@@ -69,10 +69,12 @@ impl Tables {
     }
 }
 
-fn shown(field: &Field, value: Value) -> Value {
+/// A value without the secrets in its URLs.
+pub(super) fn shown(field: &Field, value: Value) -> Value {
     match value {
         Value::String(url) if field.secrecy == Secrecy::SealedUrls => shown_url(&url).into(),
         Value::Array(elements) => elements.into_iter().map(|element| shown(field, element)).collect(),
+        Value::Object(parts) => parts.into_iter().map(|(name, part)| (name, shown(field, part))).collect(),
         value => value,
     }
 }

@@ -20,6 +20,7 @@
 //! ```
 
 mod cell;
+mod changed_rows;
 mod draft;
 mod kind;
 mod kinds;
@@ -34,6 +35,7 @@ mod store;
 mod undo;
 
 pub use cell::{Author, is_logged, is_policy_cell, row_counts};
+pub use changed_rows::{ChangedRow, RowVerb};
 pub use draft::{RowChange, TableDraft, TableError};
 pub use kind::{Field, InvalidRow, Kind, Permission, Role, Schema};
 pub use kinds::{DeletedZone, Format, Irreversible, MissedChange};

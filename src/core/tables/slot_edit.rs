@@ -54,7 +54,11 @@ impl<'d> SlotEdit<'d> {
                 self.write_list(instance, field.name, elements, dropped, existing.is_some());
                 continue;
             }
-            let (register, value) = (Register::new(instance, field.name, None), Some(value.to_string()));
+            let register = Register::new(instance, field.name, None);
+            if field.is_flag && *value == false && self.registers.stored(&register).is_empty() {
+                continue;
+            }
+            let value = Some(value.to_string());
             if keeps_all && matches!(field.merge, Merge::All) && self.keep_values(&register, &value, &instances) {
                 continue;
             }

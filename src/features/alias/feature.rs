@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::jobs::{AliasCleanupJob, AliasJob};
 use super::state::AliasFeature;
 use super::target::TargetResolver;
-use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Status, Tasks};
+use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Problem, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 
@@ -21,7 +21,7 @@ impl Feature for AliasFeature {
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.public.extend(self.alias_notices(true));
-        notices.restricted.extend(self.alias_notices(false));
+        notices.public.extend(Problem::Zones.says_all(self.alias_notices(true)));
+        notices.restricted.extend(Problem::Zones.says_all(self.alias_notices(false)));
     }
 }

@@ -28,7 +28,7 @@ use super::messages::result_message;
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::Remedy;
 use crate::admin::api_request::{ApiRequest, post_body};
-use crate::blocking::{BlockingRefusal, Hours, POLICY_ZONE, group_of};
+use crate::blocking::{BlockingRefusal, Hours, POLICY_ZONE, Schedule, group_of};
 use crate::devices::DeviceIndex;
 use crate::node::{Command, CommandError, Decide, Declare, Part, Together, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource};
@@ -60,27 +60,7 @@ pub struct NamesRequest {
     pub device: Option<String>,
     /// The schedule during which they are blocked or allowed. Default: always.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub hours: Option<HoursRequest>,
-}
-
-/// A weekly schedule, in the cluster's time zone.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct HoursRequest {
-    /// The start time, such as `20:00`.
-    pub from: String,
-    /// The end time, such as `07:00`, which can be on the next day.
-    pub to: String,
-    /// The days on which it starts: `weekdays`, `weekends`, or days such as `mon,wed` and `sun-thu`. Default: every
-    /// day.
-    #[serde(default)]
-    pub days: Option<String>,
-}
-
-impl HoursRequest {
-    fn read(&self) -> Result<Hours, ApiError> {
-        Hours::read(&self.from, &self.to, self.days.as_deref()).map_err(bad)
-    }
+    pub hours: Option<Schedule>,
 }
 
 /// A list to add or to change.
@@ -99,7 +79,7 @@ pub struct ListRequest {
     pub groups: Vec<String>,
     /// The schedule during which it applies. Default: always.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub hours: Option<HoursRequest>,
+    pub hours: Option<Schedule>,
 }
 
 /// The groups of a list.
@@ -110,6 +90,16 @@ pub struct ListGroupsRequest {
     pub name: String,
     /// The groups that it applies to. Empty means all clients.
     pub groups: Vec<String>,
+}
+
+/// Whether a list applies.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SwitchList {
+    /// The name of the list.
+    pub(crate) name: String,
+    /// A disabled list keeps its rules, groups and schedule, but neither applies nor is refreshed.
+    pub(crate) enabled: bool,
 }
 
 /// A group to create or change.
@@ -217,6 +207,19 @@ pub(crate) async fn set_list_groups(
     shared.change_blocking(BlockingChange::SetListGroups { name, groups }, options, &caller).await
 }
 
+pub(crate) const SWITCH_LIST: ApiRequest<SwitchList, Edited> =
+    post_body("/v1/blocklists/switch", "Disable or enable a blocklist");
+
+pub(crate) async fn switch_list(
+    State(shared): Ctx,
+    caller: Caller,
+    Query(options): Query<ChangeOptions>,
+    body: Bytes,
+) -> ChangeAnswer {
+    let SwitchList { name, enabled } = read(&body)?;
+    shared.change_blocking(BlockingChange::SwitchList { name, is_off: !enabled }, options, &caller).await
+}
+
 pub(crate) const REFRESH_LISTS: ApiRequest<Vec<String>, Edited> =
     post_body("/v1/blocklists/refresh", "Refresh blocklists now, or all of them if no name is given");
 
@@ -311,7 +314,7 @@ impl BlockingFeature {
 
 impl NamesRequest {
     pub(crate) fn hours(&self) -> Result<Option<Hours>, ApiError> {
-        self.hours.as_ref().map(HoursRequest::read).transpose()
+        self.hours.as_ref().map(Schedule::read).transpose().map_err(bad)
     }
 
     pub(crate) async fn subjects(self) -> Result<Vec<Subject>, ApiError> {
@@ -330,7 +333,7 @@ impl ChangeOptions {
     }
 }
 
-fn bad(reason: impl std::fmt::Display) -> ApiError {
+pub(super) fn bad(reason: impl std::fmt::Display) -> ApiError {
     ApiError::new(StatusCode::BAD_REQUEST, reason.to_string())
 }
 
@@ -379,7 +382,7 @@ impl BlockingFeature {
     /// The change of a list. If others can read a secret in its URL, there is a warning.
     pub(crate) fn list_change(&self, request: ListRequest) -> Result<(BlockingChange, Option<String>), ApiError> {
         let ListRequest { name, source, allow, groups, hours } = request;
-        let hours = hours.as_ref().map(HoursRequest::read).transpose()?;
+        let hours = hours.as_ref().map(Schedule::read).transpose().map_err(bad)?;
         let source = checked_source(&source).map_err(bad)?;
         let readable = self.urls.readable_url(&source);
         let purpose = if allow { ListPurpose::Allow } else { ListPurpose::Block };

@@ -1,12 +1,12 @@
 //! Registers blocking.
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 
 use super::change::{self, ChangeOptions};
 use super::lists::inherited_files::InheritedFiles;
 use super::lists::refresh::{ApproveFilesJob, ListJob};
 use super::state::BlockingFeature;
-use super::{commands, list_states, report};
+use super::{commands, filters, list_states, report};
 use crate::admin::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
@@ -34,6 +34,8 @@ impl Feature for BlockingFeature {
                 .query::<ChangeOptions>()
                 .may_be_pending(),
             on(change::REMOVE_LIST, PolicyEditor, change::remove_list).query::<ChangeOptions>().may_be_pending(),
+            on(change::SWITCH_LIST, PolicyEditor, change::switch_list).query::<ChangeOptions>().may_be_pending(),
+            on(filters::AVAILABLE_FILTERS, PolicyReader, filters::available),
             on(list_states::LIST_STATES, PolicyReader, list_states::lists),
             on(list_states::LIST_URL, Admin, list_states::url),
         ]
@@ -52,6 +54,7 @@ impl Feature for BlockingFeature {
                 .group(HelpGroup::Resolver),
             CommandSpec::args("pause", commands::pause::run).about("Pauses blocking").group(HelpGroup::Resolver),
             CommandSpec::subcommands("blocklist", commands::blocklist::run).group(HelpGroup::Resolver),
+            CommandSpec::subcommands("filter", commands::filter::run).group(HelpGroup::Resolver),
             CommandSpec::subcommands("group", commands::group::run).group(HelpGroup::Resolver),
         ]
     }
@@ -59,8 +62,13 @@ impl Feature for BlockingFeature {
     fn console() -> Vec<ConsoleFile> {
         vec![
             console_file!("blocking.js").view(40, "Blocking", None),
+            console_file!("catalog.js"),
+            console_file!("clients.js"),
+            console_file!("filters.js"),
+            console_file!("lists.js"),
             console_file!("pauses.js").preloaded(),
-            console_file!("schedule.js"),
+            console_file!("rules.js"),
+            console_file!("schedule.js").preloaded(),
         ]
     }
 
@@ -68,7 +76,8 @@ impl Feature for BlockingFeature {
         on.now(|blocking, ListStates| blocking.lists.borrow().clone());
     }
 
-    fn start(self: Arc<Self>, _: &Config, parts: &mut Parts, tasks: &mut Tasks) {
+    fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {
+        self.reconfigure(config);
         let InheritedFiles(inherited) = parts.take();
         tasks.spawn_job(ApproveFilesJob { cluster: self.cluster.clone(), inherited: inherited.clone() });
         tasks.spawn_job(ListJob::new(
@@ -79,6 +88,10 @@ impl Feature for BlockingFeature {
             self.lists.clone(),
         ));
         parts.component::<Reports>().follow(self.lists.subscribe(), tasks);
+    }
+
+    fn reconfigure(&self, config: &Config) {
+        self.filter_source.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&config.filter_source);
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {

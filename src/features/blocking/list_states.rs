@@ -8,7 +8,7 @@ use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, Remedy};
 use crate::blocking::{ListState, list_origin};
-use crate::cluster::{Answers, ClusterFacts};
+use crate::cluster::{Answers, ClusterFacts, Notice, Problem};
 use crate::encryption::LockedUrl;
 use crate::inquiry::ListStates;
 use crate::node::NodeStatus;
@@ -48,12 +48,16 @@ impl BlockingFeature {
     }
 
     /// The lists that block nothing or are stale.
-    pub(crate) fn failing_lists(&self, facts: &ClusterFacts) -> Vec<String> {
+    pub(crate) fn failing_lists(&self, facts: &ClusterFacts) -> Vec<Notice> {
         let zones = self.cluster.zones.load();
         let is_there = |name: &str| list_origin(name).is_some_and(|origin| zones.get(&origin).is_some());
         let states = facts.details().flat_map(|(_, details)| &details.lists).cloned();
         let states = newest(states.map(ListState::without_quotes).collect());
-        states.iter().filter_map(|state| notice(state, is_there(&state.name), wall_ms())).collect()
+        let failing = states.into_iter().filter_map(|state| {
+            let text = notice(&state, is_there(&state.name), wall_ms())?;
+            Some(Problem::ListFailing { list: state.name, reason: state.problem?, read_ms: state.read_ms }.says(text))
+        });
+        failing.collect()
     }
 }
 

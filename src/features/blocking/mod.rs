@@ -5,6 +5,7 @@
 pub(crate) mod change;
 pub(crate) mod commands;
 mod feature;
+mod filters;
 pub(crate) mod list_states;
 pub(crate) mod lists;
 mod messages;
@@ -13,9 +14,10 @@ mod sources;
 mod state;
 
 pub(crate) use change::{ChangeAnswer, ChangeOptions};
-pub use change::{GroupRequest, HoursRequest, ListGroupsRequest, ListRequest, NamesRequest, PauseRequest};
+pub use change::{GroupRequest, ListGroupsRequest, ListRequest, NamesRequest, PauseRequest};
 pub(crate) use commands::policy_zone::{client_of_group, told};
+pub use filters::FilterRequest;
 pub(crate) use messages::{broken_warning, result_message, stale_warning};
-pub use report::BlockingReport;
+pub use report::{BlockingReport, PauseReport};
 pub(crate) use sources::EditGuard;
 pub(crate) use state::BlockingFeature;

@@ -11,7 +11,9 @@ use super::messages::{pauses_message, with_remedy};
 use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_origin};
-use crate::blocking::{GroupMember, ListPurpose, ListedName, device_rules, listed_names, policy_zone};
+use crate::blocking::{
+    Blocking, GroupMember, Hours, ListPurpose, ListedName, Schedule, device_rules, filter_of, listed_names, policy_zone,
+};
 use crate::cluster::versions;
 
 use crate::tables::IgnoredRecord;
@@ -48,6 +50,9 @@ pub struct DeviceRuleReport {
     pub allow: bool,
     /// Its schedule. `null` if always.
     pub hours: Option<String>,
+    /// The schedule as data.
+    #[serde(default)]
+    pub schedule: Option<Schedule>,
 }
 
 /// An active pause of blocking.
@@ -57,6 +62,17 @@ pub struct PauseReport {
     pub group: Option<String>,
     /// Its end, in milliseconds since 1970.
     pub until_ms: u64,
+}
+
+impl PauseReport {
+    /// The pauses that are active at a time in seconds since 1970.
+    pub(crate) fn all(blocking: &Blocking, now_s: u64) -> Vec<PauseReport> {
+        let report = |(group, end_s): (Option<&str>, u64)| PauseReport {
+            group: group.map(str::to_owned),
+            until_ms: end_s.saturating_mul(1000),
+        };
+        blocking.active_pauses(now_s).map(report).collect()
+    }
 }
 
 /// A group of clients.
@@ -96,6 +112,15 @@ pub struct ListReport {
     /// Its schedule, such as `from 20:00 to 07:00 on weekdays`. `null` if always.
     #[serde(default)]
     pub hours: Option<String>,
+    /// The schedule as data.
+    #[serde(default)]
+    pub schedule: Option<Schedule>,
+    /// Whether it applies and is refreshed.
+    #[serde(default = "yes")]
+    pub enabled: bool,
+    /// The name of the content filter, if the list is one.
+    #[serde(default)]
+    pub filter: Option<String>,
     /// Whether it is an allowlist.
     #[serde(default)]
     pub allow: bool,
@@ -103,6 +128,10 @@ pub struct ListReport {
     pub read_ms: Option<u64>,
     /// Why the last attempt failed.
     pub problem: Option<String>,
+}
+
+fn yes() -> bool {
+    true
 }
 
 pub(crate) const BLOCKING: ApiRequest<(), BlockingReport> =
@@ -141,26 +170,27 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<Blockin
             read: state.and_then(|state| state.read.clone()),
             groups: list.groups.clone(),
             hours: list.hours.map(|hours| hours.to_string()),
+            schedule: list.hours.map(Hours::to_schedule),
+            enabled: !list.is_off,
+            filter: filter_of(&list.source).map(str::to_owned),
             read_ms: state.and_then(|state| state.read_ms),
             problem: state.and_then(|state| state.problem.clone()),
         }
     });
     let now_s = wall_ms() / 1000;
-    let active_pauses = blocking
-        .active_pauses(now_s)
-        .map(|(group, end_s)| PauseReport { group: group.map(str::to_owned), until_ms: end_s.saturating_mul(1000) });
     let rules = zones.get(&policy_zone()).into_iter().flat_map(|zone| device_rules(zone));
     let mut device_rules = Vec::from_iter(rules.map(|rule| DeviceRuleReport {
         device: rule.client.short_text(),
         name: rule.subject.to_text(),
         allow: rule.is_allowed,
         hours: rule.hours.map(|hours| hours.to_string()),
+        schedule: rule.hours.map(Hours::to_schedule),
     }));
     device_rules.sort();
     Json(BlockingReport {
         device_rules,
         pauses: pauses_message(blocking.active_pauses(now_s)),
-        active_pauses: Some(active_pauses.collect()),
+        active_pauses: Some(PauseReport::all(blocking, now_s)),
         groups: groups.collect(),
         lists: lists.collect(),
         ignored: zones.state().ignored().into_iter().map(with_remedy).collect(),

@@ -1,12 +1,13 @@
 //! The state and the dependencies of blocking.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use axum::extract::State;
 use tokio::sync::watch;
 
+use super::filters::CachedFilters;
 use super::sources::EditGuard;
-use crate::blocking::ListState;
+use crate::blocking::{FILTER_SOURCE, ListState};
 use crate::cluster::{Cluster, Component, Parts};
 use crate::encryption::KeySealer;
 use crate::features::devices::DevicesFeature;
@@ -24,6 +25,9 @@ pub(crate) struct BlockingFeature {
     pub(super) zones: Arc<ZonesFeature>,
     /// The states of the blocklists that this node refreshes.
     pub(super) lists: watch::Sender<Vec<ListState>>,
+    /// The setting `resolver.filter-source`.
+    pub(super) filter_source: Mutex<String>,
+    pub(super) available: Arc<tokio::sync::Mutex<Option<CachedFilters>>>,
 }
 
 pub(super) type Ctx = State<Arc<BlockingFeature>>;
@@ -39,6 +43,8 @@ impl Component for BlockingFeature {
             devices: parts.component(),
             zones: parts.component(),
             lists: Default::default(),
+            filter_source: Mutex::new(FILTER_SOURCE.to_owned()),
+            available: Arc::default(),
         }
     }
 }

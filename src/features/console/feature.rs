@@ -31,6 +31,9 @@ impl Feature for ConsoleFeature {
             console_file!("frame/", "tray.js").preloaded(),
             console_file!("frame/", "find.js").preloaded(),
             console_file!("frame/", "vine.js").preloaded(),
+            console_file!("frame/", "controls.js").preloaded(),
+            console_file!("frame/", "sentences.js").preloaded(),
+            console_file!("frame/", "problems.js").preloaded(),
             console_file!("frame/", "diary.js").preloaded(),
             console_file!("frame/", "settle.js").preloaded(),
         ]

@@ -14,6 +14,7 @@ use super::state::{ConsoleFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, Needs};
 use crate::cluster::blocking;
+use crate::cluster_state::ClusterSnapshot;
 use crate::features::zones::TextSearch;
 use crate::master::rdata_to_text;
 use crate::node::{NodeStatus, ZoneStatus};
@@ -37,6 +38,9 @@ pub(crate) struct ZonesQuery {
     kind: Option<String>,
     /// `changed` for the last changed first, `name`, or `size` for the largest first.
     order: Option<String>,
+    /// Whether to omit the zones of blocking, of groups and of lists.
+    #[serde(default)]
+    without_policies: bool,
     /// The number of zones to skip.
     skip: Option<usize>,
     /// The number of zones, up to 1000.
@@ -111,8 +115,9 @@ pub(crate) async fn zones(
             return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
         }
     };
-    let mut found: Vec<&ZoneStatus> =
-        node_status.zones.iter().filter(|zone| caller.may_list(&zone.origin) && is_wanted(zone)).collect();
+    let snapshot = Arc::clone(&shared.cluster.zones.load());
+    let is_listed = |zone: &Name| caller.may_list(zone) && !(query.without_policies && is_policy(&snapshot, zone));
+    let mut found = Vec::from_iter(node_status.zones.iter().filter(|zone| is_listed(&zone.origin) && is_wanted(zone)));
     drop(is_wanted);
     found.retain(|zone| text.is_empty() || zone.origin.to_string().contains(text.text()));
     let mut last = HashMap::new();
@@ -131,7 +136,7 @@ pub(crate) async fn zones(
         }
     }
     let limit = query.limit.unwrap_or(USUAL_LIMIT).min(MAX_LIMIT);
-    let (count, total) = (found.len(), node_status.zones.iter().filter(|zone| caller.may_list(&zone.origin)).count());
+    let (count, total) = (found.len(), node_status.zones.iter().filter(|zone| is_listed(&zone.origin)).count());
     let mut rows = Vec::new();
     for zone in found.into_iter().skip(query.skip.unwrap_or(0)).take(limit) {
         let last = match last.remove(&zone.origin) {
@@ -152,6 +157,10 @@ pub(crate) async fn zones(
     Ok(Json(ZonesPage { zones: rows, found: count, total }))
 }
 
+fn is_policy(zones: &ClusterSnapshot, origin: &Name) -> bool {
+    zones.get(origin).is_some_and(|zone| zones.state().is_restricted(zone))
+}
+
 impl ConsoleFeature {
     /// The last change of each recently changed zone.
     async fn last_changes(&self) -> Result<HashMap<Name, LastChange>, ApiError> {
@@ -169,6 +178,9 @@ impl ConsoleFeature {
 pub(crate) struct FindQuery {
     /// A part of a name, or an address.
     text: String,
+    /// Whether to omit the zones of blocking, of groups and of lists.
+    #[serde(default)]
+    without_policies: bool,
 }
 
 /// The search results, best match first.
@@ -262,18 +274,19 @@ pub(crate) async fn find(
     let text = wanted.text().to_owned();
     let has_text = |name: &str| name.to_lowercase().contains(&text);
     let node_status = shared.recent_status().await;
-    let zones = node_status
-        .zones
-        .iter()
-        .map(|zone| zone.origin.clone())
-        .filter(|zone| caller.may_list(zone) && has_text(&zone.to_string()));
+    let snapshot = Arc::clone(&shared.cluster.zones.load());
+    let is_omitted = move |zones: &ClusterSnapshot, zone: &Name| query.without_policies && is_policy(zones, zone);
+    let zones = node_status.zones.iter().map(|zone| zone.origin.clone());
+    let zones =
+        zones.filter(|zone| caller.may_list(zone) && !is_omitted(&snapshot, zone) && has_text(&zone.to_string()));
     let zones = nearest(zones.collect(), &text, Name::to_string);
     let nodes = node_status.members.iter().map(|member| member.name.clone()).filter(|name| has_text(name));
     let nodes = nearest(nodes.collect(), &text, Clone::clone);
     let devices = if caller.may(Needs::QueryReader, None) { shared.found_devices(has_text) } else { Vec::new() };
     let devices = nearest(devices, &text, |device| device.name.clone().unwrap_or_default().to_lowercase());
-    let snapshot = shared.cluster.zones.load().clone();
-    let names = blocking(move || names(&snapshot, &wanted, |zone| caller.may_read(&snapshot, zone))).await?;
+    let search =
+        move || names(&snapshot, &wanted, |zone| caller.may_read(&snapshot, zone) && !is_omitted(&snapshot, zone));
+    let names = blocking(search).await?;
     let names = nearest(names, &text, |found| found.name.to_string());
     Ok(Json(FoundReport { zones, names, devices, nodes }))
 }

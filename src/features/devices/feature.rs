@@ -11,7 +11,7 @@ use crate::admin::Needs::{PolicyEditor, QueryReader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::blocking::GroupMember;
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Responders, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::devices::DeviceIndex;
 use crate::features::Feature;
@@ -53,9 +53,8 @@ impl Feature for DevicesFeature {
         let zones = self.cluster.zones.load();
         let is_missing = |it: &GroupMember| matches!(it, GroupMember::Device(name) if zones.state().blocking().device(name).is_none());
         if self.unlogged.borrow().iter().any(is_missing) {
-            notices
-                .public
-                .push("queries.ignore-clients has a name that no device has; see `grapevine device list`".to_owned());
+            let text = "queries.ignore-clients has a name that no device has; see `grapevine device list`";
+            notices.public.push(Problem::Devices.says(text.to_owned()));
         }
     }
 

@@ -188,6 +188,7 @@ impl DevicesFeature {
         };
         match GroupMember::read(text) {
             Some(GroupMember::Hardware(hardware)) => of_hardware(hardware),
+            Some(member) if member.address().is_some_and(|address| devices.is_disputed(address)) => vec![member],
             Some(member) if let Some(address) = member.address() => {
                 let device = devices.known(address).filter(|device| !device.addresses.is_empty());
                 // The node that has read the lease may be down.
@@ -227,7 +228,17 @@ impl DevicesFeature {
             || ApiError::new(StatusCode::BAD_REQUEST, format!("{text:?} is not an address, a network or a device"));
         let (written, zones) = (GroupMember::read(text).ok_or_else(wrong)?, self.cluster.zones.load());
         let (marks, has_rules) = (self.marks_of(text), |client: &&GroupMember| zones.state().has_device_rules(client));
-        Ok([&written].into_iter().chain(&marks).find(has_rules).or(marks.first()).unwrap_or(&written).clone())
+        // A rule for an address would not follow the device.
+        let is_lasting = |mark: &&GroupMember| {
+            written.address().is_some() || mark.address().is_none() || marks.first() == Some(mark)
+        };
+        Ok([&written]
+            .into_iter()
+            .chain(marks.iter().filter(is_lasting))
+            .find(has_rules)
+            .or(marks.first())
+            .unwrap_or(&written)
+            .clone())
     }
 
     /// The warning for a name that joins two devices which are both in the network.

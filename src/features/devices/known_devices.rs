@@ -139,7 +139,8 @@ impl KnownDevices {
     ) -> Result<Option<Arc<ClientDevice>>, NotYetKnown> {
         let is_known = self.table().get(client).is_some_and(|known| !known.is_released());
         let hardware = match hardware {
-            None if !is_known => {
+            // Another device may have taken an idle address.
+            None if !is_known || self.is_idle(client) => {
                 let mut lookup = self.lookup.lock().unwrap_or_else(PoisonError::into_inner);
                 lookup.hardware_of(client)?
             }
@@ -167,7 +168,8 @@ impl KnownDevices {
     /// Looks up the MAC address of a client in a local network. If the kernel does not know it yet, this waits briefly.
     /// Clients without one are identified by their addresses.
     async fn await_neighbour(&self, client: IpAddr) {
-        if self.known(client).is_some() {
+        let is_found = || self.known(client).is_some() && !self.is_idle(client);
+        if is_found() {
             return;
         }
         let found = self.lookup.lock().unwrap_or_else(PoisonError::into_inner).hardware_of(client);
@@ -177,7 +179,7 @@ impl KnownDevices {
                 let arrived = async {
                     loop {
                         let arrival = self.arrivals.notified();
-                        if self.known(client).is_some() {
+                        if is_found() {
                             break;
                         }
                         arrival.await;
@@ -194,8 +196,18 @@ impl KnownDevices {
         // Without a MAC address, only a query shows that somebody is there.
         let now_s = now_s();
         let seen = Sighting { address: client, hardware, host: None, seen_s: hardware.map_or(0, |_| now_s) };
-        let changed = self.table().learn(&seen, now_s);
+        let is_as_before = hardware.is_none() && self.is_idle(client);
+        let changed = if is_as_before { self.table().used(client, now_s) } else { self.table().learn(&seen, now_s) };
         self.refresh(&changed);
+    }
+
+    fn is_idle(&self, address: IpAddr) -> bool {
+        self.table().get(address).is_some_and(|known| matches!(known.end, Some((AddressEnd::Idle, _))))
+    }
+
+    /// Whether the lease of an address and the neighbour table disagree, and it is not known yet which is right.
+    pub(super) fn is_disputed(&self, address: IpAddr) -> bool {
+        self.table().is_disputed(address)
     }
 
     /// Records a local sighting that did not come from a query.

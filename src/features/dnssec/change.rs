@@ -92,7 +92,7 @@ impl DnssecFeature {
         };
         let plan = self.activate_plan(plan, source).await?;
         let denied = denied_zones(&self.cluster.zones.load(), |parent| *parent.origin() == plan.origin);
-        Ok((plan, [record_warnings, denied].concat()))
+        Ok((plan, record_warnings.into_iter().chain(denied.into_iter().map(|notice| notice.text)).collect()))
     }
 
     /// Makes an automatic step from the plan `base`. Returns `false` if it yields to a concurrent change, which it would overwrite.

@@ -31,6 +31,13 @@ impl ExplainFeature {
             {
                 Ok(Some(address.to_canonical()))
             }
+            Some(text)
+                if caller.may(Needs::QueryReader, None)
+                    && self.cluster.zones.load().state().blocking().device(&text.to_ascii_lowercase()).is_some() =>
+            {
+                let message = format!("the address of the device {text} is not known here; give an address");
+                Err(ApiError::new(StatusCode::CONFLICT, message))
+            }
             Some(text) => self.client_address(text).await.map(Some),
             None => Ok(None),
         }

@@ -12,7 +12,7 @@ use super::state::{Ctx, ExplainFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_question};
 use crate::answer::{Deferred, Match, PolicyEffect, PolicyRule, TraceStep, trace};
-use crate::blocking::{POLICY_ZONE, group_of, list_of};
+use crate::blocking::{Hours, POLICY_ZONE, Schedule, group_of, list_of};
 use crate::cluster::{EditIndex, edits_of};
 use crate::features::alias::alias_addresses;
 use crate::features::checks::CheckReport;
@@ -75,6 +75,18 @@ pub struct StepRule {
     pub rule: String,
     /// `allowed`, `blocked` or `replaced`.
     pub effect: String,
+    /// The list that has the rule.
+    #[serde(default)]
+    pub list: Option<String>,
+    /// The group that it is for.
+    #[serde(default)]
+    pub group: Option<String>,
+    /// The device, address or network that it is for.
+    #[serde(default)]
+    pub device: Option<String>,
+    /// Its schedule. `null` if always.
+    #[serde(default)]
+    pub schedule: Option<Schedule>,
 }
 
 impl StepRule {
@@ -162,13 +174,14 @@ struct OutsideStep {
 
 impl From<OutsideStep> for ExplainStep {
     fn from(OutsideStep { name, why, rule }: OutsideStep) -> ExplainStep {
-        let rule = rule.map(|PolicyRule { zone, rule, effect, .. }| {
+        let rule = rule.map(|PolicyRule { zone, rule, effect, hours, device }| {
             let effect = match effect {
                 PolicyEffect::Allowed => ALLOWED,
                 PolicyEffect::Blocked | PolicyEffect::Canary => "blocked",
                 PolicyEffect::Replaced => "replaced",
             };
-            StepRule { zone, rule, effect: effect.to_owned() }
+            let (list, group, schedule) = (list_of(&zone), group_of(&zone), hours.map(Hours::to_schedule));
+            StepRule { zone, rule, effect: effect.to_owned(), list, group, device, schedule }
         });
         ExplainStep { name, zone: None, serial: None, why, records: Vec::new(), rule, checks: Vec::new() }
     }

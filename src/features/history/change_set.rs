@@ -13,7 +13,7 @@ use tokio::sync::MutexGuard;
 
 use crate::cluster::{blocking, request_of, set_of, source_of};
 use crate::features::access::read;
-use crate::features::blocking::{GroupRequest, HoursRequest, ListRequest, NamesRequest};
+use crate::features::blocking::{FilterRequest, GroupRequest, ListRequest, NamesRequest};
 use crate::features::devices::NameDevice;
 use crate::features::settings::ChangeSetting;
 use crate::features::views::ViewRequest;
@@ -24,7 +24,7 @@ use super::state::{Ctx, HistoryFeature};
 use crate::access::AccessRule;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, Needs};
-use crate::blocking::{BlockingChange, ForWhom, ListPurpose, POLICY_ZONE};
+use crate::blocking::{BlockingChange, ForWhom, ListPurpose, POLICY_ZONE, Schedule, is_generated, zone_of_removed};
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::features::blocking::result_message;
 use crate::features::local::LocalRequest;
@@ -73,6 +73,8 @@ pub enum OneChange {
     Unblock(NamesFor),
     /// Subscribes to a blocklist, or changes it.
     List(ListRequest),
+    /// Enables or disables safe search or a blocked service.
+    Filter(FilterRequest),
     /// Creates or changes a client group.
     Group(GroupRequest),
     /// Names a device.
@@ -142,7 +144,7 @@ pub struct NamesFor {
     pub names: Vec<String>,
     /// The schedule during which they are blocked or allowed. Default: always.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub hours: Option<HoursRequest>,
+    pub hours: Option<Schedule>,
 }
 
 /// The result of a change set.
@@ -179,43 +181,54 @@ pub(crate) async fn change(
 ) -> Result<(StatusCode, Json<ChangedSet>), ApiError> {
     let text = body.clone();
     let request: ChangeSet = blocking(move || read(&text)).await??;
-    let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
-    let wait = parse_wait(request.wait, request.timeout.as_deref())?;
-    if request.changes.is_empty() || request.changes.len() > MAX_CHANGES {
-        return Err(bad(format!("a request has 1 to {MAX_CHANGES} changes")));
-    }
-    let of_larger_change = source_of(&caller).request.filter(|_| request.request.is_none());
-    let source = EditSource {
-        who: who(request.who.as_deref(), caller.who()),
-        note: request.note.unwrap_or_default(),
-        request: of_larger_change.or(Some(request_of(request.request, &body)?)),
-        ..EditSource::new(EditOrigin::Api)
-    };
-    shared.prepare_policy_changes(&request.changes, &caller).await?;
-    let has_settings = request.changes.iter().any(|change| matches!(change, OneChange::Setting(_)));
-    let guard =
-        if has_settings && caller.may(Needs::Admin, None) { Some(shared.settings.lock.lock().await) } else { None };
-    let (mut parts, mut warnings) = (Vec::new(), Vec::new());
-    for change in request.changes {
-        parts.extend(shared.part(change, &caller, &mut warnings).await?);
-    }
-    let settings = Vec::from_iter(
-        parts.iter().filter_map(setting_of).filter(|_| !request.dry_run && request.wait == WaitFor::All),
-    );
-    let together = Together { parts, dry_run: request.dry_run, source };
-    let mut changed = shared.make_together(&caller, together, wait, guard).await?;
-    changed.warnings.extend(warnings);
-    changed.warnings.extend(shared.settings.await_use(settings).await);
-    let status = if changed.is_complete() { StatusCode::OK } else { StatusCode::ACCEPTED };
-    Ok((status, Json(changed)))
+    let changed = shared.change_together(&caller, request, &body).await?;
+    Ok((if changed.is_complete() { StatusCode::OK } else { StatusCode::ACCEPTED }, Json(changed)))
 }
 
 impl HistoryFeature {
+    /// Applies a change set. `body` identifies the request.
+    pub(crate) async fn change_together(
+        &self,
+        caller: &Caller,
+        request: ChangeSet,
+        body: &[u8],
+    ) -> Result<ChangedSet, ApiError> {
+        let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
+        let wait = parse_wait(request.wait, request.timeout.as_deref())?;
+        if request.changes.is_empty() || request.changes.len() > MAX_CHANGES {
+            return Err(bad(format!("a request has 1 to {MAX_CHANGES} changes")));
+        }
+        let of_larger_change = source_of(caller).request.filter(|_| request.request.is_none());
+        let source = EditSource {
+            who: who(request.who.as_deref(), caller.who()),
+            note: request.note.unwrap_or_default(),
+            request: of_larger_change.or(Some(request_of(request.request, body)?)),
+            ..EditSource::new(EditOrigin::Api)
+        };
+        self.prepare_policy_changes(&request.changes, caller).await?;
+        let has_settings = request.changes.iter().any(|change| matches!(change, OneChange::Setting(_)));
+        let guard =
+            if has_settings && caller.may(Needs::Admin, None) { Some(self.settings.lock.lock().await) } else { None };
+        let (mut parts, mut warnings) = (Vec::new(), Vec::new());
+        for change in request.changes {
+            parts.extend(self.part(change, caller, &mut warnings).await?);
+        }
+        let settings = Vec::from_iter(
+            parts.iter().filter_map(setting_of).filter(|_| !request.dry_run && request.wait == WaitFor::All),
+        );
+        let together = Together { parts, dry_run: request.dry_run, source };
+        let mut changed = self.make_together(caller, together, wait, guard).await?;
+        changed.warnings.extend(warnings);
+        changed.warnings.extend(self.settings.await_use(settings).await);
+        Ok(changed)
+    }
+
     /// Checks the permission to change lists, groups and devices before anything is looked up for the client. Then finds the MAC
     /// addresses of all devices at once, since each lookup can wait for a timeout.
     async fn prepare_policy_changes(&self, changes: &[OneChange], caller: &Caller) -> Result<(), ApiError> {
-        let is_of_policy =
-            |change: &OneChange| matches!(change, OneChange::List(_) | OneChange::Group(_) | OneChange::Device(_));
+        let is_of_policy = |change: &OneChange| {
+            matches!(change, OneChange::List(_) | OneChange::Filter(_) | OneChange::Group(_) | OneChange::Device(_))
+        };
         if changes.iter().any(is_of_policy) {
             self.permissions.check_right(caller, Needs::Editor, Some(&POLICY_ZONE.parse().expect("a name")))?;
         }
@@ -273,6 +286,7 @@ impl HistoryFeature {
                 warnings.extend(rule.warning(&[]));
                 return Ok(vec![Part::Decide(EntryChange::add_rule(&rule).into())]);
             }
+            OneChange::Filter(request) => return self.filter_parts(&request),
             OneChange::Block(of) => names(of, Some(ListPurpose::Block)).await?,
             OneChange::Allow(of) => names(of, Some(ListPurpose::Allow)).await?,
             OneChange::Unblock(of) => names(of, None).await?,
@@ -286,6 +300,15 @@ impl HistoryFeature {
         };
         self.permissions.check_right(caller, Needs::Editor, Some(&change.zone()))?;
         Ok(vec![Part::Decide(change.into())])
+    }
+
+    /// The zone of a removed list is deleted with it.
+    fn filter_parts(&self, request: &FilterRequest) -> Result<Vec<Part>, ApiError> {
+        let (changes, zones) = (self.blocking.filter_changes(request)?, self.cluster.zones.load());
+        let is_left_over = |zone: &Name| zones.get(zone).is_some_and(|zone| is_generated(zone));
+        let deletions =
+            Vec::from_iter(changes.iter().filter_map(zone_of_removed).filter(is_left_over).map(Part::Delete));
+        Ok(changes.into_iter().map(|change| Part::Decide(change.into())).chain(deletions).collect())
     }
 
     async fn records_part(&self, edit: EditOne, caller: &Caller, warnings: &mut Vec<String>) -> Result<Part, ApiError> {

@@ -80,6 +80,8 @@ pub(crate) fn log_entry(number: u64, entry: &HistoryEntry, most: usize) -> LogEn
         changes,
         kept: entry.delta.is_some() || all == 0,
         set: entry.cause.made().and_then(|made| set_of(&made.source)).map(str::to_owned),
+        rows: Vec::new(),
+        rules: Vec::new(),
     }
 }
 

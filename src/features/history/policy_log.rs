@@ -6,7 +6,7 @@ use super::log::log_entry;
 use super::reports::LogEntry;
 use super::state::HistoryFeature;
 use crate::admin::ApiError;
-use crate::blocking::policy_zone;
+use crate::blocking::{changed_rules, group_of, policy_zone};
 use crate::cluster::set_id;
 use crate::replica::HistoryEntry;
 use crate::tables::{Tables, is_policy_cell};
@@ -15,11 +15,17 @@ use crate::zone::{Name, Record, ZoneDelta, catalog_name};
 /// The maximum distance, in entries and in milliseconds, between the two entries of one change.
 const MAX_DISTANCE: u64 = 4096;
 const MAX_DELAY_MS: u64 = 60_000;
+/// The most records of an entry that are decoded into rows and rules. An open console does that each second.
+const MAX_DECODED: usize = 400;
 
 /// Whether an entry of the catalog has only rows that an entry of `rpz` can list.
 pub(super) fn has_only_policy_rows(entry: &HistoryEntry) -> bool {
     let is_policy = |delta: &ZoneDelta| delta.removed.iter().chain(&delta.added).all(is_policy_record);
     entry.zone == catalog_name() && set_id(entry).is_some() && entry.delta.as_ref().is_some_and(is_policy)
+}
+
+fn small_delta(entry: &HistoryEntry) -> Option<&ZoneDelta> {
+    entry.delta.as_ref().filter(|delta| delta.removed.len() + delta.added.len() <= MAX_DECODED)
 }
 
 fn is_policy_record(record: &Record) -> bool {
@@ -34,9 +40,23 @@ impl HistoryFeature {
         most: usize,
     ) -> Result<Vec<LogEntry>, ApiError> {
         let mut logged = Vec::from_iter(entries.iter().map(|(number, entry)| log_entry(*number, entry, most)));
-        let (zone, tables) = (policy_zone(), self.cluster.zones.load().state().tables().clone());
+        let (zone, state) = (policy_zone(), self.cluster.zones.load().state().clone());
+        for (logged, (_, entry)) in logged.iter_mut().zip(entries) {
+            match small_delta(entry) {
+                Some(delta) if entry.zone == catalog_name() => logged.rows = state.tables().changed_rows(delta),
+                Some(delta)
+                    if entry.zone == zone || group_of(&entry.zone).is_some() && state.is_private(&entry.zone) =>
+                {
+                    logged.rules = changed_rules(&entry.zone, delta);
+                }
+                _ => {}
+            }
+        }
         let add = |index: usize, rows: HistoryEntry| {
-            rows.delta.iter().for_each(|delta| add_rows(&mut logged[index], delta, &tables, most))
+            rows.delta.iter().for_each(|delta| add_rows(&mut logged[index], delta, state.tables(), most));
+            logged[index]
+                .rows
+                .extend(small_delta(&rows).into_iter().flat_map(|delta| state.tables().changed_rows(delta)));
         };
         self.visit_counterparts(entries, |entry| entry.zone == zone, &catalog_name(), add).await?;
         Ok(logged)

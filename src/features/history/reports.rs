@@ -4,7 +4,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::blocking::ChangedRule;
 use crate::inquiry::By;
+use crate::tables::ChangedRow;
 use crate::zone::Name;
 
 /// A part of a zone's history, the newest entry first.
@@ -55,6 +57,12 @@ pub struct LogEntry {
     /// The id of its change set, if it belongs to one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set: Option<String>,
+    /// The changed rows of the cluster's configuration. Empty for a very large change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rows: Vec<ChangedRow>,
+    /// The changed block and allow rules. Empty for a very large change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rules: Vec<ChangedRule>,
 }
 
 /// The difference between two versions of a zone.

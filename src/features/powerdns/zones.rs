@@ -222,7 +222,7 @@ pub(crate) async fn delete(State(shared): Ctx, caller: Caller, Path(id): Path<St
         }
     };
     // As in PowerDNS, a later zone with this name must not inherit the access that this API has granted.
-    let rules = shared.granted_rules(&origin);
+    let (rules, caller) = (shared.granted_rules(&origin), caller.in_one_change());
     let deletion = handlers::delete(State(shared.zones.clone()), caller.clone(), Path(origin.to_string()));
     let _deleted = deadline.meet("the deletion is not stored", deletion).await?;
     if caller.may(Needs::Admin, None) {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::list_hits::{CountHits, LIST_HITS, list_hits};
 use super::state::QueryLogFeature;
 use super::{commands, handlers};
 use crate::admin::Needs::QueryReader;
@@ -19,6 +20,7 @@ impl Feature for QueryLogFeature {
         vec![
             on(handlers::QUERIES, QueryReader, handlers::queries).query::<handlers::QueriesQuery>(),
             on(handlers::FIGURES, QueryReader, handlers::figures).query::<handlers::FiguresQuery>(),
+            on(LIST_HITS, QueryReader, list_hits),
         ]
     }
 
@@ -34,6 +36,7 @@ impl Feature for QueryLogFeature {
     }
 
     fn responders(on: &mut Responders<'_, Self>) {
+        on.later(|log, CountHits(from_ms)| async move { log.policy_hits(from_ms).await.ok() });
         on.later(|log, SearchQueries(search)| async move { log.search_queries(search).await.ok() });
         on.later(|log, QueryStatistics(search)| async move { Some(log.query_figures(search).await.ok()?.encode()) });
     }

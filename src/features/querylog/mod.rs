@@ -3,6 +3,7 @@
 pub(crate) mod commands;
 mod feature;
 pub(crate) mod handlers;
+mod list_hits;
 mod reasons;
 mod state;
 

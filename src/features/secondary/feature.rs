@@ -12,7 +12,7 @@ use super::{commands, handlers};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::CommandSpec;
-use crate::cluster::{ClusterFacts, Notices, Parts, Reports, Responders, ServedZones, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Reports, Responders, ServedZones, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::FailingSecondaries;
@@ -72,7 +72,11 @@ impl Feature for SecondaryFeature {
 
     fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
         let now = UNIX_EPOCH.elapsed().unwrap_or_default();
-        notices.public.extend(mirror_notices(&status.not_refreshed, &self.cluster.zones.load(), now));
+        notices.public.extend(Problem::Zones.says_all(mirror_notices(
+            &status.not_refreshed,
+            &self.cluster.zones.load(),
+            now,
+        )));
         notices.restricted.extend(missing_keys(&self.settings.borrow(), &self.cluster.zones.load()));
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::cluster::{Notice, Problem};
 use crate::cluster_state::ClusterSnapshot;
 use crate::secondary::{
     MirrorState, SecondarySettings, abandoned_zones, all_mirrored_zones, clashing_zones, contested_zones,
@@ -24,14 +25,14 @@ struct Late<'s> {
 }
 
 /// The notices about secondaries in `dns.also-notify` whose TSIG key does not exist.
-pub(super) fn missing_keys(settings: &SecondarySettings, zones: &ClusterSnapshot) -> Vec<String> {
+pub(super) fn missing_keys(settings: &SecondarySettings, zones: &ClusterSnapshot) -> Vec<Notice> {
     let notices = settings.also_notify.iter().filter_map(|secondary| {
         let key = secondary.key.as_ref().filter(|key| zones.state().decisions().key(key).is_none())?;
-        Some(format!(
+        Some(Problem::MissingKey { key: key.clone(), secondary: secondary.address.to_string() }.says(format!(
             "NOTIFY messages to {} are unsigned, because the TSIG key {key} does not exist; run `grapevine tsig add {key}`, \
              or correct dns.also-notify",
             secondary.address
-        ))
+        )))
     });
     notices.take(MAX_NAMED).collect()
 }

@@ -15,7 +15,7 @@ use super::state::{Ctx, ServiceAddressFeature};
 use crate::address_holder::{UnusableAddress, refusal};
 use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::cluster::{ClusterFacts, MemberReply, Refresh, others};
+use crate::cluster::{ClusterFacts, MemberReply, Notice, Problem, Refresh, others};
 use crate::features::access::read;
 use crate::inquiry::{SetDrained, StartDrain, ValidateAddresses};
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
@@ -229,18 +229,20 @@ fn joined(
 }
 
 /// Notices about the service addresses.
-pub(crate) fn notices(addresses: &[ServiceAddress]) -> Vec<String> {
+pub(crate) fn notices(addresses: &[ServiceAddress], is_drained: impl Fn(&str) -> bool) -> Vec<Notice> {
     let mut notices = Vec::new();
-    for address in addresses.iter().filter(|address| address.holders.is_empty()) {
-        notices.push(format!("no node holds the service address {}", address.address));
+    for ServiceAddress { address, .. } in addresses.iter().filter(|address| address.holders.is_empty()) {
+        notices.push(
+            Problem::AddressUnheld { address: *address }.says(format!("no node holds the service address {address}")),
+        );
     }
-    notices.extend(addresses.iter().flat_map(about_conflicts));
+    notices.extend(Problem::Cluster.says_all(addresses.iter().flat_map(about_conflicts)));
     for address in addresses.iter().filter(|address| address.is_virtual_ip) {
         notices.extend(address.routers.iter().filter(|it| it.is_announced).map(|NodeSession { node, .. }| {
-            format!(
+            Problem::Cluster.says(format!(
                 "{node} announces the virtual IP {} by BGP; upgrade it, or compare its bgp.prefixes",
                 address.address
-            )
+            ))
         }));
     }
     let describe = |absence: Absence<'_>| {
@@ -250,11 +252,14 @@ pub(crate) fn notices(addresses: &[ServiceAddress]) -> Vec<String> {
         } else {
             format!("does not hold {which}")
         };
-        format!("{} {what}: {}", absence.node, absence.problem)
+        let is_planned = !absence.holds && is_drained(absence.node);
+        let problem = if is_planned { Problem::Drained { node: absence.node.to_owned() } } else { Problem::Cluster };
+        problem.says(format!("{} {what}: {}", absence.node, absence.problem))
     };
-    let mut problems: Vec<String> = absences(addresses).into_iter().filter(|it| it.is_near).map(describe).collect();
-    problems.extend(addresses.iter().flat_map(|address| &address.routers).filter_map(NodeSession::trouble));
-    problems.sort();
+    let mut problems = Vec::from_iter(absences(addresses).into_iter().filter(|it| it.is_near).map(describe));
+    let sessions = addresses.iter().flat_map(|address| &address.routers);
+    problems.extend(Problem::Cluster.says_all(sessions.filter_map(NodeSession::trouble)));
+    problems.sort_by(|a, b| a.text.cmp(&b.text));
     problems.dedup();
     notices.extend(problems);
     notices
@@ -264,6 +269,10 @@ pub(crate) fn notices(addresses: &[ServiceAddress]) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::service_address::ServiceState;
+
+    fn notices(addresses: &[ServiceAddress]) -> Vec<String> {
+        super::notices(addresses, |_| false).into_iter().map(|notice| notice.text).collect()
+    }
 
     #[test]
     fn the_reports_of_all_nodes_say_who_holds_an_address_and_who_cannot() {

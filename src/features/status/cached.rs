@@ -12,10 +12,16 @@ pub(super) struct CachedStatusJson {
     pub(super) text: Arc<str>,
     /// The same without what only clients with a token may read.
     pub(super) for_public_readers: Arc<str>,
+    /// Without the changes of users, tokens and keys.
+    pub(super) for_readers: Arc<str>,
 }
 
 impl CachedStatusJson {
     pub(super) fn text_for(&self, caller: &Caller) -> Arc<str> {
-        Arc::clone(if caller.is_public_reader() { &self.for_public_readers } else { &self.text })
+        Arc::clone(match (caller.is_public_reader(), caller.sees_secrets()) {
+            (true, _) => &self.for_public_readers,
+            (false, false) => &self.for_readers,
+            (false, true) => &self.text,
+        })
     }
 }

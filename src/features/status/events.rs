@@ -17,9 +17,13 @@ use super::cached::CachedStatusJson;
 use super::state::{Ctx, StatusFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller};
+use crate::blocking::{group_of, list_of};
 use crate::cluster::{Overview, Refresh};
+use crate::features::blocking::PauseReport;
 use crate::features::history::LogEntry;
-use crate::node::{MemberStatus, ZoneStatus};
+use crate::membership::MemberEvent;
+use crate::node::{Inspection, InspectionResult, MemberStatus, ZoneStatus};
+use crate::wall_clock::wall_ms;
 use crate::working_copy::HeldOn;
 use crate::zone::{Name, catalog_name};
 
@@ -48,6 +52,10 @@ struct PageState<'s> {
     members: &'s [MemberStatus],
     zones: &'s [&'s ZoneStatus],
     zone_count: usize,
+    /// The number of zones without those of blocking and of views.
+    own_zone_count: usize,
+    pauses: Vec<PauseReport>,
+    member_events: &'s [MemberEvent],
     held: Vec<HeldOn>,
     changes: &'s [ZoneChange],
 }
@@ -57,6 +65,9 @@ struct PageState<'s> {
 pub struct ZoneChange {
     /// The zone.
     pub origin: Name,
+    /// Whether the zone has the rules of blocking, of a group or of a list.
+    #[serde(default)]
+    pub is_policy: bool,
     /// The change.
     #[serde(flatten)]
     pub entry: LogEntry,
@@ -169,9 +180,13 @@ impl StatusFeature {
         let changes = self.changes(DEFAULT_CHANGES, None).await.unwrap_or_default();
         let mut zones: Vec<&ZoneStatus> = status.node_status.zones.iter().collect();
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);
+        let (snapshot, member_events) = (Arc::clone(&self.cluster.zones.load()), self.member_events().await);
+        let own_zone_count = snapshot.ordinary_origins().iter().filter(|origin| !origin.has_view()).count();
         let text_for = |caller: &Caller| {
             let zones = Vec::from_iter(zones.iter().copied().filter(|zone| caller.may_list(&zone.origin)));
             let held = status.held.iter().chain(&status.held_elsewhere).cloned();
+            let mut pauses = PauseReport::all(snapshot.state().blocking(), wall_ms() / 1000);
+            pauses.retain(|pause| pause.group.is_none() || !caller.is_public_reader());
             let state = PageState {
                 node: &status.node_status.name,
                 cluster: &status.node_status.cluster,
@@ -180,6 +195,9 @@ impl StatusFeature {
                 members: &status.node_status.members,
                 zones: &zones[..zones.len().min(MAX_ZONES)],
                 zone_count: zones.len(),
+                own_zone_count,
+                pauses,
+                member_events: &member_events,
                 held: held.filter_map(|held| self.shown_held(caller, held)).collect(),
                 changes: &self.shown_changes(caller, changes.clone()),
             };
@@ -188,7 +206,8 @@ impl StatusFeature {
         let period = PERIOD.max(PERIOD_PER_MEMBER * status.node_status.members.len() as u32);
         let snapshot = CachedStatusJson {
             until: Instant::now() + period,
-            text: text_for(&Caller::default()),
+            text: text_for(&Caller::administrator()),
+            for_readers: text_for(&Caller::default()),
             for_public_readers: text_for(&Caller::public_reader()),
         };
         let text = snapshot.text_for(caller);
@@ -199,7 +218,7 @@ impl StatusFeature {
     /// Changes as a client may see them.
     fn shown_changes(&self, caller: &Caller, changes: Vec<ZoneChange>) -> Vec<ZoneChange> {
         let zones = self.cluster.zones.load();
-        let shown = |ZoneChange { origin, entry }| ZoneChange { entry: caller.shown(&zones, &origin, entry), origin };
+        let shown = |it: ZoneChange| ZoneChange { entry: caller.shown(&zones, &it.origin, it.entry), ..it };
         changes.into_iter().filter(|change| caller.may_list(&change.origin)).map(shown).collect()
     }
 
@@ -207,11 +226,24 @@ impl StatusFeature {
     async fn changes(&self, limit: usize, before: Option<u64>) -> Result<Vec<ZoneChange>, ApiError> {
         let page = self.history.read_changes(None, before, limit).await?;
         let logged = self.history.log_entries(&page.entries, RECORDS).await?;
-        Ok(page
-            .entries
-            .into_iter()
+        let zones = self.cluster.zones.load();
+        // The history of a deleted zone does not say what it was.
+        let was_generated = |origin: &Name| list_of(origin).or(group_of(origin)).is_some();
+        let is_policy =
+            |origin: &Name| zones.get(origin).map_or(was_generated(origin), |it| zones.state().is_restricted(it));
+        let origins = page.entries.into_iter().map(|(_, stored)| stored.zone);
+        Ok(origins
             .zip(logged)
-            .map(|((_, stored), entry)| ZoneChange { origin: stored.zone, entry })
+            .map(|(origin, entry)| ZoneChange { is_policy: is_policy(&origin), origin, entry })
             .collect())
+    }
+
+    /// The newest member events, oldest first.
+    async fn member_events(&self) -> Vec<MemberEvent> {
+        let Ok(InspectionResult::MemberEvents(mut events)) = self.cluster.inspect(Inspection::MemberEvents).await
+        else {
+            return Vec::new();
+        };
+        events.split_off(events.len().saturating_sub(DEFAULT_CHANGES))
     }
 }

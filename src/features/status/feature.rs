@@ -34,6 +34,7 @@ impl Feature for StatusFeature {
     fn console() -> Vec<ConsoleFile> {
         vec![
             console_file!("now.js").view(10, "Now", None).preloaded(),
+            console_file!("setup.js").preloaded(),
             console_file!("cluster.js").view(60, "Cluster", None),
         ]
     }

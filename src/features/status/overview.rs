@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use super::state::StatusFeature;
 use crate::admin::Caller;
-use crate::blocking::{group_of, list_of};
-use crate::cluster::{ClusterFacts, HealthReport, Lag, Overview, Status, differing, others};
+use crate::blocking::{group_of, list_of, policy_zone};
+use crate::cluster::{
+    ClusterFacts, HealthReport, Lag, LagReport, Notice, Overview, Problem, Status, differing, others,
+};
 use crate::features::alias::all_remarks;
 use crate::features::service_address::handlers;
 use crate::membership::MemberState;
@@ -23,25 +25,32 @@ impl StatusFeature {
         let of_features = self.reports.notices(status, &facts);
         let (service, clocks) = (self.service_address.addresses(node_status, &facts), facts.clocks());
         let ClusterFacts { health, lags, unreachable, .. } = facts;
-        let mut reserved: BTreeSet<String> = unused.iter().chain(&of_features.restricted).cloned().collect();
-        let mut notices = Vec::new();
-        for (node, report) in &health {
-            notices.extend(report.health.problems.iter().map(|problem| format!("{node}: {problem}")));
-        }
-        notices.extend(lags.iter().skip(1).map(Lag::describe));
-        notices.extend(handlers::notices(&service));
+        let restricted =
+            Vec::from_iter(Problem::Cluster.says_all(unused.clone()).chain(of_features.restricted.clone()));
+        let mut reserved = BTreeSet::from_iter(restricted.into_iter().map(|notice| notice.text));
+        let mut notices = of_members(&health, |report| &report.health.problems);
+        notices.extend(lags.iter().skip(1).map(|lag| {
+            let LagReport { node, zone, edits, .. } = lag.report();
+            Problem::Lag { node, zone, edits }.says(lag.describe())
+        }));
+        let is_drained = |node: &str| {
+            let mut members = node_status.members.iter().filter(|member| member.name == node);
+            members.any(|member| member.report.as_ref().is_some_and(|report| report.is_drained))
+        };
+        notices.extend(handlers::notices(&service, is_drained));
         notices.extend(unreachable.iter().map(|node| {
-            format!("{node} is alive, but does not answer over TCP within a second: it is busy or distant, or a firewall blocks its gossip port")
+            Problem::MemberUnreachable { node: node.clone() }.says(format!(
+                "{node} is alive, but does not answer over TCP within a second: it is busy or distant, or a firewall \
+                 blocks its gossip port"
+            ))
         }));
         notices.extend(members_away(node_status));
         notices.extend(node_status.zones.iter().flat_map(of_zone));
-        notices.extend([unused, of_features.public, of_features.restricted].concat());
-        notices.extend(differing(&clocks));
-        for (node, report) in &health {
-            notices.extend(report.health.warnings.iter().map(|warning| format!("{node}: {warning}")));
-        }
-        notices.extend(versions(&health));
-        reserved.extend(notices.iter().filter(|notice| ViewName::is_mentioned_in(notice)).cloned());
+        notices.extend(Problem::Cluster.says_all(unused).chain(of_features.public).chain(of_features.restricted));
+        notices.extend(Problem::Cluster.says_all(differing(&clocks)));
+        notices.extend(of_members(&health, |report| &report.health.warnings));
+        notices.extend(Problem::Cluster.says_all(versions(&health)));
+        reserved.extend(notices.iter().map(|it| &it.text).filter(|text| ViewName::is_mentioned_in(text)).cloned());
         let held = status.held.len() + status.held_elsewhere.len();
         let is_silent = others(node_status).any(|member| !health.contains_key(&member.name));
         let is_well = notices.is_empty() && lags.is_empty() && held == 0 && node_status.initialised && !is_silent;
@@ -51,7 +60,8 @@ impl StatusFeature {
             upgrade_waits_for,
             summary,
             is_well,
-            notices,
+            notices: Vec::new(),
+            problems: notices,
             remarks: Vec::new(),
             settings,
             health,
@@ -59,18 +69,18 @@ impl StatusFeature {
             service,
         };
         let mut public = without_views(Overview { settings: Vec::new(), ..whole.clone() });
-        public.notices.retain(|notice| !reserved.contains(notice));
-        if !reserved.is_empty() {
+        public.problems.retain(|notice| !reserved.contains(&notice.text));
+        public.problems.extend((!reserved.is_empty()).then(|| {
             let count = plural(reserved.len(), "problem");
-            public
-                .notices
-                .push(format!("{count} with settings or blocklists: a token with the scope `read` shows more"));
-        }
-        (self.with_blocking(whole, &Caller::default()), self.with_blocking(public, &Caller::public_reader()))
+            Problem::Hidden { count: reserved.len() }
+                .says(format!("{count} with settings or blocklists: a token with the scope `read` shows more"))
+        }));
+        (self.completed(whole, &Caller::default()), self.completed(public, &Caller::public_reader()))
     }
 
-    /// Adds the pauses and the remarks that a caller may read.
-    fn with_blocking(&self, mut overview: Overview, caller: &Caller) -> Overview {
+    /// Adds the texts of the problems, and the pauses and the remarks that a caller may read.
+    fn completed(&self, mut overview: Overview, caller: &Caller) -> Overview {
+        overview.notices = overview.problems.iter().map(|notice| notice.text.clone()).collect();
         let zones = self.cluster.zones.load();
         let pauses = zones.state().blocking().pauses(wall_ms() / 1000);
         let pauses = pauses.filter(|(_, group)| group.is_none() || !caller.is_public_reader());
@@ -93,6 +103,15 @@ impl StatusFeature {
         }));
         overview
     }
+}
+
+/// The problems or the warnings that members report about themselves.
+fn of_members(health: &BTreeMap<String, HealthReport>, texts: fn(&HealthReport) -> &Vec<String>) -> Vec<Notice> {
+    let all = health.iter().flat_map(|(node, report)| texts(report).iter().map(move |reason| (node, reason)));
+    all.map(|(node, reason)| {
+        Problem::OfMember { node: node.clone(), reason: reason.clone() }.says(format!("{node}: {reason}"))
+    })
+    .collect()
 }
 
 /// Removes the reports of members that concern an overlay.
@@ -133,9 +152,10 @@ fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, la
     if let Some(lag) = lag {
         return lag.describe() + &missing;
     }
-    // Blocklists and groups of clients are zones too, but users do not know them as such.
-    let is_own = |zone: &&ZoneStatus| {
-        list_of(&zone.origin).is_none() && group_of(&zone.origin).is_none() && !zone.origin.has_view()
+    // Blocking rules, blocklists and groups of clients are zones too, but users do not know them as such.
+    let rules = policy_zone();
+    let is_own = |ZoneStatus { origin, .. }: &&ZoneStatus| {
+        *origin != rules && list_of(origin).is_none() && group_of(origin).is_none() && !origin.has_view()
     };
     let zones = node_status.zones.iter().filter(is_own).count();
     let counted = match zones {
@@ -151,48 +171,47 @@ fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, la
 }
 
 /// Notices about members that are down or were stopped.
-fn members_away(node_status: &NodeStatus) -> impl Iterator<Item = String> {
+fn members_away(node_status: &NodeStatus) -> impl Iterator<Item = Notice> {
     node_status.missing().map(|member| {
-        let (name, since) =
-            (&member.name, span(Duration::from_millis(node_status.at_ms.saturating_sub(member.since_ms))));
-        let what = if member.state == MemberState::Left { "was stopped" } else { "has been down for" };
-        let since = if member.state == MemberState::Left { format!("{since} ago") } else { since };
-        format!("{name} {what} {since}; if it will not return: `grapevine member remove {name}`")
+        let (node, since_ms) = (member.name.clone(), member.since_ms);
+        let since = span(Duration::from_millis(node_status.at_ms.saturating_sub(since_ms)));
+        let (problem, what) = match member.state {
+            MemberState::Left => (Problem::MemberStopped { node, since_ms }, format!("was stopped {since} ago")),
+            _ => (Problem::MemberDown { node, since_ms }, format!("has been down for {since}")),
+        };
+        problem.says(format!("{0} {what}; if it will not return: `grapevine member remove {0}`", member.name))
     })
 }
 
 /// The notices about a zone.
-fn of_zone(zone: &ZoneStatus) -> Vec<String> {
-    let origin = &zone.origin;
-    let mut notices = Vec::new();
-    if zone.conflicts + zone.shadowed > 0 {
-        notices.push(format!("{origin} has conflicting edits: `grapevine conflict list` shows both sides"));
+fn of_zone(status: &ZoneStatus) -> Vec<Notice> {
+    let (origin, mut notices) = (&status.origin, Vec::new());
+    let zone = || origin.clone();
+    if status.conflicts + status.shadowed > 0 {
+        let text = format!("{origin} has conflicting edits: `grapevine conflict list` shows both sides");
+        notices.push(Problem::Conflicts { zone: zone() }.says(text));
     }
-    if zone.contested > 0 {
-        let names = match zone.contested {
-            1 => "a name".to_owned(),
-            count => format!("{count} names"),
-        };
-        notices.push(format!(
+    if status.contested > 0 {
+        let names = if status.contested == 1 { "a name".to_owned() } else { format!("{} names", status.contested) };
+        notices.push(Problem::Conflicts { zone: zone() }.says(format!(
             "{origin} has {names} with different records from concurrent edits, and both are served: `grapevine \
              conflict list` shows them"
-        ));
+        )));
     }
-    if zone.drift > 0 {
-        let records =
-            if zone.drift == 1 { "a declared record".to_owned() } else { format!("{} declared records", zone.drift) };
-        notices.push(format!(
-            "{origin} lacks {records} after a manual removal; to revert that, deploy the same file again: \
+    if let records @ 1.. = status.drift {
+        let lost = if records == 1 { "a declared record".to_owned() } else { format!("{records} declared records") };
+        notices.push(Problem::Drift { zone: zone(), records }.says(format!(
+            "{origin} lacks {lost} after a manual removal; to revert that, deploy the same file again: \
                 `grapevine apply FILE`"
-        ));
+        )));
     }
-    if zone.quarantined > 0 {
-        let count = zone.quarantined;
-        notices
-            .push(format!("{origin} is out of date here: {count} edits of other nodes cannot be applied, see the log"));
+    if let edits @ 1.. = status.quarantined {
+        let text = format!("{origin} is out of date here: {edits} edits of other nodes cannot be applied, see the log");
+        notices.push(Problem::Quarantined { zone: zone(), edits }.says(text));
     }
-    if zone.stale {
-        notices.push(format!("{origin} may be out of date: no member was reachable for longer than its EXPIRE"));
+    if status.stale {
+        let text = format!("{origin} may be out of date: no member was reachable for longer than its EXPIRE");
+        notices.push(Problem::Stale { zone: zone() }.says(text));
     }
     notices
 }
@@ -275,8 +294,9 @@ mod tests {
         assert_eq!(say(&[Alive, Alive, Alive], 312, &all, None), "3 of 3 nodes serve the same 312 zones");
         assert_eq!(say(&[Alive, Alive, Left], 2, &all, None), "2 of 2 nodes serve the same 2 zones");
         assert_eq!(say(&[Alive, Alive, Down], 2, &all, None), "2 of 3 nodes serve the same 2 zones; ns3 is down");
-        let mut with_lists = node_status(&[Alive], 2);
+        let mut with_lists = node_status(&[Alive], 3);
         with_lists.zones[0].origin = "ads.list.".parse().expect("a name");
+        with_lists.zones[1].origin = policy_zone();
         assert_eq!(summary(&with_lists, &health(&["ns1"]), None), "1 node serves 1 zone");
         let some = health(&["ns1"]);
         let silent = "1 of 3 nodes serve the same 2 zones; ns2 and 1 more are down or do not answer";
@@ -295,14 +315,15 @@ mod tests {
 
     #[test]
     fn a_member_that_is_down_can_be_forgotten() {
-        let away: Vec<String> = members_away(&node_status(&[MemberState::Alive, MemberState::Down], 1)).collect();
+        let away: Vec<String> =
+            members_away(&node_status(&[MemberState::Alive, MemberState::Down], 1)).map(|it| it.text).collect();
         assert_eq!(away, ["ns2 has been down for 1m 5s; if it will not return: `grapevine member remove ns2`"]);
     }
 
     #[test]
     fn a_member_that_was_stopped_is_missed_until_it_returns_or_is_forgotten() {
         let mut node_status = node_status(&[MemberState::Alive, MemberState::Left], 1);
-        let notices = |node_status: &NodeStatus| members_away(node_status).collect::<Vec<_>>();
+        let notices = |node_status: &NodeStatus| members_away(node_status).map(|it| it.text).collect::<Vec<_>>();
         assert_eq!(notices(&node_status), [""; 0], "forgotten");
         node_status.members[1].since_ms = 5_000;
         assert_eq!(

@@ -20,6 +20,7 @@ use crate::features::access::{Confirmation, read};
 use crate::inquiry::LoginFailures;
 use crate::users::{FailedLogins, User};
 use crate::wall_clock::wall_ms;
+use crate::zone::Name;
 
 /// How long other members may take to report their failed logins. An unresponsive member must not block logins.
 const ASK_TIME: Duration = Duration::from_millis(500);
@@ -51,6 +52,15 @@ pub struct SessionReport {
     pub reads: bool,
     /// Whether it may edit all zones, and blocking.
     pub edits: bool,
+    /// Whether it may change records in all zones.
+    #[serde(default)]
+    pub edits_records: bool,
+    /// The zones in which it may change records otherwise.
+    #[serde(default)]
+    pub zones: Vec<Name>,
+    /// Whether it may read blocking and the settings. Then its permission for a zone is not limited to records.
+    #[serde(default)]
+    pub reads_settings: bool,
     /// Whether it may see devices and the query log.
     pub sees_queries: bool,
     /// Whether it is an administrator.
@@ -71,6 +81,9 @@ impl UsersFeature {
             who: Some(caller.who().to_owned()).filter(|who| !who.is_empty()),
             reads: caller.reads() || may(Needs::Reader),
             edits: may(Needs::PolicyEditor),
+            edits_records: may(Needs::RecordEditor),
+            zones: caller.named_zones().to_vec(),
+            reads_settings: may(Needs::PolicyReader),
             sees_queries: may(Needs::QueryReader),
             is_admin: may(Needs::Admin),
             has_people: self.cluster.decisions().tables().all::<User>().next().is_some(),

@@ -20,7 +20,7 @@ use crate::blocking::policy_zone;
 use crate::cluster::{blocking, source_of};
 use crate::cluster_state::EntryChange;
 use crate::features::local::hidden_by;
-use crate::master::{ZoneFile, all_doubts, signature_doubts};
+use crate::master::{ZoneFile, all_doubts, record_to_text, signature_doubts};
 use crate::node::{
     Applied, Command, CommandError, Decide, Declare, DirectEdit, Edit, NodeStatus, Spread, Wait, WaitFor,
 };
@@ -29,6 +29,8 @@ use crate::zone::{Name, RecordType, Zone};
 
 /// The maximum size of a request: the text of a zone with a few million records.
 pub(crate) const MAX_BODY: usize = 256 << 20;
+/// The most records that the dry run of a creation lists.
+const MAX_PREVIEW: usize = 1000;
 
 /// The declaration of a zone, in the body of a request. Only the content is required.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -96,6 +98,9 @@ pub(crate) async fn declare(
     shared.catch_up(&origin, request.expect, wait).await?;
     let unused = shared.permissions.unused_serial(&caller, &content);
     let of_new = if shared.cluster.zones.load().get(&origin).is_none() { all_doubts(&content) } else { Vec::new() };
+    let preview = request.only_create.then(|| {
+        Vec::from_iter(content.to_content().records().take(MAX_PREVIEW).map(|it| format!("+ {}", record_to_text(&it))))
+    });
     let content = Box::new(content);
     let (prune, may_shrink, dry_run, expect) = (request.prune, request.may_shrink, request.dry_run, request.expect);
     // Another program makes a signed zone as a whole. Merging it with other records would break its signatures.
@@ -118,7 +123,8 @@ pub(crate) async fn declare(
         .chain(readable)
         .chain(unused)
         .collect();
-    let edited = Edited { held, warnings, ..report(&origin, &applied, dry_run) };
+    let mut edited = Edited { held, warnings, ..report(&origin, &applied, dry_run) };
+    edited.changes = preview.filter(|_| edited.created).unwrap_or(edited.changes);
     if edited.changed && !edited.dry_run {
         tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "zone deployed");
     }

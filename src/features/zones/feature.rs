@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::held_report::{cut, reported};
 use super::state::ZonesFeature;
-use super::{adopt, commands, decide, declare, handlers, nesting, record_pages, records, wait};
+use super::{adopt, commands, decide, declare, handlers, nesting, record_pages, records, text_edit, wait};
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Responders, Status, Tasks, served};
+use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Responders, Status, Tasks, served};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::features::console::{ConsoleFile, console_file};
@@ -25,6 +25,9 @@ impl Feature for ZonesFeature {
             on(wait::WAIT, Reader, wait::wait).query::<wait::WaitQuery>(),
             on(records::EDIT_RECORDS, RecordEditor, records::edit).takes_up_to(records::MAX_BODY).may_be_pending(),
             on(declare::DECLARE_ZONE, RecordEditor, declare::declare).takes_up_to(declare::MAX_BODY).may_be_pending(),
+            on(text_edit::EDIT_TEXT, RecordEditor, text_edit::edit_text)
+                .takes_up_to(2 * records::MAX_BODY)
+                .may_be_pending(),
             on(handlers::DELETE_ZONE, Editor, handlers::delete),
             on(adopt::ADOPT_ZONE, Admin, adopt::adopt),
             on(decide::APPROVE_FILE, Editor, decide::approve).query::<decide::DecideQuery>(),
@@ -54,6 +57,9 @@ impl Feature for ZonesFeature {
         vec![
             console_file!("zones.js").view(20, "Zones", Some("zone")),
             console_file!("zone.js"),
+            console_file!("record_form.js"),
+            console_file!("signing.js"),
+            console_file!("text_edit.js"),
             console_file!("upload.js"),
         ]
     }
@@ -86,7 +92,8 @@ impl Feature for ZonesFeature {
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.public.extend([self.without_servers(), self.expiring_signatures()].concat());
+        notices.public.extend(self.without_servers());
+        notices.public.extend(Problem::Zones.says_all(self.expiring_signatures()));
         notices.public.extend(nesting::denied_zones(&self.served.0.load(), nesting::is_signed));
     }
 }

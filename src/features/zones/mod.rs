@@ -15,6 +15,7 @@ mod notices;
 pub(crate) mod record_pages;
 pub(crate) mod records;
 mod state;
+mod text_edit;
 mod text_search;
 pub(crate) mod wait;
 

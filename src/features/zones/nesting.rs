@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::iter::successors;
 
+use crate::cluster::{Notice, Problem};
 use crate::cluster_state::ClusterSnapshot;
 use crate::zone::{Change, Name, RecordType, Zone};
 
@@ -12,7 +13,7 @@ const MAX_WARNINGS: usize = 10;
 const OF_DELEGATION: [RecordType; 4] = [RecordType::NS, RecordType::DS, RecordType::A, RecordType::AAAA];
 
 /// The warnings for the zones whose parent is signed, and so proves that they do not exist.
-pub(crate) fn denied_zones(zones: &ClusterSnapshot, is_signed: impl Fn(&Zone) -> bool) -> Vec<String> {
+pub(crate) fn denied_zones(zones: &ClusterSnapshot, is_signed: impl Fn(&Zone) -> bool) -> Vec<Notice> {
     let denied = |origin| Some(denial(origin, undelegating_parent(zones, origin).filter(|parent| is_signed(parent))?));
     zones.ordinary_origins().into_iter().filter_map(denied).take(MAX_WARNINGS).collect()
 }
@@ -23,7 +24,7 @@ pub(super) fn of_new_zone(served: &ClusterSnapshot, origin: &Name) -> Vec<String
     let hidden = parent.get(origin.as_wire()).map(|_| {
         format!("{origin} hides the records that {} has at and below that name; move them into it", parent.origin())
     });
-    is_signed(parent).then(|| denial(origin, parent)).into_iter().chain(hidden).collect()
+    is_signed(parent).then(|| denial(origin, parent).text).into_iter().chain(hidden).collect()
 }
 
 /// The warnings for an edit that adds records which a child zone hides, or removes the delegation of one.
@@ -36,7 +37,7 @@ pub(super) fn of_edit(served: &ClusterSnapshot, parent: &Zone, changes: &[Change
         match change {
             Change::Add(record) if is_delegated && OF_DELEGATION.contains(&record.rtype) => None,
             Change::Add(_) => Some(format!("{owner} is in the zone {child}, which hides this record; add it there")),
-            _ => (is_signed && !is_delegated && owner == child).then(|| denial(child, parent)),
+            _ => (is_signed && !is_delegated && owner == child).then(|| denial(child, parent).text),
         }
     };
     let warnings = changes.iter().filter(|_| !origin.is_root() && !origin.has_view()).filter_map(warning);
@@ -60,11 +61,11 @@ fn is_delegated(parent: &Zone, origin: &Name) -> bool {
     between.any(|name| parent.get(name.as_wire()).is_some_and(|entry| entry.get(RecordType::NS).is_some()))
 }
 
-fn denial(origin: &Name, parent: &Zone) -> String {
+fn denial(origin: &Name, parent: &Zone) -> Notice {
     let server = parent.apex().get(RecordType::NS).and_then(|servers| Name::from_wire(servers.rdatas().next()?).ok());
     let (parent, server) = (parent.origin(), server.as_ref().unwrap_or(origin));
-    format!(
+    Problem::MissingDelegation { zone: origin.clone(), parent: parent.clone(), server: server.clone() }.says(format!(
         "the signed zone {parent} does not delegate {origin}, so validating resolvers reject its names; run \
          `grapevine record add {parent} '{origin} NS {server}'`"
-    )
+    ))
 }

@@ -3,6 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use super::state::ZonesFeature;
+use crate::cluster::{Notice, Problem};
 use crate::replica::no_server;
 use crate::text::span;
 use crate::zone::RecordType;
@@ -12,7 +13,7 @@ const SIGNATURE_TIME: Duration = Duration::from_secs(3 * 86_400);
 
 impl ZonesFeature {
     /// Zones with the placeholder name server, which have lost their last one or never had one.
-    pub(super) fn without_servers(&self) -> Vec<String> {
+    pub(super) fn without_servers(&self) -> Vec<Notice> {
         let (zones, invented) = (self.cluster.zones.load(), no_server());
         let is_invented = |zone: &crate::zone::Zone| {
             let servers = zone.apex().get(RecordType::NS);
@@ -20,10 +21,10 @@ impl ZonesFeature {
         };
         let without = zones.iter().filter(|zone| is_invented(zone)).map(|zone| {
             let origin = zone.origin();
-            format!(
+            Problem::NoNameServer { zone: origin.clone() }.says(format!(
                 "{origin} has no NS record, and is served with a placeholder; run `grapevine record add {origin} '@ \
                     NS ns1.example.net.'` with the right name"
-            )
+            ))
         });
         without.collect()
     }

@@ -157,35 +157,41 @@ pub(crate) async fn edit(
         request.edit(&origin, caller.who()).map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
     edit.source.request = edit.source.request.or(source_of(&caller).request);
     shared.catch_up(&origin, request.expect, wait).await?;
+    let terms = EditTerms { whole, expect: request.expect, seen: request.seen_records(&origin)? };
+    let direct = DirectEdit { edit, wait, dry_run: request.dry_run, prerequisites: None, terms };
+    submit(&shared, &caller, direct).await.map(answer)
+}
+
+/// Makes an edit if the caller may, and reports it with its warnings.
+pub(super) async fn submit(shared: &ZonesFeature, caller: &Caller, mut direct: DirectEdit) -> Result<Edited, ApiError> {
+    let (origin, wait, dry_run, edit) = (direct.edit.zone.clone(), direct.wait, direct.dry_run, &mut direct.edit);
     edit.changes = shared
         .permissions
-        .permitted(&caller, &origin, edit.changes)
-        .map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
+        .permitted(caller, &origin, std::mem::take(&mut edit.changes))
+        .map_err(|error| no_zone(shared, &origin).unwrap_or(error))?;
     let readable = shared.urls.seal_urls(&origin, &mut edit.changes).await;
-    let terms = EditTerms { whole, expect: request.expect, seen: request.seen_records(&origin)? };
     let removals = Vec::from_iter(
         edit.changes
             .iter()
             .filter(|it| origin.has_view() && !matches!(it, Change::Add(_) | Change::AddDefault(_)))
             .cloned(),
     );
-    let direct = DirectEdit { edit, wait, dry_run: request.dry_run, prerequisites: None, terms };
-    let held = apply_saves(&shared, &origin, wait.filter(|_| !request.dry_run)).await?;
+    let held = apply_saves(shared, &origin, wait.filter(|_| !dry_run)).await?;
     let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
-    let applied = shared.guard.submit(&caller, Command::Direct(direct), patience).await?;
+    let applied = shared.guard.submit(caller, Command::Direct(direct), patience).await?;
     let applied = applied.map_err(|error| match error {
-        CommandError::NoSuchZone(_) => no_zone(&shared, &origin).unwrap_or(error.into()),
+        CommandError::NoSuchZone(_) => no_zone(shared, &origin).unwrap_or(error.into()),
         error => error.into(),
     })?;
-    let aliases = shared.alias.await_aliases(&origin, &applied, request.dry_run).await;
+    let aliases = shared.alias.await_aliases(&origin, &applied, dry_run).await;
     let inherited = shared.views.still_inherited(&origin, &removals).filter(|_| !applied.changed);
     let warnings =
         shared.doubts(&origin, &applied).into_iter().chain(readable).chain(inherited).chain(aliases).collect();
-    let edited = Edited { held, warnings, ..report(&origin, &applied, request.dry_run) };
+    let edited = Edited { held, warnings, ..report(&origin, &applied, dry_run) };
     if edited.changed && !edited.dry_run {
         tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "records were edited");
     }
-    Ok(answer(edited))
+    Ok(edited)
 }
 
 /// The refusal if there is no such zone. A user may have written the name of a record instead.

@@ -21,8 +21,8 @@ use crate::expiry_clock::ExpiryClock;
 use crate::metrics::UpstreamTime;
 use crate::ports::DeviceLookup;
 use crate::querylog::{
-    AskingClient, BlockContent, Figures, FoundQueries, GapCause, KeptQuery, KeptSpan, NewQuery, OpenBlock, QueryGap,
-    QuerySearch, rows_before, seal, search,
+    AskingClient, BlockContent, Figures, FoundQueries, GapCause, KeptQuery, KeptSpan, NewQuery, OpenBlock, PolicyHits,
+    QueryGap, QuerySearch, add_policy_hits, rows_before, seal, search,
 };
 
 /// The most bytes of sealed blocks that wait for the disk.
@@ -363,6 +363,13 @@ impl Journal {
     pub(super) fn begin_search(&self, wanted: &QuerySearch) -> (Vec<KeptQuery>, Vec<Arc<KeptBlock>>) {
         let found = search(&self.open, wanted).expect("a block in memory can be read");
         (found, self.sealed.iter().cloned().collect())
+    }
+
+    /// The hits in the block that grows, and the other blocks with queries since that time.
+    pub(super) fn begin_hits(&self, from_ms: u64) -> (PolicyHits, Vec<Arc<KeptBlock>>) {
+        let mut hits = PolicyHits::new();
+        add_policy_hits(&mut hits, &self.open, from_ms).expect("a block in memory can be read");
+        (hits, self.sealed.iter().filter(|block| block.head.span.last_ms >= from_ms).cloned().collect())
     }
 
     /// The figures of a search about the block that grows, and the other blocks, for [`count`].

@@ -16,7 +16,9 @@ use super::settings::QuerySettings;
 use super::tap::{NotedAnswer, QueryTap, Taker, lock};
 use crate::metrics::Metrics;
 use crate::ports::{DeviceLookup, Published};
-use crate::querylog::{Exclusions, FoundQueries, GapCause, KeptSpan, NodeFigures, QuerySearch};
+use crate::querylog::{
+    Exclusions, FoundQueries, GapCause, KeptSpan, NodeFigures, PolicyHits, QuerySearch, add_policy_hits,
+};
 use crate::wall_clock::wall_ms;
 
 /// How long answers wait, so that many are taken at once.
@@ -185,6 +187,19 @@ impl QueryStore {
             count(begun, wanted).between(from_ms, until_ms)
         };
         NodeFigures { sum, traffic, kept }
+    }
+
+    /// The queries since a time that each policy zone has blocked or rewritten. This reads files and blocks the thread.
+    pub fn policy_hits(&self, from_ms: u64) -> PolicyHits {
+        let mut journal = lock(&self.journal);
+        self.collect(&mut journal);
+        let (mut hits, blocks) = journal.begin_hits(from_ms);
+        drop(journal);
+        for content in blocks.iter().filter_map(|block| block.content()) {
+            // Searches omit an unreadable block too.
+            let _ = add_policy_hits(&mut hits, &content, from_ms);
+        }
+        hits
     }
 
     /// Removes what is too old, and gives the disk everything that is new. This blocks the thread.

@@ -13,7 +13,7 @@ use crate::recursion::EngineError;
 pub(super) enum Fault {
     #[error("does not answer")]
     Silent,
-    #[error("its host name does not resolve; resolver.bootstrap can name a resolver for it")]
+    #[error("its host name does not resolve, or only to this node; resolver.bootstrap can name a resolver for it")]
     NoAddress,
     #[error("refuses the connection")]
     Refused,

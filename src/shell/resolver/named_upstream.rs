@@ -10,6 +10,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use domain::base::Message;
+use domain::base::iana::Rcode;
 use domain::rdata::AllRecordData;
 use futures_util::future::{join_all, select_ok};
 use tokio::runtime::Handle;
@@ -21,6 +22,7 @@ use super::message_records::records;
 use super::settings::UpstreamAddress;
 use super::transport::{TransportFactory, UpstreamTransport};
 use super::upstream_query::UpstreamQuery;
+use crate::late_address::is_own;
 use crate::zone::{Name, RecordType};
 
 /// How often the addresses are looked up again, and how often while they fail.
@@ -86,18 +88,27 @@ impl NamedTransport {
             }
             let (addresses, first, mut fault) =
                 (self.addresses.load_full(), self.preferred.load(Ordering::Relaxed), Fault::NoAddress);
+            let mut refusal = None;
             for tried in 0..addresses.len() {
                 let index = (first + tried) % addresses.len();
                 let time = if tried + 1 < addresses.len() { ADDRESS_TIME } else { Duration::MAX };
                 match timeout(time, addresses[index].1.ask(query)).await.unwrap_or(Err(Fault::Silent)) {
-                    Ok(response) => return Ok(response),
+                    // Another address may know better, as another upstream may.
+                    Ok(response) if matches!(response.header().rcode(), Rcode::SERVFAIL | Rcode::REFUSED) => {
+                        refusal.get_or_insert(response);
+                        continue;
+                    }
+                    Ok(response) => {
+                        self.preferred.store(index, Ordering::Relaxed);
+                        return Ok(response);
+                    }
                     Err(error) if tried == 0 || matches!(fault, Fault::Unreachable(_)) => fault = error,
                     Err(_) => {}
                 }
                 self.preferred.store(index + 1, Ordering::Relaxed);
                 self.refresh_after(RETRY);
             }
-            Err(fault)
+            refusal.ok_or(fault)
         })
     }
 
@@ -119,7 +130,9 @@ impl NamedTransport {
     }
 
     fn replace_addresses(&self, mut found: Vec<IpAddr>) {
-        found.retain(|ip| !ip.is_unspecified());
+        found.retain(|ip| {
+            !ip.is_unspecified() && !is_own(SocketAddr::new(*ip, self.upstream.socket.port()), &self.factory.own)
+        });
         found.sort_unstable();
         found.dedup();
         let known = self.addresses.load();

@@ -37,6 +37,8 @@ pub struct ResolverSettings {
     pub fallback: Vec<UpstreamAddress>,
     /// Those that resolve the host names of other upstreams. Without any, the system does.
     pub bootstrap: Vec<UpstreamAddress>,
+    /// The node's own listeners. The host name of an upstream must not lead to one.
+    pub own: Vec<SocketAddr>,
     /// Those for single-label names.
     pub single_label: Vec<UpstreamAddress>,
     /// The lowest TTL of records from upstreams, in seconds.

@@ -93,6 +93,7 @@ fn settings(upstreams: &[SocketAddr]) -> ResolverSettings {
         dns64: None,
         fallback: Vec::new(),
         bootstrap: Vec::new(),
+        own: Vec::new(),
         single_label: Vec::new(),
         private_networks: Vec::new(),
         min_ttl: 0,

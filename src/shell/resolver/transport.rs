@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::fmt;
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::{Arc, LazyLock};
 
@@ -46,16 +47,15 @@ impl SharedByUpstreams {
             root_servers: settings.root.servers.clone(),
         });
         let uses_system = settings.bootstrap.is_empty();
-        let mut bootstrap = if uses_system {
-            [&settings.upstreams[..], &settings.fallback].concat()
-        } else {
-            settings.bootstrap.clone()
-        };
-        bootstrap.retain(|server| server.host.is_none());
+        let sources = [&settings.bootstrap, &settings.upstreams, &settings.fallback];
+        let mut sources =
+            sources.into_iter().map(|list| Vec::from_iter(list.iter().filter(|it| it.host.is_none()).cloned()));
+        let bootstrap = sources.find(|list| !list.is_empty()).unwrap_or_default();
         let factory = TransportFactory {
             sockets: settings.upstream_sockets,
             root: Arc::new(root),
             uses_system,
+            own: settings.own.clone().into(),
             bootstrap: bootstrap.into(),
         };
         SharedByUpstreams { factory, order: settings.order, transports: HashMap::new(), metrics }
@@ -86,6 +86,8 @@ pub(super) struct TransportFactory {
     root: Arc<RootEngine>,
     /// Whether the system's resolver is the first source for the addresses of host names.
     pub(super) uses_system: bool,
+    /// See [`ResolverSettings::own`].
+    pub(super) own: Arc<[SocketAddr]>,
     /// The other sources.
     pub(super) bootstrap: Arc<[UpstreamAddress]>,
 }

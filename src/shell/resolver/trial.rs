@@ -15,12 +15,13 @@ use super::transport::SharedByUpstreams;
 use crate::encryption::without_secrets;
 use crate::metrics::Metrics;
 
-/// Whether any of the upstreams answers within the time, with whatever result. Must be called on a tokio runtime.
+/// Whether any of the upstreams answers within the time, with whatever result. A fallback does not make up for them.
+/// Must be called on a tokio runtime.
 pub async fn any_answers(settings: &ResolverSettings, time: Duration) -> bool {
     let trial = ResolverSettings { upstream_sockets: 1, order: UpstreamOrder::Fastest, ..settings.clone() };
     let upstreams = Upstreams::new(
         &[0],
-        &[&trial.upstreams[..], &trial.fallback].concat(),
+        if trial.upstreams.is_empty() { &trial.fallback } else { &trial.upstreams },
         None,
         &mut SharedByUpstreams::new(&trial, Arc::default()),
     );

@@ -53,6 +53,9 @@ pub(super) fn without_ipv6(message: &Message<[u8]>) -> Option<Message<Vec<u8>>> 
     }
     let mut new = new.authority();
     push_all(message.authority().ok()?, &mut new)?;
+    let mut new = new.additional();
+    let mut additional = message.additional().ok()?.limit_to::<domain::rdata::A>().flatten();
+    additional.try_for_each(|record| new.push(record)).ok()?;
     Some(new.into_message())
 }
 

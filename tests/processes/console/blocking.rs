@@ -1,8 +1,7 @@
 //! The controls for lists, groups, schedules and pauses do what they say, as DNS queries show.
 
-use std::time::UNIX_EPOCH;
-
 use crate::operation::http::curl;
+use crate::resolver::filters::hour_in;
 use crate::support::browser::ENTER;
 use crate::support::harness::*;
 
@@ -21,11 +20,6 @@ fn list_file(scene: &Scene, directory: &str, name: &str) -> String {
     text(&path).to_owned()
 }
 
-/// The start of the hour that is this many hours from now, in UTC.
-fn hour_in(hours: u64) -> String {
-    format!("{:02}:00", (UNIX_EPOCH.elapsed().expect("it is after 1970").as_secs() / 3600 + hours) % 24)
-}
-
 #[test]
 fn a_list_keeps_its_purpose_and_its_schedule_when_it_gets_another_group() {
     let cluster = cluster_with_pages(1);
@@ -42,7 +36,7 @@ fn a_list_keeps_its_purpose_and_its_schedule_when_it_gets_another_group() {
 
     // An editor may not name a local file, but may say whom an existing list is for.
     let browser = logged_in(node, "edit", "blocking");
-    browser.await_text("tr[data-key=good]", "allow list");
+    browser.await_text("tr[data-key=good]", "allowlist");
     for list in ["games", "good"] {
         browser.click(&format!("[aria-label='{list} for teens'][aria-pressed=false]"));
         let is_set = format!("return !!document.querySelector(\"[aria-label='{list} for teens'][aria-pressed=true]\")");
@@ -98,7 +92,7 @@ fn allowing_a_name_for_a_device_does_not_put_it_into_a_group_of_the_same_name() 
     node.told(&["block", "ads.example"]);
     assert!(is_blocked(node, OTHER, "ads.example"));
     let browser = logged_in(node, "admin", &format!("queries?client={OTHER}"));
-    browser.click(".why button.main >> kids");
+    browser.click(".why button.main >> the device kids");
     until("the name to be allowed", || !is_blocked(node, OTHER, "ads.example"));
     assert!(is_blocked(node, KID, "ads.example"));
 }
@@ -127,9 +121,8 @@ fn a_schedule_shows_its_time_zone_and_needs_a_start_and_an_end() {
     let (from, to) = (hour_in(8), hour_in(11));
     browser.fill("#block-name", "game.example");
     browser.fill("[aria-label=from]", &format!("{from}{ENTER}"));
-    browser.await_text("dialog[open]", "needs a start and an end");
+    browser.await_text("main form .field-error", "needs a start and an end");
     assert!(!is_blocked(node, OTHER, "game.example"));
-    browser.click("dialog button.main");
     browser.fill("[aria-label=To]", &format!("{to}{ENTER}"));
     browser.await_text("main", &format!("from {from} to {to} (UTC)"));
     assert!(!is_blocked(node, OTHER, "game.example"));

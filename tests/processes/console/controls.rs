@@ -24,7 +24,7 @@ fn a_zone_can_be_signed_and_its_signing_can_be_ended() {
     assert!(!is_signed(node));
     browser.click("main .actions button >> Sign");
     until("the signatures", || is_signed(node));
-    browser.await_text("#tray", "example.test. DS ");
+    browser.await_text("#dnssec", "example.test. IN DS ");
     browser.await_text("main", "DS records for the parent zone");
 
     // The node cannot query the parent zone, so it warns, and the signatures stay for the validating clients.

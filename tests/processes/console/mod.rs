@@ -4,13 +4,16 @@ mod blocking;
 mod certificates;
 mod checks;
 mod controls;
+mod journeys;
 mod local;
 mod page;
 mod pictures;
 mod revocation;
+mod roles;
 mod sessions;
 mod tasks;
 mod views;
+mod wording;
 
 use std::io::Write;
 use std::process::Stdio;

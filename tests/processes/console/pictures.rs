@@ -87,7 +87,7 @@ fn the_documentation_shows_the_console() {
         let is_ready = "return !!document.querySelector('main .rows') && !document.querySelector('main .wait')";
         until(name, || browser.script(is_ready) == true);
         if view.starts_with("queries") {
-            until("the reason", || browser.shows(".why", "rpz."));
+            until("the reason", || browser.shows(".why", "blocked by"));
         }
         if view == "now" {
             until("the figures", || browser.shows("main", "tv-lounge"));

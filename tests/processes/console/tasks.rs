@@ -80,10 +80,10 @@ fn each_task_works_by_keyboard_and_by_finger_in_few_clicks() {
         // Whoever wants to change something is asked who it is, and then it goes on.
         person.choose("main button >> pause it");
         type_password(&browser, "ops");
-        until("the pause", || browser.shows("#tray", "until"));
+        until("the pause", || browser.shows("#tray", "is paused"));
         until("the way back", || browser.shows("#tray", "Undo"));
         person.choose("#tray button >> Undo");
-        until("the end of the pause", || browser.shows("#tray", "Taken back"));
+        until("the end of the pause", || browser.shows("#tray", "Undone"));
         let own = |name: &str| format!("{name}{width}");
 
         person.task("add a record", 3, || {
@@ -130,7 +130,7 @@ fn each_task_works_by_keyboard_and_by_finger_in_few_clicks() {
             });
             person.clicks.set(0);
             person.choose("main a.name >> tablet");
-            until("the reason", || browser.shows(".why", "rpz."));
+            until("the reason", || browser.shows(".why", "a rule for everybody"));
             person.choose(".why button >> kids");
             until("the name to be allowed", || !blocked("127.0.0.17", &ads));
             assert!(blocked("127.0.0.18", &ads), "others do not get it");

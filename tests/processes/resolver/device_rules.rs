@@ -46,12 +46,9 @@ fn a_device_rule_comes_before_the_group_and_follows_the_device() {
 }
 
 #[test]
-fn a_node_that_restarts_alone_still_accepts_the_rules_that_the_cluster_uses() {
+fn a_node_that_restarts_alone_still_accepts_device_rules_and_local_names() {
     let (mut cluster, upstream) = (Cluster::start(2), Upstream::with_address(REAL));
-    command(
-        &cluster.nodes[0],
-        &format!("settings set resolver.upstreams {}\nblock --device 127.0.0.8 a.example", upstream.address),
-    );
+    command(&cluster.nodes[0], &format!("settings set resolver.upstreams {}", upstream.address));
     cluster.nodes.iter_mut().for_each(Node::kill);
     let node = &mut cluster.nodes[0];
     node.start();
@@ -133,6 +130,7 @@ fn devices_stay_apart_when_leases_end_and_names_repeat() {
     assert!(is_blocked("+ednsopt=65001:00005e005303"), "a rule for the forwarder is none for the devices behind it");
     command(&other, "settings set queries.keep 1d\nsettings add resolver.allow 192.0.2.0/24");
     command(&other, "block --device phone-005302 games.example");
+    command(&other, "block --device 192.0.2.98 old.example");
     assert!(is_blocked("+subnet=192.0.2.99/32"));
     std::fs::write(&leases, "0 00:00:5e:00:53:01 192.0.2.99 tablet *\n0 00:00:5e:00:53:02 192.0.2.98 tv *\n")
         .expect("ours");
@@ -142,4 +140,5 @@ fn devices_stay_apart_when_leases_end_and_names_repeat() {
         let is_explained = list.contains("192.0.2.98") && log.replace('\n', " ").contains("--device");
         if is_explained { Ok(()) } else { Err(log) }
     });
+    assert!(command(&other, "block --device tv new.example").contains("for 00:00:5e:00:53:02"));
 }

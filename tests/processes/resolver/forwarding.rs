@@ -63,6 +63,15 @@ fn fallback_upstreams_see_only_the_queries_without_a_response() {
         ],
     );
     assert!(!["a.example", "bogus.example", "b.example"].iter().any(|name| fallback.has_seen(name)));
+    let itself = format!("localhost:{}", node.dns.port());
+    for dead in [free_address().to_string(), itself] {
+        assert!(
+            said(&node.ctl(&["settings", "set", "resolver.upstreams", &dead])).contains("used by 0 of 1"),
+            "{dead}"
+        );
+    }
+    assert_outcomes(node.dns, &[("d.example", "192.0.2.1")]);
+    command(&node, &format!("settings set resolver.upstreams {}", main.address));
     drop(main);
     assert_outcomes(node.dns, &[("c.example", "192.0.2.2")]);
     until("the warning", || said(&node.ctl(&["status"])).contains("it uses resolver.fallback"));

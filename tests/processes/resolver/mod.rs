@@ -7,6 +7,7 @@ mod device_rules;
 pub(crate) mod devices;
 mod dns64;
 pub(crate) mod encrypted;
+pub(crate) mod filters;
 mod forwarding;
 mod import_oracle;
 mod import_products;

@@ -109,7 +109,7 @@ impl Browser {
         let (selector, words) = what.split_once(" >> ").unwrap_or((what, ""));
         let find = format!(
             "const found = [...document.querySelectorAll({selector:?})]
-                .find(it => it.innerText.includes({words:?}) && it.checkVisibility());
+                .find(it => (it.text ?? it.innerText).includes({words:?}) && (it.closest('select') ?? it).checkVisibility());
             found?.scrollIntoView({{ block: 'center', behavior: 'instant' }});
             return found ?? null"
         );
@@ -119,6 +119,11 @@ impl Browser {
             let id = id.ok_or_else(|| "it is not there".to_owned())?;
             try_call(&format!("{}/element/{id}/click", self.session), &json!({}))
         });
+    }
+
+    /// Chooses the option with this text in a list.
+    pub(crate) fn select(&self, selector: &str, option: &str) {
+        self.click(&format!("{selector} option >> {option}"));
     }
 
     /// Puts the path of a file into an input for files.

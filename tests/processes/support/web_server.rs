@@ -11,6 +11,8 @@ use std::thread::{self, JoinHandle};
 pub(crate) enum Behaviour {
     /// A response with this status.
     Status(u16),
+    /// The file with the requested name.
+    Files(&'static [(&'static str, &'static str)]),
     /// No response.
     Silent,
     /// This text, and then data without end.
@@ -61,6 +63,12 @@ fn respond(mut stream: &TcpStream, behaviour: Behaviour, log: &Mutex<Vec<String>
     log.lock().expect("no thread panics").push(header.join("\n").to_lowercase());
     match behaviour {
         Behaviour::Status(status) => write!(stream, "HTTP/1.1 {status} secret\r\nLocation: /moved\r\n\r\nsecret"),
+        Behaviour::Files(files) => {
+            let file =
+                files.iter().find(|(name, _)| header.first().is_some_and(|line| line.contains(&format!("/{name} "))));
+            let (status, body) = file.map_or((404, ""), |(_, body)| (200, body));
+            write!(stream, "HTTP/1.1 {status} -\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len())
+        }
         Behaviour::Silent => std::io::copy(&mut stream, &mut std::io::sink()).map(drop),
         Behaviour::Endless(start) => {
             stream.write_all(start.as_bytes())?;

@@ -22,6 +22,9 @@ pub struct Subscription {
     pub groups: Vec<String>,
     /// Its schedule.
     pub hours: Option<Hours>,
+    /// Whether it is disabled. It keeps its rules, but they neither apply nor are refreshed.
+    #[serde(default)]
+    pub is_off: bool,
 }
 
 impl Subscription {
@@ -46,6 +49,7 @@ impl Kind for Subscription {
         Field::latest("is_for_all"),
         Field::list("groups"),
         Field::latest("hours"),
+        Field::flag("is_off"),
     ];
 
     fn key(&self) -> String {

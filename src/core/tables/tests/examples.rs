@@ -334,6 +334,7 @@ fn the_golden_cells_of_each_kind() {
             is_for_all: false,
             groups: vec!["kids".to_owned()],
             hours: crate::blocking::Hours::of_label("2000-0700-sat-sun"),
+            is_off: false,
         }),
         RowChange::put(&Irreversible { what: "keys rotated".to_owned(), at_ms: 7 }),
         RowChange::put(&ListFile { source: "file://ns1/etc/hosts".to_owned() }),

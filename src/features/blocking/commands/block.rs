@@ -3,10 +3,11 @@
 use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, answer, change, read, show_change, zone_of_group};
 use crate::admin::ApiRequest;
+use crate::blocking::Schedule;
 use crate::blocking::{GroupMember, POLICY_ZONE, Subject};
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json};
 use crate::client::ControlClient;
-use crate::features::blocking::change::{ALLOW, BLOCK, HoursRequest, NamesRequest, UNBLOCK};
+use crate::features::blocking::change::{ALLOW, BLOCK, NamesRequest, UNBLOCK};
 use crate::features::blocking::report::{DeviceRuleReport, POLICY_NAMES};
 use crate::features::zones::Edited;
 use crate::zone::Name;
@@ -79,7 +80,7 @@ pub(crate) fn unblock(args: &UnblockArgs) -> Result<Exit, CommandFailure> {
 /// Changes all names in one edit.
 fn send(
     names: &[Subject],
-    hours: Option<HoursRequest>,
+    hours: Option<Schedule>,
     place: &PolicyPlace,
     verb: ApiRequest<NamesRequest, Edited>,
 ) -> Result<Exit, CommandFailure> {
@@ -131,7 +132,7 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
 
 fn device_table(rules: &[DeviceRuleReport]) -> String {
     let mut table = TextTable::new(&["DEVICE", "NAME", "RULE"].map(|title| (title, Alignment::Left)));
-    for DeviceRuleReport { device, name, allow, hours } in rules {
+    for DeviceRuleReport { device, name, allow, hours, .. } in rules {
         let when = hours.as_ref().map_or(String::new(), |hours| format!(" {hours}"));
         table.row([device.clone(), name.clone(), format!("{}{when}", if *allow { "allowed" } else { "blocked" })]);
     }

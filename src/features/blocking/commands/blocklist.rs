@@ -10,7 +10,7 @@ use crate::cli::{
 };
 use crate::client::ControlClient;
 use crate::encryption::without_secrets;
-use crate::features::blocking::change::{ListRequest, REFRESH_LISTS, REMOVE_LIST, SET_LIST};
+use crate::features::blocking::change::{ListRequest, REFRESH_LISTS, REMOVE_LIST, SET_LIST, SWITCH_LIST, SwitchList};
 use crate::features::blocking::list_states::LIST_URL;
 use crate::features::blocking::lists::trial::{ListTrial, try_list};
 use crate::features::blocking::report::{BlockingReport, ListReport};
@@ -25,8 +25,12 @@ pub(crate) enum BlocklistCommand {
     Add(AddArgs),
     /// Refreshes lists now, and accepts them even if they have become much shorter
     Refresh(RefreshArgs),
+    /// Disables a list, which keeps its rules, groups and schedule
+    Disable(NameArgs),
+    /// Enables a list again
+    Enable(NameArgs),
     /// Unsubscribes from a list
-    Remove(RemoveArgs),
+    Remove(NameArgs),
     /// Lists the blocklists with their number of entries
     List(ListArgs),
     /// Shows a blocklist with its source and state
@@ -64,7 +68,7 @@ pub(crate) struct RefreshArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(crate) struct RemoveArgs {
+pub(crate) struct NameArgs {
     /// The name of the list
     name: String,
     #[command(flatten)]
@@ -92,6 +96,8 @@ pub(crate) fn run(command: &BlocklistCommand) -> Result<Exit, CommandFailure> {
     match command {
         BlocklistCommand::Add(args) => add(args),
         BlocklistCommand::Refresh(args) => refresh(args),
+        BlocklistCommand::Disable(args) => switch(args, false),
+        BlocklistCommand::Enable(args) => switch(args, true),
         BlocklistCommand::Remove(args) => remove(args),
         BlocklistCommand::List(args) => list(args),
         BlocklistCommand::Show(args) => {
@@ -132,7 +138,11 @@ fn refresh(args: &RefreshArgs) -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-fn remove(args: &RemoveArgs) -> Result<Exit, CommandFailure> {
+fn switch(args: &NameArgs, enabled: bool) -> Result<Exit, CommandFailure> {
+    told(&change(&args.control.client()?, SWITCH_LIST.with(&SwitchList { name: args.name.clone(), enabled }))?)
+}
+
+fn remove(args: &NameArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     told(&change(&client, REMOVE_LIST.with(&args.name))?)?;
     Ok(Exit::Ok)
@@ -205,6 +215,7 @@ fn render(lists: &[ListReport], now_ms: u64) -> String {
         let age = list.read_ms.map_or("-".to_owned(), |time| ago(time, now_ms));
         let whom = if list.groups.is_empty() { "all".to_owned() } else { list.groups.join(", ") };
         let whom = list.hours.as_ref().map_or_else(|| whom.clone(), |hours| format!("{whom}, {hours}"));
+        let whom = if list.enabled { whom } else { format!("{whom} (disabled)") };
         table.row([list.name.clone(), rules, list.source.clone(), age, whom]);
     }
     let mut text = table.render();
@@ -236,6 +247,9 @@ mod tests {
             read: rules.map(|_| "names".to_owned()),
             groups: groups.iter().map(|group| (*group).to_owned()).collect(),
             hours: None,
+            schedule: None,
+            enabled: true,
+            filter: None,
             read_ms,
             problem: problem.map(str::to_owned),
         };

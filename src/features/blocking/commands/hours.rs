@@ -1,8 +1,7 @@
 //! The hours in which a rule counts, as options of a command.
 
-use crate::blocking::Hours;
+use crate::blocking::{Hours, Schedule};
 use crate::cli::{CommandFailure, Exit};
-use crate::features::blocking::change::HoursRequest;
 
 /// The schedule of a rule.
 #[derive(clap::Args, Debug, Default)]
@@ -19,9 +18,9 @@ pub(super) struct HoursArgs {
 }
 
 impl HoursArgs {
-    pub(super) fn request(&self) -> Result<Option<HoursRequest>, CommandFailure> {
+    pub(super) fn request(&self) -> Result<Option<Schedule>, CommandFailure> {
         let (Some(from), Some(to)) = (self.from.clone(), self.to.clone()) else { return Ok(None) };
         Hours::read(&from, &to, self.days.as_deref()).map_err(|problem| CommandFailure::say(Exit::Usage, problem))?;
-        Ok(Some(HoursRequest { from, to, days: self.days.clone() }))
+        Ok(Some(Schedule { from, to, days: self.days.clone() }))
     }
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod block;
 pub(crate) mod blocklist;
+pub(crate) mod filter;
 pub(crate) mod group;
 mod hours;
 pub(crate) mod pause;

@@ -9,19 +9,17 @@ import { words } from "./words.js";
 
 const SETTING = "resolver.time-zone";
 
-/** The schedule in a form, or none if both fields are empty. Throws if only one is. @param {string} from @param {string} to @returns {Hours | undefined} */
-export function typedHours(from, to) {
-  const hours = { from: from.trim(), to: to.trim() };
-  if (!hours.from && !hours.to) return undefined;
+/** The schedule in a form, or none if it is empty. Days alone mean all day. Throws if it has only one time. @param {string} from @param {string} to @param {string} days @returns {Hours | undefined} */
+export function typedHours(from, to, days) {
+  const hours = { from: from.trim(), to: to.trim(), days: days || null };
+  if (!hours.from && !hours.to) return days ? { from: "00:00", to: "00:00", days } : undefined;
   if (!hours.from || !hours.to) throw new Error(words.needsStartAndEnd);
   return hours;
 }
 
-/** A schedule that the API reports, such as `from 20:00 to 07:00 on weekdays`, as a request. @param {string} reported @returns {Hours} */
-export function reportedHours(reported) {
-  const [, from = "", to = from, days] = /from (\S+)(?: to (\S+))?(?: on (.+))?$/.exec(reported) ?? [];
-  return { from, to, days };
-}
+export const browserTimeZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
+/** Gives the cluster the browser's time zone. */
+export const useTimeZone = () => save(() => post("/v1/settings", { key: SETTING, value: [browserTimeZone()] }), () => words.schedulesIn(browserTimeZone()));
 
 /** The cluster's time zone, or an empty string if the user may not read the settings. @returns {Promise<string>} */
 export const clusterTimeZone = () => get("/v1/settings").then(
@@ -29,8 +27,7 @@ export const clusterTimeZone = () => get("/v1/settings").then(
 
 /** Shows the time zone of schedules. If the browser has another one, an administrator can switch to it. @param {string} zone */
 export function timeZoneNote(zone) {
-  const local = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const adopt = () => save(() => post("/v1/settings", { key: SETTING, value: [local] }), () => words.schedulesIn(local));
+  const local = browserTimeZone();
   return make("p", { class: "soft small", id: "time-zone" }, zone && words.schedulesIn(zone),
-    zone && zone !== local && [" ", words.browserIn(local), " ", live.session?.is_admin && make("button", { type: "button", onclick: adopt }, words.useTimeZone(local))]);
+    zone && zone !== local && [" ", words.browserIn(local), " ", live.session?.is_admin && make("button", { type: "button", onclick: useTimeZone }, words.useTimeZone(local))]);
 }

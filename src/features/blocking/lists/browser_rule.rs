@@ -19,9 +19,10 @@ pub(super) fn is_typical(line: &str) -> bool {
     line.starts_with("||") || line.starts_with("@@") || line.starts_with('!') || is_expression() || is_mask(line)
 }
 
-/// Whether the line is a name with an end anchor or modifiers, such as `ads.example^` or `ads.example$important`.
+/// Whether the line is a name with an end anchor or modifiers, such as `|ads.example^` or `ads.example$important`.
 fn is_mask(line: &str) -> bool {
     let (pattern, modifiers) = split_modifiers(line);
+    let pattern = pattern.strip_prefix('|').unwrap_or(pattern);
     let name = pattern.trim_end_matches(['^', '|']);
     let is_marked = name.len() < pattern.len() || modifiers.starts_with(|first: char| first.is_ascii_lowercase());
     let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.*".contains(&byte);

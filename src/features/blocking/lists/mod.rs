@@ -16,6 +16,7 @@ mod reading;
 pub(crate) mod refresh;
 mod rules;
 mod server_line;
+pub(crate) mod services;
 #[cfg(test)]
 mod tests;
 pub(crate) mod trial;

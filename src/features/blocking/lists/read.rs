@@ -148,6 +148,7 @@ mod tests {
     fn rules_for_names_count_and_those_for_parts_of_pages_do_not() {
         let list = "[Adblock Plus 2.0]\n! cdn.example.com breaks\n# www.example.org\n||a.example^\n@@||b.example^\n";
         assert_eq!(told(list), ["*.a.example", "+*.b.example"]);
+        assert_eq!(told("|a.example^$dnsrewrite=safe.example\n|b.example^\n"), ["a.example=safe.example", "b.example"]);
         for (rule, expected) in [
             ("||c.example^$important", &["!*.c.example"][..]),
             ("@@||c.example^$important", &["+!*.c.example"]),

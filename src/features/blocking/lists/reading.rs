@@ -10,6 +10,7 @@ use ureq::http::HeaderValue;
 
 use super::convert::{ConvertError, ConvertedList, convert};
 use super::download::{DownloadError, Downloaded, MAX_BYTES, download};
+use super::services::{RegistryError, selected};
 use crate::admin::Remedy;
 use crate::blocking::{Blocklist, without_quote};
 use crate::cluster::{Cluster, CommandFailed};
@@ -46,6 +47,9 @@ pub(crate) enum RefreshError {
     /// Its download has failed.
     #[error(transparent)]
     Download(DownloadError),
+    /// It is a content filter, and the registry has no rules for it.
+    #[error(transparent)]
+    Registry(#[from] RegistryError),
     /// Its content is not a list.
     #[error(transparent)]
     Convert(#[from] ConvertError),
@@ -111,8 +115,9 @@ impl ListReading {
         drop(download_permit);
         let Some(Downloaded { text, tag }) = found else { return Ok(ReadList::Same) };
         let _permit = limits.conversions.acquire().await.map_err(|_| RefreshError::Stopping)?;
-        let (zone, purpose) = (origin.clone(), list.purpose);
-        let converted = tokio::task::spawn_blocking(move || convert(&zone, &text, purpose, &disabling)).await;
+        let (zone, purpose, source) = (origin.clone(), list.purpose, list.source.clone());
+        let converted = move || Ok::<_, RefreshError>(convert(&zone, &selected(&source, text)?, purpose, &disabling)?);
+        let converted = tokio::task::spawn_blocking(converted).await;
         let ConvertedList { zone: content, rules, read, .. } = converted??;
         let records = content.record_count();
         let who = "blocklist".to_owned();

@@ -115,7 +115,7 @@ impl Job for ListJob {
             // A list is read in the same way for any group.
             Blocklist { source, groups: Vec::new(), ..list.clone() }
         };
-        zones.state().blocking().lists.iter().map(decrypted).collect()
+        zones.state().blocking().lists.iter().filter(|list| !list.is_off).map(decrypted).collect()
     }
 
     fn label(list: &Blocklist) -> Option<String> {

@@ -4,6 +4,7 @@ use std::io;
 
 use super::convert::{ConvertError, ConvertedList, convert};
 use super::download::{DownloadError, MAX_BYTES, download};
+use super::services::{RegistryError, selected};
 use crate::blocking::ListPurpose;
 use crate::named_file;
 use crate::zone::Name;
@@ -33,6 +34,9 @@ pub(crate) enum TrialError {
     /// The file cannot be read.
     #[error(transparent)]
     File(#[from] io::Error),
+    /// It is a content filter, and the registry has no rules for it.
+    #[error(transparent)]
+    Registry(#[from] RegistryError),
     /// The content is not a list.
     #[error(transparent)]
     Convert(#[from] ConvertError),
@@ -46,7 +50,8 @@ pub(crate) fn try_list(source: &str) -> Result<ListTrial, TrialError> {
         named_file::read(source.as_ref(), MAX_BYTES)?
     };
     let origin: Name = "trial.list.".parse().expect("a name");
-    let ConvertedList { rules, read, left_out, .. } = convert(&origin, &text, ListPurpose::Block, &[])?;
+    let ConvertedList { rules, read, left_out, .. } =
+        convert(&origin, &selected(source, text)?, ListPurpose::Block, &[])?;
     let untold = left_out.count - left_out.lines.len();
     let left_out = left_out.lines.iter().map(|line| format!("{}: {}", line.text, line.reason)).collect();
     Ok(ListTrial { rules, read, left_out, untold })

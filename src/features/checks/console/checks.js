@@ -1,7 +1,8 @@
 /** The health checks: the state of each address, maintenance, and the probe of each name. */
 
 import { get, now, post, query } from "./api.js";
-import { make, prose, renew, unseen } from "./dom.js";
+import { may } from "./controls.js";
+import { advice, make, prose, renew, unseen } from "./dom.js";
 import { ago, path, plain } from "./format.js";
 import { ask, close } from "./login.js";
 import { save } from "./tray.js";
@@ -54,7 +55,7 @@ function row(check, it) {
     make("td", {}, make("span", { class: it.state === "up" ? "tag" : "tag warn" }, it.state.replace("_", " ")), tags.map(tag => [" ", make("span", { class: "tag" }, tag)])),
     make("td", { class: "soft keep" }, it.since_ms ? ago(it.since_ms, now()) : ""), make("td", {}, it.nodes.join(", ")),
     make("td", {}, [it.reason, ...differing].filter(Boolean).join("; ")),
-    make("td", { class: "number" }, it.is_unlisted && [button("Permit probes", `of ${it.address}`, permit), " "], button(label, `of ${it.address}`, toggle)));
+    make("td", { class: "number" }, it.is_unlisted && may.administer() && [button("Permit probes", `of ${it.address}`, permit), " "], may.editRecords(check.zone) && button(label, `of ${it.address}`, toggle)));
 }
 
 /** @param {Check} check */
@@ -63,10 +64,10 @@ function section(check) {
   const remove = () => save(() => edit(check, [`remove ${check.name} CHECK`]), () => `The check of ${name} is removed.`);
   return make("section", { "data-key": `${check.zone} ${name}` },
     make("div", { class: "head" }, make("h2", {}, name),
-      make("div", { class: "actions" }, button("Change", `the check of ${name}`, () => editProbe(check)), button(words.remove, `the check of ${name}`, remove))),
+      may.editRecords(check.zone) && make("div", { class: "actions" }, button("Change", `the check of ${name}`, () => editProbe(check)), button(words.remove, `the check of ${name}`, remove))),
     make("p", {}, make("code", {}, check.probes[0] ?? "no probe")),
     check.is_down && make("p", { class: "note bad" }, "No address works."),
-    check.warnings.map(warning => make("p", { class: "note" }, make("span", {}, prose(warning)))),
+    check.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))),
     check.addresses.length > 0 && make("table", { class: "rows fold" },
       make("thead", {}, make("tr", {}, ["Address", "State", "Since", "Seen by", "Details", unseen("Actions")].map(title => make("th", {}, title)))),
       make("tbody", {}, check.addresses.map(it => row(check, it)))));
@@ -94,7 +95,7 @@ export function open(main) {
   };
   const create = () => editProbe();
   const show = () => renew(main,
-    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), make("button", { class: "main", type: "button", id: "new", onclick: create }, "New check ", make("kbd", {}, "n"))),
+    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.editRecords() && make("button", { class: "main", type: "button", id: "new", onclick: create }, "New check ", make("kbd", {}, "n"))),
     make("p", { class: "say" }, "Show checks with ", make("input", { "aria-label": words.textInName, placeholder: words.anyName, size: 18, oninput })),
     failure && make("p", { class: "note bad" }, failure),
     page ? page.checks.map(section) : waiting(3),
@@ -103,5 +104,5 @@ export function open(main) {
       make("button", { type: "button", onclick: () => { wanted.limit += 100; load(); } }, words.more100)));
   show();
   load();
-  return { reload: load, close: () => { turn++; clearTimeout(timer); }, create, title: () => TITLE };
+  return { reload: load, close: () => { turn++; clearTimeout(timer); }, create: () => may.editRecords() && create(), title: () => TITLE };
 }

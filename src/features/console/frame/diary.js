@@ -1,9 +1,11 @@
 /** What happened, the newest first, each with the way back. */
 
 import { get, now, post, query } from "./api.js";
-import { bold, draw, make, prose, unseen } from "./dom.js";
+import { may } from "./controls.js";
+import { advice, bold, draw, make, unseen } from "./dom.js";
 import { clock, dayOf, path, plain } from "./format.js";
 import { act, confirm, refuse } from "./login.js";
+import { eventPhrase, rowPhrases, rulePhrase } from "./sentences.js";
 import { reloadView, say } from "./tray.js";
 import { words } from "./words.js";
 
@@ -32,33 +34,43 @@ function namesIn(change) {
 /** @param {string} zone */
 const linkTo = zone => make("a", { href: `#zones/${path(zone)}` }, plain(zone));
 
-/** Whether a zone says what is blocked. @param {string} zone */
-export const isPolicy = zone => zone === "rpz." || /^[^.]+\.(group|list)\.$/.test(zone);
+/** Whether a change is about the configuration, and not about the records of a zone. @param {Change} change */
+export const isOfConfiguration = change => change.is_policy || change.origin === CATALOG;
 
-/** What a change of a policy zone does, in the words of people. @param {Change} change @returns {string[]} */
-function decisions(change) {
-  const zone = `.${change.origin}`;
-  /** @type {Map<string, string>} */
-  const found = new Map();
-  for (const line of change.changes) {
-    const [, sign, owner, data] = /^([-+~]) ?(\S+) (?:\d+ )?IN CNAME (\S+)/.exec(line) ?? [];
-    if (!owner) continue;
-    const name = owner.replace(/^\*\./, "").slice(0, -zone.length);
-    const verb = sign === "-" ? "left" : data === "rpz-passthru." ? "allowed" : "blocked";
-    if (verb !== "left" || !found.has(name)) found.set(name, verb);
-  }
-  const group = /^([^.]+)\.group\.$/.exec(change.origin)?.[1];
-  return [...found].map(([name, verb]) => words.decisionAbout[verb](name, group));
+/** What a change of the configuration did, as predicates. @param {Change} change */
+function phrases(change) {
+  const [, name, kind] = /^([^.]+)\.(group|list)\.$/.exec(change.origin) ?? [];
+  const found = [...(change.rows ?? []).flatMap(rowPhrases), ...(change.rules ?? []).map(rule => rulePhrase(rule, name))];
+  // The zones of lists and groups come and go with their rows.
+  if (found.length || change.what !== "edit" || !change.is_policy) return found;
+  if (kind === "list") return [`downloaded the list ${name}`];
+  return change.added + change.removed > 0 && !change.set ? [words.changedRules] : [];
 }
 
-/** A change in a sentence. @param {Change} change @returns {import("./dom.js").One[]} */
+/**
+ * One entry for each change set, without the bookkeeping of the nodes.
+ * @param {Change[]} changes
+ * @returns {(Change & { parts: Change[] })[]}
+ */
+export function merged(changes) {
+  /** @type {Map<string, Change[]>} */
+  const sets = new Map();
+  for (const change of changes) {
+    const key = isOfConfiguration(change) && change.set ? change.set : `#${change.number}`;
+    sets.set(key, [...(sets.get(key) ?? []), change]);
+  }
+  const isShown = (/** @type {Change} */ it) => !isOfConfiguration(it) || phrases(it).length > 0 || (isByPerson(it) && it.what === "edit" && Boolean(it.note || it.set));
+  return [...sets.values()].filter(parts => parts.some(isShown)).map(parts => ({ ...(parts.find(it => it.id && isShown(it)) ?? parts[0]), parts }));
+}
+
+/** A change in a sentence. @param {Change & { parts?: Change[] }} change @returns {import("./dom.js").One[]} */
 export function sentence(change) {
   const who = bold(author(change));
-  if (change.origin === CATALOG) return words.decidedThat(who, change.note || words.aDecision);
-  if (isPolicy(change.origin) && change.what === "edit") {
-    const said = decisions(change);
-    return [who, " ", make("a", { href: "#blocking" }, said.length ? said.slice(0, 3).join(", ") : change.note || words.aDecision),
-      said.length + change.more_changes / 2 > 3 ? `, ${words.andMore}` : ""];
+  if (isOfConfiguration(change)) {
+    const said = [...new Set((change.parts ?? [change]).flatMap(phrases))];
+    // Signing has no rows, and a very large change has too many.
+    if (!said.length) return change.note && !change.is_policy ? words.decidedThat(who, change.note) : [who, ` ${change.is_policy ? words.changedRules : words.changedConfiguration}`];
+    return [who, ` ${said.slice(0, 3).join(", ")}`, said.length > 3 ? `, ${words.andMore(said.length - 3)}` : ""];
   }
   const zone = linkTo(change.origin);
   if (change.what === "created") return words.createdZone(who, zone);
@@ -79,8 +91,12 @@ export const difference = (lines, more = 0) =>
     more > 0 && make("span", { class: "soft" }, words.furtherRecords(more)));
 
 /** Whether a change can be taken back here. @param {Change} change */
-const hasWayBack = change =>
-  change.set || change.what === "deleted" || (change.what === "edit" && isByPerson(change)) || (change.what === "created" && isByPerson(change));
+function hasWayBack(change) {
+  const isPermitted = change.is_policy ? may.editBlocking() : change.origin === CATALOG ? may.administer()
+    : change.what === "edit" ? may.editRecords(change.origin) : may.editZone(change.origin);
+  const isReversible = change.set || change.what === "deleted" || (["edit", "created"].includes(change.what) && isByPerson(change));
+  return isPermitted && isReversible && !change.origin.endsWith(".list.") && !change.rows?.some(row => row.table === "irreversible");
+}
 
 /** Undoes a change, whatever it was. @param {Change} change */
 export async function undoChange(change) {
@@ -90,7 +106,7 @@ export async function undoChange(change) {
     const done = await act(isAccepted =>
       isCreation ? post(`/v1/zones/${path(change.origin)}/delete`) : post("/v1/undo", { id: change.id, accept_loss: isAccepted }));
     if (done === undefined) return;
-    say([words.takenBack, " ", sentence(change), ".", (done?.warnings ?? []).map((/** @type {string} */ warning) => [" ", ...prose(warning)])]);
+    say([words.takenBack, " ", sentence(change), ".", (done?.warnings ?? []).map((/** @type {string} */ warning) => [" ", advice(warning)])]);
   } catch (error) {
     refuse(error);
   }
@@ -102,21 +118,26 @@ export function entry(change) {
   const isPerson = isByPerson(change);
   return make("li", { id: `change-${change.number}`, "data-key": change.number },
     make("time", { datetime: new Date(change.at_ms).toISOString() }, clock(change.at_ms)), grape(isPerson),
-    make("div", {}, make("p", {}, sentence(change)), change.changes.length > 0 && !isPolicy(change.origin) && difference(change.changes, change.more_changes)),
+    make("div", {}, make("p", {}, sentence(change)), change.changes.length > 0 && !isOfConfiguration(change) && difference(change.changes, change.more_changes)),
     make("div", { class: "actions" }, hasWayBack(change) &&
       make("button", { type: "button", onclick: () => undoChange(change) }, words.undo, unseen(make("span", {}, sentence(change)).textContent))));
 }
 
-/** Changes with a line before each day. @param {Change[]} changes */
-export function diary(changes) {
+/** @param {import("./types").MemberEvent} event */
+const eventEntry = event => make("li", { "data-key": `event ${event.number}` }, make("time", { datetime: new Date(event.at_ms).toISOString() }, clock(event.at_ms)), grape(false),
+  make("div", {}, make("p", {}, bold(event.member), ` ${eventPhrase(event)}`)));
+
+/** Changes and the events of members, with a line before each day. @param {Change[]} changes @param {import("./types").MemberEvent[]} [events] @param {number} [limit] */
+export function diary(changes, events = [], limit = Infinity) {
+  const all = [...merged(changes).map(it => ({ at_ms: it.at_ms, item: () => entry(it) })), ...events.filter(eventPhrase).reverse().map(it => ({ at_ms: it.at_ms, item: () => eventEntry(it) }))];
   /** @type {HTMLElement[]} */
   const items = [];
   let last = "Today";
-  for (const change of changes) {
-    const day = dayOf(change.at_ms, now());
+  for (const { at_ms, item } of all.sort((a, b) => b.at_ms - a.at_ms).slice(0, limit)) {
+    const day = dayOf(at_ms, now());
     if (day !== last) items.push(make("li", { class: "day", "data-key": day }, day));
     last = day;
-    items.push(entry(change));
+    items.push(item());
   }
   return make("ol", { class: "diary" }, items);
 }

@@ -1,5 +1,7 @@
 /** Builds elements and renews them. Text from the cluster becomes text nodes, never markup. */
 
+import { moment } from "./format.js";
+
 /** @typedef {Node | string | number | null | undefined | false} One */
 /** @typedef {import("./types").Child} Child */
 
@@ -64,8 +66,18 @@ export const bold = (...children) => make("b", {}, ...children);
  */
 export const text = (texts, ...parts) => texts.flatMap((part, index) => [part, /** @type {any} */ (parts[index])]).flat(Infinity);
 
-/** Commands stand between backquotes. @param {string} said @returns {One[]} */
-export const prose = said => said.split("`").map((part, index) => (index % 2 ? make("code", {}, part) : part));
+/** A text of the node: commands stand between backquotes, and times become local ones. @param {string} said @returns {One[]} */
+export const prose = said => said.split("`").map((part, index) =>
+  (index % 2 ? make("code", {}, part) : part.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z/g, time => moment(Date.parse(time), Date.now()))));
+
+/** The same for a text with a remedy. The clauses with a command are folded away. @param {string} said @returns {Child} */
+export function advice(said) {
+  const clauses = said.split(/; |: (?=`grapevine )/);
+  const hasCommand = (/** @type {string} */ clause) => clause.includes("`grapevine ");
+  if (!clauses.some(hasCommand) || clauses.every(hasCommand)) return prose(said);
+  return [prose(clauses.filter(clause => !hasCommand(clause)).join("; ")),
+    make("details", { class: "small" }, make("summary", {}, "In a terminal"), prose(clauses.filter(hasCommand).join("; ")))];
+}
 
 /** @param {string} id */
 export const byId = id => /** @type {HTMLElement} */ (document.getElementById(id));
@@ -93,7 +105,7 @@ function patchChildren(parent, fresh) {
   let at = parent.firstChild;
   for (const child of fresh) {
     const key = keyOf(child);
-    while (at && key === undefined && keyOf(at) !== undefined) at = at.nextSibling;
+    while (at && (isError(at) || (key === undefined && keyOf(at) !== undefined))) at = at.nextSibling;
     const old = key === undefined ? at : keyed.get(key);
     if (old && old.nodeName === child.nodeName && keyOf(old) === key) {
       if (old === at) at = old.nextSibling;
@@ -105,10 +117,12 @@ function patchChildren(parent, fresh) {
       kept.add(child);
     }
   }
-  for (const child of [...parent.childNodes]) if (!kept.has(child)) child.remove();
+  for (const child of [...parent.childNodes]) if (!kept.has(child) && !isError(child)) child.remove();
   for (const child of parent.childNodes) kept.delete(child);
 }
 const kept = new Set();
+/** The error of a form stays until the user edits the form. @param {Node} node */
+const isError = node => node instanceof HTMLElement && node.classList.contains("field-error");
 
 /** @param {any} old @param {any} fresh */
 function patch(old, fresh) {
@@ -120,7 +134,7 @@ function patch(old, fresh) {
   if (old.dataset.own !== undefined) return;
   const value = fresh.getAttribute("value");
   const isNewValue = value !== old.getAttribute("value");
-  for (const { name } of [...old.attributes]) if (!fresh.hasAttribute(name) && name !== "open") old.removeAttribute(name);
+  for (const { name } of [...old.attributes]) if (!fresh.hasAttribute(name) && name !== "open" && name !== "aria-errormessage") old.removeAttribute(name);
   for (const { name, value: wanted } of fresh.attributes) if (old.getAttribute(name) !== wanted) old.setAttribute(name, wanted);
   patchChildren(old, [...fresh.childNodes]);
   if (isNewValue && "value" in old && old.tagName !== "BUTTON") old.value = value ?? "";

@@ -37,7 +37,7 @@ async function search() {
   /** @type {import("./types").FoundReport} */
   let report;
   try {
-    report = await get(`/v1/find${query({ text: wanted })}`);
+    report = await get(`/v1/find${query({ text: wanted, without_policies: true })}`);
   } catch {
     report = { zones: [], names: [], devices: [], nodes: [] };
   }

@@ -81,3 +81,22 @@ export function scale(most) {
   const power = 10 ** Math.floor(Math.log10(Math.max(most, 1)));
   return [1, 2, 3, 5, 10].map(step => step * power).find(step => step >= most) ?? most;
 }
+
+/** A time of day, with the date unless it is today. @param {number} ms @param {number} now */
+export function moment(ms, now) {
+  const [year, isToday] = [new Date(ms).getFullYear(), new Date(ms).toDateString() === new Date(now).toDateString()];
+  return isToday ? clock(ms) : `${dateOf(ms)}${year === new Date(now).getFullYear() ? "" : ` ${year}`}, ${clock(ms)}`;
+}
+
+/** The time that is left, as on a timer. @param {number} ms */
+export function countdown(ms) {
+  const seconds = Math.max(0, Math.ceil(ms / 1000));
+  const [hours, minutes] = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60];
+  return hours >= 48 ? `${Math.floor(hours / 24)}\u00a0days` : `${hours ? `${hours}:${two(minutes)}` : minutes}:${two(seconds % 60)}`;
+}
+
+/** @param {import("./types").HoursRequest} schedule */
+export function scheduleText({ from, to, days }) {
+  const named = { "mon,tue,wed,thu,fri": "weekdays", "sat,sun": "weekends" }[days ?? ""] ?? days?.replace(/\b\w/g, letter => letter.toUpperCase()).replaceAll(",", ", ");
+  return `${from === "00:00" && to === from ? "all day" : `from ${from} to ${to}`}${named ? ` on ${named}` : ""}`;
+}

@@ -1,7 +1,7 @@
 /** Changes things, and asks who somebody is when that is needed. The change then goes on. */
 
 import { Refused, get, live, post, refreshSession, token } from "./api.js";
-import { byId, make, prose } from "./dom.js";
+import { advice, byId, make, prose } from "./dom.js";
 import { words } from "./words.js";
 
 /** @type {() => void} */
@@ -28,12 +28,63 @@ export const close = () => dialog().close();
 dialog().addEventListener("close", () => dialog().open || dialog().replaceChildren());
 
 /**
- * Says what went wrong.
+ * Opens a dialog above the present one, which keeps what was typed. It is removed when it closes.
+ * @param {string} title
+ * @param {(dismiss: () => void) => import("./dom.js").Child} content
+ */
+function above(title, content) {
+  const opened = make("dialog", { "aria-label": title });
+  opened.append(...make("div", {}, make("h2", {}, title), content(() => opened.close())).childNodes);
+  document.querySelector("dialog")?.before(opened);
+  opened.showModal();
+  return new Promise(settle => opened.addEventListener("close", () => settle(opened.remove())));
+}
+
+/** The form that the user has just sent. @type {HTMLFormElement | null} */
+let sentForm = null;
+/** @param {Event} event */
+function clearErrors({ target }) {
+  const form = /** @type {HTMLInputElement} */ (target).closest?.("form");
+  form?.querySelectorAll(".field-error").forEach(error => error.remove());
+  form?.querySelectorAll("[aria-errormessage]").forEach(control => ["aria-errormessage", "aria-invalid"].forEach(name => control.removeAttribute(name)));
+}
+addEventListener("input", clearErrors, true);
+addEventListener("click", ({ target }) => void (sentForm = /** @type {HTMLElement} */ (target).closest?.("dialog form") ?? null), true);
+addEventListener("submit", event => {
+  clearErrors(event);
+  if (/** @type {HTMLElement} */ (event.target).id !== "login") sentForm = /** @type {HTMLFormElement} */ (event.target);
+}, true);
+
+/**
+ * Shows an error beside the field whose value it quotes, or else at the end of the form.
+ * @param {HTMLFormElement} form @param {string} message
+ */
+export function showError(form, message) {
+  form.querySelector(".field-error")?.remove();
+  const fields = /** @type {HTMLInputElement[]} */ ([...form.querySelectorAll("input:not([type=checkbox], [type=file]):enabled, textarea")]);
+  const quoted = (/** @type {HTMLInputElement} */ it) => Math.max(0, ...it.value.split(/\s+/).map(word => (word.length > 2 && message.toLowerCase().includes(word.toLowerCase()) ? word.length : 0)));
+  const wrong = fields.length === 1 ? fields[0] : fields.filter(quoted).sort((a, b) => quoted(b) - quoted(a))[0];
+  const text = message.replace(/^nothing was changed[:,]?\s*(because of [^\s:]+: )?/, "");
+  const note = make("span", { class: "field-error note bad", id: "field-error", role: "alert" }, text.includes("\n") ? make("pre", {}, text) : make("span", {}, advice(words.capital(text, true))));
+  document.getElementById("field-error")?.remove();
+  const [label, buttons] = [wrong?.closest("label"), form.querySelector(":scope > .actions")];
+  if (label) (label.closest(".fields") ?? label).after(note);
+  else if (buttons) buttons.before(note);
+  else form.append(note);
+  wrong?.setAttribute("aria-invalid", "true");
+  wrong?.setAttribute("aria-errormessage", note.id);
+  wrong?.focus();
+}
+
+/**
+ * Says what went wrong, in the form that caused it if there is one.
  * @param {unknown} error
  */
 export function refuse(error) {
-  ask(words.refused, make("p", {}, prose(error instanceof Error ? error.message : String(error))),
-    make("p", { class: "actions more" }, make("button", { class: "main", type: "button", onclick: close }, words.close)));
+  const message = error instanceof Error ? error.message : String(error);
+  if (sentForm?.checkVisibility()) return showError(sentForm, message);
+  above(words.refused, dismiss => [make("div", { class: "more" }, advice(message)),
+    make("p", { class: "actions more" }, make("button", { class: "main", type: "button", onclick: dismiss }, words.close))]);
 }
 
 /** The result of the last login dialog. Several refused requests can wait for the same one. */
@@ -50,48 +101,44 @@ export function logIn(reason) {
 }
 
 /** @param {string} [reason] @returns {Promise<boolean>} */
-function askForLogin(reason) {
-  return new Promise(settle => {
-    const problem = make("p", { class: "more", role: "alert" });
-    const name = make("input", { id: "login-name", autocomplete: "username", autocapitalize: "none", spellcheck: "false" });
-    const secret = make("input", { id: "login-secret", type: "password", autocomplete: "current-password", required: true });
-    let isDone = false;
-    /** @param {SubmitEvent} event */
-    const submit = async event => {
-      event.preventDefault();
-      try {
-        if (name.value.trim()) live.session = await post("/v1/session", { name: name.value, password: secret.value });
-        else {
-          token.set(secret.value.trim());
-          await refreshSession();
-        }
-        isDone = true;
-        close();
-      } catch (error) {
-        if (!name.value.trim()) token.set(null);
-        problem.replaceChildren(...make("span", {}, prose(/** @type {Error} */ (error).message)).childNodes);
-        secret.select();
+async function askForLogin(reason) {
+  const problem = make("p", { class: "more", role: "alert" });
+  const name = make("input", { id: "login-name", autocomplete: "username", autocapitalize: "none", spellcheck: "false" });
+  const secret = make("input", { id: "login-secret", type: "password", autocomplete: "current-password", required: true });
+  const takesPasswords = live.session?.takes_passwords !== false;
+  const secure = `https://${location.host}/${location.hash}`;
+  const interrupted = sentForm;
+  let isDone = false;
+  /** @param {() => void} dismiss */
+  const submit = dismiss => async (/** @type {SubmitEvent} */ event) => {
+    event.preventDefault();
+    try {
+      if (name.value.trim()) live.session = await post("/v1/session", { name: name.value, password: secret.value });
+      else {
+        token.set(secret.value.trim());
+        await refreshSession();
       }
-    };
-    const takesPasswords = live.session?.takes_passwords !== false;
-    const secure = `https://${location.host}/${location.hash}`;
-    const form = make("form", { onsubmit: submit },
-      make("div", { class: "fields more" },
-        takesPasswords && make("label", { class: "field" }, words.name, name),
-        make("label", { class: "field" }, takesPasswords ? words.passwordOrToken : words.token, secret)),
-      problem,
-      !takesPasswords && make("p", { class: "soft" }, words.needsTls, make("a", { href: secure }, secure)),
-      takesPasswords && !live.session?.has_people && make("p", { class: "soft" }, prose(words.nobodyYet)),
-      make("p", { class: "actions more" }, make("button", { class: "main" }, words.logIn),
-        make("button", { type: "button", onclick: close }, words.leaveIt)));
-    const opened = ask(words.logInTitle, reason && make("p", { class: "lead" }, prose(reason)), form);
-    opened.onclose = () => {
-      opened.onclose = null;
-      if (isDone) onSession();
-      settle(isDone);
-    };
-    (takesPasswords ? name : secret).focus();
-  });
+      isDone = true;
+      dismiss();
+    } catch (error) {
+      if (!name.value.trim()) token.set(null);
+      problem.replaceChildren(...make("span", {}, prose(/** @type {Error} */ (error).message)).childNodes);
+      secret.select();
+    }
+  };
+  const closed = above(words.logInTitle, dismiss => [reason && make("p", { class: "lead" }, prose(reason)), make("form", { id: "login", onsubmit: submit(dismiss) },
+    make("div", { class: "fields more" },
+      takesPasswords && make("label", { class: "field" }, words.name, name),
+      make("label", { class: "field" }, takesPasswords ? words.passwordOrToken : words.token, secret)),
+    problem,
+    !takesPasswords && make("p", { class: "soft" }, words.needsTls, make("a", { href: secure }, secure)),
+    takesPasswords && !live.session?.has_people && make("p", { class: "soft" }, prose(words.nobodyYet)),
+    make("p", { class: "actions more" }, make("button", { class: "main" }, words.logIn), make("button", { type: "button", onclick: dismiss }, words.leaveIt)))]);
+  (takesPasswords ? name : secret).focus();
+  await closed;
+  sentForm = interrupted;
+  if (isDone) onSession();
+  return isDone;
 }
 
 export async function logOut() {
@@ -132,18 +179,12 @@ export async function act(job) {
 }
 
 /** @param {string} question @param {string} [yes] @returns {Promise<boolean>} */
-export function confirm(question, yes = words.allTheSame) {
-  return new Promise(settle => {
-    let isMeant = false;
-    const agree = () => {
-      isMeant = true;
-      close();
-    };
-    const opened = ask(words.sure, make("p", {}, prose(question)), make("p", { class: "actions more" },
-      make("button", { class: "main", type: "button", onclick: agree }, yes), make("button", { type: "button", onclick: close }, words.leaveIt)));
-    opened.onclose = () => {
-      opened.onclose = null;
-      settle(isMeant);
-    };
-  });
+export async function confirm(question, yes = words.allTheSame) {
+  const interrupted = sentForm;
+  let isMeant = false;
+  const losses = /^nothing was changed, because (.*)/s.exec(question)?.[1];
+  await above(words.sure, dismiss => [make("div", { class: "more" }, advice(losses ? `If you continue, ${losses}.` : question)), make("p", { class: "actions more" },
+    make("button", { class: "main", type: "button", onclick: () => { isMeant = true; dismiss(); } }, yes), make("button", { type: "button", onclick: dismiss }, words.leaveIt))]);
+  sentForm = interrupted;
+  return isMeant;
 }

@@ -4,7 +4,7 @@ import { follow, live, refreshSession, token } from "./api.js";
 import { bold, byId, make, renew, text } from "./dom.js";
 import { findForm } from "./find.js";
 import { clock } from "./format.js";
-import { logIn, logOut, whenSessionChanges } from "./login.js";
+import { close, logIn, logOut, whenSessionChanges } from "./login.js";
 import * as now from "./now.js";
 import { undo } from "./tray.js";
 import { mark } from "./vine.js";
@@ -30,17 +30,35 @@ let isMoved = "";
 /** Where an address leads. @returns {Place} */
 function whereTo() {
   const [way, params] = location.hash.slice(1).split("?");
-  const [name, ...rest] = way.split("/").map(decodeURIComponent);
-  return { name: VIEWS.some(known => known.name === name) ? name : "now", rest: rest.filter(Boolean), params: new URLSearchParams(params) };
+  const [name, ...rest] = way.split("/").map(decoded);
+  const isKnown = VIEWS.some(known => known.name === name);
+  unknownPage = isKnown || ["", "main"].includes(name) ? "" : name;
+  return { name: isKnown ? name : "now", rest: rest.filter(Boolean), params: new URLSearchParams(params) };
+}
+let unknownPage = "";
+
+/** @param {string} part */
+function decoded(part) {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}
+
+/** Unlike `history.back`, restoring the address causes no further event, and so no further question. @param {HashChangeEvent} event */
+function navigated({ oldURL }) {
+  if (location.hash === "#main") history.replaceState(null, "", oldURL);
+  else if (view?.hasDrafts?.() && !confirm(words.leaveDrafts)) history.pushState(null, "", oldURL);
+  else {
+    close();
+    route();
+  }
 }
 
 async function route() {
   const next = whereTo();
   const mine = ++turn;
-  if (view?.hasDrafts?.() && !confirm(words.leaveDrafts)) {
-    history.back();
-    return;
-  }
   const detail = next.rest.length ? VIEWS.find(known => known.name === next.name)?.detail : null;
   const opened = next.name === "now" ? now : await load(detail ?? next.name);
   if (mine !== turn) return;
@@ -50,6 +68,7 @@ async function route() {
   main.replaceChildren();
   view = opened.open(main, place);
   frame();
+  news();
   scrollTo(0, 0);
 }
 
@@ -79,6 +98,7 @@ function news() {
       return [" ", make("a", { href: `${location.protocol}//${host}:${location.port}/${location.hash}` }, member.name)];
     })])),
     !lost && isMoved && make("div", { class: "note good" }, make("span", {}, isMoved), make("button", { type: "button", onclick: () => { isMoved = ""; news(); } }, words.close)),
+    unknownPage && make("div", { class: "note" }, words.noPage(unknownPage)),
     !lost && isOldPage && make("div", { class: "note" }, make("span", {}, words.newRelease), make("button", { type: "button", onclick: () => location.reload() }, words.reload)));
 }
 let isOldPage = false;
@@ -148,7 +168,7 @@ function key(event) {
     if (event.key === "Escape" && at.tagName !== "SELECT") at.blur();
     return;
   }
-  if (byId("dialog").hasAttribute("open")) return;
+  if (document.querySelector("dialog[open]")) return;
   const step = event.key === "ArrowDown" ? 1 : event.key === "ArrowUp" ? -1 : 0;
   if (step) {
     const cells = /** @type {HTMLElement[]} */ ([...document.querySelectorAll("main .rows :is(.cell, a.name)")]);
@@ -170,7 +190,7 @@ function key(event) {
   }
 }
 
-addEventListener("hashchange", route);
+addEventListener("hashchange", navigated);
 addEventListener("saved", () => view?.reload());
 addEventListener("keydown", key);
 addEventListener("beforeunload", event => {

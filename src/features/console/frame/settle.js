@@ -1,7 +1,8 @@
 /** What only a person can decide: files that are held, and edits that exclude each other. */
 
 import { get, live, now, post, query } from "./api.js";
-import { bold, make, prose } from "./dom.js";
+import { may } from "./controls.js";
+import { advice, bold, make } from "./dom.js";
 import { ago, path, plain } from "./format.js";
 import { confirm } from "./login.js";
 import { save } from "./tray.js";
@@ -24,9 +25,9 @@ export function heldFile(file) {
   };
   const places = file.diagnostics.filter(found => !file.reason.includes(found.message));
   return make("div", { class: "note", "data-key": `held ${file.node} ${file.origin}` },
-    make("span", {}, words.fileHeld(bold(zone), file.node), prose(file.reason),
+    make("span", {}, words.fileHeld(bold(zone), file.node), advice(file.reason),
       places.length > 0 && make("span", { class: "diff" }, places.map(found => make("span", {}, `${found.line}:${found.column}: ${found.message}`, make("br"))))),
-    make("span", { class: "actions" },
+    may.editZone(file.origin) && make("span", { class: "actions" },
       file.approvable && make("button", { type: "button", onclick: () => decide("approve") }, file.missing ? words.deleteZone : words.applyFile),
       make("button", { type: "button", onclick: () => decide("reject") }, words.restoreFile)));
 }
@@ -44,7 +45,7 @@ function ofZone(zone) {
     records.length ? { verb: "replace", wait: "all", lines: records.join("\n") } : { verb: "delete", wait: "all", lines: rrset }), done);
   /** @param {import("./dom.js").Child} title @param {import("./dom.js").Child} records @param {string} label @param {() => void} choose */
   const side = (title, records, label, choose) =>
-    make("div", {}, make("p", {}, title), records, make("button", { type: "button", onclick: choose }, label));
+    make("div", {}, make("p", {}, title), records, may.editRecords(zone.origin) && make("button", { type: "button", onclick: choose }, label));
   /** @param {string[]} records */
   const lines = records => make("pre", { class: "diff" }, records.join("\n") || words.noRecord);
   return [
@@ -60,7 +61,7 @@ function ofZone(zone) {
         found.values.map(value => side([bold(words.onlyThisSide), writer(value)], lines(value.records), words.serveThis, () => state(found.rrset, value.records)))))),
     ...zone.others.map(other => make("div", { class: "note", "data-key": `twin ${other.incarnation}` },
       make("span", {}, words.twice(bold(plain(zone.origin)), other.records ?? 0)),
-      make("button", { type: "button", onclick: () => save(() => post(`${url}/drop${query({ incarnation: other.incarnation })}`), done) }, words.dropOther))),
+      may.editZone(zone.origin) && make("button", { type: "button", onclick: () => save(() => post(`${url}/drop${query({ incarnation: other.incarnation })}`), done) }, words.dropOther))),
   ];
 }
 

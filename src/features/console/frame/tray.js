@@ -1,7 +1,7 @@
 /** Says what was saved, and takes it back until the next change. */
 
 import { get, live } from "./api.js";
-import { byId, make, renew } from "./dom.js";
+import { advice, byId, make, renew } from "./dom.js";
 import { undoChange } from "./diary.js";
 import { act, refuse } from "./login.js";
 import { words } from "./words.js";
@@ -52,7 +52,8 @@ export async function save(job, describe) {
     return undefined;
   }
   if (done === undefined) return undefined;
-  const said = [describe(done), " ", spread(/** @type {any} */ (done))];
+  const warnings = /** @type {string[]} */ (/** @type {any} */ (done)?.warnings ?? []);
+  const said = [describe(done), " ", spread(/** @type {any} */ (done)), warnings.slice(0, 3).map(warning => make("span", { class: "warning" }, advice(words.capital(warning, true))))];
   say(said);
   reloadView();
   try {

@@ -73,7 +73,10 @@ mod tests {
     fn zones_and_decisions_stand_in_one_list() {
         let change = |origin: &str, number, note: &str, serial| ZoneChange {
             origin: origin.parse().expect("a name"),
+            is_policy: false,
             entry: LogEntry {
+                rows: Vec::new(),
+                rules: Vec::new(),
                 number,
                 id: None,
                 what: "edit".to_owned(),

@@ -140,6 +140,8 @@ mod tests {
     #[test]
     fn an_entry_tells_who_when_where_and_what() {
         let entry = LogEntry {
+            rows: Vec::new(),
+            rules: Vec::new(),
             id: None,
             number: 3,
             what: "edit".to_owned(),

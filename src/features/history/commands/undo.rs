@@ -145,7 +145,7 @@ fn with_note(client: &ControlClient, note: &str) -> Result<Vec<Target>, CommandF
         true
     })?;
     let mut seen = BTreeSet::new();
-    let target = |ZoneChange { origin, entry }| match entry.serial {
+    let target = |ZoneChange { origin, entry, .. }| match entry.serial {
         Some(serial) if superseded.contains(&entry.id) => Some(Target::Edit(origin, serial)),
         _ => seen.insert(entry.id).then_some(Target::Change(Some(entry.number))),
     };

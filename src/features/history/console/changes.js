@@ -1,8 +1,9 @@
 /** Who changed what, and how do I take it back? */
 
 import { live, onChange } from "./api.js";
+import { remember } from "./controls.js";
 import { make, renew } from "./dom.js";
-import { diary, older } from "./diary.js";
+import { diary, merged, older } from "./diary.js";
 import { conflicts, heldFile, settle } from "./settle.js";
 import { waiting } from "./vine.js";
 import { words } from "./words.js";
@@ -14,7 +15,7 @@ const MAX_PAGE = 500;
 
 /** @param {HTMLElement} main @param {import("./main.js").Place} place */
 export function open(main, place) {
-  const wanted = { who: place.params.get("who") ?? "", text: place.params.get("text") ?? "", day: "" };
+  const wanted = { who: place.params.get("who") ?? "", text: place.params.get("text") ?? "", day: place.params.get("day") ?? "" };
   /** @type {import("./types").ZoneChange[] | null} */
   let changes = null;
   /** @type {import("./settle.js").Conflicts} */
@@ -38,29 +39,38 @@ export function open(main, place) {
   /** @param {"who" | "text" | "day"} key */
   const change = key => (/** @type {Event} */ event) => {
     wanted[key] = /** @type {HTMLInputElement} */ (event.target).value.trim();
+    remember(wanted);
     load();
   };
+
+  /** The events of members in the period of the loaded changes. Filters are about changes only. */
+  const events = () => (wanted.who || wanted.text || wanted.day ? [] : live.state?.member_events ?? []).filter(it => isAll || it.at_ms >= (changes?.at(-1)?.at_ms ?? 0));
 
   function show() {
     const held = live.state?.held ?? [];
     const unsettled = [held.map(heldFile), settle(toDecide)].flat();
     const midnight = new Date().setHours(0, 0, 0, 0);
-    const today = changes?.filter(it => it.at_ms >= midnight).length ?? 0;
+    const today = merged(changes ?? []).filter(it => it.at_ms >= midnight).length;
     renew(main, make("h1", { class: "title" }, changes && !wanted.who && !wanted.text ? words.changesToday(today) : words.changesTitle),
       make("form", { class: "say", "aria-label": words.filter, onsubmit: (/** @type {Event} */ event) => event.preventDefault() }, `${words.showWhat} `,
         make("input", { "aria-label": words.author, placeholder: words.anybody, size: 8, value: wanted.who, onchange: change("who") }), ` ${words.changedIn} `,
         make("input", { "aria-label": words.zoneOrSetting, placeholder: words.anyZone, size: 16, value: wanted.text, onchange: change("text") }), ` ${words.until} `,
         make("input", { type: "date", "aria-label": words.until, value: wanted.day, onchange: change("day") })),
       unsettled.length > 0 && make("section", {}, make("h2", { id: "decide" }, words.toDecideTitle(unsettled.length)), unsettled),
-      make("section", {}, !changes ? waiting(6) : changes.length ? diary(changes) : make("p", {}, words.nothingFound),
+      make("section", {}, !changes ? waiting(6) : changes.length ? diary(changes, events()) : make("p", {}, words.nothingFound),
         changes && !isAll && make("p", { class: "more" }, make("button", { type: "button", onclick: () => load(true) }, words.olderChanges))));
   }
   show();
   load();
   const reload = () => load(false, Math.min(MAX_PAGE, Math.max(PAGE, changes?.length ?? 0)));
+  const follow = onChange(reload);
   return {
     reload,
-    update: onChange(reload),
+    /** @param {import("./api.js").State} state */
+    update(state) {
+      follow(state);
+      show();
+    },
     close: () => void turn++,
     title: () => words.changesTitle,
   };

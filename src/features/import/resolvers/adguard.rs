@@ -1,6 +1,7 @@
 //! Reads the configuration of AdGuard Home, schema versions 2 to 34.
 
 mod clients;
+mod content_filters;
 mod filter_rules;
 mod options;
 mod rewrites;
@@ -138,7 +139,9 @@ fn query_log(tree: &mut OptionTree, imported: &mut Imported) {
 }
 
 fn filtering(tree: &mut OptionTree, imported: &mut Imported) {
-    let clients = clients::import(tree, imported);
+    let common = content_filters::Filters::read(tree, "filtering.", imported);
+    common.add(None, imported);
+    let clients = clients::import(tree, &common, imported);
     let rules = tree.texts("user_rules", &mut imported.report);
     filter_rules::import(&rules, &clients, imported);
     for (path, allow) in [("filters", false), ("whitelist_filters", true)] {
@@ -169,9 +172,5 @@ fn filtering(tree: &mut OptionTree, imported: &mut Imported) {
         imported
             .report
             .note("it becomes a block rule, so queries are answered and logged; queries.ignore-names hides them");
-    }
-    let services = tree.texts("filtering.blocked_services.ids", &mut imported.report);
-    if !services.is_empty() {
-        imported.report.note_part(format!("blocked services {}", services.join(", ")), options::BY_LIST);
     }
 }

@@ -1,31 +1,15 @@
 //! Runs an import against a node, and prints its account.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use serde_json::json;
 
-use super::existing_rules::ExistingRules;
-use super::imported::{Imported, ZONE};
-use super::plan::Existing;
-use super::{detect, salvage};
+use super::detect::{self, Place};
+use super::prepare::{PATIENCE, Prepared, silent_upstreams};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
-use crate::client::{ClientError, ControlClient, if_known};
-use crate::features::blocking::report::BLOCKING;
-use crate::features::devices::DEVICES;
 use crate::features::history::commands::change_set;
-use crate::features::history::{CHANGE_TOGETHER, ChangeSet, ChangedSet, OneChange, SHOW};
-use crate::features::local::LOCAL;
-use crate::features::resolver::SILENT_UPSTREAMS;
-use crate::features::settings::SETTINGS;
-use crate::features::zones::{ZONES, parse_zone, read};
-use crate::node::WaitFor;
-use crate::zone::Zone;
-
-/// How long to wait for the other nodes.
-const SPREAD_TIME: Duration = Duration::from_secs(10);
-/// How much longer than usual a request may take. The change can have a million names.
-const PATIENCE: Duration = Duration::from_secs(120);
+use crate::features::history::{CHANGE_TOGETHER, ChangedSet};
+use crate::features::zones::read;
 
 /// Imports the configuration of Pi-hole, AdGuard Home, dnsmasq, Unbound or Technitium
 ///
@@ -49,23 +33,18 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     let shown = args.file.display();
     let bytes = read(&args.file)
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("cannot read {shown}: {error}")))?;
-    let mut imported = detect::read(&args.file, &bytes)
+    let mut imported = detect::read(&args.file, &bytes, Place::Disk)
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("{shown}: {error}")))?;
     let client = args.control.client()?;
-    let existing = existing(&args.control, &client, &imported)?;
-    if existing.local.is_none() && !imported.names.is_empty() {
-        eprintln!(
-            "warning: local names go into the policy zone `imported`; repeat the import once all members are upgraded"
-        );
+    let prepared = ask(Prepared::new(&client, &mut imported, &shown.to_string(), args.dry_run))?;
+    prepared.warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    let mut changed = ChangedSet { dry_run: args.dry_run, ..ChangedSet::default() };
+    if !prepared.request.changes.is_empty() {
+        changed = args.control.ask(CHANGE_TOGETHER.with(&prepared.request).longer_by(PATIENCE))?;
     }
-    let pieces = imported.take_pieces(existing);
-    let changes = salvage::accepted(&pieces, &mut imported.report, |changes| refusal(&client, changes))?;
-    let is_refused = changes.is_empty() && !pieces.is_empty();
-    let changed = if changes.is_empty() {
-        ChangedSet { dry_run: args.dry_run, ..ChangedSet::default() }
-    } else {
-        apply(args, &client, changes)?
-    };
+    if prepared.changes_settings() {
+        changed.warnings.extend(ask(silent_upstreams(&client))?);
+    }
     let options = imported.report.into_lists();
     if args.json.json {
         print_json(&json!({ "change": changed, "options": options }))?;
@@ -76,58 +55,5 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
         }
         print(&options.render())?;
     }
-    Ok(if is_refused { Exit::No } else { change_set::exit(&changed) })
-}
-
-/// Returns when the nodes use the new settings.
-fn apply(args: &ImportArgs, client: &ControlClient, changes: Vec<OneChange>) -> Result<ChangedSet, CommandFailure> {
-    let has_settings = changes.iter().any(|change| matches!(change, OneChange::Setting(_)));
-    let request = ChangeSet {
-        changes,
-        wait: WaitFor::All,
-        timeout: Some(format!("{}s", SPREAD_TIME.as_secs())),
-        dry_run: args.dry_run,
-        note: Some(format!("imported from {}", args.file.display())),
-        ..ChangeSet::default()
-    };
-    let mut changed = args.control.ask(CHANGE_TOGETHER.with(&request).longer_by(PATIENCE))?;
-    if has_settings && !args.dry_run {
-        let silent = ask(async { if_known(client.send(SILENT_UPSTREAMS).await) })?.unwrap_or_default();
-        changed.warnings.extend(silent.iter().map(|it| format!("no answer from the upstream {it}")));
-    }
-    Ok(changed)
-}
-
-/// Why the cluster refuses the content of these changes. A missing permission or a failure of the node is an error.
-fn refusal(client: &ControlClient, changes: &[OneChange]) -> Result<Option<String>, CommandFailure> {
-    let request = ChangeSet { changes: changes.to_vec(), dry_run: true, ..ChangeSet::default() };
-    ask(async {
-        match client.send(CHANGE_TOGETHER.with(&request).longer_by(PATIENCE)).await {
-            Err(ClientError::Refused { status: 400 | 404 | 409 | 422, message, .. }) => Ok(Some(message)),
-            other => other.map(|_| None),
-        }
-    })
-}
-
-fn existing(control: &ControlArgs, client: &ControlClient, imported: &Imported) -> Result<Existing, CommandFailure> {
-    // A node of an earlier release does not have this route.
-    let local = ask(async { if_known(client.send(LOCAL).await) })?;
-    let blocking = control.ask(BLOCKING)?;
-    let needs_devices = !imported.devices.is_empty() || !blocking.device_rules.is_empty();
-    let devices = if needs_devices { control.ask(DEVICES)?.devices } else { Vec::new() };
-    Ok(Existing {
-        rules: ExistingRules::fetch(control, imported.rules.keys(), (&blocking, &devices))?,
-        settings: control.ask(SETTINGS)?,
-        blocking,
-        devices,
-        local: local.filter(|report| report.old_member.is_none()).map(|report| report.records),
-        zone: policy_zone(control)?,
-    })
-}
-
-fn policy_zone(control: &ControlArgs) -> Result<Option<Zone>, CommandFailure> {
-    let mut origins = control.ask(ZONES)?.into_iter().map(|zone| zone.origin);
-    let Some(origin) = origins.find(|origin| origin.to_string() == ZONE) else { return Ok(None) };
-    let parsed = parse_zone(&origin, ZONE, &control.ask(SHOW.of(&origin))?.text);
-    parsed.map(|(zone, _)| Some(zone)).map_err(|error| CommandFailure::say(Exit::No, error))
+    Ok(if prepared.is_refused { Exit::No } else { change_set::exit(&changed) })
 }

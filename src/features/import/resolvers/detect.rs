@@ -12,8 +12,17 @@ use crate::features::zones::{include, origin_by_name};
 use crate::master::{ZoneFile, render};
 use crate::text::text_of;
 
+/// Where a file comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Place {
+    /// This machine. The files that it includes are read too.
+    Disk,
+    /// A request. It must not read the node's files.
+    Upload,
+}
+
 /// Reads a file with the reader of its product.
-pub(super) fn read(path: &Path, bytes: &[u8]) -> Result<Imported, ImportError> {
+pub(super) fn read(path: &Path, bytes: &[u8], place: Place) -> Result<Imported, ImportError> {
     match bytes {
         [b'P', b'K', 3 | 5, ..] => return Ok(Backup::of_zip(bytes)?.imported()?),
         [0x1f, 0x8b, ..] => return Ok(Backup::of_tar(bytes)?.imported()?),
@@ -23,7 +32,7 @@ pub(super) fn read(path: &Path, bytes: &[u8]) -> Result<Imported, ImportError> {
         ConfigFile { name: path.file_name().unwrap_or_default().to_string_lossy().into_owned(), text: text_of(bytes) };
     let (lines, includes) = (
         || file.text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')),
-        &mut Includes::beside(path),
+        &mut if place == Place::Disk { Includes::beside(path) } else { Includes::default() },
     );
     if lines().next().is_some_and(|first| first.starts_with('{')) {
         return technitium::read(&file.text);
@@ -41,7 +50,7 @@ pub(super) fn read(path: &Path, bytes: &[u8]) -> Result<Imported, ImportError> {
     if lines().any(unbound::is_typical) {
         return Ok(unbound::read(&file, includes));
     }
-    if let Some(imported) = exported_zone(path, bytes) {
+    if let Some(imported) = exported_zone(path, bytes, place) {
         return Ok(imported);
     }
     let names = lines().filter(|line| !line.contains(['=', ' ', '\t', ':', '/']) && line.contains('.')).count();
@@ -56,8 +65,9 @@ pub(super) fn read(path: &Path, bytes: &[u8]) -> Result<Imported, ImportError> {
 }
 
 /// A zone that another server has exported.
-fn exported_zone(path: &Path, bytes: &[u8]) -> Option<Imported> {
+fn exported_zone(path: &Path, bytes: &[u8], place: Place) -> Option<Imported> {
     let zone = origin_by_name(path).ok()?;
+    let mut include = |path: &str| if place == Place::Disk { include(path) } else { Err(String::new()) };
     let file = ZoneFile::parse(&path.to_string_lossy(), bytes, &zone, &mut include).ok()?;
     let content = text_of(&render(file.zone(), None));
     let declare = DeclareOne { zone, content, source: None, prune: false, may_shrink: true, expect: None };

@@ -103,6 +103,12 @@ pub(super) fn import(lines: &Lines, hosts: &[(String, OptionId)], includes: &mut
             .at(*option)
             .note("local AAAA records are still answered; `grapevine local remove` removes them");
     }
+    if let Some((_, option)) = imported.settings.values.get("resolver.no-ipv6") {
+        imported
+            .report
+            .at(*option)
+            .note("AAAA queries get NODATA even for names that do not exist; clients need no change");
+    }
     if !lines.has("bogus-priv") {
         imported.report.begin_key("no bogus-priv");
         imported.report.note(

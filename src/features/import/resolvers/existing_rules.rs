@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::plan::Piece;
 use super::report::Report;
 use super::rules::Scope;
-use crate::blocking::{GroupMember, group_origin, policy_zone};
-use crate::cli::{CommandFailure, ControlArgs};
+use crate::blocking::{GroupMember, RuleEffect, group_origin, policy_zone};
+use crate::client::{ClientError, ControlClient};
 use crate::features::blocking::BlockingReport;
 use crate::features::blocking::report::POLICY_NAMES;
 use crate::features::devices::DeviceReport;
@@ -19,11 +19,11 @@ pub(super) struct ExistingRules(BTreeMap<(Scope, String), bool>);
 
 impl ExistingRules {
     /// Fetches the rules for all clients, for these groups, and for all devices.
-    pub(super) fn fetch<'s>(
-        control: &ControlArgs,
+    pub(super) async fn fetch<'s>(
+        client: &ControlClient,
         scopes: impl Iterator<Item = &'s Scope>,
         (blocking, devices): (&BlockingReport, &[DeviceReport]),
-    ) -> Result<ExistingRules, CommandFailure> {
+    ) -> Result<ExistingRules, ClientError> {
         let mut rules = BTreeMap::new();
         for scope in scopes {
             let zone = match scope {
@@ -31,9 +31,10 @@ impl ExistingRules {
                 Scope::Group(name) if blocking.groups.iter().any(|it| it.name == *name) => group_origin(name),
                 _ => None,
             };
-            let listed = zone.map(|zone| control.ask(POLICY_NAMES.of(&zone))).transpose()?.unwrap_or_default();
+            let Some(zone) = zone else { continue };
+            let listed = client.send(POLICY_NAMES.of(&zone)).await?;
             let permanent = listed.into_iter().filter(|it| it.hours.is_none());
-            rules.extend(permanent.map(|it| (key(scope.clone(), &it.name), it.is_allowed())));
+            rules.extend(permanent.map(|it| (key(scope.clone(), &it.name), it.effect == RuleEffect::Allowed)));
         }
         let named = BTreeMap::from_iter(devices.iter().filter_map(|it| Some((it.name.as_ref()?, it))));
         for rule in blocking.device_rules.iter().filter(|rule| rule.hours.is_none()) {

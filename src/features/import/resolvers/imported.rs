@@ -10,7 +10,7 @@ use super::report::{LOCAL_FILE, OptionId, Report};
 use super::rules::{Rule, Scope};
 use super::settings::WantedSettings;
 use crate::blocking::new_policy_zone;
-use crate::features::blocking::{GroupRequest, ListRequest};
+use crate::features::blocking::{FilterRequest, GroupRequest, ListRequest};
 use crate::features::devices::NameDevice;
 use crate::features::history::{DeclareOne, OneChange};
 use crate::local::{LocalRecord, check_local_record};
@@ -40,6 +40,7 @@ pub(super) struct Imported {
     pub(super) settings: WantedSettings,
     /// Their names are titles, until they are compared with the cluster's.
     pub(super) lists: Vec<(ListRequest, OptionId)>,
+    pub(super) filters: Vec<(FilterRequest, OptionId)>,
     pub(super) devices: Vec<(NameDevice, OptionId)>,
     pub(super) groups: Vec<(GroupRequest, OptionId)>,
     pub(super) rules: BTreeMap<Scope, Vec<Rule>>,

@@ -48,7 +48,7 @@ impl Includes {
         report: &mut Report,
     ) -> Vec<ConfigFile> {
         let Some(main) = self.main.clone() else {
-            report.note("the backup does not have that file; import it separately");
+            report.note("that file did not come with it; import it separately");
             return Vec::new();
         };
         let (base, mut files) = (main.parent().unwrap_or(&main), Vec::new());

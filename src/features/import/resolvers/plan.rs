@@ -68,6 +68,7 @@ impl Imported {
         pieces.extend(self.device_pieces(&existing));
         pieces.extend(self.group_pieces(&existing));
         pieces.extend(self.list_pieces(&existing));
+        pieces.extend(self.filter_pieces(&existing));
         pieces.extend(rules.into_iter().filter(|rule| !existing.rules.contradict(rule, &mut self.report)));
         pieces.extend(local.into_iter().map(|(request, option)| (OneChange::Local(request), option)));
         let policy = (has_rules || existing.zone.is_some() && !self.names.is_empty())
@@ -249,6 +250,25 @@ impl Imported {
             for client in std::mem::take(&mut group.add) {
                 group.add = vec![client];
                 pieces.push((OneChange::Group(group.clone()), option));
+            }
+        }
+        pieces
+    }
+
+    /// A filter that the cluster has for the same clients keeps its schedules.
+    fn filter_pieces(&mut self, existing: &Existing) -> Vec<Piece> {
+        let mut pieces = Vec::new();
+        for (filter, option) in self.filters.drain(..) {
+            let lists = existing.blocking.lists.iter().filter(|list| {
+                list.filter.as_ref() == Some(&filter.name)
+                    && filter.group.as_ref().map_or(list.groups.is_empty(), |group| list.groups.contains(group))
+            });
+            let schedules = BTreeSet::from_iter(lists.clone().filter_map(|list| list.schedule.as_ref()?.read().ok()));
+            if lists.clone().next().is_none() {
+                pieces.push((OneChange::Filter(filter), option));
+            } else if schedules != filter.schedules.iter().flat_map(|it| it.read()).collect() {
+                let reason = "the cluster keeps its schedule for this filter; see `grapevine filter list`";
+                self.report.at(option).note_part(filter.name, reason);
             }
         }
         pieces

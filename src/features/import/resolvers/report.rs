@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::cli::wrap;
 use crate::encryption::without_secrets;
@@ -53,19 +53,27 @@ struct ReadOption {
 }
 
 /// The three lists.
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "ImportedOptions")]
 pub(super) struct Lists {
+    /// The options that are imported.
     imported: Vec<Listed>,
+    /// Those without effect on answers.
     without_effect: Vec<Listed>,
+    /// Those that are not imported, or behave differently.
     pub(super) reported: Vec<Listed>,
 }
 
-#[derive(Debug, Serialize)]
+/// An option of the imported file.
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "ImportedOption")]
 pub(super) struct Listed {
+    /// Its name, or its text if it is reported.
     pub(super) option: String,
     /// `FILE:LINE`, in the formats that have one option on each line.
     place: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// The difference, with a workaround.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
 }
 

@@ -7,16 +7,16 @@ use super::report::Report;
 use crate::features::history::OneChange;
 
 /// The changes that the cluster accepts. `refusal` makes a dry run, and returns the reason if that is refused.
-pub(super) fn accepted<E>(
+pub(super) async fn accepted<E>(
     pieces: &[Piece],
     report: &mut Report,
-    mut refusal: impl FnMut(&[OneChange]) -> Result<Option<String>, E>,
+    mut refusal: impl AsyncFnMut(&[OneChange]) -> Result<Option<String>, E>,
 ) -> Result<Vec<OneChange>, E> {
     let (mut accepted, mut open) = (Vec::new(), vec![pieces]);
     while let Some(batch) = open.pop().filter(|batch| !batch.is_empty()) {
         let mut trial = accepted.clone();
         batch.iter().for_each(|(change, _)| append(&mut trial, change.clone()));
-        match (refusal(&trial)?, batch) {
+        match (refusal(&trial).await?, batch) {
             (None, _) => accepted = trial,
             (Some(reason), [(_, option)]) => report.at(*option).note(reason),
             (Some(_), _) => {

@@ -23,8 +23,8 @@ const OTHERS: OptionTable = OptionTable {
          dnsReverseProxyNetworkACL reverseProxyNetworkACL randomizeName qnameMinimization nsRevalidation resolver* \
          saveCache serveStale* cacheMaximumEntries cachePrefetch* cacheNegativeRecordTtl cacheFailureRecordTtl \
          temporaryDisableBlockingTill blockListUpdateIntervalHours blockListNextUpdatedOn proxy* \
-         concurrentForwarding forwarder* enableLogging loggingType ignoreResolverLogs useLocalTime logFolder \
-         enableInMemoryStats maxStatFileDays recursion*",
+         concurrentForwarding forwarderRetries forwarderTimeout forwarderConcurrency forwarderProtocol enableLogging loggingType ignoreResolverLogs useLocalTime logFolder \
+         enableInMemoryStats maxStatFileDays recursionNetworkACL recursionDeniedNetworks recursionAllowedNetworks",
     reported: &[
         ("dnsServerLocalEndPoints", "each node has its own listeners; set dns.listen in its file"),
         ("proxy.type", "nodes query upstreams directly, without the proxy; use a DoT or DoH upstream for privacy"),
@@ -151,8 +151,13 @@ fn limits(tree: &mut OptionTree, imported: &mut Imported) {
     // Of several limits, that for the longest prefix is imported.
     let limit =
         |it: &Value| Some((u32::try_from(it["prefix"].as_u64()?).ok()?, u32::try_from(it["udpLimit"].as_u64()?).ok()?));
-    let [of_ipv6, of_ipv4] = ["qpmPrefixLimitsIPv6", "qpmPrefixLimitsIPv4"]
-        .map(|path| tree.items(path, &mut imported.report).iter().filter_map(limit).filter(|it| it.1 > 0).max());
+    let [of_ipv6, of_ipv4] = ["qpmPrefixLimitsIPv6", "qpmPrefixLimitsIPv4"].map(|path| {
+        let limits = tree.items(path, &mut imported.report);
+        if limits.iter().any(|it| it["udpLimit"] == 0 && it["tcpLimit"].as_u64().is_some_and(|count| count > 0)) {
+            imported.report.note("queries over TCP have no rate limit here; the settings in dns.tcp limit connections");
+        }
+        limits.iter().filter_map(limit).filter(|it| it.1 > 0).max()
+    });
     let (ipv4, count) = of_ipv4.unwrap_or((ipv4.unwrap_or(24), count.or(of_ipv6.map(|it| it.1)).unwrap_or(0)));
     imported.rate_limit(count, 60, (ipv4, of_ipv6.map_or(ipv6.unwrap_or(56), |it| it.0)));
     let exempt = tree.texts("qpmLimitBypassList", &mut imported.report);

@@ -1,7 +1,8 @@
 /** Local names: their records, the domain rules and the names of devices. */
 
 import { get, post, query } from "./api.js";
-import { make, prose, renew, unseen } from "./dom.js";
+import { may } from "./controls.js";
+import { advice, make, renew, unseen } from "./dom.js";
 import { plain } from "./format.js";
 import { ask, close } from "./login.js";
 import { save } from "./tray.js";
@@ -28,7 +29,7 @@ function create() {
 
 /** @param {string} name @param {string} data @param {Partial<import("./types").LocalRequest>} [removal] */
 const row = (name, data, removal) => make("tr", { "data-key": `${name} ${data}` }, make("th", { scope: "row", class: "name" }, plain(name)), make("td", {}, data),
-  make("td", { class: "number" }, removal && make("button", { type: "button", class: "small", onclick: () => change(removal, `${name} ${data} is removed.`) }, words.remove, unseen(`${name} ${data}`))));
+  make("td", { class: "number" }, removal && may.administer() && make("button", { type: "button", class: "small", onclick: () => change(removal, `${name} ${data} is removed.`) }, words.remove, unseen(`${name} ${data}`))));
 
 /** @param {import("./types").LocalReport} page */
 function table(page) {
@@ -60,12 +61,12 @@ export function open(main) {
     load();
   };
   const show = () => renew(main,
-    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), make("button", { class: "main", type: "button", id: "new", onclick: create }, "New name ", make("kbd", {}, "n"))),
+    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.administer() && make("button", { class: "main", type: "button", id: "new", onclick: create }, "New name ", make("kbd", {}, "n"))),
     make("p", { class: "say" }, "Show local names with ", make("input", { "aria-label": words.textInName, placeholder: words.anyName, size: 18, oninput })),
-    page?.warnings.map(warning => make("p", { class: "note" }, make("span", {}, prose(warning)))),
+    page?.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))),
     failure ? make("p", { class: "note bad" }, failure) : page ? table(page) : waiting(3),
     page?.more && make("button", { type: "button", onclick: () => { wanted.limit += 100; load(); } }, words.more100));
   show();
   load();
-  return { reload: load, close: () => { turn++; }, create, title: () => TITLE };
+  return { reload: load, close: () => { turn++; }, create: () => may.administer() && create(), title: () => TITLE };
 }

@@ -13,6 +13,7 @@ use super::local_network::{free_address, private_networks};
 use super::suggestions::{Suggestion, confirm};
 use crate::account::ids_of;
 use crate::admin::misnamed;
+use crate::blocking::TimeZone;
 use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, print};
 use crate::config::{Config, FIRST_PERSON, FIRST_SETTINGS, GOSSIP_PORT, Overrides, query_age};
 use crate::features::encryption::INVITE;
@@ -134,6 +135,7 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
     node.set_first(&[
         ("dns.service", list(service.iter().map(ToString::to_string).collect())),
         ("resolver.allow", list(allow.iter().map(ToString::to_string).collect())),
+        ("resolver.time-zone", machine_time_zone().map(|zone| format!("{zone:?}"))),
         ("queries.disk", queries.as_ref().map(|_| "true".to_owned())),
         ("queries.keep", queries.map(|time| format!("{time:?}"))),
         (FIRST_PERSON, person.as_ref().zip(password).map(|(name, hash)| format!("{name} {hash}"))),
@@ -151,7 +153,7 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
             "{name} can log in at {}; browsers warn about the certificate, which the cluster's own CA issues",
             page_url(node.at(PAGE_PORT))
         ),
-        None if has_page => format!("the web console will be at http://{}/", node.at(PAGE_PORT)),
+        None if has_page => format!("the web console will be at {}", page_url(node.at(PAGE_PORT))),
         None => format!("for the web console, enable [http] in {}", node.file.display()),
     };
     print(&format!(
@@ -164,6 +166,12 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
         node.address
     ))?;
     Ok(Exit::Ok)
+}
+
+/// The name of this machine's time zone, unless it is the default or unknown to the nodes.
+fn machine_time_zone() -> Option<String> {
+    let name = jiff::tz::TimeZone::try_system().ok()?.iana_name()?.to_owned();
+    (name.parse::<TimeZone>().is_ok() && !name.ends_with("UTC")).then_some(name)
 }
 
 /// The addresses of clients on this machine, which may always ask.

@@ -1,14 +1,14 @@
 /** Who asked what, and why did they get this answer? */
 
 import { get, live, now, post, query } from "./api.js";
-import { bold, make, prose, renew } from "./dom.js";
-import { count, freeName, path, plain, second, shortClient, took } from "./format.js";
+import { may, remember, select } from "./controls.js";
+import { advice, bold, make, prose, renew } from "./dom.js";
+import { count, path, plain, scheduleText, second, took } from "./format.js";
 import { refuse } from "./login.js";
 import { save, say } from "./tray.js";
 import { bars, waiting } from "./vine.js";
 import { words } from "./words.js";
 import { saveFile } from "./zone.js";
-import { select } from "./zones.js";
 
 /** @typedef {import("./types").QueryLine} Line */
 
@@ -27,19 +27,17 @@ const cell = value => {
 /** @param {Line} line */
 const csvRow = line => [new Date(line.at_ms).toISOString(), line.count, line.device ?? line.client, line.name, line.rtype, line.rcode, line.source, line.node].map(cell).join(",");
 
-/** Allows a name for one client, through a group that has no other client. @param {string} name @param {string} client */
-async function allowForClient(name, client) {
-  const { groups } = /** @type {import("./types").BlockingReport} */ (await get("/v1/blocking"));
-  const own = groups.find(it => [...it.devices, ...it.clients.map(shortClient)].join() === client);
-  const group = own?.name ?? freeName(client, groups, "client");
-  return post("/v1/changes", { wait: "all", changes: [{ group: { name: group, add: [client] } }, { allow: { names: [name], group } }] });
+/** The rule that decides an answer, in a sentence. @param {import("./types").StepRule} rule */
+function ruleText({ zone, rule, effect, list, group, device, schedule }) {
+  const source = list ? `the list ${list}` : device ? `a rule for the device ${device}` : group ? `a rule for the group ${group}` : zone === "rpz." ? "a rule for everybody" : `the policy zone ${plain(zone)}`;
+  return [`${effect === "replaced" ? "rewritten" : effect} by ${source}${schedule ? `, ${scheduleText(schedule)}` : ""}: `, make("code", {}, plain(rule))];
 }
 
 /** @param {HTMLElement} main @param {import("./main.js").Place} place */
 export function open(main, place) {
   const wanted = {
     answers: place.params.get("answers") ?? "", client: place.params.get("client") ?? "", name: place.params.get("name") ?? "",
-    span: /** @type {keyof typeof SPANS} */ (place.params.get("last") ?? "hour"), form: "lines",
+    span: /** @type {keyof typeof SPANS} */ (Object.keys(SPANS).find(span => span === place.params.get("last")) ?? "hour"), form: "lines",
   };
   /** @type {import("./types").QueriesReport | null} */
   let report = null;
@@ -107,14 +105,14 @@ export function open(main, place) {
     const name = plain(line.name);
     const client = line.device ?? line.client;
     /** @param {string} zone @param {string} whom */
-    const allow = (zone, whom) => () => save(() => post(`/v1/zones/${zone}/allow?wait=all`, { names: [name] }), done => done.message || words.allowed(name, whom));
-    const forClient = () => save(() => allowForClient(name, String(client)), () => words.allowed(name, String(client)));
+    const allow = (zone, whom) => () => save(() => post(`/v1/zones/${zone}/allow?wait=all`, { names: [name] }), () => words.allowed(name, whom));
+    const forClient = () => save(() => post("/v1/zones/rpz/allow?wait=all", { names: [name], device: client }), () => words.allowed(name, String(client)));
     const above = name.split(".").slice(1).join(".");
     return make("div", { class: "actions" }, make("span", {}, words.allowFor(name)),
-      group ? make("button", { class: "main", type: "button", onclick: allow(`${encodeURIComponent(group)}.group`, group) }, group)
-        : client && make("button", { class: "main", type: "button", onclick: forClient }, client),
+      client && make("button", { class: "main", type: "button", onclick: forClient }, `the device ${client}`),
+      group && make("button", { class: "plain", type: "button", onclick: allow(`${encodeURIComponent(group)}.group`, group) }, `the group ${group}`),
       make("button", { class: "plain", type: "button", onclick: allow("rpz", words.everybody) }, words.everybody),
-      above.includes(".") && make("button", { type: "button", onclick: () => save(() => post("/v1/zones/rpz/allow?wait=all", { names: [above] }), done => done.message || words.allowed(above, words.everybody)) }, words.allOf(above)),
+      above.includes(".") && make("button", { type: "button", onclick: () => save(() => post("/v1/zones/rpz/allow?wait=all", { names: [above] }), () => words.allowed(above, words.everybody)) }, words.allOf(above)),
       make("button", { type: "button", onclick: () => askAll(name, line.rtype, line.client ?? "") }, words.askAll));
   }
 
@@ -140,14 +138,15 @@ export function open(main, place) {
     if (opened !== id) return;
     const device = blocking?.devices.find((/** @type {import("./types").DeviceReport} */ it) => it.addresses.includes(String(line.client)));
     const steps = () => (found instanceof Error ? make("p", {}, prose(found.message)) : found.steps.map(describe));
-    why = () => [steps(), line.from === "blocked" ? choices(line, device?.group ?? null)
+    const answered = () => line.from !== "blocked" && found.answer?.records.length > 0 && [make("p", { class: "soft" }, "The present answer:"), make("pre", { class: "diff" }, found.answer.records.join("\n"))];
+    why = () => [steps(), answered(), line.from === "blocked" && may.editBlocking() ? choices(line, device?.group ?? null)
       : make("div", { class: "actions" }, make("button", { type: "button", onclick: () => askAll(plain(line.name), line.rtype, line.client ?? "") }, words.askAll),
-        make("a", { href: `#blocking?name=${encodeURIComponent(plain(line.name))}` }, words.blockIt))];
+        line.from !== "blocked" && may.editBlocking() && make("a", { href: `#blocking?name=${encodeURIComponent(plain(line.name))}` }, words.blockIt))];
     show();
   }
 
   /** @param {import("./types").ExplainStep} step */
-  const describe = step => make("div", {}, make("p", { class: "lead" }, bold(plain(step.name)), ": ", prose(step.why)),
+  const describe = step => make("div", {}, make("div", { class: "lead" }, bold(plain(step.name)), ": ", step.rule ? ruleText(step.rule) : advice(step.why)),
     step.records.slice(0, 8).map(found => make("p", { class: "soft" }, make("code", {}, found.record), found.edit ? ` – ${found.edit.who || words.theNodes}` : "")));
 
   /** The answers of all nodes, whether somebody has asked before or not. @param {string} name @param {string} rtype @param {string} client */
@@ -179,14 +178,15 @@ export function open(main, place) {
   function row(line) {
     const id = idOf(line);
     const isOpen = opened === id;
-    const answer = line.from === "blocked" ? [bold(words.blocked), ` ${line.source}`] : [words.rcodes[line.rcode] ?? line.rcode, " ", make("span", { class: "soft small" }, line.source)];
+    const answer = line.from === "blocked" ? bold(words.blocked) : words.rcodes[line.rcode] ?? line.rcode;
+    const source = make("span", { class: "soft small wide-only" }, line.source.replace("a rule of the cluster", "an own rule").replace(/in (\S+)\.list\.$/, "by the list $1").replace("in rpz.", "by an own rule"));
     return [
       make("tr", { "data-key": id, class: isOpen ? "open" : null },
         make("td", { class: "soft" }, second(line.at_ms)),
         make("th", { scope: "row" }, make("button", { class: "cell name", type: "button", "aria-expanded": String(isOpen), onclick: () => explain(line) }, plain(line.name))),
-        make("td", {}, line.rtype), make("td", { class: "break" }, answer),
+        make("td", {}, line.rtype), make("td", { class: "break" }, answer, " ", source),
         make("td", { class: "soft" }, !wanted.client && make("a", { href: `#queries?client=${encodeURIComponent(line.device ?? line.client ?? "")}` }, line.device ?? line.client ?? ""), line.count > 1 && ` ${words.times(line.count)}`),
-        make("td", { class: "soft number" }, line.node)),
+        make("td", { class: "soft number wide-only" }, line.node)),
       isOpen && make("tr", { class: "open", "data-key": `why ${id}` }, make("td", { colspan: 6 }, make("div", { class: "why" }, why()))),
     ];
   }
@@ -221,6 +221,7 @@ export function open(main, place) {
   const change = key => (/** @type {Event} */ event) => {
     /** @type {any} */ (wanted)[key] = /** @type {HTMLInputElement} */ (event.target).value.trim();
     opened = "";
+    remember({ ...search(), last: wanted.span });
     if (key === "form") show();
     else load();
   };
@@ -253,8 +254,9 @@ export function open(main, place) {
   function show() {
     if (isClosed) return;
     const isKept = report?.nodes.some(node => node.since_ms !== null);
+    const missing = (figures?.nodes ?? []).filter(node => node.problem || node.missing.length).map(node => node.node);
     if (!live.session?.sees_queries) {
-      renew(main, make("h1", { class: "title" }, words.queries), make("p", { class: "lead" }, prose(live.session?.who ? words.noRightForQueries : words.logInForQueries)));
+      renew(main, make("h1", { class: "title" }, words.queries), make("p", { class: "lead" }, prose(live.session?.who ? words.noRightForQueries : words.logInForQueries)), result());
       return;
     }
     renew(main, make("h1", { class: "title" }, title()),
@@ -264,13 +266,14 @@ export function open(main, place) {
         make("input", { "aria-label": words.name, value: wanted.name, placeholder: words.anyName, size: 12, onchange: change("name") }), ` ${words.inThe} `,
         select(words.time, words.spans, wanted.span, change("span")), ", ", select(words.form, words.queryForms, wanted.form, change("form"))),
       problem && make("div", { class: "note bad" }, prose(problem)), result(),
-      report && !isKept && make("form", { class: "say calm", onsubmit: keep }, words.notRemembered, " ",
+      report && !isKept && !may.administer() && make("p", { class: "lead" }, words.notKept),
+      report && !isKept && may.administer() && make("form", { class: "say calm", onsubmit: keep }, words.notRemembered, " ",
         make("select", { name: "time", "aria-label": words.howLong }, ["1d", "7d", "30d"].map(time => make("option", { value: time }, words.keepTimes[time]))), ` ${words.with} `,
         make("select", { name: "addresses", "aria-label": words.addresses }, Object.entries(words.addressForms).map(([value, said]) => make("option", { value }, said))), ". ",
         make("button", { class: "main" }, words.keepQueries)),
       figures && figures.traffic.length > 1 && make("figure", { class: "vine", "aria-labelledby": "bars-words" },
         make("figcaption", { class: "legend", id: "bars-words" }, make("span", {}, make("i", { class: "all" }), bold(count(figures.queries)), " ", words.queries.toLowerCase()), make("span", {}, make("i", {}), bold(count(figures.blocked)), " ", words.blocked),
-          make("span", {}, bold(took(figures.half_us)), ` ${words.forHalf}, `, bold(took(figures.most_us)), ` ${words.forMost}`)), bars(figures.traffic)),
+          make("span", {}, bold(took(figures.half_us)), ` ${words.forHalf}, `, bold(took(figures.most_us)), ` ${words.forMost}`), missing.length > 0 && make("span", { class: "warning" }, words.shareMissing(missing))), bars(figures.traffic)),
       make("section", {},
         waitingLines.length > 0 && make("p", {}, make("button", { type: "button", class: "plain", onclick: showLater }, words.newQueries(waitingLines.length))),
         !report ? (problem ? null : waiting(6))
@@ -278,7 +281,7 @@ export function open(main, place) {
           : wanted.form === "clients" ? table((figures?.clients ?? []).map(it => ({ name: it.device ?? it.client ?? words.someClient, queries: it.queries })), "client")
           : report.queries.length === 0 ? isKept && make("p", {}, words.noQuery, " ", wanted.span !== "month" && make("button", { type: "button", onclick: () => { wanted.span = "month"; load(); } }, words.lookFurther), " ",
             wanted.name && make("button", { type: "button", onclick: () => askAll(wanted.name, "A", "") }, words.askAll))
-          : make("table", { class: "rows fold" }, make("thead", {}, make("tr", {}, make("th", {}, words.time), make("th", {}, words.name), make("th", {}, words.type), make("th", {}, words.answer), make("td", {}), make("th", { class: "number" }, words.nodeTitle))),
+          : make("table", { class: "rows fold queries" }, make("thead", {}, make("tr", {}, make("th", {}, words.time), make("th", {}, words.name), make("th", {}, words.type), make("th", {}, words.answer), make("td", {}), make("th", { class: "number wide-only" }, words.nodeTitle))),
             make("tbody", {}, report.queries.map(row))),
         report && make("div", { class: "head more soft" }, make("span", {}, report.nodes.filter(node => node.problem || node.missing.length).map(node => `${node.node}: ${node.problem ?? node.missing[0].reason}. `)),
           make("span", { class: "actions" }, report.older !== null && make("button", { type: "button", onclick: older }, words.older), report.queries.length > 0 && make("button", { type: "button", disabled: downloaded !== null, onclick: download }, downloaded === null ? words.download : words.downloading(downloaded))))));

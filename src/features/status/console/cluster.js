@@ -1,16 +1,18 @@
 /** How is it set up, and who may do what? */
 
 import { get, live, now, onChange, post, token } from "./api.js";
+import { button, field, formDialog, input, may, select } from "./controls.js";
 import { bold, make, prose, renew, text, unseen } from "./dom.js";
 import { ago, count, path, took } from "./format.js";
 import { people } from "./access.js";
 import { CATALOG } from "./diary.js";
-import { act, ask, close, confirm, refuse } from "./login.js";
+import { act, close, confirm, refuse } from "./login.js";
 import { conditionOf, rateOf } from "./now.js";
+import { forget } from "./problems.js";
+import { importBackup, invite } from "./setup.js";
 import { save, say } from "./tray.js";
 import { words } from "./words.js";
 import { saveFile } from "./zone.js";
-import { select } from "./zones.js";
 
 /** @typedef {import("./types").SettingReport} Setting */
 
@@ -58,8 +60,8 @@ export function open(main) {
     const planned = await act(() => post("/v1/settings", { ...request, dry_run: true })).catch(refuse);
     if (!planned) return false;
     if (planned.warnings?.length && !(await confirm(planned.warnings.join("; "), words.allTheSame))) return false;
-    const done = await save(() => post("/v1/settings", { ...request, accept_loss: true }), (/** @type {import("./types").ChangedSetting} */ changed) => [
-      text`${bold(changed.change.key)} ${changed.change.value ? `= ${changed.change.value}` : words.notSetAnyMore}. `, words.usedBy(changed.used_by.length),
+    const done = await save(() => post("/v1/settings", { ...request, accept_loss: true }).then(it => ({ ...it, warnings: [] })), (/** @type {import("./types").ChangedSetting} */ changed) => [
+      text`${bold(changed.change.key)} ${changed.change.value ? `is now ${bare(changed.change.value) || "empty"}` : words.notSetAnyMore}. `, words.usedBy(changed.used_by.length),
       changed.others.map(other => ` ${other.node}: ${other.problem ?? words.usesOther(other.value)}.`)]);
     return Boolean(done);
   }
@@ -70,19 +72,14 @@ export function open(main) {
    * @param {import("./dom.js").Child} [further] another button
    */
   function type(title, placeholder, use, value = "", help = "", further = null) {
-    const input = make("input", { class: "plain-input", id: "value", placeholder, value, autocapitalize: "none", spellcheck: "false" });
-    ask(title, make("form", { onsubmit: async (/** @type {Event} */ event) => {
-      event.preventDefault();
-      close();
-      if (!(await use(input.value.trim()))) input.select();
-    } }, help && make("p", { class: "soft" }, prose(help)), make("label", { class: "field more" }, words.value, input),
-      make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt), further)));
-    input.focus();
+    const typed = input({ id: "value", placeholder, value });
+    formDialog(title, [help && make("p", { class: "more soft" }, prose(help)), field(words.value, typed)], () => use(typed.value.trim()), { further });
   }
 
   /** The elements of a list, each a word that one can take away, and a plus. @param {string} key @param {string} example @param {(element: string) => import("./dom.js").Child} [more] */
   function list(key, example, more = () => null) {
     const found = elements(setting(key)?.value);
+    if (!may.administer()) return bold(found.join(", ") || words.emptyList);
     return [
       found.map(element => [make("button", { class: "word", type: "button", "data-key": element, onclick: async () => {
         if (await confirm(words.removeElement(element), words.remove)) change({ key, remove: [element] });
@@ -106,10 +103,11 @@ export function open(main) {
   /** A value that one can change. @param {string} key @param {string} [usual] */
   const word = (key, usual = words.asUsual) => {
     const value = setting(key)?.value;
-    return make("button", { class: "word", type: "button", onclick: () => edit(key) }, bare(value) || (value === "[]" ? words.emptyList : usual), unseen(words.changeSetting(key)));
+    const said = bare(value) || (value === "[]" ? words.emptyList : usual);
+    return !may.administer() ? bold(said) : make("button", { class: "word", type: "button", onclick: () => edit(key) }, said, unseen(words.changeSetting(key)));
   };
   /** A value that is one of a few. @param {string} key @param {Record<string, string>} values */
-  const choice = (key, values) => select(words.changeSetting(key), values, bare(setting(key)?.value) || Object.keys(values)[0], async event => {
+  const choice = (key, values) => !may.administer() ? bold(values[bare(setting(key)?.value)] ?? Object.values(values)[0]) : select(words.changeSetting(key), values, bare(setting(key)?.value) || Object.keys(values)[0], async event => {
     const chosen = /** @type {HTMLSelectElement} */ (event.target);
     if (!(await change({ key, value: [chosen.value] }))) chosen.value = bare(setting(key)?.value);
   });
@@ -128,17 +126,7 @@ export function open(main) {
     return found && make("small", {}, " ", found.problem ? words.noAnswer : took((found.latency_ms ?? 0) * 1000));
   };
 
-  async function invite() {
-    const made = await act(() => post("/v1/invite", 600));
-    if (!made) return;
-    const host = live.state?.members.find(member => member.this_node)?.gossip.replace(/:\d+$/, "") ?? location.hostname;
-    ask(words.inviteTitle, make("p", {}, words.inviteHelp), make("pre", { class: "frame", tabindex: 0 }, `grapevine join ${host} --token ${made}`),
-      make("p", { class: "actions more" }, make("button", { class: "main", type: "button", onclick: close }, words.close)));
-  }
   const drained = (/** @type {string} */ name, is = true) => save(() => post(`/v1/members/${path(name)}/drain`, is).then(() => true), () => (is ? words.handedOver(name) : words.takesAgain(name)));
-  const forget = async (/** @type {string} */ name) => {
-    if (await confirm(words.forgetMember(name), words.forget)) await save(() => post(`/v1/members/${path(name)}/forget`).then(() => true), () => words.forgotten(name));
-  };
   async function backup() {
     const response = await act(async () => {
       const own = token.get();
@@ -163,7 +151,7 @@ export function open(main) {
       make("th", { scope: "row", class: "keep" }, make("span", { class: `state ${condition}`, role: "img", "aria-label": words.condition[condition] }), " ", make("span", { class: "name" }, member.name)),
       make("td", {}, member.gossip.replace(/:\d+$/, ""), member.site !== "default" && [" ", make("span", { class: "tag" }, member.site)], held.map(address => [" ", make("span", { class: "tag" }, words.has(address.address))]), condition === "away" && member.since_ms > 0 && ` ${words.awaySince(ago(member.since_ms, now()))}`),
       make("td", { class: "number" }, health ? count(rateOf(member.name)) : "–"), make("td", { class: "number wide-only" }, health?.version ?? ""),
-      make("td", { class: "number" }, ["down", "left"].includes(member.state) ? make("button", { type: "button", onclick: () => forget(member.name), "aria-label": words.forgetNode(member.name) }, words.forget)
+      make("td", { class: "number" }, !may.administer() ? null : ["down", "left"].includes(member.state) ? make("button", { type: "button", onclick: () => forget(member.name), "aria-label": words.forgetNode(member.name) }, words.forget)
         : isDrained ? make("button", { type: "button", onclick: () => drained(member.name, false), "aria-label": words.takeAgainNode(member.name) }, words.takeAgain)
         : held.length > 0 && make("button", { type: "button", onclick: () => drained(member.name), "aria-label": words.handOverNode(member.name) }, words.handOver)));
   }
@@ -187,10 +175,10 @@ export function open(main) {
       return make("small", {}, " ", address?.holders.map(it => it.node).join(", ") || words.nobody, address?.sites?.length ? ` ${words.onlyAt(address.sites)}` : "");
     };
     const members = [...state.members].sort((a, b) => Number(conditionOf(b) === "away") - Number(conditionOf(a) === "away") || a.name.localeCompare(b.name, "en", { numeric: true }));
-    renew(main, make("h1", { class: "title" }, words.clusterTitle(state.members.length, addresses)), make("p", { class: "lead" }, words.underlined),
-      make("section", { id: "nodes" }, make("h2", {}, words.nodes), make("table", { class: "rows" },
+    renew(main, make("h1", { class: "title" }, words.clusterTitle(state.members.length, addresses)), may.administer() && make("p", { class: "lead" }, words.underlined),
+      make("section", { id: "nodes" }, make("h2", {}, words.nodes), make("table", { class: "rows fold" },
         make("thead", {}, make("tr", {}, make("th", {}, words.name), make("th", {}, words.address), make("th", { class: "number" }, words.perSecond), make("th", { class: "number wide-only" }, words.version), make("td", {}))),
-        make("tbody", {}, members.map(node))), make("p", { class: "more" }, make("button", { type: "button", id: "new", onclick: invite }, words.inviteAnother))),
+        make("tbody", {}, members.map(node))), may.administer() && make("p", { class: "more" }, make("button", { type: "button", id: "new", onclick: invite }, words.inviteAnother))),
       make("section", {}, make("h2", {}, words.answers),
         isRefused && make("p", { class: "more soft" }, prose(words.logInForSettings)),
         row(words.addressForClients, "dns.service", `${words.clientsReach} `, list("dns.service", "192.0.2.53", holder)),
@@ -204,7 +192,7 @@ export function open(main) {
         row(words.queries, "queries.keep", `${words.eachNodeKeeps} `, word("queries.keep", words.notAtAll), `, ${words.with} `, word("queries.addresses", words.wholeAddresses), `, ${words.inAtMost} `, word("queries.size"), ".")),
       make("section", {}, make("h2", {}, words.more),
         make("p", { class: "actions more" }, make("button", { type: "button", disabled: settings.length === 0, onclick: () => { isAll = !isAll; show(); }, "aria-expanded": String(isAll) }, words.allSettings(settings.length)),
-          make("button", { type: "button", onclick: backup }, words.downloadBackup), make("button", { type: "button", onclick: access.keys }, words.keysForServers),
+          may.administer() && [button(words.downloadBackup, backup), button("Import from another product", importBackup), button(words.keysForServers, access.keys)],
           make("label", {}, make("input", { type: "checkbox", checked: localStorage.getItem("keys") !== "off", onchange: (/** @type {Event} */ event) => localStorage.setItem("keys", /** @type {HTMLInputElement} */ (event.target).checked ? "on" : "off") }), " ", words.singleKeys)),
         isAll && settings.map(it => make("div", { class: "setting", "data-key": it.key }, make("h3", {}, it.key),
           make("div", {}, make("p", { class: "say calm" }, word(it.key)), make("p", { class: "soft small" }, prose(it.help))), make("p", { class: "by" }, it.change && ago(it.change.changed_ms, now()))))));
@@ -221,7 +209,7 @@ export function open(main) {
       show();
     },
     close: () => void (isClosed = true),
-    create: invite,
+    create: () => may.administer() && invite(),
     title: () => words.clusterTitle(live.state?.members.length ?? 1, []),
   };
 }

@@ -1,11 +1,14 @@
 /** Is everything well, and what happened? */
 
 import { get, live, now, onChange, post, query } from "./api.js";
-import { byId, make, prose, renew, text, bold } from "./dom.js";
-import { diary, isByPerson, sentence } from "./diary.js";
+import { may } from "./controls.js";
+import { advice, byId, make, prose, renew, text, bold } from "./dom.js";
+import { diary, isByPerson, merged, sentence } from "./diary.js";
 import { count, took } from "./format.js";
-import { pauseNote, pausesIn } from "./pauses.js";
+import { pauseNote } from "./pauses.js";
+import { problemNote } from "./problems.js";
 import { conflicts, heldFile, settle } from "./settle.js";
+import { setup } from "./setup.js";
 import { save } from "./tray.js";
 import { leaf, share, vine } from "./vine.js";
 import { words } from "./words.js";
@@ -35,6 +38,10 @@ export const rateOf = node => Math.round(rates.get(node)?.rate ?? 0);
 /** How a member is. @param {import("./types").MemberView} member @returns {"well" | "late" | "away"} */
 export const conditionOf = member =>
   ["down", "left", "suspect"].includes(member.state) ? "away" : member.this_node || member.in_sync ? "well" : "late";
+
+/** The summary of the status without its pauses, which have sentences of their own. A resolver needs no zones. */
+const headline = () => words.capital((live.state?.overview.summary ?? "").replace("there are no zones yet", "the cluster is running")
+  .split("; ").filter(clause => !clause.includes("nothing is blocked")).join("; "), true);
 
 /** A list of names with their numbers. @param {string} title @param {{ name: string, queries: number, href: string }[]} rows @param {string} [form] */
 const most = (title, rows, form) =>
@@ -74,6 +81,7 @@ export function open(main) {
   let toDecide = [];
   let asked = 0;
   let isClosed = false;
+  const steps = setup();
 
   /** Where the vine begins: a day ago, or when the first queries were kept. */
   function from() {
@@ -88,16 +96,15 @@ export function open(main) {
       [day, hour] = await Promise.all([get(`/v1/figures${query({ from: Math.round(begin) })}`), get(`/v1/figures${query({ from: Math.round(now() - HOUR) })}`)])
         .catch(() => [day, hour]);
     }
-    toDecide = await conflicts().catch(() => []);
+    [toDecide] = await Promise.all([conflicts().catch(() => []), steps.load()]);
     if (!isClosed) show();
   }
 
-  const pause = () => save(() => post("/v1/pause?wait=all", { time: "10m" }), done => done.message || words.paused);
+  const pause = () => save(() => post("/v1/pause?wait=all", { time: "10m" }), () => words.paused);
 
-  /** Whether blocking is on, and for whom it is paused. @param {string} summary */
-  function blocking(summary) {
-    const pauses = pausesIn(summary);
-    const mayEdit = live.session?.edits || !live.session?.who;
+  /** Whether blocking is on, and for whom it is paused. @param {import("./types").PauseReport[]} pauses */
+  function blocking(pauses) {
+    const mayEdit = may.editBlocking();
     const offersPause = mayEdit && pauses.every(it => it.group);
     return [pauses.map(it => pauseNote(it, mayEdit)),
       offersPause && [`${pauses.length ? words.blockingIsOnForOthers : words.blockingIsOn} `, make("button", { type: "button", onclick: pause }, words.pause10)]];
@@ -105,35 +112,37 @@ export function open(main) {
 
   function legend() {
     const rate = [...rates.values()].reduce((sum, node) => sum + node.rate, 0);
-    const events = live.state?.changes.filter(change => change.at_ms > now() - DAY).length ?? 0;
+    const events = merged(live.state?.changes ?? []).filter(change => change.at_ms > now() - DAY).length;
+    const missing = (day?.nodes ?? []).filter(node => node.problem || node.missing.length).map(node => node.node);
     return make("figcaption", { class: "legend", id: "vine-words" },
       make("span", {}, make("i", { class: "all" }), bold(count(Math.round(rate))), " ", words.aSecond),
       hour && hour.queries > 0 && make("span", {}, make("i", {}), bold(`${Math.round((hour.blocked / hour.queries) * 100)} %`), " ", words.ofThemBlocked),
       hour && hour.half_us !== null && make("span", {}, bold(took(hour.half_us)), ` ${words.forHalf}, `, bold(took(hour.most_us)), ` ${words.forMost}`),
-      make("span", {}, bold(count(events)), " ", words.eventsBelow));
+      make("span", {}, bold(count(events)), " ", words.eventsBelow), missing.length > 0 && make("span", { class: "warning" }, words.shareMissing(missing)));
   }
 
   function show() {
     const state = live.state;
-    if (!state) return;
+    if (!state || isClosed) return;
     if (Date.now() - asked > PERIOD) ask();
     const { overview } = state;
     const service = (overview.service ?? []).map(address => text`${bold(address.address)} ${words.answersFrom(address.holders.map(holder => holder.node))} `);
-    const events = state.changes.filter(change => change.at_ms > now() - DAY).map(change => ({
+    const events = merged(state.changes).filter(change => change.at_ms > now() - DAY).map(change => ({
       at_ms: change.at_ms, isPerson: isByPerson(change), href: `#changes?number=${change.number}`,
       said: make("span", {}, sentence(change)).textContent ?? "",
     }));
     const isKept = hour?.nodes.some(node => node.since_ms !== null);
     renew(main,
-      make("div", { class: "head" }, make("h1", { class: "title" }, overview.is_well && leaf(), words.capital(overview.summary))),
-      make("p", { class: "lead" }, service, blocking(overview.summary)),
-      overview.notices.map(notice => make("div", { class: "note", "data-key": notice }, make("span", {}, prose(notice)))),
+      make("div", { class: "head" }, make("h1", { class: "title" }, overview.is_well && leaf(), prose(headline()))),
+      make("p", { class: "lead" }, service, blocking(state.pauses)),
+      overview.problems.map(problemNote),
       state.held.map(heldFile), settle(toDecide),
-      state.zone_count === 0 && make("div", { class: "empty" }, make("p", { class: "lead" }, bold(words.noZones), " ", words.dropOrName),
+      steps.show(),
+      state.own_zone_count === 0 && !steps.isShown() && may.editZone() && make("div", { class: "empty" }, make("p", { class: "lead" }, bold(words.noZones), " ", words.dropOrName),
         make("p", {}, make("a", { href: "#zones?new=1" }, words.newZone))),
       make("figure", { class: "vine", "aria-labelledby": "vine-words" }, legend(), vine(day?.traffic ?? [], events.filter(event => event.at_ms > from()), from(), now())),
       make("div", { class: "columns three" },
-        make("section", {}, make("h2", {}, words.whatHappened), diary(state.changes.slice(0, 10)), make("p", { class: "more" }, make("a", { href: "#changes" }, words.allChanges))),
+        make("section", {}, make("h2", {}, words.whatHappened), diary(state.changes, state.member_events, 10), make("p", { class: "more" }, make("a", { href: "#changes" }, words.allChanges))),
         make("div", { class: "flow" },
           make("div", {}, nodes(state.members), isKept && most(words.blockedMost, (hour?.blocked_names ?? []).map(it => ({ ...it, href: `#queries?name=${encodeURIComponent(it.name)}&answers=blocked` })))),
           make("div", {},
@@ -144,12 +153,12 @@ export function open(main) {
             isKept && most(words.askedMost, (hour?.names ?? []).map(it => ({ ...it, href: `#queries?name=${encodeURIComponent(it.name)}` })), "wall-only"),
             !isKept && make("section", {}, make("h2", {}, words.queries), make("p", { class: "more soft" }, live.session?.sees_queries ? words.notKept : words.notSeen, " ", make("a", { href: "#queries" }, words.changeThat)))))),
       overview.remarks.length > 0 && make("section", {}, make("h2", {}, words.probablyNotMeant),
-        make("ul", {}, overview.remarks.map(remark => make("li", { class: "more", "data-key": remark }, prose(remark))))));
+        make("ul", {}, overview.remarks.map(remark => make("li", { class: "more", "data-key": remark }, advice(remark))))));
     byId("main").removeAttribute("aria-busy");
   }
   show();
   const findConflicts = onChange(async () => {
-    toDecide = await conflicts().catch(() => []);
+    [toDecide] = await Promise.all([conflicts().catch(() => []), steps.load()]);
     if (!isClosed) show();
   });
   return {
@@ -160,7 +169,7 @@ export function open(main) {
       show();
     },
     close: () => void (isClosed = true),
-    title: () => `${live.state?.overview.is_well ? "" : "! "}${words.capital(live.state?.overview.summary ?? "")}`,
+    title: () => `${live.state?.overview.is_well ? "" : "! "}${headline()}`,
   };
 }
 

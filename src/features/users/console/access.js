@@ -1,9 +1,11 @@
 /** People and programs: who may do what. */
 
 import { get, live, now, post } from "./api.js";
-import { bold, make, prose, text, unseen } from "./dom.js";
+import { copyable, field, formDialog, input, select } from "./controls.js";
+import { advice, bold, make, text, unseen } from "./dom.js";
 import { ago } from "./format.js";
 import { act, ask, close, confirm, refuse } from "./login.js";
+import { ROLES } from "./sentences.js";
 import { save } from "./tray.js";
 import { words } from "./words.js";
 
@@ -15,6 +17,22 @@ function scopeText(scope) {
   if (typeof scope === "string") return scope;
   if ("edit" in scope) return scope.edit.length ? `edit:${scope.edit.join(",")}` : "edit";
   return `records:${scope.records}`;
+}
+
+/**
+ * The fields for a scope: a choice, and the zones that an editor is limited to.
+ * @param {Record<string, string>} choices @param {string} present
+ */
+function scopeFields(choices, present) {
+  const [, kind, zones = "", extra = ""] = /^([a-z]+)(?::([^+]*))?(\+queries)?$/.exec(present) ?? [];
+  const isListed = `${kind}${extra}` in choices;
+  const limit = input({ name: "zones", value: isListed ? zones.replaceAll(",", " ") : "", placeholder: "corp.example" });
+  const follow = () => void (limit.disabled = !/^(edit|records)\b/.test(role.value) || !(role.value in choices));
+  // A scope that only the command line can write stays selectable.
+  const role = select(words.role, isListed ? choices : { ...choices, [present]: present }, isListed ? `${kind}${extra}` : present, follow);
+  follow();
+  const named = () => (limit.disabled ? "" : limit.value.split(/[\s,]+/).filter(Boolean).join(","));
+  return { fields: [field(words.role, role), field(words.onlyZones, limit)], read: () => (named() ? role.value.replace(/^[a-z]+/, word => `${word}:${named()}`) : role.value) };
 }
 
 /** @param {() => void} changed */
@@ -35,38 +53,27 @@ export function people(changed) {
 
   /** @param {Person} [person] */
   function edit(person) {
-    const name = make("input", { class: "plain-input", required: true, value: person?.name ?? "", disabled: Boolean(person), autocomplete: "off", autocapitalize: "none", spellcheck: "false" });
-    const password = make("input", { class: "plain-input", type: "password", autocomplete: "new-password", required: !person, minlength: 8 });
-    const rights = make("input", { class: "plain-input", value: person?.rights ?? "admin", list: "rights", autocapitalize: "none", spellcheck: "false" });
-    /** @param {Event} event */
-    const submit = async event => {
-      event.preventDefault();
-      const request = { name: name.value.trim(), rights: rights.value.trim(), password: password.value || undefined };
-      if (await change(() => post(person ? "/v1/people/change" : "/v1/people", request), words.mayNow(request.name, request.rights))) close();
+    const name = input({ required: true, value: person?.name ?? "", disabled: Boolean(person), autocomplete: "off" });
+    const password = input({ type: "password", autocomplete: "new-password", required: !person, minlength: 8 });
+    const scope = scopeFields(ROLES, person?.rights ?? "read");
+    const submit = () => {
+      const request = { name: name.value.trim(), rights: scope.read(), password: password.value || undefined };
+      return change(() => post(person ? "/v1/people/change" : "/v1/people", request), words.mayNow(request.name, ROLES[request.rights] ?? request.rights));
     };
-    const remove = async () => {
-      if (await confirm(words.removePerson(String(person?.name)), words.remove)) await change(() => post("/v1/people/remove", person?.name), words.removed(String(person?.name)));
-    };
-    ask(person ? person.name : words.newPerson, make("form", { onsubmit: submit }, make("label", { class: "field more" }, words.name, name),
-      make("label", { class: "field more" }, person ? words.newPasswordOrNone : words.password, password), make("label", { class: "field more" }, words.may, rights),
-      make("datalist", { id: "rights" }, words.rights.map(it => make("option", { value: it }))), make("p", { class: "soft small" }, prose(words.rightsHelp)),
-      make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt),
-        person && make("button", { type: "button", class: "bad", onclick: remove }, words.remove))));
-    (person ? rights : name).focus();
+    const remove = async () => await confirm(words.removePerson(name.value), words.remove) && await change(() => post("/v1/people/remove", name.value), words.removed(name.value)) && close();
+    formDialog(person ? person.name : words.newPerson, [field(words.name, name), field(person ? words.newPasswordOrNone : words.password, password), scope.fields], submit,
+      { further: person && make("button", { type: "button", class: "bad", onclick: remove }, words.remove) });
   }
 
   function newToken() {
-    const name = make("input", { class: "plain-input", required: true, autocapitalize: "none", spellcheck: "false" });
-    const scope = make("input", { class: "plain-input", required: true, value: "read", autocapitalize: "none", spellcheck: "false" });
-    ask(words.newToken, make("form", { onsubmit: async (/** @type {Event} */ event) => {
-      event.preventDefault();
-      const made = await act(() => post("/v1/tokens", { name: name.value.trim(), scope: scope.value.trim() })).catch(refuse);
+    const [name, scope] = [input({ required: true }), scopeFields(words.scopes, "read")];
+    formDialog(words.newToken, [field(words.name, name), scope.fields], async () => {
+      const made = await act(() => post("/v1/tokens", { name: name.value.trim(), scope: scope.read() })).catch(refuse);
       if (!made) return;
-      ask(words.newToken, make("p", {}, words.tokenOnce), make("pre", { class: "frame", tabindex: 0 }, made.token), make("p", { class: "actions more" }, make("button", { class: "main", type: "button", onclick: close }, words.close)));
+      ask(words.newToken, make("p", { class: "more" }, words.tokenOnce), copyable(made.token, "the token"), made.warning && make("div", { class: "note" }, make("span", {}, advice(made.warning))),
+        make("p", { class: "actions more" }, make("button", { class: "main", type: "button", onclick: close }, words.close)));
       load();
-    } }, make("label", { class: "field more" }, words.name, name), make("label", { class: "field more" }, words.may, scope), make("p", { class: "soft small" }, prose(words.scopeHelp)),
-      make("p", { class: "actions more" }, make("button", { class: "main" }, words.newToken), make("button", { type: "button", onclick: close }, words.leaveIt))));
-    name.focus();
+    }, { label: words.newToken });
   }
 
   /** The TSIG keys, with which other servers sign what they send. */
@@ -75,7 +82,7 @@ export function people(changed) {
     if (!known) return;
     const name = make("input", { class: "plain-input", required: true, placeholder: "acme", autocapitalize: "none", spellcheck: "false" });
     ask(words.keysForServers, make("table", { class: "rows" }, make("tbody", {}, known.map((/** @type {import("./types").SharedKey} */ key) => make("tr", {}, make("th", { scope: "row", class: "name" }, key.name), make("td", {}, key.algorithm),
-      make("td", { class: "data" }, make("details", {}, make("summary", {}, words.secret), key.secret)),
+      make("td", { class: "data" }, make("details", {}, make("summary", {}, words.secret), copyable(key.secret, `the secret of ${key.name}`))),
       make("td", {}, make("button", { type: "button", "aria-label": words.removeElement(key.name), onclick: async () => { close(); await change(() => post("/v1/tsig/remove", key.name), words.removed(key.name)); } }, words.remove)))))),
       make("form", { onsubmit: async (/** @type {Event} */ event) => {
         event.preventDefault();
@@ -86,10 +93,10 @@ export function people(changed) {
   const show = () => make("section", { id: "people" }, make("h2", {}, words.peopleAndPrograms),
     !live.session?.is_admin && make("p", { class: "more soft" }, words.onlyAdmins),
     persons.map(person => make("div", { class: "setting", "data-key": `person ${person.name}` }, make("h3", {}, person.name),
-      make("p", { class: "say calm" }, `${words.mayDo} `, make("button", { class: "word", type: "button", onclick: () => edit(person) }, words.rightWords[person.rights] ?? person.rights, unseen(words.changeRights(person.name))), "."),
+      make("p", { class: "say calm" }, `${words.role}: `, make("button", { class: "word", type: "button", onclick: () => edit(person) }, ROLES[person.rights] ?? person.rights, unseen(words.changeRights(person.name))), "."),
       make("p", { class: "by" }, person.last_use ? text`${ago(person.last_use.at_ms, now())}, ${bold(person.last_use.client)}` : words.neverHere))),
     tokens.map(it => make("div", { class: "setting", "data-key": `token ${it.name}` }, make("h3", {}, it.name),
-      make("p", { class: "say calm" }, `${words.mayDo} ${scopeText(it.scope)}, ${words.withToken}. `, make("button", { type: "button", class: "small", "aria-label": words.removeElement(it.name), onclick: async () => {
+      make("p", { class: "say calm" }, `API token with the scope ${scopeText(it.scope)}. `, make("button", { type: "button", class: "small", "aria-label": words.removeElement(it.name), onclick: async () => {
         if (await confirm(words.removeToken(it.name), words.remove)) await change(() => post("/v1/tokens/remove", it.name), words.removed(it.name));
       } }, words.remove)),
       make("p", { class: "by" }, it.last_use ? ago(it.last_use.at_ms, now()) : words.neverUsed))),

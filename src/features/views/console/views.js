@@ -1,7 +1,8 @@
 /** Views (split horizon): their networks, and the zones that they change. */
 
 import { get, post } from "./api.js";
-import { make, prose, renew, unseen } from "./dom.js";
+import { may } from "./controls.js";
+import { advice, make, renew, unseen } from "./dom.js";
 import { path, withoutView } from "./format.js";
 import { ask, close, confirm } from "./login.js";
 import { save } from "./tray.js";
@@ -44,7 +45,7 @@ function row({ name, networks, zones, local_names }) {
   const links = zones.map(zone => make("div", {}, make("a", { href: `#zones/${path(zone.origin)}` }, withoutView(zone.origin)), ` (${zone.records})`));
   return make("tr", { "data-key": name }, make("th", { scope: "row", class: "name" }, name), make("td", { class: "break" }, networks.join(" ")),
     make("td", {}, links, local_names > 0 && make("a", { href: "#local" }, `local names (${local_names})`)),
-    make("td", {}, make("div", { class: "actions" }, Object.entries(actions).map(([label, onclick]) => make("button", { type: "button", class: "small", onclick }, label, unseen(name))))));
+    make("td", {}, may.administer() && make("div", { class: "actions" }, Object.entries(actions).map(([label, onclick]) => make("button", { type: "button", class: "small", onclick }, label, unseen(name))))));
 }
 
 /** @param {View[]} views */
@@ -58,9 +59,9 @@ export function open(main) {
   let turn = 0;
   /** @param {import("./types").ViewsReport | Error} [page] */
   const show = page => renew(main,
-    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), make("button", { class: "main", type: "button", id: "new", onclick: create }, "New view ", make("kbd", {}, "n"))),
+    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.administer() && make("button", { class: "main", type: "button", id: "new", onclick: create }, "New view ", make("kbd", {}, "n"))),
     page instanceof Error ? make("p", { class: "note bad" }, page.message)
-      : page ? [...page.warnings.map(warning => make("p", { class: "note" }, make("span", {}, prose(warning)))), table(page.views)] : waiting(3));
+      : page ? [...page.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))), table(page.views)] : waiting(3));
   async function load() {
     const mine = ++turn;
     const page = await get("/v1/views").catch(error => error);
@@ -68,5 +69,5 @@ export function open(main) {
   }
   show();
   load();
-  return { reload: load, close: () => { turn++; }, create, title: () => TITLE };
+  return { reload: load, close: () => { turn++; }, create: () => may.administer() && create(), title: () => TITLE };
 }

@@ -1,7 +1,7 @@
 /** Zone files that are dropped on any view: what they would change is shown before anything changes. */
 
 import { get, post } from "./api.js";
-import { bold, make, prose } from "./dom.js";
+import { advice, bold, make } from "./dom.js";
 import { difference } from "./diary.js";
 import { path, plain } from "./format.js";
 import { act, ask, close, refuse } from "./login.js";
@@ -39,28 +39,32 @@ export async function offerFiles(files) {
   const known = new Map(configs.flatMap(({ content }) => [...zonesIn(content)]));
   const zones = texts.filter(it => !configs.includes(it));
   if (configs.length && !zones.length) return refuse(words.dropZonesToo([...known.keys()].join(", ")));
-  for (const { name, content } of zones) await offer(name, content, known.get(name));
-  if (configs.length) say([...prose(words.keysElsewhere)]);
+  let last = "";
+  for (const { name, content } of zones) last = (await offer(name, content, known.get(name))) || last;
+  if (configs.length) say(advice(words.keysElsewhere));
+  if (last) location.hash = `#zones/${path(last)}`;
 }
 
-/** @param {string} file @param {string} content @param {string} [known] @returns {Promise<void>} */
+/** Returns the zone if it was saved. @param {string} file @param {string} content @param {string} [known] @returns {Promise<string>} */
 async function offer(file, content, known) {
   const origin = make("input", { class: "plain-input", value: known ?? originOf(file, content), autocapitalize: "none", spellcheck: "false" });
   const preview = make("div", { class: "more", "aria-live": "polite" });
-  let isKnown = false;
+  let [isKnown, saved] = [false, ""];
   const zone = () => origin.value.trim();
   const look = async () => {
     try {
       isKnown = await get(`/v1/zones/${path(zone())}`).then(() => true, () => false);
       const request = { content, source: file, dry_run: true, only_create: !isKnown, prune: isKnown, may_shrink: true };
-      const planned = await act(() => post(`/v1/zones/${path(zone())}/declare`, request));
+      const send = () => post(`/v1/zones/${path(zone())}/declare`, request);
+      // Only a missing login needs a dialog. Mistakes in the file appear in the preview.
+      const planned = await send().catch(error => ([401, 403].includes(error.status) ? act(send) : Promise.reject(error)));
       if (!planned) return;
       preview.replaceChildren(
         make("p", { class: "lead" }, isKnown
           ? planned.changed ? words.getsVersion(bold(plain(zone()))) : words.isSameAlready(bold(plain(zone())))
           : words.isNew(bold(plain(zone())))),
         planned.changes.length ? difference(planned.changes.slice(0, 40), planned.changes.length - 40) : "",
-        ...planned.warnings?.map((/** @type {string} */ warning) => make("div", { class: "note" }, prose(warning))) ?? []);
+        ...planned.warnings?.map((/** @type {string} */ warning) => make("div", { class: "note" }, make("span", {}, advice(warning)))) ?? []);
     } catch (error) {
       preview.replaceChildren(make("div", { class: "note bad" }, make("pre", {}, /** @type {Error} */ (error).message)));
     }
@@ -73,10 +77,10 @@ async function offer(file, content, known) {
         const request = { content, source: file, wait: "all", only_create: !isKnown, prune: isKnown, may_shrink: true };
         const made = await act(() => post(`/v1/zones/${path(zone())}/declare`, request));
         if (!made) return;
+        saved = zone();
         close();
         say(isKnown ? words.deployed(plain(zone())) : words.created(plain(zone())));
         reloadView();
-        location.hash = `#zones/${path(zone())}`;
       } catch (error) {
         refuse(error);
       }
@@ -88,7 +92,7 @@ async function offer(file, content, known) {
         make("button", { type: "button", onclick: close }, words.leaveIt))));
     opened.onclose = () => {
       opened.onclose = null;
-      settle();
+      settle(saved);
     };
     look();
   });

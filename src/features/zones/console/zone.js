@@ -1,15 +1,17 @@
 /** One zone: its records, changed in place, several as one edit. */
 
 import { Refused, get, live, now, onChange, post, query } from "./api.js";
-import { bold, make, prose, renew } from "./dom.js";
+import { button, may, select } from "./controls.js";
+import { advice, bold, make, renew } from "./dom.js";
 import { difference } from "./diary.js";
 import { ago, path, plain, within, withoutView } from "./format.js";
-import { act, ask, close, confirm, refuse } from "./login.js";
+import { act, confirm, refuse } from "./login.js";
+import { recordForm } from "./record_form.js";
+import { signingSection } from "./signing.js";
+import { editText } from "./text_edit.js";
 import { hide, save, say } from "./tray.js";
-import { offerFiles } from "./upload.js";
 import { waiting } from "./vine.js";
 import { words } from "./words.js";
-import { select } from "./zones.js";
 
 /** @typedef {import("./types").RecordRow} Row */
 /** @typedef {{ row: Row | null, ttl: string, rtype: string, name: string, data: string, isGone: boolean }} Draft */
@@ -132,11 +134,11 @@ export function open(main, place) {
       rivals = [];
       await reload();
       const undo = () => act(() => post(`${url}/undo${query({ serial: done.serial, log_of: live.state?.node })}`)).then(undone => {
-        if (undone) say(words.takenBack);
+        if (undone) say([words.takenBack, ` the edit of ${plain(origin)}.`]);
         reload();
       }, refuse);
       say([words.savedRecords(plain(origin), done.changes.length), " ", done.spread ? (done.spread.seen >= done.spread.live ? words.onAllNodes(done.spread.live) : words.onSomeNodes(done.spread.seen, done.spread.live)) : "",
-        done.warnings?.map((/** @type {string} */ warning) => [" ", ...prose(warning)])], undo);
+        done.warnings?.map((/** @type {string} */ warning) => [" ", advice(warning)])], undo);
     } catch (error) {
       if (!(error instanceof Refused) || error.status !== 409) return refuse(error);
       // Somebody was faster: both versions are shown.
@@ -190,7 +192,7 @@ export function open(main, place) {
     };
     if (!draft) {
       return make("tr", { "data-key": key }, name, make("td", {}, row.rtype), make("td", { class: "number soft" }, row.ttl),
-        make("td", { class: "data break" }, row.rtype === "SOA" || zone?.mirrored || zone?.signed ? row.data
+        make("td", { class: "data break" }, row.rtype === "SOA" || !isEditable() ? row.data
           : make("button", { class: "cell", type: "button", onclick: edit, "aria-label": words.change(short, row.rtype, row.data) }, shortData(row, origin))), author, make("td", {}));
     }
     /** @param {"ttl" | "data"} part */
@@ -219,7 +221,7 @@ export function open(main, place) {
     const { removed, next } = lines();
     return removed.length + next.length === 0 ? null : make("form", { class: "tray", "aria-label": words.notSaved, onsubmit: (/** @type {Event} */ event) => { event.preventDefault(); store(); } },
       make("div", {}, bold(words.pending(Math.max(removed.length, next.length))), difference([...removed.map(row => `- ${within(row.name, origin)} ${row.ttl} ${row.rtype} ${row.data}`), ...next.map(it => `+ ${it}`)])),
-      make("div", { class: "actions" }, make("button", { type: "button", onclick: () => { drafts.clear(); added = []; check(); } }, words.discard),
+      make("div", { class: "actions" }, added.map((typed, index) => button(`${words.correct} ${typed.split(/\s/)[0]}`, () => correct(index))), make("button", { type: "button", onclick: () => { drafts.clear(); added = []; check(); } }, words.discard),
         make("button", { class: "main" }, words.saveEverywhere, " ", make("kbd", {}, "Enter"))));
   }
   function tray() {
@@ -239,17 +241,19 @@ export function open(main, place) {
     check();
   }
 
-  async function editText() {
-    const version = await get(`${url}/show`).catch(refuse);
-    if (!version) return;
-    const area = make("textarea", { class: "plain-input", rows: 24, spellcheck: "false", "aria-label": words.zoneText });
-    area.value = version.text;
-    ask(words.editText(plain(origin)), make("form", { onsubmit: async (/** @type {Event} */ event) => {
-      event.preventDefault();
-      close();
-      await offerFiles([new File([area.value], `${plain(origin)}.zone`)]);
-      load();
-    } }, area, make("p", { class: "actions more" }, make("button", { class: "main" }, words.showDifference), make("button", { type: "button", onclick: close }, words.leaveIt))));
+  /** Adds the line of a form, unless the node finds a mistake in it. @param {string} typed */
+  async function addChecked(typed) {
+    if (!(await act(() => post(`${url}/records`, { verb: "add", lines: typed, source: words.yourLines, dry_run: true })).catch(refuse))) return false;
+    added.push(typed);
+    return check().then(() => true);
+  }
+
+  /** Returns a new record to its field. @param {number} index */
+  function correct(index) {
+    const field = /** @type {HTMLInputElement} */ (main.querySelector("#new-record"));
+    [field.value] = added.splice(index, 1, ...[field.value.trim()].filter(Boolean));
+    field.focus();
+    check();
   }
 
   async function download() {
@@ -265,12 +269,15 @@ export function open(main, place) {
     if (!(error instanceof Refused) || error.status !== 409) throw error;
     return (await confirm(error.message)) ? post(`${url}/${verb}`, { only_if_safe: false }) : undefined;
   });
-  const dsRecords = (/** @type {import("./types").SignedZone} */ it) => make("pre", {}, it.ds.map(data => `${origin} DS ${data}`).join("\n"));
-  const sign = () => save(() => post(`${url}/sign`, {}), done => [words.isSigned(plain(origin)), " ", done.next, dsRecords(done)]);
-  const unsign = () => save(() => removeSignatures("unsign"), done => [words.unsigned(plain(origin)), " ", done?.next ?? ""]);
+  const sign = () => save(() => post(`${url}/sign`, {}).then(done => ({ warnings: done.record_warnings })), () => words.isSigned(plain(origin)));
+  const unsign = () => save(() => removeSignatures("unsign"), () => words.unsigned(plain(origin)));
+  const isEditable = () => !zone?.mirrored && !zone?.signed && may.editRecords(origin);
   const remove = async () => {
     if (!(await confirm(words.deleteEverywhere(plain(origin)), words.deleteIt))) return;
-    if (await save(() => post(`${url}/delete`), () => words.deleted(plain(origin)))) location.hash = "#zones";
+    if (!(await save(() => post(`${url}/delete`), () => words.deleted(plain(origin))))) return;
+    drafts.clear();
+    added = [];
+    location.hash = "#zones";
   };
   const adopt = async () => {
     if (await confirm(words.adopt(plain(origin)), words.takeOver)) await save(() => removeSignatures("adopt"), done => [words.adopted(plain(origin)), ...(done.record_warnings ?? []).map((/** @type {string} */ it) => ` Warning: ${it}.`)]);
@@ -279,26 +286,29 @@ export function open(main, place) {
   function show() {
     if (isClosed) return;
     const count = page?.records ?? 0;
+    if (!page && problem) return renew(main, make("h1", { class: "title" }, plain(origin)), make("div", { class: "note bad", role: "alert" }, make("span", {}, advice(words.capital(problem, true))), make("a", { href: "#zones" }, "Show all zones")));
     renew(main,
       make("div", { class: "head" }, make("h1", { class: "title" }, page ? words.hasRecords(plain(origin), count) : plain(origin)),
         make("div", { class: "actions" }, make("a", { href: `#changes?text=${encodeURIComponent(plain(origin))}` }, words.history), make("button", { type: "button", onclick: download }, words.download),
-          make("button", { type: "button", onclick: editText }, words.asText),
-          zone?.mirrored || zone?.signed ? make("button", { type: "button", onclick: adopt }, words.takeOver)
+          isEditable() && button(words.asText, () => editText(origin)),
+          !may.administer() ? null : zone?.mirrored || zone?.signed ? make("button", { type: "button", onclick: adopt }, words.takeOver)
             : zone?.has_signatures ? make("button", { type: "button", onclick: unsign }, words.unsign) : origin === withoutView(origin) && make("button", { type: "button", onclick: sign }, words.sign),
-          make("button", { type: "button", class: "bad", onclick: remove }, words.deleteZone))),
+          may.editZone(origin) && make("button", { type: "button", class: "bad", onclick: remove }, words.deleteZone))),
       make("p", { class: "lead" }, zone && (zone.same_on >= zone.live ? words.sameEverywhere(zone.live) : words.sameOn(zone.same_on, zone.live)), " ",
         zone?.last && words.changedIt(bold(zone.last.who.replace(/^token /, "") || words.theNodes), ago(zone.last.at_ms, now()))),
-      signing && signing.ds.length > 0 && make("details", { "data-key": "ds" }, make("summary", {}, words.dsRecords), dsRecords(signing)),
+      signing && signingSection(signing),
       make("form", { class: "say", "aria-label": words.filter, onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
         words.show, " ", select(words.type, words.recordKinds, wanted.types, event => { wanted.types = /** @type {HTMLSelectElement} */ (event.target).value; load(); }), ` ${words.with} `,
         make("input", { "aria-label": words.textInRecord, placeholder: words.anyRecord, size: 15, value: wanted.text, oninput: (/** @type {Event} */ event) => { wanted.text = /** @type {HTMLInputElement} */ (event.target).value; load(); } }),
         ` ${words.by.toLowerCase()} `,
         make("input", { "aria-label": words.author, placeholder: words.anybody, size: 8, value: wanted.by, onchange: (/** @type {Event} */ event) => { wanted.by = /** @type {HTMLInputElement} */ (event.target).value.trim(); load(); } })),
-      (mistake || problem) && make("div", { class: "note bad", role: "alert" }, make("pre", {}, mistake || problem)),
-      doubts.map(doubt => make("div", { class: "note", "data-key": doubt }, make("span", {}, prose(doubt)))), rivals.map(both),
-      make("section", {},
-        !zone?.mirrored && !zone?.signed && make("form", { class: "new-record", onsubmit: add, autocomplete: "off" },
-          make("label", { class: "field" }, words.newRecord, make("input", { id: "new-record", placeholder: "app 300 A 192.0.2.7", autocapitalize: "none", spellcheck: "false", "aria-invalid": mistake ? "true" : null }))),
+      rivals.map(both),
+      make("section", { "data-key": "records" },
+        isEditable() && make("form", { class: "new-record", onsubmit: add, autocomplete: "off" },
+          make("label", { class: "field" }, words.newRecord, make("input", { id: "new-record", placeholder: "app 300 A 192.0.2.7", autocapitalize: "none", spellcheck: "false", "aria-invalid": mistake ? "true" : null })),
+          button(words.byFields, () => recordForm(addChecked))),
+        make("div", {}, (mistake || problem) && make("div", { class: "note bad", role: "alert" }, make("pre", {}, mistake || problem)),
+          doubts.map(doubt => make("div", { class: "note" }, make("span", {}, advice(doubt))))),
         !page ? !problem && waiting(6) : make("table", { class: "rows fold" },
           make("thead", {}, make("tr", {}, make("th", {}, words.name), make("th", {}, words.type), make("th", { class: "number" }, words.ttl), make("th", {}, words.data), make("th", {}, words.changedBy), make("td", {}))),
           make("tbody", {}, page.rows.map((row, index, rows) => line(row, rows[index - 1])))),
@@ -313,7 +323,7 @@ export function open(main, place) {
     update: onChange(reload, change => change.origin === origin),
     close: () => void (isClosed = true),
     create: () => /** @type {HTMLElement | null} */ (main.querySelector("#new-record"))?.focus(),
-    hasDrafts: () => drafts.size + added.length > 0,
+    hasDrafts: () => Object.values(lines()).flat().length > 0,
     title: () => (page ? words.hasRecords(plain(origin), page.records) : plain(origin)),
   };
 }

@@ -1,6 +1,7 @@
 /** Which names do we serve, and who wrote them? */
 
 import { get, live, now, onChange, post, query } from "./api.js";
+import { may, remember, select } from "./controls.js";
 import { bold, make, prose, renew } from "./dom.js";
 import { ago, count, path, plain } from "./format.js";
 import { ask, close } from "./login.js";
@@ -49,7 +50,7 @@ export function newZone() {
   ask(words.newZone, make("form", { onsubmit: submit },
     make("div", { class: "fields more" }, make("label", { class: "field" }, words.zoneName, name), make("label", { class: "field" }, words.nameServer, server)),
     make("details", { class: "more" }, make("summary", {}, words.otherWays),
-      make("label", { class: "field more" }, words.followPrimary, primary), make("label", { class: "field more" }, words.fromFiles, file)),
+      may.administer() && make("label", { class: "field more" }, words.followPrimary, primary), make("label", { class: "field more" }, words.fromFiles, file)),
     make("p", { class: "actions more" }, make("button", { class: "main" }, words.createEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt))));
   name.focus();
 }
@@ -64,7 +65,7 @@ export function open(main, place) {
   async function load(more = false, limit = 100) {
     const mine = ++turn;
     const skip = more && page ? page.zones.length : 0;
-    const next = await get(`/v1/find/zones${query({ ...wanted, skip, limit })}`);
+    const next = await get(`/v1/find/zones${query({ ...wanted, skip, limit, without_policies: true })}`);
     if (mine !== turn) return;
     page = more && page ? { ...next, zones: [...page.zones, ...next.zones] } : next;
     show();
@@ -87,6 +88,7 @@ export function open(main, place) {
   /** @param {"kind" | "text" | "order"} key */
   const change = key => (/** @type {Event} */ event) => {
     wanted[key] = /** @type {HTMLInputElement} */ (event.target).value;
+    remember({ text: wanted.text });
     load();
   };
 
@@ -94,7 +96,7 @@ export function open(main, place) {
     const held = live.state?.held ?? [];
     renew(main,
       make("div", { class: "head" }, make("h1", { class: "title" }, page ? words.zonesTitle(page.total) : words.zones),
-        make("div", { class: "actions" }, make("button", { class: "main", type: "button", id: "new", onclick: newZone }, words.newZone, " ", make("kbd", {}, "n")))),
+        may.editZone() && make("div", { class: "actions" }, make("button", { class: "main", type: "button", id: "new", onclick: newZone }, words.newZone, " ", make("kbd", {}, "n")))),
       make("form", { class: "say", "aria-label": words.filter, onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
         words.show, " ", select(words.kind, words.zoneKinds, wanted.kind, change("kind")), ` ${words.with} `,
         make("input", { "aria-label": words.textInName, placeholder: words.anyName, size: 18, value: wanted.text, oninput: change("text") }), ", ",
@@ -107,21 +109,20 @@ export function open(main, place) {
           make("tbody", {}, page.zones.map(row))),
       page && page.zones.length < page.found && make("div", { class: "head more soft" }, make("span", {}, words.shownOf(page.zones.length, page.found)),
         make("button", { type: "button", onclick: () => load(true) }, words.more100))),
-      make("p", { class: "soft more" }, prose(words.dropFiles)));
+      may.editZone() && make("p", { class: "soft more" }, prose(words.dropFiles)));
   }
   show();
   load();
-  if (place.params.has("new")) newZone();
+  if (place.params.has("new")) {
+    remember({});
+    newZone();
+  }
   const reload = () => load(false, Math.max(100, page?.zones.length ?? 0));
   return {
     reload,
     update: onChange(reload),
     close: () => void turn++,
-    create: newZone,
+    create: () => may.editZone() && newZone(),
     title: () => (page ? words.zonesTitle(page.total) : words.zones),
   };
 }
-
-/** A word of a sentence that one can change. @param {string} label @param {Record<string, string>} options @param {string} value @param {(event: Event) => void} onchange */
-export const select = (label, options, value, onchange) =>
-  make("select", { "aria-label": label, value, onchange }, Object.entries(options).map(([key, said]) => make("option", { value: key }, said)));

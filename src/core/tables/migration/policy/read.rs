@@ -209,6 +209,7 @@ impl PolicyRows {
             is_for_all: true,
             groups: Vec::new(),
             hours: None,
+            is_off: false,
         });
         list.source = sources.next().unwrap_or_default();
         let shown = shown_url(&list.source);

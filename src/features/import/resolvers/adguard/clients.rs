@@ -2,6 +2,7 @@
 
 use ipnet::IpNet;
 
+use super::content_filters::Filters;
 use super::options::BY_LIST;
 use crate::features::import::resolvers::imported::Imported;
 use crate::features::import::resolvers::option_tree::OptionTree;
@@ -19,6 +20,8 @@ pub(super) struct Client {
     pub(super) ids: Vec<String>,
     /// Whether filtering is off for it.
     pub(super) is_exempt: bool,
+    /// Whether it has a group for its own content filters.
+    has_group: bool,
 }
 
 impl Client {
@@ -31,39 +34,37 @@ impl Client {
     }
 }
 
-pub(super) fn import(tree: &mut OptionTree, imported: &mut Imported) -> Vec<Client> {
-    let has_services = tree.peek("filtering.blocked_services.ids").as_array().is_some_and(|ids| !ids.is_empty());
+pub(super) fn import(tree: &mut OptionTree, common: &Filters, imported: &mut Imported) -> Vec<Client> {
     let clients = tree.items("clients.persistent", &mut imported.report);
     let clients = Vec::from_iter(
-        clients.into_iter().map(|it| client(OptionTree::new(it, "clients.persistent."), has_services, imported)),
+        clients.into_iter().map(|it| client(OptionTree::new(it, "clients.persistent."), common, imported)),
     );
     // The most specific client applies, so one inside an unfiltered network needs a group too.
     let exempt = Vec::from_iter(clients.iter().filter(|it| it.is_exempt).flat_map(Client::networks));
-    for client in clients.iter().filter(|it| !it.is_exempt && exempt.iter().any(|network| it.overlaps(*network))) {
+    for client in
+        clients.iter().filter(|it| !it.is_exempt && !it.has_group && exempt.iter().any(|network| it.overlaps(*network)))
+    {
         imported.report.begin_key("clients.persistent.ids");
         imported.group(&client.name, client.ids.clone(), false);
     }
     clients
 }
 
-fn client(mut tree: OptionTree, has_common_services: bool, imported: &mut Imported) -> Client {
+fn client(mut tree: OptionTree, common: &Filters, imported: &mut Imported) -> Client {
     tree.rename("safesearch_enabled", "safe_search.enabled");
     tree.rename("blocked_services", "blocked_services.ids");
+    let mut own = Filters::read(&mut tree, "", imported);
     let report = &mut imported.report;
     let (name, tags) = (tree.text("name", report).unwrap_or_else(|| "client".to_owned()), tree.texts("tags", report));
     let has_own = tree.switch("use_global_settings", report) == Some(false);
-    for key in ["parental_enabled", "safebrowsing_enabled", "safe_search.enabled"] {
+    for key in ["parental_enabled", "safebrowsing_enabled"] {
         if tree.switch(key, report) == Some(true) && has_own {
             report.note_part(format!("{key} of {name}"), BY_LIST);
         }
     }
     let has_services = tree.switch("use_global_blocked_services", report) != Some(true);
-    let services = tree.texts("blocked_services.ids", report);
-    if has_services && services.is_empty() && has_common_services {
-        report.note_part(format!("{name} is exempt from the blocked services"), "use `grapevine allow --device`");
-    } else if has_services && !services.is_empty() {
-        report.note_part(format!("blocked services {} of {name}", services.join(", ")), BY_LIST);
-    }
+    own.searches.retain(|_| has_own);
+    own.services.retain(|_| has_services);
     if !tree.texts("upstreams", report).is_empty() {
         report.note_part(
             format!("the upstreams of {name}"),
@@ -71,6 +72,16 @@ fn client(mut tree: OptionTree, has_common_services: bool, imported: &mut Import
         );
     }
     let is_exempt = tree.switch("filtering_enabled", report) == Some(false) && has_own;
+    for (is_own, common, own) in
+        [(has_own, &common.searches, &own.searches), (has_services, &common.services, &own.services)]
+    {
+        for filter in common.iter().filter(|it| is_own && !is_exempt && !own.contains(it)) {
+            report.note_part(
+                format!("{name} is exempt from {}, or has another schedule", filter.name),
+                "a filter for all clients applies to every group here; enable it for groups instead",
+            );
+        }
+    }
     let is_ignored = ["ignore_querylog", "ignore_statistics"].map(|key| tree.switch(key, report)).contains(&Some(true));
     let ids = ["ip", "mac", "ids"].map(|key| tree.texts(key, report)).concat();
     let (ids, others): (Vec<_>, Vec<_>) =
@@ -93,10 +104,22 @@ fn client(mut tree: OptionTree, has_common_services: bool, imported: &mut Import
             "it has no MAC address; name it with `grapevine device set ADDRESS NAME`",
         ),
     }
+    if is_ignored && ids.iter().filter_map(|id| network(id)).any(|it| it.prefix_len() < it.max_prefix_len()) {
+        let reason = "all clients in that network are omitted, even those with settings of their own; see queries.ignore-clients";
+        imported.report.note_part(format!("the query log omits {name}"), reason);
+    }
     imported.add_to("queries.ignore-clients", ids.iter().filter(|_| is_ignored));
-    if is_exempt {
-        imported.group(&name, ids.clone(), true);
+    // Services and safe search do not depend on `filtering_enabled` there.
+    own.services.extend(common.services.iter().filter(|_| is_exempt && !has_services).cloned());
+    own.searches.retain(|it| is_exempt || !common.searches.contains(it));
+    own.services.retain(|it| is_exempt || !common.services.contains(it));
+    let has_group = is_exempt || own != Filters::default() && !ids.is_empty();
+    if has_group {
+        let group = imported.group(&name, ids.clone(), is_exempt);
+        if !ids.is_empty() {
+            own.add(Some(&group), imported);
+        }
     }
     tree.finish(&OTHERS, &mut imported.report);
-    Client { name, tags, ids, is_exempt }
+    Client { name, tags, ids, is_exempt, has_group }
 }

@@ -98,6 +98,11 @@ fn rule(line: &str, clients: &[Client], rewritten: &BTreeSet<Name>, imported: &m
             }
         }
     }
+    if text.len() < 3 && limit.is_none() {
+        return imported
+            .report
+            .note("AdGuard Home ignores so short a pattern, and so does the import; use `grapevine block`");
+    }
     let Some(pattern) = pattern(text, text == line, imported) else { return };
     let scopes = limit.map_or(vec![Scope::All], |(kind, values)| devices(kind, values, clients, imported));
     let rank = match (answer.map(rewrite_data), is_exception, is_important) {

@@ -5,7 +5,7 @@ use crate::features::import::resolvers::report::{
     BLOCKING_OFF, NO_ADDRESS_FILTER, NO_DHCP, NO_ECS, NO_FIREWALL, OWN_TLS, OptionTable,
 };
 
-pub(super) const BY_LIST: &str = "safe search, parental control, safe browsing and blocked services need a list \
+pub(super) const BY_LIST: &str = "parental control and safe browsing need a list \
      here: `grapevine blocklist add NAME URL`, with --group for some clients";
 
 pub(super) const OTHERS: OptionTable = OptionTable {
@@ -49,7 +49,7 @@ pub(super) const OTHERS: OptionTable = OptionTable {
             "blocked answers always have a TTL of 10 seconds, so that changes apply quickly",
         ),
         ("filtering.protection_enabled=yes filtering.filtering_enabled=yes", BLOCKING_OFF),
-        ("filtering.safe_search.enabled filtering.parental_enabled filtering.safebrowsing_enabled", BY_LIST),
+        ("filtering.parental_enabled filtering.safebrowsing_enabled", BY_LIST),
     ],
 };
 

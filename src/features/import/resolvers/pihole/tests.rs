@@ -196,7 +196,7 @@ fn lists_and_names_without_a_table_of_groups_are_for_all_clients() {
     let imported = backup.imported().expect("it is right");
     assert_eq!((imported.lists.len(), imported.rules.len()), (1, 1));
     let reported = Vec::from_iter(imported.report.into_lists().reported.into_iter().map(|it| it.option));
-    assert_eq!(reported, ["pi.hole and internal"]);
+    assert_eq!(reported, ["upstreams", "pi.hole and internal"]);
     assert!(imported.lists[0].0.groups.is_empty());
 }
 

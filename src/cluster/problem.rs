@@ -1,0 +1,80 @@
+//! The problems that `status` reports, as data. The web console words them itself, and offers their remedies.
+
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::zone::Name;
+
+/// A problem of the cluster.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Notice {
+    /// The problem and its remedy, as `status` prints them.
+    pub text: String,
+    /// The same as data.
+    pub problem: Problem,
+}
+
+/// The kind of a problem, with its subject. Times are in milliseconds since 1970.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum Problem {
+    /// A member has failed.
+    MemberDown { node: String, since_ms: u64 },
+    /// A member was stopped.
+    MemberStopped { node: String, since_ms: u64 },
+    /// A member is alive, but does not respond over TCP.
+    MemberUnreachable { node: String },
+    /// A member reports a problem of its machine or its configuration file.
+    OfMember { node: String, reason: String },
+    /// A member is drained on purpose.
+    Drained { node: String },
+    /// No node holds a service address.
+    AddressUnheld { address: IpAddr },
+    /// A member lacks edits of a zone. Their number is 0 if it is unknown.
+    Lag { node: String, zone: Name, edits: u32 },
+    /// Concurrent edits of a zone need a decision.
+    Conflicts { zone: Name },
+    /// Users have removed records that a deployment declared.
+    Drift { zone: Name, records: usize },
+    /// Edits of other nodes cannot be applied to a zone.
+    Quarantined { zone: Name, edits: usize },
+    /// No member was reachable for longer than a zone's EXPIRE.
+    Stale { zone: Name },
+    /// A zone has no NS record.
+    NoNameServer { zone: Name },
+    /// The signed zone `parent` lacks an NS record for `zone`. `server` is a suitable one.
+    MissingDelegation { zone: Name, parent: Name, server: Name },
+    /// The TSIG key for NOTIFY messages to a secondary does not exist.
+    MissingKey { key: Name, secondary: String },
+    /// A blocklist cannot be refreshed. `read_ms` is its last download.
+    ListFailing { list: String, reason: String, read_ms: Option<u64> },
+    /// The caller may not see this number of problems.
+    Hidden { count: usize },
+    /// A problem of health checks.
+    Checks,
+    /// A problem of views.
+    Views,
+    /// A problem of local names.
+    LocalNames,
+    /// A problem of zones, such as their aliases, primaries or signatures.
+    Zones,
+    /// A problem of devices.
+    Devices,
+    /// A problem of members, service addresses or settings. It also stands for the kinds of later releases.
+    #[serde(other)]
+    Cluster,
+}
+
+impl Problem {
+    /// The notice with this text.
+    pub(crate) fn says(self, text: String) -> Notice {
+        Notice { text, problem: self }
+    }
+
+    /// One notice for each text.
+    pub(crate) fn says_all(self, texts: impl IntoIterator<Item = String>) -> impl Iterator<Item = Notice> {
+        texts.into_iter().map(move |text| self.clone().says(text))
+    }
+}

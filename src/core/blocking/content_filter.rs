@@ -1,0 +1,88 @@
+//! Content filters: safe search and blocked services. Each is a subscription to a file of AdGuard's Hostlists Registry,
+//! so it has the groups, schedules, history and downloads of any other list. Its source identifies it.
+
+use super::change::BlockingChange;
+use super::config::{Blocking, Blocklist, ListPurpose};
+use super::hours::Hours;
+
+/// The directory with the registry's files.
+pub const FILTER_SOURCE: &str = "https://adguardteam.github.io/HostlistsRegistry/assets";
+/// The file with the rules of all services. The fragment of a list's URL selects one.
+pub const SERVICES_FILE: &str = "services.json";
+/// The filters that rewrite names instead of blocking them: name, title and file.
+pub const REWRITING_FILTERS: [(&str, &str, &str); 2] = [
+    ("safe-search", "Safe search", "engines_safe_search.txt"),
+    ("youtube-restricted", "YouTube Restricted Mode", "youtube_safe_search.txt"),
+];
+/// The longest name of a list without its number.
+const MAX_STEM: usize = 58;
+
+/// The state that a filter shall have for one group, or for all clients.
+#[derive(Clone, Copy, Debug)]
+pub struct WantedFilter<'f> {
+    /// Its name, such as `safe-search` or `tiktok`.
+    pub name: &'f str,
+    /// The group in lower case.
+    pub group: Option<&'f str>,
+    /// One element for each period. `None` means always, and the filter is off without any.
+    pub periods: &'f [Option<Hours>],
+}
+
+/// The service that the source of a list selects.
+pub fn service_of(source: &str) -> Option<&str> {
+    source.rsplit_once('#').filter(|(url, _)| file_name(url) == SERVICES_FILE).map(|(_, service)| service)
+}
+
+/// The filter that a list with this source is.
+pub fn filter_of(source: &str) -> Option<&str> {
+    let rewriting = REWRITING_FILTERS.iter().find(|(.., file)| file_name(source) == *file);
+    rewriting.map(|(name, ..)| *name).or(service_of(source))
+}
+
+fn file_name(url: &str) -> &str {
+    url.rsplit('/').next().unwrap_or_default()
+}
+
+impl WantedFilter<'_> {
+    /// The changes of lists that lead to this state. A list is reused for another period, so it needs no new download.
+    pub fn changes(self, blocking: &Blocking, directory: &str) -> Vec<BlockingChange> {
+        let groups = Vec::from_iter(self.group.map(str::to_owned));
+        let applies = |list: &&Blocklist| {
+            filter_of(&list.source) == Some(self.name)
+                && groups.first().map_or(list.groups.is_empty(), |group| list.groups.contains(group))
+        };
+        let (mut own, shared): (Vec<_>, Vec<_>) =
+            blocking.lists.iter().filter(applies).partition(|it| it.groups == groups);
+        let mut changes = Vec::from_iter(shared.into_iter().map(|list| BlockingChange::SetListGroups {
+            name: list.name.clone(),
+            groups: list.groups.iter().filter(|it| !groups.contains(it)).cloned().collect(),
+        }));
+        let mut missing = self.periods.to_vec();
+        own.retain(|list| {
+            let found = missing.iter().position(|hours| *hours == list.hours && !list.is_off);
+            found.map(|at| missing.remove(at)).is_none()
+        });
+        let reused = Vec::from_iter(own.drain(..own.len().min(missing.len())).map(|list| list.name.clone()));
+        for (name, hours) in reused.into_iter().chain(self.free_names(blocking)).zip(missing) {
+            let (source, purpose, groups) = (self.source(directory), ListPurpose::Block, groups.clone());
+            changes.push(BlockingChange::SetList { name, source, purpose, groups, hours });
+        }
+        changes.extend(own.into_iter().map(|list| BlockingChange::RemoveList(list.name.clone())));
+        changes
+    }
+
+    fn source(self, directory: &str) -> String {
+        match REWRITING_FILTERS.iter().find(|(name, ..)| *name == self.name) {
+            Some((.., file)) => format!("{directory}/{file}"),
+            None => format!("{directory}/{SERVICES_FILE}#{}", self.name),
+        }
+    }
+
+    /// They are the same on all nodes, so concurrent changes merge.
+    fn free_names(self, blocking: &Blocking) -> impl Iterator<Item = String> {
+        let stem = self.group.map_or(self.name.to_owned(), |group| format!("{}-for-{group}", self.name));
+        let stem = String::from_iter(stem.replace('_', "-").chars().take(MAX_STEM));
+        let names = (1..).map(move |number| if number == 1 { stem.clone() } else { format!("{stem}-{number}") });
+        names.filter(|name| blocking.list(name).is_none())
+    }
+}

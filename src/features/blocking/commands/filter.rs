@@ -1,0 +1,165 @@
+//! `grapevine filter`: safe search and blocked services.
+
+use super::hours::HoursArgs;
+use super::policy_zone::{GroupArg, answer, read};
+use crate::blocking::Schedule;
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json};
+use crate::client::ControlClient;
+use crate::features::blocking::FilterRequest;
+use crate::features::blocking::filters::AVAILABLE_FILTERS;
+use crate::features::blocking::report::ListReport;
+use crate::features::history::commands::change_set;
+use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange};
+use crate::node::WaitFor;
+
+/// Manages content filters: safe search, and blocked services such as YouTube or TikTok
+#[derive(clap::Subcommand, Debug)]
+pub(crate) enum FilterCommand {
+    /// Enables filters, always or for one more period
+    Add(AddArgs),
+    /// Disables filters, with all their periods
+    Remove(FilterArgs),
+    /// Lists the enabled filters
+    List(ListArgs),
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct FilterArgs {
+    /// safe-search, youtube-restricted, or services such as tiktok; see `grapevine filter list --available`
+    #[arg(value_name = "FILTER", required = true)]
+    names: Vec<String>,
+    #[command(flatten)]
+    group: GroupArg,
+    #[command(flatten)]
+    control: ControlArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct AddArgs {
+    #[command(flatten)]
+    filters: FilterArgs,
+    #[command(flatten)]
+    hours: HoursArgs,
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct ListArgs {
+    /// List all filters that can be enabled
+    #[arg(long)]
+    available: bool,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(command: &FilterCommand) -> Result<Exit, CommandFailure> {
+    match command {
+        FilterCommand::Add(args) => add(&args.filters, args.hours.request()?),
+        FilterCommand::Remove(args) => remove(args),
+        FilterCommand::List(args) if args.available => list_available(args),
+        FilterCommand::List(args) => list(args),
+    }
+}
+
+fn add(args: &FilterArgs, period: Option<Schedule>) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    let (available, lists) = (ask(client.send(AVAILABLE_FILTERS))?, read(&client)?.lists);
+    if let Some(unknown) = args.names().into_iter().find(|name| !available.filters.iter().any(|it| it.name == *name)) {
+        let Some(problem) = available.problem else {
+            let message = format!("there is no filter {unknown}; `grapevine filter list --available` lists them");
+            return Err(CommandFailure::say(Exit::No, message));
+        };
+        eprintln!("warning: the registry cannot be downloaded, so {unknown} blocks nothing yet: {problem}");
+    }
+    let request = |name: String| {
+        let present = args.lists_of(&name, &lists).filter(|list| list.enabled).filter_map(|list| list.schedule.clone());
+        let schedules = period.clone().map(|new| present.chain([new]).collect()).unwrap_or_default();
+        FilterRequest { name, group: args.group.group.clone(), enabled: true, schedules }
+    };
+    args.apply(&client, args.names().into_iter().map(request).collect())
+}
+
+fn remove(args: &FilterArgs) -> Result<Exit, CommandFailure> {
+    let client = args.control.client()?;
+    let lists = read(&client)?.lists;
+    if let Some(name) = args.names().into_iter().find(|name| args.lists_of(name, &lists).next().is_none()) {
+        let message = format!("{name} is not enabled for {}; `grapevine filter list` shows all", args.whom());
+        return Err(CommandFailure::say(Exit::No, message));
+    }
+    let request = |name| FilterRequest { name, group: args.group.group.clone(), enabled: false, schedules: Vec::new() };
+    args.apply(&client, args.names().into_iter().map(request).collect())
+}
+
+impl FilterArgs {
+    fn names(&self) -> std::collections::BTreeSet<String> {
+        self.names.iter().map(|name| name.to_ascii_lowercase()).collect()
+    }
+
+    fn whom(&self) -> String {
+        self.group.group.as_ref().map_or("all clients".to_owned(), |group| format!("the group {group}"))
+    }
+
+    fn lists_of<'l>(&'l self, name: &'l str, lists: &'l [ListReport]) -> impl Iterator<Item = &'l ListReport> {
+        lists.iter().filter(move |list| {
+            let has_group = |group: &String| list.groups.contains(&group.to_ascii_lowercase());
+            list.filter.as_deref() == Some(name) && self.group.group.as_ref().map_or(list.groups.is_empty(), has_group)
+        })
+    }
+
+    fn apply(&self, client: &ControlClient, requests: Vec<FilterRequest>) -> Result<Exit, CommandFailure> {
+        let line = |it: &FilterRequest| {
+            let periods = Vec::from_iter(it.schedules.iter().flat_map(Schedule::read).map(|hours| format!(" {hours}")));
+            let state = if it.enabled { "enabled" } else { "disabled" };
+            format!("{} is {state} for {}{}\n", it.name, self.whom(), periods.join(" and"))
+        };
+        let text: String = requests.iter().map(line).collect();
+        let changes = requests.into_iter().map(OneChange::Filter).collect();
+        let request = ChangeSet { changes, wait: WaitFor::All, ..ChangeSet::default() };
+        let changed = answer(client.send(CHANGE_TOGETHER.with(&request)))?;
+        changed.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+        print(&text)?;
+        Ok(change_set::exit(&changed))
+    }
+}
+
+fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
+    let mut lists = read(&args.control.client()?)?.lists;
+    lists.retain(|list| list.filter.is_some() && list.enabled);
+    if args.json.json {
+        return print_json(&lists).map(|()| Exit::Ok);
+    }
+    let mut table = TextTable::new(&["FILTER", "FOR", "WHEN", "STATE"].map(|title| (title, Alignment::Left)));
+    for list in &lists {
+        let whom = if list.groups.is_empty() { "all".to_owned() } else { list.groups.join(", ") };
+        let state =
+            list.problem.clone().unwrap_or(if list.rules.is_some() { "ready" } else { "downloading" }.to_owned());
+        table.row([
+            list.filter.clone().unwrap_or_default(),
+            whom,
+            list.hours.clone().unwrap_or("always".to_owned()),
+            state,
+        ]);
+    }
+    print(&if lists.is_empty() {
+        "no filters; `grapevine filter add safe-search` enables one\n".to_owned()
+    } else {
+        table.render()
+    })?;
+    Ok(Exit::Ok)
+}
+
+fn list_available(args: &ListArgs) -> Result<Exit, CommandFailure> {
+    let available = args.control.ask(AVAILABLE_FILTERS)?;
+    if args.json.json {
+        print_json(&available)?;
+    } else {
+        let mut table = TextTable::new(&[("FILTER", Alignment::Left), ("TITLE", Alignment::Left)]);
+        available.filters.iter().for_each(|it| table.row([it.name.clone(), it.title.replace(char::is_control, " ")]));
+        print(&table.render())?;
+    }
+    let Some(problem) = available.problem else { return Ok(Exit::Ok) };
+    let message =
+        format!("the registry of services cannot be downloaded: {problem}; see the setting resolver.filter-source");
+    Err(CommandFailure::say(Exit::No, message))
+}

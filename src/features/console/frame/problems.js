@@ -1,0 +1,57 @@
+/** Words the problems of the cluster, each with a button for its remedy where there is one. */
+
+import { now, post } from "./api.js";
+import { button, may } from "./controls.js";
+import { advice, make } from "./dom.js";
+import { moment, path, plain, plural } from "./format.js";
+import { confirm } from "./login.js";
+import { save } from "./tray.js";
+import { words } from "./words.js";
+
+/** @typedef {import("./dom.js").Child} Child */
+
+/** @param {string} place @param {string} label */
+const link = (place, label) => make("a", { href: `#${place}` }, label);
+/** @param {string} label @param {string} url @param {unknown} body @param {string} done */
+const request = (label, url, body, done) => button(label, () => save(() => post(url, body).then(result => result ?? true), () => done));
+
+/** Removes a member that will not return. @param {string} node */
+export async function forget(node) {
+  if (await confirm(words.forgetMember(node), words.forget)) await save(() => post(`/v1/members/${path(node)}/forget`).then(() => true), () => words.forgotten(node));
+}
+
+/** The sentence and the remedy. @param {import("./types").Notice} notice @returns {[Child, Child?]} */
+function worded({ problem: it, text }) {
+  const openZone = "zone" in it && link(`zones/${path(it.zone)}`, "Open the zone");
+  switch (it.kind) {
+    case "member_down": return [`${it.node} has been down since ${moment(it.since_ms, now())}.`, may.administer() && button(words.forgetNode(it.node), () => forget(it.node))];
+    case "member_stopped": return [`${it.node} was stopped at ${moment(it.since_ms, now())}.`, may.administer() && button(words.forgetNode(it.node), () => forget(it.node))];
+    case "member_unreachable": return [`${it.node} is up, but does not respond over TCP. It is busy or distant, or a firewall blocks its gossip port.`];
+    case "of_member": return [[`${it.node}: `, advice(it.reason)]];
+    case "drained": return [`${it.node} has handed over its addresses, as planned.`, may.administer() && request(words.takeAgain, `/v1/members/${path(it.node)}/drain`, false, words.takesAgain(it.node))];
+    case "address_unheld": return [`No node holds the service address ${it.address}, so its clients get no answers.`, link("cluster", "Show the nodes")];
+    case "lag": return [`${it.node} lacks ${it.edits ? plural(it.edits, "edit") : "edits"} of ${/^(rpz|.*\.(group|list|invalid))\.$/.test(it.zone) ? "the configuration" : plain(it.zone)}.`];
+    case "conflicts": return [`${plain(it.zone)} has conflicting edits.`, link("changes", "Resolve them")];
+    case "drift": return [`${plain(it.zone)} lacks ${plural(it.records, "record")} of its last deployment. Upload the same file to restore that state.`, openZone];
+    case "quarantined": return [`${plain(it.zone)} is out of date on this node: ${plural(it.edits, "edit")} cannot be applied. The node's log has the cause.`];
+    case "stale": return [`${plain(it.zone)} may be out of date: no other node was reachable for longer than its EXPIRE time.`];
+    case "no_name_server": return [`${plain(it.zone)} has no NS record, and is served with a placeholder.`, openZone];
+    case "missing_delegation": return [`The signed zone ${plain(it.parent)} does not delegate ${plain(it.zone)}, so validating resolvers reject its names.`, may.editRecords(it.parent)
+      && request("Add the delegation", `/v1/zones/${path(it.parent)}/records`, { verb: "add", lines: `${it.zone} NS ${it.server}`, wait: "all" }, `${plain(it.zone)} is delegated.`)];
+    case "missing_key": return [`NOTIFY messages to ${it.secondary} are unsigned, because the TSIG key ${plain(it.key)} does not exist.`,
+      may.administer() && request("Create the key", "/v1/tsig", { new: it.key }, words.keyMade(plain(it.key)))];
+    case "list_failing": return [[`The list ${it.list} ${it.read_ms ? `is from ${moment(it.read_ms, now())}, and cannot be refreshed` : "cannot be downloaded"}: `, advice(it.reason)],
+      may.editBlocking() && request("Try again", "/v1/blocklists/refresh", [it.list], `${it.list} is being refreshed.`)];
+    case "hidden": return [`Log in to see ${plural(it.count, "further problem")}.`];
+    default: {
+      const page = /** @type {Record<string, string>} */ ({ local_names: "local", devices: "blocking" })[it.kind] ?? it.kind;
+      return [advice(text), link(page, `Open ${words.capital(page)}`)];
+    }
+  }
+}
+
+/** @param {import("./types").Notice} notice @param {number} index */
+export function problemNote(notice, index) {
+  const [sentence, remedy] = worded(notice);
+  return make("div", { class: notice.problem.kind === "drained" ? "note good" : "note", "data-key": `problem ${index} ${notice.problem.kind}` }, make("span", {}, sentence), remedy);
+}

@@ -1,0 +1,103 @@
+//! AdGuard Home's safe search and blocked services. They become content filters, which have the same source.
+
+use crate::blocking::Schedule;
+use crate::features::blocking::FilterRequest;
+use crate::features::import::resolvers::imported::Imported;
+use crate::features::import::resolvers::option_tree::OptionTree;
+
+const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+const DAY_MINUTES: u64 = 24 * 60;
+
+/// The filters of all clients, or of one.
+#[derive(Clone, Default, PartialEq)]
+pub(super) struct Filters {
+    pub(super) searches: Vec<FilterRequest>,
+    pub(super) services: Vec<FilterRequest>,
+}
+
+impl Filters {
+    /// Reads the options that begin with a prefix.
+    pub(super) fn read(tree: &mut OptionTree, prefix: &str, imported: &mut Imported) -> Filters {
+        let path = |key: &str| format!("{prefix}{key}");
+        let (report, mut filters) = (&mut imported.report, Filters::default());
+        let request =
+            |name: &str, schedules| FilterRequest { name: name.to_owned(), group: None, enabled: true, schedules };
+        let is_off = |engine: &str| *tree.peek(&path(&format!("safe_search.{engine}"))) == false;
+        let (spares_youtube, spares_some) =
+            (is_off("youtube"), ["bing", "duckduckgo", "google"].map(is_off).contains(&true));
+        if tree.switch(&path("safe_search.enabled"), report) == Some(true) {
+            filters.searches.push(request("safe-search", Vec::new()));
+            filters.searches.extend((!spares_youtube).then(|| request("youtube-restricted", Vec::new())));
+            if spares_some {
+                report.note("safe search applies to all search engines here; `grapevine allow` exempts one");
+            }
+        }
+        let pauses = DAYS.map(|day| pause(tree, &path(&format!("blocked_services.schedule.{day}"))));
+        let zone = tree.peek(&path("blocked_services.schedule.time_zone")).as_str().unwrap_or("Local").to_owned();
+        let (services, schedules) = (tree.texts(&path("blocked_services.ids"), report), periods(&pauses));
+        if !services.is_empty() && pauses.iter().any(Option::is_some) {
+            match zone.as_str() {
+                "Local" => report.note("its schedule is in the old machine's time zone; check resolver.time-zone"),
+                zone => imported.set("resolver.time-zone", zone),
+            }
+            // They are paused for the whole week.
+            if schedules.is_empty() {
+                return filters;
+            }
+        }
+        filters.services = services.iter().map(|name| request(name, schedules.clone())).collect();
+        filters
+    }
+
+    /// Imports them for a group, or for all clients.
+    pub(super) fn add(&self, group: Option<&str>, imported: &mut Imported) {
+        let requests = self.searches.iter().chain(&self.services).cloned();
+        let option = imported.report.current;
+        imported.filters.extend(requests.map(|it| (FilterRequest { group: group.map(str::to_owned), ..it }, option)));
+    }
+}
+
+/// The minutes of a day in which services are not blocked.
+fn pause(tree: &OptionTree, day: &str) -> Option<(u64, u64)> {
+    let text = |key: &str| tree.peek(&format!("{day}.{key}")).as_str();
+    let minutes = |key: &str| Some(humantime::parse_duration(text(key)?).ok()?.as_secs() / 60);
+    Some((minutes("start").unwrap_or(0), minutes("end")?.min(DAY_MINUTES))).filter(|(start, end)| start < end)
+}
+
+/// The rest of the week. It is empty without any pause too.
+fn periods(pauses: &[Option<(u64, u64)>; 7]) -> Vec<Schedule> {
+    let time = |minute: u64| format!("{:02}:{:02}", minute / 60 % 24, minute % 60);
+    let mut periods = std::collections::BTreeMap::<_, Vec<&str>>::new();
+    for (day, pause) in DAYS.into_iter().zip(pauses).filter(|_| pauses.iter().any(Option::is_some)) {
+        let (start, end) = pause.unwrap_or((0, 0));
+        for period in [(0, start), (end, DAY_MINUTES)].into_iter().filter(|(from, to)| from < to) {
+            periods.entry(period).or_default().push(day);
+        }
+    }
+    let schedule =
+        |((from, to), days): (_, Vec<_>)| Schedule { from: time(from), to: time(to), days: Some(days.join(",")) };
+    periods.into_iter().map(schedule).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blocking::LocalMinute;
+
+    #[test]
+    fn services_are_blocked_exactly_outside_their_pauses() {
+        let pauses =
+            [Some((960, 1080)), Some((960, 1080)), None, Some((0, 60)), Some((1200, 1440)), Some((0, 1440)), None];
+        let hours = Vec::from_iter(periods(&pauses).iter().map(|it| it.read().expect("a schedule")));
+        for (day, pause) in (0..).zip(pauses) {
+            for minute in 0..1440 {
+                let is_paused = pause.is_some_and(|(start, end)| (start..end).contains(&u64::from(minute)));
+                assert_eq!(
+                    hours.iter().any(|it| it.include(LocalMinute { day, minute })),
+                    !is_paused,
+                    "{day} {minute}"
+                );
+            }
+        }
+    }
+}

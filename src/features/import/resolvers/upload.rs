@@ -1,0 +1,80 @@
+//! Imports a file from a request, for the web console. The node reads its own state through its control socket, as the
+//! command does, and makes the change in the caller's name.
+
+use std::path::Path;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::StatusCode;
+use data_encoding::BASE64;
+use serde::{Deserialize, Serialize};
+use tokio::runtime::Handle;
+
+use super::detect::{self, Place};
+use super::prepare::{Prepared, silent_upstreams};
+use super::report::Lists;
+use crate::admin::api_request::{ApiRequest, post_body};
+use crate::admin::{ApiError, Caller};
+use crate::client::ClientError;
+use crate::cluster::blocking;
+use crate::features::access::read;
+use crate::features::history::ChangedSet;
+use crate::features::import::feature::Ctx;
+
+/// The maximum size of a request: a file of 48 MiB.
+pub(crate) const MAX_BODY: usize = 64 << 20;
+
+/// The configuration or the backup of another resolver.
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ImportRequest {
+    /// The name of the file.
+    name: String,
+    /// Its content in Base64.
+    content: String,
+    /// Whether to only report the changes.
+    #[serde(default)]
+    dry_run: bool,
+}
+
+/// The result of an import, as `grapevine resolver import --json` prints it.
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct ImportReport {
+    /// The changes.
+    change: ChangedSet,
+    /// The account of all options in the file.
+    options: Lists,
+}
+
+pub(crate) const IMPORT: ApiRequest<ImportRequest, ImportReport> =
+    post_body("/v1/import", "Import the configuration or the backup of another resolver, as one change");
+
+pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ImportReport>, ApiError> {
+    let (client, text) = (shared.own_client()?, body.clone());
+    let prepare = move || {
+        let ImportRequest { name, content, dry_run } = read(&text)?;
+        let refuse = |reason: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{name}: {reason}"));
+        let bytes =
+            BASE64.decode(content.as_bytes()).map_err(|error| refuse(format!("it is not in Base64: {error}")))?;
+        let mut imported =
+            detect::read(Path::new(&name), &bytes, Place::Upload).map_err(|it| refuse(it.to_string()))?;
+        let prepared = Handle::current().block_on(Prepared::new(&client, &mut imported, &name, dry_run));
+        Ok::<_, ApiError>((prepared.map_err(unavailable)?, imported.report.into_lists()))
+    };
+    let (prepared, options) = blocking(prepare).await??;
+    let (tests_upstreams, Prepared { request, warning, .. }) = (prepared.changes_settings(), prepared);
+    let mut change = ChangedSet { dry_run: request.dry_run, ..ChangedSet::default() };
+    if !request.changes.is_empty() {
+        change = shared.history.change_together(&caller, request, &body).await?;
+    }
+    change.warnings.extend(warning);
+    if tests_upstreams {
+        change.warnings.extend(silent_upstreams(&shared.own_client()?).await.map_err(unavailable)?);
+    }
+    Ok(Json(ImportReport { change, options }))
+}
+
+fn unavailable(error: ClientError) -> ApiError {
+    ApiError::new(StatusCode::SERVICE_UNAVAILABLE, format!("the node cannot read its own configuration: {error}"))
+}

@@ -1,0 +1,81 @@
+//! Edits a zone as text. The difference between two texts becomes an ordinary edit, so nothing is declared, and what others
+//! have changed in the meantime stays.
+
+use std::collections::BTreeSet;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use super::declare::parse_zone;
+use super::records::{Edited, answer, parse_wait, submit};
+use super::state::Ctx;
+use crate::admin::api_request::{ApiRequest, post_body};
+use crate::admin::{ApiError, Caller, parse_origin};
+use crate::cluster::{blocking, source_of};
+use crate::features::access::read;
+use crate::node::{CommandError, DirectEdit, Edit, WaitFor};
+use crate::replica::EditTerms;
+use crate::zone::{Change, Name, RecordType};
+
+/// The most RRsets that a refusal names.
+const MAX_NAMED: usize = 5;
+
+/// The text of a zone before and after a user's changes.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct TextEdit {
+    /// The text that the user began with.
+    base: String,
+    /// The changed text.
+    content: String,
+    /// Whether to only report the changes.
+    #[serde(default)]
+    dry_run: bool,
+    /// The members to wait for.
+    #[serde(default)]
+    wait: WaitFor,
+}
+
+pub(super) const EDIT_TEXT: ApiRequest<TextEdit, Edited> =
+    post_body("/v1/zones/{origin}/text", "Apply the difference between two texts of a zone as one edit");
+
+pub(super) async fn edit_text(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<(StatusCode, Json<Edited>), ApiError> {
+    let (origin, zones) = (parse_origin(&origin)?, std::sync::Arc::clone(&shared.cluster.zones.load()));
+    let served = zones.get(&origin).filter(|_| caller.may_read(&zones, &origin)).cloned();
+    let served = served.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
+    let compare = move || {
+        let TextEdit { base, content, dry_run, wait } = read(&body)?;
+        let (base, _) = parse_zone(served.origin(), "the earlier text", &base)?;
+        let (content, _) = parse_zone(served.origin(), "line", &content)?;
+        let theirs = if base.soa().serial == served.soa().serial { Vec::new() } else { base.diff(&served) };
+        Ok::<_, ApiError>((base.diff(&content), theirs, dry_run, wait))
+    };
+    let (changes, theirs, dry_run, wait) = blocking(compare).await??;
+    let (own, theirs) = (rrsets(&changes), rrsets(&theirs));
+    let both = Vec::from_iter(own.intersection(&theirs).take(MAX_NAMED).map(|(name, rtype)| format!("{name} {rtype}")));
+    if !both.is_empty() {
+        let message = format!(
+            "nothing was changed: somebody else has changed {} since you opened the text; copy your changes, and open it again",
+            both.join(", ")
+        );
+        return Err(ApiError::new(StatusCode::CONFLICT, message));
+    }
+    let edit = Edit { zone: origin, changes, serial: None, source: source_of(&caller) };
+    let (wait, terms) = (parse_wait(wait, None)?, EditTerms::default());
+    let mut edited = submit(&shared, &caller, DirectEdit { edit, wait, dry_run, prerequisites: None, terms }).await?;
+    let kept = "somebody else has changed other records since you opened the text; those changes stay";
+    edited.warnings.extend((!theirs.is_empty()).then(|| kept.to_owned()));
+    Ok(answer(edited))
+}
+
+fn rrsets(changes: &[Change]) -> BTreeSet<(Name, RecordType)> {
+    changes.iter().filter_map(|change| Some((change.owner()?.clone(), change.rtype()?))).collect()
+}
