@@ -8,7 +8,7 @@ use ipnet::IpNet;
 
 use super::compiled::CompiledRules;
 use super::config::{Blocking, Blocklist, NamedDevice};
-use super::content_filter::service_of;
+use super::content_filter::rank;
 use super::device_rule_index::DeviceRuleIndex;
 use super::group_member::GroupMember;
 use super::hours::Hours;
@@ -96,12 +96,10 @@ impl ClientRules {
         let ready = |name: &Name| PolicyZone::new(name, zones);
         let ready_list = |list: &Blocklist| PolicyZone { hours: list.hours, ..ready(&list.zone) };
         let enabled = blocking.lists.iter().filter(|list| !list.is_off);
-        // Otherwise the rewrites of YouTube's Restricted Mode would lead around a block of YouTube.
-        let services =
-            HashSet::<_>::from_iter(enabled.clone().filter(|it| service_of(&it.source).is_some()).map(|it| &it.zone));
+        let ranks = HashMap::<_, _>::from_iter(enabled.clone().map(|list| (&list.zone, rank(list))));
         let mut lists: Vec<_> = enabled.map(|list| (ready_list(list), &list.groups)).collect();
         let has_answers = |list: &PolicyZone| zones.get(&list.name).is_some_and(|rules| rules.has_answers);
-        lists.sort_by_key(|(list, _)| (!services.contains(&list.name), !has_answers(list)));
+        lists.sort_by_key(|(list, _)| (ranks[&list.name], !has_answers(list)));
         let is_common = |(list, groups): &(PolicyZone, &Vec<String>)| groups.is_empty().then(|| list.clone());
         let common: Vec<PolicyZone> = lists.iter().filter_map(is_common).collect();
         let mut by_group = HashMap::<&str, Vec<&PolicyZone>>::new();
@@ -116,7 +114,7 @@ impl ClientRules {
                 (own, true) => own.into_iter().flatten().cloned().collect(),
                 (Some(own), false) => {
                     let mut all = Vec::from_iter(own.into_iter().chain(&common).cloned());
-                    all.sort_by_key(|list| !services.contains(&list.name));
+                    all.sort_by_key(|list| ranks[&list.name]);
                     all.into()
                 }
             };

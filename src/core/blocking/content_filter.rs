@@ -1,6 +1,8 @@
 //! Content filters: safe search and blocked services. Each is a subscription to a file of AdGuard's Hostlists Registry,
 //! so it has the groups, schedules, history and downloads of any other list. Its source identifies it.
 
+use std::collections::HashSet;
+
 use super::change::BlockingChange;
 use super::config::{Blocking, Blocklist, ListPurpose};
 use super::hours::Hours;
@@ -14,8 +16,9 @@ pub const REWRITING_FILTERS: [(&str, &str, &str); 2] = [
     ("safe-search", "Safe search", "engines_safe_search.txt"),
     ("youtube-restricted", "YouTube Restricted Mode", "youtube_safe_search.txt"),
 ];
-/// The longest name of a list without its number.
-const MAX_STEM: usize = 58;
+/// The longest name of a list, and the most that its filter's name takes of it.
+const MAX_NAME: usize = 63;
+const MAX_STEM: usize = 40;
 
 /// The state that a filter shall have for one group, or for all clients.
 #[derive(Clone, Copy, Debug)]
@@ -33,10 +36,20 @@ pub fn service_of(source: &str) -> Option<&str> {
     source.rsplit_once('#').filter(|(url, _)| file_name(url) == SERVICES_FILE).map(|(_, service)| service)
 }
 
-/// The filter that a list with this source is.
-pub fn filter_of(source: &str) -> Option<&str> {
-    let rewriting = REWRITING_FILTERS.iter().find(|(.., file)| file_name(source) == *file);
-    rewriting.map(|(name, ..)| *name).or(service_of(source))
+/// The filter that a list is. An allowlist with the same source is none.
+pub fn filter_of(list: &Blocklist) -> Option<&str> {
+    let rewriting = REWRITING_FILTERS.iter().find(|(.., file)| file_name(&list.source) == *file);
+    rewriting.map(|(name, ..)| *name).or(service_of(&list.source)).filter(|_| list.purpose == ListPurpose::Block)
+}
+
+/// The position of a list among those of a client. A blocked service comes before the rewrites of any list, and safe search
+/// after all blocks, as in AdGuard Home. Otherwise a rewrite would lead around a block.
+pub(super) fn rank(list: &Blocklist) -> u8 {
+    match (filter_of(list), service_of(&list.source)) {
+        (Some(_), Some(_)) => 0,
+        (None, _) => 1,
+        (Some(_), None) => 2,
+    }
 }
 
 fn file_name(url: &str) -> &str {
@@ -45,10 +58,11 @@ fn file_name(url: &str) -> &str {
 
 impl WantedFilter<'_> {
     /// The changes of lists that lead to this state. A list is reused for another period, so it needs no new download.
-    pub fn changes(self, blocking: &Blocking, directory: &str) -> Vec<BlockingChange> {
+    /// `taken` has the names of the other lists in the same change set, and gets the new ones.
+    pub fn changes(self, blocking: &Blocking, directory: &str, taken: &mut HashSet<String>) -> Vec<BlockingChange> {
         let groups = Vec::from_iter(self.group.map(str::to_owned));
         let applies = |list: &&Blocklist| {
-            filter_of(&list.source) == Some(self.name)
+            filter_of(list) == Some(self.name)
                 && groups.first().map_or(list.groups.is_empty(), |group| list.groups.contains(group))
         };
         let (mut own, shared): (Vec<_>, Vec<_>) =
@@ -63,7 +77,8 @@ impl WantedFilter<'_> {
             found.map(|at| missing.remove(at)).is_none()
         });
         let reused = Vec::from_iter(own.drain(..own.len().min(missing.len())).map(|list| list.name.clone()));
-        for (name, hours) in reused.into_iter().chain(self.free_names(blocking)).zip(missing) {
+        let free = self.names().filter(|name| blocking.list(name).is_none() && taken.insert(name.clone()));
+        for (hours, name) in missing.into_iter().zip(reused.into_iter().chain(free)) {
             let (source, purpose, groups) = (self.source(directory), ListPurpose::Block, groups.clone());
             changes.push(BlockingChange::SetList { name, source, purpose, groups, hours });
         }
@@ -79,10 +94,12 @@ impl WantedFilter<'_> {
     }
 
     /// They are the same on all nodes, so concurrent changes merge.
-    fn free_names(self, blocking: &Blocking) -> impl Iterator<Item = String> {
-        let stem = self.group.map_or(self.name.to_owned(), |group| format!("{}-for-{group}", self.name));
-        let stem = String::from_iter(stem.replace('_', "-").chars().take(MAX_STEM));
-        let names = (1..).map(move |number| if number == 1 { stem.clone() } else { format!("{stem}-{number}") });
-        names.filter(|name| blocking.list(name).is_none())
+    fn names(self) -> impl Iterator<Item = String> {
+        let whom = self.group.map(|group| format!("-for-{group}")).unwrap_or_default();
+        let stem = String::from_iter(self.name.replace('_', "-").chars().take(MAX_STEM));
+        (1..).map(move |number| {
+            let name = if number == 1 { format!("{stem}{whom}") } else { format!("{stem}-{number}{whom}") };
+            String::from_iter(name.chars().take(MAX_NAME)).trim_end_matches('-').to_owned()
+        })
     }
 }

@@ -149,7 +149,10 @@ impl<'c> Registers<'c> {
         let author = self.cells_of(Some(instance)).map(|cell| &cell.author).max()?.clone();
         let mut image = Image { instance: instance.to_owned(), fields: Fields::new(), author, overruled: Vec::new() };
         let mut alternatives = Vec::new();
-        for Field { name, merge, .. } in self.schema.fields {
+        for Field { name, merge, is_flag, .. } in self.schema.fields {
+            if *is_flag {
+                image.fields.insert((*name).to_owned(), false.into());
+            }
             let mut values = match merge {
                 Merge::List => {
                     let elements =

@@ -1,6 +1,6 @@
 //! Handlers for content filters: safe search and blocked services. [`WantedFilter`] maps them to lists.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -111,8 +111,12 @@ impl BlockingFeature {
         self.filter_source.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// The changes of lists that give a filter the requested state.
-    pub(crate) fn filter_changes(&self, request: &FilterRequest) -> Result<Vec<BlockingChange>, ApiError> {
+    /// The changes of lists that give a filter the requested state. New lists get names that are not `taken`.
+    pub(crate) fn filter_changes(
+        &self,
+        request: &FilterRequest,
+        taken: &mut HashSet<String>,
+    ) -> Result<Vec<BlockingChange>, ApiError> {
         let (name, group) = (request.name.to_ascii_lowercase(), request.group.as_deref().map(str::to_ascii_lowercase));
         if !is_short_name(&name.replace('_', "-")) {
             return Err(bad(format!(
@@ -136,6 +140,6 @@ impl BlockingFeature {
             (true, false) => hours.into_iter().collect(),
         };
         let wanted = WantedFilter { name: &name, group: group.as_deref(), periods: &periods };
-        Ok(wanted.changes(self.cluster.zones.load().state().blocking(), &self.filter_source()))
+        Ok(wanted.changes(self.cluster.zones.load().state().blocking(), &self.filter_source(), taken))
     }
 }

@@ -172,7 +172,7 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<Blockin
             hours: list.hours.map(|hours| hours.to_string()),
             schedule: list.hours.map(Hours::to_schedule),
             enabled: !list.is_off,
-            filter: filter_of(&list.source).map(str::to_owned),
+            filter: filter_of(list).map(str::to_owned),
             read_ms: state.and_then(|state| state.read_ms),
             problem: state.and_then(|state| state.problem.clone()),
         }

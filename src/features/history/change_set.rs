@@ -1,5 +1,7 @@
 //! Atomic change sets: several changes, across zones, that one request applies and one request undoes.
 
+use std::collections::HashSet;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -210,8 +212,12 @@ impl HistoryFeature {
         let guard =
             if has_settings && caller.may(Needs::Admin, None) { Some(self.settings.lock.lock().await) } else { None };
         let (mut parts, mut warnings) = (Vec::new(), Vec::new());
+        let mut list_names = HashSet::from_iter(request.changes.iter().filter_map(|change| match change {
+            OneChange::List(list) => Some(list.name.to_ascii_lowercase()),
+            _ => None,
+        }));
         for change in request.changes {
-            parts.extend(self.part(change, caller, &mut warnings).await?);
+            parts.extend(self.part(change, caller, &mut list_names, &mut warnings).await?);
         }
         let settings = Vec::from_iter(
             parts.iter().filter_map(setting_of).filter(|_| !request.dry_run && request.wait == WaitFor::All),
@@ -245,6 +251,7 @@ impl HistoryFeature {
         &self,
         change: OneChange,
         caller: &Caller,
+        list_names: &mut HashSet<String>,
         warnings: &mut Vec<String>,
     ) -> Result<Vec<Part>, ApiError> {
         let names = |of: NamesFor, action| async move {
@@ -286,7 +293,7 @@ impl HistoryFeature {
                 warnings.extend(rule.warning(&[]));
                 return Ok(vec![Part::Decide(EntryChange::add_rule(&rule).into())]);
             }
-            OneChange::Filter(request) => return self.filter_parts(&request),
+            OneChange::Filter(request) => return self.filter_parts(&request, list_names),
             OneChange::Block(of) => names(of, Some(ListPurpose::Block)).await?,
             OneChange::Allow(of) => names(of, Some(ListPurpose::Allow)).await?,
             OneChange::Unblock(of) => names(of, None).await?,
@@ -303,8 +310,8 @@ impl HistoryFeature {
     }
 
     /// The zone of a removed list is deleted with it.
-    fn filter_parts(&self, request: &FilterRequest) -> Result<Vec<Part>, ApiError> {
-        let (changes, zones) = (self.blocking.filter_changes(request)?, self.cluster.zones.load());
+    fn filter_parts(&self, request: &FilterRequest, list_names: &mut HashSet<String>) -> Result<Vec<Part>, ApiError> {
+        let (changes, zones) = (self.blocking.filter_changes(request, list_names)?, self.cluster.zones.load());
         let is_left_over = |zone: &Name| zones.get(zone).is_some_and(|zone| is_generated(zone));
         let deletions =
             Vec::from_iter(changes.iter().filter_map(zone_of_removed).filter(is_left_over).map(Part::Delete));

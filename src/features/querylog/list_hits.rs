@@ -27,6 +27,8 @@ pub(crate) struct ListHits {
     hits: BTreeMap<String, u64>,
     /// The members whose queries are not counted.
     missing: Vec<String>,
+    /// Whether the query log is on. Otherwise nothing is counted.
+    is_logged: bool,
 }
 
 /// Counts a member's hits since a time in milliseconds since 1970.
@@ -54,7 +56,7 @@ pub(super) async fn list_hits(State(shared): Ctx) -> Result<Json<ListHits>, ApiE
     let counted = BTreeMap::from_iter(replies.into_iter().filter_map(|it| Some((it.node, it.reply.ok()?))));
     let others = status.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
     let missing = others.map(|member| member.name.clone()).filter(|name| !counted.contains_key(name)).collect();
-    let mut report = ListHits { missing, ..ListHits::default() };
+    let mut report = ListHits { missing, is_logged: shared.queries.is_on(), ..ListHits::default() };
     for (zone, count) in counted.into_values().chain([own?]).flatten() {
         if let Some(list) = zone.parse().ok().and_then(|zone| list_of(&zone)) {
             *report.hits.entry(list).or_default() += count;

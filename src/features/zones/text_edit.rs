@@ -59,7 +59,7 @@ pub(super) async fn edit_text(
         Ok::<_, ApiError>((base.diff(&content), theirs, dry_run, wait))
     };
     let (changes, theirs, dry_run, wait) = blocking(compare).await??;
-    let (own, theirs) = (rrsets(&changes), rrsets(&theirs));
+    let (own, theirs) = (rrsets(&origin, &changes), rrsets(&origin, &theirs));
     let both = Vec::from_iter(own.intersection(&theirs).take(MAX_NAMED).map(|(name, rtype)| format!("{name} {rtype}")));
     if !both.is_empty() {
         let message = format!(
@@ -76,6 +76,6 @@ pub(super) async fn edit_text(
     Ok(answer(edited))
 }
 
-fn rrsets(changes: &[Change]) -> BTreeSet<(Name, RecordType)> {
-    changes.iter().filter_map(|change| Some((change.owner()?.clone(), change.rtype()?))).collect()
+fn rrsets(origin: &Name, changes: &[Change]) -> BTreeSet<(Name, RecordType)> {
+    changes.iter().filter_map(|change| Some((change.owner().unwrap_or(origin).clone(), change.rtype()?))).collect()
 }

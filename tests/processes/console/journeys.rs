@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 
+use crate::operation::http::curl;
 use crate::resolver::filters::{REAL, Registry, SAFE, await_outcome, hour_in};
 use crate::support::browser::{Browser, ENTER};
 use crate::support::client::dig;
@@ -11,7 +12,7 @@ use crate::support::upstream::assert_outcomes;
 use crate::zones::views::clients::{INSIDE, OUTSIDE, expect};
 
 use super::wording::assert_worded;
-use super::{cluster_with_pages, logged_in};
+use super::{cluster_with_pages, logged_in, page_of};
 
 const KID: &str = "127.0.0.17";
 
@@ -161,6 +162,7 @@ fn an_operator_turns_a_zone_file_into_a_signed_zone_with_a_view_and_a_check() {
         ("_ldap._tcp", "SRV", &[("Port", "389"), ("Target", "www")], "0 0 389 www.corp.example."),
         ("caa", "CAA", &[("Value", "ca.example.net")], "0 issue \"ca.example.net\""),
         ("txt", "TXT", &[("Text", "say \"hi\"; bye")], r#""say \"hi\"; bye""#),
+        ("spf", "TXT", &[("Text", "\"v=spf1 -all\"")], "\"v=spf1 -all\""),
         ("web", "HTTPS", &[("Protocols (ALPN)", "h3, h2")], "1 . alpn=\"h3,h2\""),
     ] {
         browser.click("main button >> field by field");
@@ -232,6 +234,9 @@ fn a_text_edit_keeps_the_edits_of_others_and_declares_nothing() {
     replace("192.0.2.7\n", "192.0.2.9\n");
     browser.await_text("dialog .field-error", "has changed other.example.test. A");
     assert_eq!(browser.script("return document.querySelector('dialog textarea').value.includes('192.0.2.9')"), true);
+    browser.script("window.confirm = () => !(window.asked = true); location.hash = 'zones'");
+    until("the question", || browser.script("return window.asked") == true);
+    assert!(browser.shows("dialog[open]", "has changed other.example.test. A"));
 }
 
 #[test]
@@ -253,4 +258,21 @@ fn bad_addresses_get_a_message_and_unsaved_records_one_question() {
     browser.click(".views a >> Changes");
     browser.await_text(".views [aria-current]", "Changes");
     assert_eq!(browser.script("return window.questions"), 2);
+}
+
+#[test]
+fn concurrent_text_edits_of_the_soa_record_conflict() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    let zone = |timers: &str| format!("$TTL 60\n@ SOA ns hostmaster 1 {timers} 604800 60\n@ NS ns\nns A 192.0.2.1\n");
+    node.save("soa.test", &zone("7200 900"));
+    until("the zone", || node.told(&["zone", "list"]).contains("soa.test"));
+    let header = format!("Authorization: Bearer {}", node.told(&["token", "add", "ci", "--scope", "edit"]).trim());
+    let edit = |timers: &str| {
+        let body = serde_json::json!({ "base": zone("7200 900"), "content": zone(timers) }).to_string();
+        curl(&page_of(node), "v1/zones/soa.test./text", &["-H", &header, "--json", &body]).1
+    };
+    edit("8000 900");
+    assert!(edit("7200 1000").contains("has changed soa.test. SOA"));
+    assert!(dig(node.dns, &["+short", "soa.test", "SOA"]).contains(" 8000 900 "));
 }

@@ -97,3 +97,27 @@ fn problems_have_sentences_and_their_buttons_solve_them() {
     let status = cluster.nodes[0].told(&["status"]);
     assert!(!status.contains("delegate") && !status.contains("xfr") && !status.contains("node2"), "{status}");
 }
+
+/// Most problems need faults that take minutes, so this renders one of each kind in the API's schema.
+#[test]
+fn each_kind_of_problem_has_a_sentence() {
+    let cluster = cluster_with_pages(1);
+    let browser = logged_in(&cluster.nodes[0], "admin", "now");
+    let notes = browser.script(
+        r#"return Promise.all([fetch("/v1/openapi.json").then(it => it.json()), import("/console/problems.js")]).then(([api, { problemNote }]) => {
+            const example = ([name, it]) => [name, it.const ?? it.enum?.[0] ?? (name.endsWith("_ms") ? Date.now()
+                : it.type === "integer" ? 2 : it.$ref ? "corp.example." : "sample")];
+            const problems = api.components.schemas.Problem.oneOf.map(it => Object.fromEntries(Object.entries(it.properties).map(example)));
+            const text = "it failed at 2026-01-01T00:00:00Z; `grapevine status --all` has the details";
+            const notes = problems.map((problem, index) => problemNote({ problem, text }, index));
+            document.body.append(...notes);
+            return notes.map((note, index) => [problems[index].kind, note.innerText]);
+        })"#,
+    );
+    let notes: Vec<(String, String)> = serde_json::from_value(notes).expect("pairs");
+    assert_worded(&browser);
+    // These name a page, and show the node's text without its command.
+    let general = notes.iter().filter(|(_, text)| text.contains("it failed")).map(|(kind, _)| kind.as_str());
+    assert_eq!(Vec::from_iter(general), ["checks", "views", "local_names", "zones", "devices", "cluster"]);
+    assert!(notes.len() > 20 && notes.iter().all(|(_, text)| text.len() > 10), "{notes:?}");
+}

@@ -86,6 +86,8 @@ pub(super) const TEMPLATES: &[Template] = &[
     reversible("local add n{a}.lan A 10.0.0.{b} --view v{b}", ""),
     reversible("local remove n{a}.lan --view v{b}", ""),
     reversible("local domain add n{a}.lan", ""),
+    reversible("blocklist disable l{a}", "/blocklists/switch"),
+    reversible("blocklist enable l{a}", ""),
 ];
 
 /// The mutating routes without a generator, and why.
@@ -100,6 +102,7 @@ const WITHOUT_GENERATOR: &[(&str, &str)] = &[
     ("the model does not resolve conflicts", "/zones/{origin}/drop"),
     ("a logout is no change, and has no undo", "/session/end"),
     ("the model does not observe the content of lists", "/blocklists/refresh"),
+    ("thin callers of /changes and /zones/{origin}/records", "/import /zones/{origin}/text"),
 ];
 
 /// A template with its numbers.

@@ -11,7 +11,7 @@ use crate::zones::views::clients::command;
 pub(crate) const REAL: &str = "192.0.2.1";
 pub(crate) const SAFE: &str = "192.0.2.2";
 
-const FILES: [(&str, &str); 4] = [
+const FILES: [(&str, &str); 5] = [
     (
         "services.json",
         r#"{"blocked_services": [
@@ -22,6 +22,7 @@ const FILES: [(&str, &str); 4] = [
     ("engines_safe_search.txt", "|search.example^$dnsrewrite=NOERROR;CNAME;safe.example\n"),
     ("youtube_safe_search.txt", "|www.video.example^$dnsrewrite=NOERROR;CNAME;safe.example\n"),
     ("ads.txt", "0.0.0.0 ads.example\n"),
+    ("search.txt", "||search.example^\n"),
 ];
 
 /// The servers that a node downloads from and forwards to.
@@ -93,6 +94,8 @@ fn a_disabled_list_keeps_its_rules_across_a_restart() {
     command(&node, &format!("settings set resolver.upstreams {}", registry.upstream.address));
     command(&node, &format!("blocklist add ads {}/ads.txt", registry.url));
     await_outcome(&node, "ads.example", "NXDOMAIN");
+    command(&node, "blocklist disable ads\nundo --yes");
+    assert_outcomes(node.dns, &[("ads.example", "NXDOMAIN")]);
     command(&node, "blocklist disable ads");
     assert!(said(&node.ctl(&["blocklist", "refresh", "ads"])).contains("blocklist enable ads"));
     node.kill();
@@ -127,4 +130,36 @@ fn the_import_carries_over_safe_search_and_blocked_services() {
         node.dns,
         &[("clips.example A 127.0.0.9", REAL), ("clips.example A 127.0.0.7", REAL), ("www.video.example", REAL)],
     );
+}
+
+#[test]
+fn safe_search_leaves_blocks_and_other_lists_alone() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let Registry { url, upstream, _server } = &Registry::start(&node);
+    command(&node, &format!("settings set resolver.upstreams {}\ngroup add kids 127.0.0.8", upstream.address));
+    command(&node, &format!("filter add safe-search\nblocklist add search {url}/search.txt --group kids"));
+    await_outcome(&node, "search.example A 127.0.0.9", SAFE);
+    await_outcome(&node, "search.example A 127.0.0.8", "NXDOMAIN");
+    command(
+        &node,
+        &format!("blocklist add tiktok {url}/services.json#tiktok --allow\nfilter add tiktok\nfilter remove tiktok"),
+    );
+    assert!(command(&node, "blocklist list").contains("tiktok"), "the allowlist is no filter");
+}
+
+#[test]
+fn an_imported_filter_does_not_replace_a_list_with_its_name() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let (registry, file) = (Registry::start(&node), scene.path("AdGuardHome.yaml"));
+    let config = format!(
+        "schema_version: 29\ndns: {{upstream_dns: ['{}']}}\nfiltering: {{blocked_services: {{ids: [youtube]}}}}\n\
+         filters: [{{enabled: true, name: YouTube, url: '{}/ads.txt'}}]\n",
+        registry.upstream.address, registry.url
+    );
+    std::fs::write(&file, config).expect("the directory is ours");
+    node.told(&["resolver", "import", text(&file)]);
+    await_outcome(&node, "video.example", "NXDOMAIN");
+    await_outcome(&node, "ads.example", "NXDOMAIN");
 }

@@ -73,8 +73,13 @@ fn add(args: &FilterArgs, period: Option<Schedule>) -> Result<Exit, CommandFailu
         eprintln!("warning: the registry cannot be downloaded, so {unknown} blocks nothing yet: {problem}");
     }
     let request = |name: String| {
-        let present = args.lists_of(&name, &lists).filter(|list| list.enabled).filter_map(|list| list.schedule.clone());
-        let schedules = period.clone().map(|new| present.chain([new]).collect()).unwrap_or_default();
+        let present =
+            Vec::from_iter(args.lists_of(&name, &lists).filter(|it| it.enabled).map(|it| it.schedule.clone()));
+        if period.is_some() && present.contains(&None) {
+            eprintln!("warning: {name} applied at all times, and now applies only in its periods");
+        }
+        let schedules =
+            period.clone().map(|new| present.into_iter().flatten().chain([new]).collect()).unwrap_or_default();
         FilterRequest { name, group: args.group.group.clone(), enabled: true, schedules }
     };
     args.apply(&client, args.names().into_iter().map(request).collect())

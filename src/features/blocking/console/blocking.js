@@ -36,7 +36,7 @@ async function fetchPage() {
   const ofLog = (/** @type {string} */ url) => (live.session?.sees_queries ? get(url).catch(() => null) : null);
   const [own, seen, hits] = await Promise.all([allRules(report), ofLog("/v1/devices"), ofLog("/v1/figures/lists")]);
   const whom = Object.fromEntries([["", words.everybody], ...report.groups.map(group => [group.name, group.name])]);
-  return { report, rules: own, devices: seen?.devices ?? [], hits, whom, timeZone, schedule: hours => `${scheduleText(hours)}${timeZone && ` (${timeZone})`}` };
+  return { report, rules: own, devices: seen?.devices ?? [], hits: hits?.is_logged ? hits : null, whom, timeZone, schedule: hours => `${scheduleText(hours)}${timeZone && ` (${timeZone})`}` };
 }
 
 /** @param {HTMLElement} main @param {import("./main.js").Place} place */

@@ -6,6 +6,7 @@ import { button, field, formDialog, input, may, select } from "./controls.js";
 import { make } from "./dom.js";
 import { ago, shortClient } from "./format.js";
 import { close, confirm } from "./login.js";
+import { filterTitle } from "./sentences.js";
 import { save } from "./tray.js";
 import { words } from "./words.js";
 
@@ -18,6 +19,14 @@ const membersOf = group => [...(group?.devices ?? []), ...(group?.clients ?? [])
 
 /** The picker's value that creates a group. It is not a valid name. */
 const NEW_GROUP = "+";
+
+/** The node refuses to remove a group that has a list of its own, and filters are lists. @param {string} name */
+async function removeGroup(name) {
+  const own = (await blockingReport()).lists.filter(it => it.groups.join() === name);
+  const filters = new Set(own.flatMap(it => (it.filter ? [filterTitle(it.filter)] : [])));
+  if (filters.size) throw new Error(`Turn off the filters of ${name} first: ${[...filters].join(", ")}.`);
+  return post("/v1/groups/remove?wait=all", name);
+}
 
 /** Creates a group, or changes it. @param {Group} [group] */
 export function editGroup(group) {
@@ -35,7 +44,7 @@ export function editGroup(group) {
     const isExempt = present && exempt.checked === group?.exempt ? present.exempt : exempt.checked;
     return post("/v1/groups?wait=all", { name: wanted, clients: [...kept, ...added], exempt: isExempt });
   };
-  const remove = async () => (await save(() => post("/v1/groups/remove?wait=all", group?.name), () => words.removed(`The group ${group?.name}`))) && close();
+  const remove = async () => (await save(() => removeGroup(group?.name ?? ""), () => words.removed(`The group ${group?.name}`))) && close();
   formDialog(group ? group.name : words.newGroup, [field(words.name, name), field(words.clientsOfGroup, clients), make("p", { class: "more" }, make("label", {}, exempt, " ", words.onlyOwnLists))],
     () => save(store, () => `The group ${name.value.trim()} is saved.`), { further: group && make("button", { type: "button", class: "bad", onclick: remove }, words.removeGroup) });
 }
@@ -68,7 +77,10 @@ function nameDevice(page, device) {
 async function move(device, group) {
   const client = device.is_named ? String(device.name) : markOf(device);
   const marks = [client, ...device.hardware, ...device.addresses];
-  const removals = (await blockingReport()).groups.map(it => ({ name: it.name, remove: membersOf(it).filter(member => marks.includes(member)) })).filter(it => it.name !== group && it.remove.length);
+  const others = (await blockingReport()).groups.filter(it => it.name !== group);
+  const emptied = others.find(it => membersOf(it).length > 0 && membersOf(it).every(member => marks.includes(member)));
+  if (emptied) throw new Error(`${client} is the only client of ${emptied.name}, and a group cannot be empty. Add another client to ${emptied.name}, or open that group and remove it.`);
+  const removals = others.map(it => ({ name: it.name, remove: membersOf(it).filter(member => marks.includes(member)) })).filter(it => it.remove.length);
   if (!group && !removals.length) throw new Error(`${client} is in the group ${device.group} through its network. Put it into another group, or change that one.`);
   return post("/v1/changes", { wait: "all", changes: [...removals, ...(group ? [{ name: group, add: [client] }] : [])].map(it => ({ group: it })) });
 }

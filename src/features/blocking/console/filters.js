@@ -72,7 +72,8 @@ const listsOf = ({ report }, name, group, state) => report.lists.filter(it => it
 /** @param {Page} page @param {string} name @param {string} group */
 function cell(page, name, group) {
   const [own, common] = [listsOf(page, name, group, "own"), listsOf(page, name, group, "common")];
-  const [times, whom] = [(own.length ? own : common).flatMap(it => (it.schedule ? [scheduleText(it.schedule)] : [])), page.whom[group]];
+  const schedules = [...own, ...common].map(it => it.schedule && scheduleText(it.schedule));
+  const [times, whom] = [schedules.every(Boolean) ? [...new Set(schedules)] : [], page.whom[group]];
   const label = `${filterTitle(name)} for ${whom}${own.length ? "" : common.length ? ", as for everybody" : ""}${times.map(time => `, ${time}`).join("")}`;
   return make("td", {}, make("button", { class: "tick", type: "button", disabled: !may.editBlocking(), "aria-pressed": String(own.length + common.length > 0), "aria-label": label, onclick: () => edit(page, () => name, group, own) },
     own.length ? grape(true) : make("span", { class: "soft", "aria-hidden": "true" }, common.length ? "✓" : "○"), own.length > 0 && times.map(time => make("small", {}, time))));

@@ -46,10 +46,14 @@ function decoded(part) {
   }
 }
 
+/** Whether a dialog has a longer text that the user has changed. */
+const hasTypedText = () => [...document.querySelectorAll("textarea")].some(it => it.closest("dialog[open]") && it.value !== it.defaultValue);
+const hasDrafts = () => view?.hasDrafts?.() || hasTypedText();
+
 /** Unlike `history.back`, restoring the address causes no further event, and so no further question. @param {HashChangeEvent} event */
 function navigated({ oldURL }) {
   if (location.hash === "#main") history.replaceState(null, "", oldURL);
-  else if (view?.hasDrafts?.() && !confirm(words.leaveDrafts)) history.pushState(null, "", oldURL);
+  else if (hasDrafts() && !confirm(words.leaveDrafts)) history.pushState(null, "", oldURL);
   else {
     close();
     route();
@@ -194,7 +198,10 @@ addEventListener("hashchange", navigated);
 addEventListener("saved", () => view?.reload());
 addEventListener("keydown", key);
 addEventListener("beforeunload", event => {
-  if (view?.hasDrafts?.()) event.preventDefault();
+  if (hasDrafts()) event.preventDefault();
+});
+byId("dialog").addEventListener("cancel", event => {
+  if (event.target === event.currentTarget && hasTypedText() && !confirm(words.leaveDrafts)) event.preventDefault();
 });
 addEventListener("reconnected", checkSession);
 whenSessionChanges(sessionChanged);

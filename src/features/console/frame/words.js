@@ -27,7 +27,7 @@ export const words = {
   noNode: "No node answers. What you see was true at",
   others: "Other nodes:",
   draftsWait: "Your changes wait here, and are not saved. ",
-  leaveDrafts: "Your changes of this zone are not saved. Leave them?",
+  leaveDrafts: "Your changes are not saved. Discard them?",
   moved: (/** @type {string} */ before, /** @type {string} */ node) => `${before} does not answer. You are now on ${node}, and what you typed is still here.`,
   newRelease: "This node has another release of the page.",
   reload: "Load it",

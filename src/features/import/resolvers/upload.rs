@@ -70,7 +70,8 @@ pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     }
     change.warnings.extend(warning);
     if tests_upstreams {
-        change.warnings.extend(silent_upstreams(&shared.own_client()?).await.map_err(unavailable)?);
+        let untested = |error| vec![format!("the upstreams were not tested: {error}")];
+        change.warnings.extend(silent_upstreams(&shared.own_client()?).await.unwrap_or_else(untested));
     }
     Ok(Json(ImportReport { change, options }))
 }

@@ -4,11 +4,12 @@ import { field, formDialog, input, select } from "./controls.js";
 import { make, renew } from "./dom.js";
 import { words } from "./words.js";
 
-/** A text as character-strings of at most 255 bytes (RFC 1035 §3.3). @param {string} text */
-function quoted(text) {
+/** A text as character-strings (RFC 1035 §3.3). Providers often show it in that form already. @param {string} text */
+function quoted(text, maxBytes = 255) {
+  if (/^("([^"\\]|\\.)*"\s*)+$/.test(text)) return text;
   const strings = [""];
   for (const letter of text) {
-    if (new TextEncoder().encode(strings.at(-1) + letter).length > 255) strings.push("");
+    if (new TextEncoder().encode(strings.at(-1) + letter).length > maxBytes) strings.push("");
     strings[strings.length - 1] += letter;
   }
   return strings.map(it => `"${it.replace(/["\\]/g, "\\$&")}"`).join(" ");
@@ -24,7 +25,7 @@ const PARTS = {
   MX: [["Preference", "10", "10"], ["Mail server", "mail.example.net", undefined, host]],
   TXT: [["Text", "v=spf1 mx -all", undefined, quoted]],
   SRV: [["Priority", "0", "0"], ["Weight", "0", "0"], ["Port", "389"], ["Target", "ldap.example.net", undefined, host]],
-  CAA: [["Flags", "0", "0"], ["Tag", "issue", "issue"], ["Value", "letsencrypt.org", undefined, quoted]],
+  CAA: [["Flags", "0", "0"], ["Tag", "issue", "issue"], ["Value", "letsencrypt.org", undefined, typed => quoted(typed, Infinity)]],
   HTTPS: [["Priority", "1", "1"], ["Target", ".", ".", host], ["Protocols (ALPN)", "h3,h2", "", typed => typed && `alpn=${typed.replace(/\s/g, "")}`], ["Port", "443", "", typed => typed && `port=${typed}`]],
   NS: [["Name server", "ns1.example.net", undefined, host]],
   PTR: [["Host name", "nas.example.net", undefined, host]],

@@ -4,6 +4,7 @@ use crate::blocking::Schedule;
 use crate::features::blocking::FilterRequest;
 use crate::features::import::resolvers::imported::Imported;
 use crate::features::import::resolvers::option_tree::OptionTree;
+use crate::features::import::resolvers::report::Report;
 
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 const DAY_MINUTES: u64 = 24 * 60;
@@ -32,8 +33,8 @@ impl Filters {
                 report.note("safe search applies to all search engines here; `grapevine allow` exempts one");
             }
         }
-        let pauses = DAYS.map(|day| pause(tree, &path(&format!("blocked_services.schedule.{day}"))));
-        let zone = tree.peek(&path("blocked_services.schedule.time_zone")).as_str().unwrap_or("Local").to_owned();
+        let pauses = DAYS.map(|day| pause(tree, &path(&format!("blocked_services.schedule.{day}")), report));
+        let zone = tree.text(&path("blocked_services.schedule.time_zone"), report).unwrap_or("Local".to_owned());
         let (services, schedules) = (tree.texts(&path("blocked_services.ids"), report), periods(&pauses));
         if !services.is_empty() && pauses.iter().any(Option::is_some) {
             match zone.as_str() {
@@ -58,9 +59,9 @@ impl Filters {
 }
 
 /// The minutes of a day in which services are not blocked.
-fn pause(tree: &OptionTree, day: &str) -> Option<(u64, u64)> {
-    let text = |key: &str| tree.peek(&format!("{day}.{key}")).as_str();
-    let minutes = |key: &str| Some(humantime::parse_duration(text(key)?).ok()?.as_secs() / 60);
+fn pause(tree: &mut OptionTree, day: &str, report: &mut Report) -> Option<(u64, u64)> {
+    let mut minutes =
+        |key: &str| Some(humantime::parse_duration(&tree.text(&format!("{day}.{key}"), report)?).ok()?.as_secs() / 60);
     Some((minutes("start").unwrap_or(0), minutes("end")?.min(DAY_MINUTES))).filter(|(start, end)| start < end)
 }
 
