@@ -4,6 +4,7 @@ mod blocking;
 mod certificates;
 mod checks;
 mod controls;
+mod coverage;
 mod journeys;
 mod local;
 mod page;

@@ -1,6 +1,8 @@
 //! A real browser: headless Chromium, controlled over WebDriver (W3C) by its own driver. It clicks and types like a person, so what
 //! lies under something else cannot be reached.
 
+use std::fs::File;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use data_encoding::BASE64;
@@ -45,7 +47,22 @@ impl Browser {
         let wanted = json!({ "goog:chromeOptions": options, "acceptInsecureCerts": true });
         let session = call(&format!("{base}/session"), &json!({ "capabilities": { "alwaysMatch": wanted } }));
         let id = session["sessionId"].as_str().expect("a session").to_owned();
-        Browser { session: format!("{base}/session/{id}"), _driver: driver, _scene: scene }
+        let browser = Browser { session: format!("{base}/session/{id}"), _driver: driver, _scene: scene };
+        if operated_calls_file().is_some() {
+            let params = json!({ "source": include_str!("record_controls.js") });
+            browser
+                .call("goog/cdp/execute", &json!({ "cmd": "Page.addScriptToEvaluateOnNewDocument", "params": params }));
+        }
+        browser
+    }
+
+    /// Moves the page's record of operated controls to the file, if one is wanted.
+    fn save_operated(&self) {
+        let Some(path) = operated_calls_file() else { return };
+        let script = "const calls = sessionStorage.operated; delete sessionStorage.operated; return calls";
+        let calls = try_call(&format!("{}/execute/sync", self.session), &json!({ "script": script, "args": [] }));
+        let mut file = File::options().append(true).open(path).expect("the script has created it");
+        file.write_all(calls.unwrap_or_default().as_str().unwrap_or_default().as_bytes()).expect("it is writable");
     }
 
     fn call(&self, what: &str, body: &Value) -> Value {
@@ -119,6 +136,7 @@ impl Browser {
             let id = id.ok_or_else(|| "it is not there".to_owned())?;
             try_call(&format!("{}/element/{id}/click", self.session), &json!({}))
         });
+        self.save_operated();
     }
 
     /// Chooses the option with this text in a list.
@@ -132,6 +150,7 @@ impl Browser {
         let found = wait_for(selector, || try_call(&format!("{}/element", self.session), &find));
         let id = found.as_object().and_then(|found| found.values().next()).and_then(Value::as_str).expect("an element");
         self.call(&format!("element/{id}/value"), &json!({ "text": path }));
+        self.save_operated();
     }
 
     /// Types these keys where the focus is.
@@ -141,6 +160,7 @@ impl Browser {
             .flat_map(|key| ["keyDown", "keyUp"].map(|kind| json!({ "type": kind, "value": key.to_string() })));
         let actions = json!([{ "type": "key", "id": "keyboard", "actions": strokes.collect::<Vec<_>>() }]);
         self.call("actions", &json!({ "actions": actions }));
+        self.save_operated();
     }
 
     /// Presses Tab until this has the focus.
@@ -164,6 +184,11 @@ impl Browser {
         let png = BASE64.decode(answer["value"].as_str().expect("a picture").as_bytes()).expect("base64");
         std::fs::write(path, png).expect("the picture can be written");
     }
+}
+
+/// The file that collects the calls which created the operated controls, for `scripts/console-coverage`.
+pub(crate) fn operated_calls_file() -> Option<PathBuf> {
+    std::env::var_os("GRAPEVINE_OPERATED").map(PathBuf::from)
 }
 
 fn call(url: &str, body: &Value) -> Value {

@@ -1,0 +1,58 @@
+//! Finds the controls of the console that no browser test operates. `scripts/console-coverage` runs it.
+//!
+//! A control is a call in the console's source that creates a button, field or link, so those in dialogs that no test
+//! opens are found too. The browser records the call stack that created each operated element.
+
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+use regex::Regex;
+
+use crate::support::browser::operated_calls_file;
+
+/// The calls that create a control: `make` with its tag, and the helpers around it.
+const CONTROL: &str = r#"(?:function |\.)?(?-u:\b)(?:make\("(?:a|button|input|select|summary|textarea)"|(?:button|copyable|formDialog|input|link|request|select)\()"#;
+/// Methods, definitions, and other functions with the names of helpers.
+const OTHERS: [&str; 5] = [".", "function ", "input().", "request(\"GET\"", "request(\"POST\""];
+
+fn scripts_in(directory: &Path) -> Vec<PathBuf> {
+    let paths = std::fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path());
+    let found = paths.flat_map(|path| if path.is_dir() { scripts_in(&path) } else { vec![path] });
+    found.filter(|path| path.extension().is_some_and(|it| it == "js")).collect()
+}
+
+/// The position of each control as a stack trace has it, and the start of its source.
+fn controls() -> Vec<(String, String)> {
+    let (control, mut found) = (Regex::new(CONTROL).expect("a regular expression"), Vec::new());
+    for path in scripts_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/features")) {
+        let source = std::fs::read_to_string(&path).expect("text");
+        let file = path.file_name().expect("a file").display();
+        for (number, line) in (1..).zip(source.lines()) {
+            for call in control.find_iter(line) {
+                let (before, rest) = line.split_at(call.start());
+                if OTHERS.iter().any(|other| rest.starts_with(other)) {
+                    continue;
+                }
+                let column = before.encode_utf16().count() + 1;
+                found.push((format!("{file}:{number}:{column}"), rest.chars().take(110).collect()));
+            }
+        }
+    }
+    found
+}
+
+#[test]
+#[ignore = "needs the record of the other tests: scripts/console-coverage"]
+fn every_control_is_operated_by_a_test() {
+    let record = std::fs::read_to_string(operated_calls_file().expect("the script names the record")).expect("text");
+    let (operated, all) = (HashSet::<&str>::from_iter(record.lines()), controls());
+    let missing = all.iter().filter(|(position, _)| !operated.contains(position.as_str()));
+    let missing = Vec::from_iter(missing.map(|(position, source)| format!("{position} {source}")));
+    assert!(
+        missing.is_empty(),
+        "no test operates {} of {} controls:\n{}",
+        missing.len(),
+        all.len(),
+        missing.join("\n")
+    );
+}
