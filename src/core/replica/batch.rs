@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::{Dot, Hlc, IncarnationId, Stamp, VersionVector};
-use crate::zone::{Name, Rdata, RdataError, RecordKey, RecordType, rdata, wire_name_len};
+use crate::zone::{Name, Rdata, RdataError, RecordKey, RecordType, Soa, rdata, wire_name_len};
 
 /// The longest TTL in seconds (RFC 2181 §8).
 pub const MAX_TTL: u32 = i32::MAX as u32;
@@ -230,6 +230,22 @@ pub struct SoaChange {
     pub expire: Option<u32>,
     /// Negative TTL bound in seconds.
     pub minimum: Option<u32>,
+}
+
+impl SoaChange {
+    /// An SOA record with these fields set.
+    pub fn applied_to(&self, soa: Soa) -> Soa {
+        Soa {
+            ttl: self.ttl.unwrap_or(soa.ttl),
+            mname: self.mname.clone().unwrap_or(soa.mname),
+            rname: self.rname.clone().unwrap_or(soa.rname),
+            serial: soa.serial,
+            refresh: self.refresh.unwrap_or(soa.refresh),
+            retry: self.retry.unwrap_or(soa.retry),
+            expire: self.expire.unwrap_or(soa.expire),
+            minimum: self.minimum.unwrap_or(soa.minimum),
+        }
+    }
 }
 
 /// The way by which an edit reached the node.

@@ -479,7 +479,10 @@ fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot, dev
     };
     let mut known = BTreeSet::new();
     hardware.retain(|address| known.insert(*address));
-    let addresses: Vec<IpAddr> = seen.iter().map(|seen| seen.address).collect();
+    let mut addresses: Vec<IpAddr> = seen.iter().map(|seen| seen.address).collect();
+    if addresses.is_empty() && hardware.is_empty() {
+        addresses.extend(blocking_address(key, zones));
+    }
     let newest = hardware.first().copied();
     let device = newest
         .map(|hardware| crate::devices::ClientDevice { addresses: addresses.clone(), ..devices.device_with(hardware) });

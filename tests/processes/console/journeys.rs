@@ -272,7 +272,45 @@ fn concurrent_text_edits_of_the_soa_record_conflict() {
         let body = serde_json::json!({ "base": zone("7200 900"), "content": zone(timers) }).to_string();
         curl(&page_of(node), "v1/zones/soa.test./text", &["-H", &header, "--json", &body]).1
     };
+    let preview =
+        serde_json::json!({ "base": zone("7200 900"), "content": zone("8000 900"), "dry_run": true }).to_string();
+    assert!(
+        curl(&page_of(node), "v1/zones/soa.test./text", &["-H", &header, "--json", &preview]).1.contains(" 8000 900 ")
+    );
     edit("8000 900");
     assert!(edit("7200 1000").contains("has changed soa.test. SOA"));
     assert!(dig(node.dns, &["+short", "soa.test", "SOA"]).contains(" 8000 900 "));
+}
+
+#[test]
+fn a_device_that_is_named_by_its_address_has_it_after_a_restart() {
+    let scene = Scene::new();
+    let mut node = empty_node(&scene);
+    node.told(&["device", "set", KID, "tablet"]);
+    node.kill();
+    node.start();
+    let browser = logged_in(&node, "admin", "blocking");
+    browser.click("#devices button >> tablet");
+    browser.fill("dialog input", &format!("phone{ENTER}"));
+    until("the new name", || node.told(&["device", "list"]).lines().any(|it| it.contains("phone") && it.contains(KID)));
+}
+
+#[test]
+fn international_names_and_expressions_with_commas_work_as_typed() {
+    let cluster = cluster_with_pages(1);
+    let (node, browser) = (&cluster.nodes[0], logged_in(&cluster.nodes[0], "admin", "blocking"));
+    browser.fill("#block-name", &format!(r"/^ad[0-9]{{1,3}}\./{ENTER}"));
+    await_outcome(node, "ad12.example", "NXDOMAIN");
+    browser.click(".views a >> Local");
+    browser.click("main button >> New name");
+    browser.fill("#local-record", &format!("bücher.lan A 10.0.0.9{ENTER}"));
+    await_outcome(node, "xn--bcher-kva.lan", "10.0.0.9");
+    browser.click(".views a >> Zones");
+    browser.click("main button >> New zone");
+    browser.fill("#new-zone", &format!("bücher.test{ENTER}"));
+    until("the zone", || {
+        dig(node.dns, &["+short", "+noidnout", "xn--bcher-kva.test", "NS"]).contains("ns1.xn--bcher-kva.test.")
+    });
+    browser.fill("#new-record", &format!("@ TXT v=spf1 -all{ENTER}"));
+    browser.await_text("main", "Put the text of @ in quotes");
 }

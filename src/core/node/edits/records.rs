@@ -198,7 +198,8 @@ impl NodeState {
         if batch.soa != Default::default()
             && let Some(zone) = self.replica.get(batch.incarnation)
         {
-            changes.push(Change::Soa(zone.state().soa()));
+            // In a dry run the zone does not have the batch.
+            changes.push(Change::Soa(batch.soa.applied_to(zone.state().soa())));
         }
         changes
     }

@@ -38,6 +38,8 @@ export const subscribe = ({ source, group = "", allow = false, name = fileOf(sou
   const report = await blockingReport();
   const same = report.lists.find(it => it.source === source && it.allow === allow && !it.hours && has(report, it, group) !== "no");
   if (same) throw new Error(words.listExists(same.name));
+  const opposite = report.lists.find(it => it.source === source && it.allow !== allow && has(report, it, group) === "own");
+  if (opposite) throw new Error(`The ${opposite.allow ? "allowlist" : "blocklist"} ${opposite.name} has this address for the same clients. Remove it first.`);
   return post("/v1/blocklists?wait=all", { name: freeName(name, report.lists, "list"), source, allow, groups: group ? [group] : [] });
 }, () => "The list is added, and is being downloaded.");
 

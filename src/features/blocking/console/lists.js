@@ -64,7 +64,7 @@ export function lists() {
   const form = { source: "", group: "", kind: "" };
   const add = async () => {
     if (!form.source.trim() || !(await subscribe({ source: form.source.trim(), group: form.group, allow: form.kind === "allow" }))) return;
-    /** @type {HTMLInputElement} */ (document.getElementById("list-source") ?? {}).value = form.source = "";
+    /** @type {HTMLInputElement} */ (document.getElementById("list-source") ?? {}).value = form.source = form.kind = "";
   };
   return (/** @type {Page} */ page) => {
     const shown = page.report.lists.filter(it => !it.filter || it.allow || !it.enabled);

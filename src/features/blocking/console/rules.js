@@ -45,7 +45,7 @@ export function rules(name, changed) {
   let [filter, shown] = ["", SHOWN];
 
   async function add() {
-    const names = form.name.split(/[\s,]+/).filter(Boolean);
+    const names = form.name.split(/\s+/).flatMap(word => (word.startsWith("/") ? word.replace(/,$/, "") : word.split(","))).filter(Boolean);
     const [group, device] = form.whom.startsWith(DEVICE) ? ["", form.whom.slice(DEVICE.length)] : [form.whom, undefined];
     const done = names.length && await save(() => post(`${zoneOf(group)}/${form.action}?wait=all`, { names, device, hours: typedHours(form.from, form.to, form.days) }),
       () => `${names.join(", ")} ${names.length > 1 ? "are" : "is"} ${form.action}ed for ${device ?? (group || words.everybody)}.`);

@@ -55,7 +55,7 @@ function row(check, it) {
     make("td", {}, make("span", { class: it.state === "up" ? "tag" : "tag warn" }, it.state.replace("_", " ")), tags.map(tag => [" ", make("span", { class: "tag" }, tag)])),
     make("td", { class: "soft keep" }, it.since_ms ? ago(it.since_ms, now()) : ""), make("td", {}, it.nodes.join(", ")),
     make("td", {}, [it.reason, ...differing].filter(Boolean).join("; ")),
-    make("td", { class: "number" }, it.is_unlisted && may.administer() && [button("Permit probes", `of ${it.address}`, permit), " "], may.editRecords(check.zone) && button(label, `of ${it.address}`, toggle)));
+    make("td", { class: "number" }, it.is_unlisted && may.administer() && [button("Permit probes", `of ${it.address}`, permit), " "], may.editZone(check.zone) && button(label, `of ${it.address}`, toggle)));
 }
 
 /** @param {Check} check */
@@ -64,7 +64,7 @@ function section(check) {
   const remove = () => save(() => edit(check, [`remove ${check.name} CHECK`]), () => `The check of ${name} is removed.`);
   return make("section", { "data-key": `${check.zone} ${name}` },
     make("div", { class: "head" }, make("h2", {}, name),
-      may.editRecords(check.zone) && make("div", { class: "actions" }, button("Change", `the check of ${name}`, () => editProbe(check)), button(words.remove, `the check of ${name}`, remove))),
+      may.editZone(check.zone) && make("div", { class: "actions" }, button("Change", `the check of ${name}`, () => editProbe(check)), button(words.remove, `the check of ${name}`, remove))),
     make("p", {}, make("code", {}, check.probes[0] ?? "no probe")),
     check.is_down && make("p", { class: "note bad" }, "No address works."),
     check.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))),
@@ -95,14 +95,14 @@ export function open(main) {
   };
   const create = () => editProbe();
   const show = () => renew(main,
-    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.editRecords() && make("button", { class: "main", type: "button", id: "new", onclick: create }, "New check ", make("kbd", {}, "n"))),
+    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.editZone() && make("button", { class: "main", type: "button", id: "new", onclick: create }, "New check ", make("kbd", {}, "n"))),
     make("p", { class: "say" }, "Show checks with ", make("input", { "aria-label": words.textInName, placeholder: words.anyName, size: 18, oninput })),
-    failure && make("p", { class: "note bad" }, failure),
+    failure && make("div", { class: "note bad" }, make("span", {}, advice(failure))),
     page ? page.checks.map(section) : waiting(3),
     page?.total === 0 && make("p", { class: "empty lead" }, wanted.text ? "No checked name matches." : "No name has a health check. A checked name is answered with the addresses that work."),
     page && page.checks.length < page.total && make("div", { class: "head more soft" }, make("span", {}, words.shownOf(page.checks.length, page.total)),
       make("button", { type: "button", onclick: () => { wanted.limit += 100; load(); } }, words.more100)));
   show();
   load();
-  return { reload: load, close: () => { turn++; clearTimeout(timer); }, create: () => may.editRecords() && create(), title: () => TITLE };
+  return { reload: load, close: () => { turn++; clearTimeout(timer); }, create: () => may.editZone() && create(), title: () => TITLE };
 }

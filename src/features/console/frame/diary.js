@@ -76,6 +76,11 @@ export function sentence(change) {
   if (change.what === "created") return words.createdZone(who, zone);
   if (change.what === "deleted") return words.deletedZone(who, plain(change.origin));
   if (change.what !== "edit") return [zone, ` ${words.whatElse[change.what] ?? change.what}`];
+  const maintenance = change.changes.length === 1 && /^([-+]) ?(\S+)\s.*\bmaintenance=([\da-f.:]+)/.exec(change.changes[0]);
+  if (maintenance) return [who, ` ${maintenance[1] === "+" ? "started" : "ended"} the maintenance of ${maintenance[3]} for ${plain(maintenance[2])}`];
+  if (change.added + change.removed === 0 || change.changes.every(line => /^(~ SOA|[-+~] ?\S+\s+(\d+\s+)?(IN\s+)?SOA)\s/.test(line)) && change.changes.length > 0) {
+    return [...words.changedOne(who, zone), ...(change.note ? [" – ", change.note] : [])];
+  }
   const names = namesIn(change);
   const one = names.length === 1 && !change.more_changes ? make("a", { href: `#zones/${path(change.origin)}?text=${encodeURIComponent(plain(names[0]))}` }, plain(names[0])) : null;
   const said = change.note ? [" – ", change.note] : [];
@@ -87,7 +92,7 @@ export function sentence(change) {
 /** Records with the signs before them. @param {string[]} lines @param {number} [more] */
 export const difference = (lines, more = 0) =>
   make("div", { class: "diff" },
-    lines.map(line => make("span", { class: line[0] === "-" ? "minus" : line[0] === "+" ? "plus" : "" }, line.replace(/^[-+] ?/, ""))),
+    lines.map(line => make("span", { class: line[0] === "-" ? "minus" : line[0] === "+" ? "plus" : "other" }, line.replace(/^[-+] ?/, ""))),
     more > 0 && make("span", { class: "soft" }, words.furtherRecords(more)));
 
 /** Whether a change can be taken back here. @param {Change} change */

@@ -14,6 +14,9 @@ export const plural = (number, word, many) => `${count(number)}\u00a0${number ==
 /** A name without its final dot. @param {string} name */
 export const plain = name => (name === "." ? name : name.replace(/\.$/, ""));
 
+/** A name with its international labels in Punycode. @param {string} name */
+export const toAscii = name => name.replace(/[^.]*[^ -~][^.]*/g, label => (URL.canParse(`http://${label}`) ? new URL(`http://${label}`).hostname : label));
+
 /** An absolute name without the view that qualifies it. @param {string} name */
 export const withoutView = name => name.replace(/(^|\.)@[\w-]+\.$/, ".");
 

@@ -1,6 +1,6 @@
 /** Words the problems of the cluster, each with a button for its remedy where there is one. */
 
-import { now, post } from "./api.js";
+import { live, now, post } from "./api.js";
 import { button, may } from "./controls.js";
 import { advice, make } from "./dom.js";
 import { moment, path, plain, plural } from "./format.js";
@@ -42,7 +42,7 @@ function worded({ problem: it, text }) {
       may.administer() && request("Create the key", "/v1/tsig", { new: it.key }, words.keyMade(plain(it.key)))];
     case "list_failing": return [[`The list ${it.list} ${it.read_ms ? `is from ${moment(it.read_ms, now())}, and cannot be refreshed` : "cannot be downloaded"}: `, advice(it.reason)],
       may.editBlocking() && request("Try again", "/v1/blocklists/refresh", [it.list], `${it.list} is being refreshed.`)];
-    case "hidden": return [`Log in to see ${plural(it.count, "further problem")}.`];
+    case "hidden": return [`${live.session?.who ? "Your role does not include" : "Log in to see"} ${plural(it.count, "further problem")}.`];
     default: {
       const page = /** @type {Record<string, string>} */ ({ local_names: "local", devices: "blocking" })[it.kind] ?? it.kind;
       return [advice(text), link(page, `Open ${words.capital(page)}`)];

@@ -51,7 +51,7 @@ export function open(main, place) {
     const unsettled = [held.map(heldFile), settle(toDecide)].flat();
     const midnight = new Date().setHours(0, 0, 0, 0);
     const today = merged(changes ?? []).filter(it => it.at_ms >= midnight).length;
-    renew(main, make("h1", { class: "title" }, changes && !wanted.who && !wanted.text ? words.changesToday(today) : words.changesTitle),
+    renew(main, make("h1", { class: "title" }, changes && (isAll || today < merged(changes).length) && !wanted.who && !wanted.text ? words.changesToday(today) : words.changesTitle),
       make("form", { class: "say", "aria-label": words.filter, onsubmit: (/** @type {Event} */ event) => event.preventDefault() }, `${words.showWhat} `,
         make("input", { "aria-label": words.author, placeholder: words.anybody, size: 8, value: wanted.who, onchange: change("who") }), ` ${words.changedIn} `,
         make("input", { "aria-label": words.zoneOrSetting, placeholder: words.anyZone, size: 16, value: wanted.text, onchange: change("text") }), ` ${words.until} `,

@@ -30,7 +30,7 @@ function preview({ change, options }) {
   return [
     make("p", { class: "lead" }, change.changed ? "Nothing has changed yet. The import is one change, which you can undo." : "The file has nothing that the cluster lacks."),
     names("to import", options.imported), names("without effect on answers", options.without_effect),
-    reasons.size > 0 && make("h3", { class: "more" }, "Not imported, or with a difference"),
+    reasons.size > 0 && make("h3", { class: "more" }, "Imported with a difference, or not at all"),
     [...reasons].map(([reason, all]) => make("div", { class: "note" },
       make("pre", {}, all.slice(0, SHOWN).join("\n"), all.length > SHOWN && `\nand ${all.length - SHOWN} more`), make("span", {}, advice(words.capital(reason, true))))),
   ];

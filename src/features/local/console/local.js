@@ -3,7 +3,7 @@
 import { get, post, query } from "./api.js";
 import { may } from "./controls.js";
 import { advice, make, renew, unseen } from "./dom.js";
-import { plain } from "./format.js";
+import { plain, toAscii } from "./format.js";
 import { ask, close } from "./login.js";
 import { save } from "./tray.js";
 import { waiting } from "./vine.js";
@@ -19,7 +19,7 @@ function create() {
   const onsubmit = async (/** @type {Event} */ event) => {
     event.preventDefault();
     // Without quotes, a semicolon would end a text, and a space would split it.
-    const lines = line.value.trim().replace(/^(\S+\s+(?:\d\w*\s+)?(?:IN\s+)?TXT\s+)([^"\s].*)/i, (_, head, text) => head + JSON.stringify(text));
+    const lines = line.value.trim().replace(/^\S+/, toAscii).replace(/^(\S+\s+(?:\d\w*\s+)?(?:IN\s+)?TXT\s+)([^"\s].*)/i, (_, head, text) => head + JSON.stringify(text));
     if (await change({ verb: "add", lines }, `${lines} is added.`)) close();
   };
   ask("Local name", make("form", { onsubmit }, make("label", { class: "field more" }, "Name (NAME.@VIEW for one view), type and data", line),
@@ -64,7 +64,7 @@ export function open(main) {
     make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.administer() && make("button", { class: "main", type: "button", id: "new", onclick: create }, "New name ", make("kbd", {}, "n"))),
     make("p", { class: "say" }, "Show local names with ", make("input", { "aria-label": words.textInName, placeholder: words.anyName, size: 18, oninput })),
     page?.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))),
-    failure ? make("p", { class: "note bad" }, failure) : page ? table(page) : waiting(3),
+    failure ? make("div", { class: "note bad" }, make("span", {}, advice(failure))) : page ? table(page) : waiting(3),
     page?.more && make("button", { type: "button", onclick: () => { wanted.limit += 100; load(); } }, words.more100));
   show();
   load();

@@ -241,7 +241,7 @@ export function open(main, place) {
     event.preventDefault();
     const form = new FormData(/** @type {HTMLFormElement} */ (event.target));
     save(() => post("/v1/changes", { wait: "all", changes: [
-      { setting: { key: "queries.addresses", value: [String(form.get("addresses"))] } }, { setting: { key: "queries.keep", value: [String(form.get("time"))] } }] }), () => words.keptFromNow);
+      { setting: { key: "queries.disk", value: ["true"] } }, { setting: { key: "queries.addresses", value: [String(form.get("addresses"))] } }, { setting: { key: "queries.keep", value: [String(form.get("time"))] } }] }), () => words.keptFromNow);
   };
 
   /** The list stays in place while the user reads the reason for one of its answers. */

@@ -115,10 +115,10 @@ export function open(main) {
     const events = merged(live.state?.changes ?? []).filter(change => change.at_ms > now() - DAY).length;
     const missing = (day?.nodes ?? []).filter(node => node.problem || node.missing.length).map(node => node.node);
     return make("figcaption", { class: "legend", id: "vine-words" },
-      make("span", {}, make("i", { class: "all" }), bold(count(Math.round(rate))), " ", words.aSecond),
+      make("span", {}, make("i", { class: "all" }), bold(count(Math.round(rate))), " ", words.aSecond(Math.round(rate))),
       hour && hour.queries > 0 && make("span", {}, make("i", {}), bold(`${Math.round((hour.blocked / hour.queries) * 100)} %`), " ", words.ofThemBlocked),
       hour && hour.half_us !== null && make("span", {}, bold(took(hour.half_us)), ` ${words.forHalf}, `, bold(took(hour.most_us)), ` ${words.forMost}`),
-      make("span", {}, bold(count(events)), " ", words.eventsBelow), missing.length > 0 && make("span", { class: "warning" }, words.shareMissing(missing)));
+      make("span", {}, bold(count(events)), " ", words.eventsBelow(events)), missing.length > 0 && make("span", { class: "warning" }, words.shareMissing(missing)));
   }
 
   function show() {
@@ -153,7 +153,7 @@ export function open(main) {
             isKept && most(words.askedMost, (hour?.names ?? []).map(it => ({ ...it, href: `#queries?name=${encodeURIComponent(it.name)}` })), "wall-only"),
             !isKept && make("section", {}, make("h2", {}, words.queries), make("p", { class: "more soft" }, live.session?.sees_queries ? words.notKept : words.notSeen, " ", make("a", { href: "#queries" }, words.changeThat)))))),
       overview.remarks.length > 0 && make("section", {}, make("h2", {}, words.probablyNotMeant),
-        make("ul", {}, overview.remarks.map(remark => make("li", { class: "more", "data-key": remark }, advice(remark))))));
+        make("ul", {}, overview.remarks.map(remark => make("li", { class: "more", "data-key": remark }, advice(remark.replace(/^\/\S*\//, "")))))));
     byId("main").removeAttribute("aria-busy");
   }
   show();

@@ -56,8 +56,10 @@ export function people(changed) {
     const name = input({ required: true, value: person?.name ?? "", disabled: Boolean(person), autocomplete: "off" });
     const password = input({ type: "password", autocomplete: "new-password", required: !person, minlength: 8 });
     const scope = scopeFields(ROLES, person?.rights ?? "read");
-    const submit = () => {
+    const submit = async () => {
       const request = { name: name.value.trim(), rights: scope.read(), password: password.value || undefined };
+      const isDemotion = person?.name === live.session?.who && request.rights !== "admin";
+      if (isDemotion && !(await confirm("You will no longer be an administrator, so you cannot undo this."))) return false;
       return change(() => post(person ? "/v1/people/change" : "/v1/people", request), words.mayNow(request.name, ROLES[request.rights] ?? request.rights));
     };
     const remove = async () => await confirm(words.removePerson(name.value), words.remove) && await change(() => post("/v1/people/remove", name.value), words.removed(name.value)) && close();

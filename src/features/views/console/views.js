@@ -30,7 +30,11 @@ function dialog(title, fields, submit) {
 }
 
 const create = () => dialog("New view", [["Name", "inside"], ["Networks", "10.0.0.0/8 fd00::/8"]],
-  (name, networks) => change({ view: { verb: "add", name, networks: split(networks) } }, `The view ${name} is saved.`));
+  (name, networks) => save(async () => {
+    const { views } = /** @type {import("./types").ViewsReport} */ (await get("/v1/views"));
+    if (views.some(it => it.name === name.toLowerCase())) throw new Error(`The view ${name} already exists.`);
+    return post("/v1/changes", { changes: [{ view: { verb: "add", name, networks: split(networks) } }] });
+  }, () => `The view ${name} is saved.`));
 
 /** @param {View} view */
 function row({ name, networks, zones, local_names }) {
@@ -60,7 +64,7 @@ export function open(main) {
   /** @param {import("./types").ViewsReport | Error} [page] */
   const show = page => renew(main,
     make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.administer() && make("button", { class: "main", type: "button", id: "new", onclick: create }, "New view ", make("kbd", {}, "n"))),
-    page instanceof Error ? make("p", { class: "note bad" }, page.message)
+    page instanceof Error ? make("div", { class: "note bad" }, make("span", {}, advice(page.message)))
       : page ? [...page.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))), table(page.views)] : waiting(3));
   async function load() {
     const mine = ++turn;

@@ -2,6 +2,7 @@
 
 import { field, formDialog, input, select } from "./controls.js";
 import { make, renew } from "./dom.js";
+import { toAscii } from "./format.js";
 import { words } from "./words.js";
 
 /** A text as character-strings (RFC 1035 §3.3). Providers often show it in that form already. @param {string} text */
@@ -15,7 +16,7 @@ function quoted(text, maxBytes = 255) {
   return strings.map(it => `"${it.replace(/["\\]/g, "\\$&")}"`).join(" ");
 }
 /** A name with a dot is complete, and a single label is in the zone. @param {string} name */
-const host = name => (name.includes(".") ? name.replace(/\.?$/, ".") : name);
+const host = name => toAscii(name.includes(".") ? name.replace(/\.?$/, ".") : name);
 
 /** The parts of each type: label, example, default, and conversion. @type {Record<string, [string, string, string?, ((typed: string) => string)?][]>} */
 const PARTS = {
@@ -33,7 +34,7 @@ const PARTS = {
 
 /** @param {(line: string) => Promise<unknown>} add */
 export function recordForm(add) {
-  const [name, ttl, box] = [input({ name: "name", placeholder: "@ for the zone itself" }), input({ name: "ttl", inputmode: "numeric", placeholder: "default" }), make("div", { class: "fields" })];
+  const [name, ttl, box] = [input({ name: "name", pattern: "\\s*\\S*\\s*", title: "A name has no spaces.", placeholder: "@ for the zone itself" }), input({ name: "ttl", inputmode: "numeric", placeholder: "default" }), make("div", { class: "fields" })];
   /** @type {HTMLInputElement[]} */
   let parts = [];
   const showParts = () => {
@@ -45,5 +46,5 @@ export function recordForm(add) {
   showParts();
   const data = () => PARTS[type.value].map(([, , , convert], index) => (convert ?? String)(parts[index].value.trim()));
   formDialog("New record", [make("div", { class: "fields" }, field(words.name, name), field(words.type, type), field(words.ttl, ttl)), box],
-    () => add([name.value.trim() || "@", ttl.value.trim(), type.value, ...data()].filter(Boolean).join(" ")), { label: words.add });
+    () => add([toAscii(name.value.trim()) || "@", ttl.value.trim(), type.value, ...data()].filter(Boolean).join(" ")), { label: words.add });
 }

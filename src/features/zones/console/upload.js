@@ -3,10 +3,13 @@
 import { get, post } from "./api.js";
 import { advice, bold, make } from "./dom.js";
 import { difference } from "./diary.js";
-import { path, plain } from "./format.js";
+import { count, path, plain } from "./format.js";
 import { act, ask, close, refuse } from "./login.js";
 import { reloadView, say } from "./tray.js";
 import { words } from "./words.js";
+
+/** The most records that the node lists for a new zone. */
+const MAX_PREVIEW = 1000;
 
 /** The zone that a file is about: the name in `$ORIGIN` or before the SOA record, or else the file's own name. @param {string} name @param {string} content */
 export function originOf(name, content) {
@@ -59,11 +62,13 @@ async function offer(file, content, known) {
       // Only a missing login needs a dialog. Mistakes in the file appear in the preview.
       const planned = await send().catch(error => ([401, 403].includes(error.status) ? act(send) : Promise.reject(error)));
       if (!planned) return;
+      const isCut = !isKnown && planned.changes.length >= MAX_PREVIEW;
       preview.replaceChildren(
         make("p", { class: "lead" }, isKnown
           ? planned.changed ? words.getsVersion(bold(plain(zone()))) : words.isSameAlready(bold(plain(zone())))
           : words.isNew(bold(plain(zone())))),
-        planned.changes.length ? difference(planned.changes.slice(0, 40), planned.changes.length - 40) : "",
+        planned.changes.length ? difference(planned.changes.slice(0, 40), isCut ? 0 : planned.changes.length - 40) : "",
+        isCut ? make("p", { class: "soft small" }, `The file has ${count(MAX_PREVIEW)} records or more.`) : "",
         ...planned.warnings?.map((/** @type {string} */ warning) => make("div", { class: "note" }, make("span", {}, advice(warning)))) ?? []);
     } catch (error) {
       preview.replaceChildren(make("div", { class: "note bad" }, make("pre", {}, /** @type {Error} */ (error).message)));

@@ -117,7 +117,9 @@ export function open(main, place) {
     // A target without its final dot is the most frequent mistake in zones.
     for (const it of next) {
       const [, target] = /\s(?:NS|CNAME|PTR|DNAME|MX\s+\d+|SRV\s+\d+\s+\d+\s+\d+|ALIAS)\s+(\S+)$/i.exec(it) ?? [];
-      if (target && !target.endsWith(".") && target.split(".").length > 2) doubts.push(words.noFinalDot(target, `${target}.${plain(origin)}`));
+      if (target && !target.endsWith(".") && target.includes(".")) doubts.push(words.noFinalDot(target, `${target}.${plain(origin)}`));
+      const [, owner, bare] = /^(\S+)\s+(?:\d\w*\s+)?(?:IN\s+)?TXT\s+([^"]*)$/i.exec(it) ?? [];
+      if (bare && /[\s;]/.test(bare.trim())) doubts.push(`Put the text of ${owner} in quotes. Otherwise a space splits it, and a semicolon ends it.`);
     }
     if (removed.length + next.length === 0) rivals = [];
     show();
@@ -138,7 +140,7 @@ export function open(main, place) {
         reload();
       }, refuse);
       say([words.savedRecords(plain(origin), done.changes.length), " ", done.spread ? (done.spread.seen >= done.spread.live ? words.onAllNodes(done.spread.live) : words.onSomeNodes(done.spread.seen, done.spread.live)) : "",
-        done.warnings?.map((/** @type {string} */ warning) => [" ", advice(warning)])], undo);
+        done.warnings?.map((/** @type {string} */ warning) => make("span", { class: "warning" }, advice(words.capital(warning, true))))], undo);
     } catch (error) {
       if (!(error instanceof Refused) || error.status !== 409) return refuse(error);
       // Somebody was faster: both versions are shown.
@@ -273,7 +275,7 @@ export function open(main, place) {
   const unsign = () => save(() => removeSignatures("unsign"), () => words.unsigned(plain(origin)));
   const isEditable = () => !zone?.mirrored && !zone?.signed && may.editRecords(origin);
   const remove = async () => {
-    if (!(await confirm(words.deleteEverywhere(plain(origin)), words.deleteIt))) return;
+    if (!(await confirm(`${words.deleteEverywhere(plain(origin))}${signing ? " It is signed: remove its DS record from the parent zone first." : ""}`, words.deleteIt))) return;
     if (!(await save(() => post(`${url}/delete`), () => words.deleted(plain(origin))))) return;
     drafts.clear();
     added = [];

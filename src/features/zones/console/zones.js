@@ -3,7 +3,7 @@
 import { get, live, now, onChange, post, query } from "./api.js";
 import { may, remember, select } from "./controls.js";
 import { bold, make, prose, renew } from "./dom.js";
-import { ago, count, path, plain } from "./format.js";
+import { ago, count, path, plain, toAscii } from "./format.js";
 import { ask, close } from "./login.js";
 import { heldFile } from "./settle.js";
 import { save } from "./tray.js";
@@ -35,7 +35,7 @@ export function newZone() {
   /** @param {SubmitEvent} event */
   const submit = async event => {
     event.preventDefault();
-    const zone = name.value.trim().replace(/\.?$/, ".");
+    const zone = toAscii(name.value.trim()).replace(/\.?$/, ".");
     const host = server.value.trim() || "ns1";
     const content = `$ORIGIN ${zone}\n$TTL 3600\n@ SOA ${host} hostmaster ${TIMERS}\n@ NS ${host}\n`;
     const done = await save(
