@@ -135,8 +135,9 @@ fn another_products_configuration_is_previewed_imported_and_undone() {
     assert_outcomes(node.dns, &[("nas.lan", REAL)]);
     browser.click("dialog button.main");
     await_outcome(&node, "nas.lan", "10.0.0.9");
+    await_outcome(&node, "ads.example", "NXDOMAIN");
     // An upload does not read the node's files.
-    assert_outcomes(node.dns, &[("ads.example", "NXDOMAIN"), ("secret.lan", REAL)]);
+    assert_outcomes(node.dns, &[("secret.lan", REAL)]);
     browser.click("#tray button >> Undo");
     browser.await_text("dialog[open]", "If you continue, clients in 10.0.0.0/8");
     browser.click("dialog button.main >> Do it all the same");

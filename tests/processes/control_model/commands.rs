@@ -87,7 +87,6 @@ pub(super) const TEMPLATES: &[Template] = &[
     reversible("local remove n{a}.lan --view v{b}", ""),
     reversible("local domain add n{a}.lan", ""),
     reversible("blocklist disable l{a}", "/blocklists/switch"),
-    reversible("blocklist enable l{a}", ""),
 ];
 
 /// The mutating routes without a generator, and why.

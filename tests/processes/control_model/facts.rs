@@ -121,6 +121,9 @@ impl Observer<'_> {
         }
         for list in items(&blocking["lists"]) {
             self.note(format!("list {}", list["name"]), &list["source"]);
+            if list["enabled"] == false {
+                self.note(format!("list {}/disabled", list["name"]), "is set");
+            }
             items(&list["groups"]).for_each(|group| self.note(format!("list {}/{group}", list["name"]), "applies"));
         }
         items(&blocking["active_pauses"]).for_each(|pause| self.note("pause".to_owned(), pause));

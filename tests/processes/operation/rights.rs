@@ -60,11 +60,16 @@ fn a_token_for_records_changes_what_it_covers_and_nothing_else() {
         assert_eq!(records.edit(lines), "403", "{lines}");
     }
 
+    let as_text = |line: &str| json!({"base": ZONE, "content": format!("{ZONE}{line}\n"), "dry_run": true});
+    for (line, status) in [("www TXT text", "200"), ("other TXT text", "403")] {
+        assert_eq!(web.send("POST", &format!("/v1/zones/{ORIGIN}/text"), &as_text(line)).0, status, "{line}");
+    }
+
     // Every other request that changes something.
     let document: Value = serde_json::from_str(&curl(&at, "/v1/openapi.json", &[]).1).expect("JSON");
     let paths = document["paths"].as_object().expect("paths");
     let changing = paths.iter().filter(|(_, methods)| methods["post"].is_object()).map(|(path, _)| path);
-    let own = ["records", "declare", "undo", "rollback"];
+    let own = ["records", "text", "declare", "undo", "rollback"];
     let is_own = |path: &str| own.iter().any(|own| path.ends_with(own) && path.contains("zones"));
     // These check each of their changes.
     let is_set = |path: &str| ["/v1/changes", "/v1/undo"].contains(&path) || path.starts_with("/v1/sets/");

@@ -18,6 +18,7 @@ fn a_configuration_of_adguard_home_moves_here_in_one_change_and_goes_again() {
     nodes.push(scene.node("ns2").joining(&nodes[0]));
     nodes[1].start();
     until("the cluster", || nodes.iter().all(|node| node.sees_alive(2)));
+    nodes[0].told(&["settings", "set", "resolver.filter-source", &format!("http://{}", free_address())]);
     let file = scene.path("AdGuardHome.yaml");
     let config = format!(
         "dns:\n  upstream_dns: ['{}']\nuser_rules: ['||www.corp.example^', 192.0.2.9 nas.lan]\nfiltering:\n  rewrites:\n  \
@@ -29,7 +30,7 @@ fn a_configuration_of_adguard_home_moves_here_in_one_change_and_goes_again() {
     let ask = |name: &str| nodes.iter().map(|node| dig(node.dns, &["+rec", "+short", name])).collect::<String>();
 
     let tried = import(&["--dry-run"]);
-    assert!(tried.contains("this is a dry run") && tried.contains("  filtering.safe_search.enabled\n"), "{tried}");
+    assert!(tried.contains("this is a dry run") && tried.contains("list safe-search added"), "{tried}");
     assert_eq!(ask("nas.lan"), "");
 
     let done = import(&[]);

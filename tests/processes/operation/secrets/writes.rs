@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use data_encoding::BASE64;
 use serde_json::{Value, json};
 
 use super::filled;
@@ -59,11 +60,29 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
             let included = includes().map(|content| at(ORIGIN, json!({"content": content})));
             lines.chain(included).chain(in_each(&|_| String::new(), pruned)).collect()
         }
+        ("POST", "zones/{origin}/text") => {
+            let edit = |more: String| json!({"base": apex, "content": format!("{apex}{more}")});
+            let lines = list_lines().map(|line| at("rpz", edit(line)));
+            let included = includes().map(|content| at(ORIGIN, json!({"base": ZONE, "content": content})));
+            let emptied = json!({"base": format!("{apex}a 60 TXT a\n"), "content": apex, "dry_run": true});
+            lines.chain(included).chain(in_each(&|_| String::new(), emptied)).collect()
+        }
+        ("POST", "import") => {
+            let options =
+                |file: &PathBuf| ["conf-file", "addn-hosts"].map(|option| format!("{option}={}\n", text(file)));
+            let upload = |config: String| json!({"name": "dnsmasq.conf", "content": BASE64.encode(config.as_bytes()), "dry_run": true});
+            here(files.iter().copied().flat_map(options).map(upload).collect())
+        }
+        ("POST", "blocklists/switch") => here(vec![json!({"name": "paid", "enabled": true})]),
+        ("PUT", "cache/flush") => here(vec![Value::Null]),
         ("POST", "zones/{origin}/rollback") => in_each(&|_| "serial=1&dry_run".to_owned(), Value::Null),
         ("POST", "zones/{origin}/undo") => in_each(&|serial| format!("serial={serial}&dry_run"), Value::Null),
         ("POST", "zones/{origin}/drop") => in_each(&|_| "incarnation=0".to_owned(), Value::Null),
         ("POST", "zones/{origin}/approve") => vec![at("including.test", Value::Null), at(CATALOG, Value::Null)],
-        ("POST", "zones/{origin}/delete" | "zones/{origin}/restore" | "zones/{origin}/reject")
+        (
+            "POST",
+            "zones/{origin}/delete" | "zones/{origin}/restore" | "zones/{origin}/reject" | "zones/{id}/cryptokeys",
+        )
         | ("PUT", "zones/{id}/notify" | "zones/{id}/rectify")
         | ("DELETE", "zones/{id}") => harmless(),
         ("POST", "zones/{origin}/block" | "zones/{origin}/allow" | "zones/{origin}/unblock") => {
