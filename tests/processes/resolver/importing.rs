@@ -21,7 +21,8 @@ fn a_configuration_of_adguard_home_moves_here_in_one_change_and_goes_again() {
     nodes[0].told(&["settings", "set", "resolver.filter-source", &format!("http://{}", free_address())]);
     let file = scene.path("AdGuardHome.yaml");
     let config = format!(
-        "dns:\n  upstream_dns: ['{}']\nuser_rules: ['||www.corp.example^', 192.0.2.9 nas.lan]\nfiltering:\n  rewrites:\n  \
+        "dns:\n  upstream_dns: ['{}']\n  aaaa_disabled: true\n\
+         user_rules: ['||www.corp.example^', 192.0.2.9 nas.lan]\nfiltering:\n  rewrites:\n  \
          - {{domain: '*.dev.lan', answer: 192.0.2.10}}\n  safe_search: {{enabled: true}}\nschema_version: 29\n",
         outside.dns
     );
@@ -31,6 +32,7 @@ fn a_configuration_of_adguard_home_moves_here_in_one_change_and_goes_again() {
 
     let tried = import(&["--dry-run"]);
     assert!(tried.contains("this is a dry run") && tried.contains("list safe-search added"), "{tried}");
+    assert!(tried.contains("keep their AAAA records"), "{tried}");
     assert_eq!(ask("nas.lan"), "");
 
     let done = import(&[]);

@@ -81,6 +81,11 @@ fn access(tree: &mut OptionTree, imported: &mut Imported) {
 fn answers(tree: &mut OptionTree, imported: &mut Imported) {
     let has_no_ipv6 = tree.switch("dns.aaaa_disabled", &mut imported.report);
     imported.enable("resolver.no-ipv6", has_no_ipv6);
+    if has_no_ipv6 == Some(true) {
+        imported.report.note(
+            "blocked and local names keep their AAAA records here, such as `::`; see resolver.blocked and `grapevine local list`",
+        );
+    }
     for (path, key) in [("dns.cache_ttl_min", "resolver.min-ttl"), ("dns.cache_ttl_max", "resolver.max-ttl")] {
         let seconds = tree.number(path, &mut imported.report);
         imported.ttl_limit(key, seconds);
