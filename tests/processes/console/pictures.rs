@@ -90,6 +90,8 @@ fn the_documentation_shows_the_console() {
             until("the reason", || browser.shows(".why", "blocked by"));
         }
         if view == "now" {
+            browser.click("#setup button >> Hide these steps");
+            browser.script("scrollTo(0, 0)");
             until("the figures", || browser.shows("main", "tv-lounge"));
         }
         browser.picture(&directory.join(format!("{name}.png")));
