@@ -50,19 +50,35 @@ pub enum Problem {
     MissingKey { key: Name, secondary: String },
     /// A blocklist cannot be refreshed. `read_ms` is its last download.
     ListFailing { list: String, reason: String, read_ms: Option<u64> },
+    /// An address of a name fails its health check.
+    AddressDown { name: Name, address: IpAddr, since_ms: u64, reason: String },
+    /// None of the regular addresses of a checked name works. `is_down` if no backup works either.
+    NameDown { name: Name, is_down: bool },
+    /// The signatures of a zone expire soon, or have expired. `is_own` if the cluster signs it.
+    SignaturesExpire { zone: Name, at_ms: u64, is_own: bool },
+    /// These members run an older version than `newest`.
+    MixedVersions { newest: String, nodes: Vec<String> },
+    /// A network is in two views, and the first one applies.
+    ViewOverlap { network: String, view: String, other: String },
+    /// The records of a zone for a view are not served.
+    ViewUnserved { zone: Name, reason: String },
+    /// A local name has a CNAME record beside another record.
+    LocalConflict { name: Name },
+    /// A node of another cluster holds a service address too.
+    ForeignHolder { address: IpAddr, machine: String },
     /// The caller may not see this number of problems.
     Hidden { count: usize },
-    /// A problem of health checks.
+    /// Another problem of health checks.
     Checks,
-    /// A problem of views.
+    /// Another problem of views.
     Views,
-    /// A problem of local names.
+    /// Another problem of local names.
     LocalNames,
-    /// A problem of zones, such as their aliases, primaries or signatures.
+    /// Another problem of zones, such as their aliases, primaries or signatures.
     Zones,
-    /// A problem of devices.
+    /// Another problem of devices.
     Devices,
-    /// A problem of members, service addresses or settings. It also stands for the kinds of later releases.
+    /// Another problem of members, service addresses or settings. It also stands for the kinds of later releases.
     #[serde(other)]
     Cluster,
 }

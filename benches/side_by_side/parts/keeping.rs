@@ -119,11 +119,20 @@ fn fill(store: &QueryStore) {
         let mut noted = tap.begin().expect("queries are kept");
         for query in batch * BATCH..(batch + 1) * BATCH {
             let rtype = [1, 1, 28, 65][(next() % 4) as usize];
+            let number = rank(next(), NAMES);
+            // Each name has one address of each family, which does not compress.
+            let answered = u128::from(number + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835).to_le_bytes();
             noted.note(NotedAnswer {
+                addresses: answered[..match rtype {
+                    1 => 4,
+                    28 => 16,
+                    _ => 0,
+                }]
+                    .into(),
                 at_ms: now_ms - MONTH_MS + query * (MONTH_MS / KEPT),
                 client: address(rank(next(), CLIENTS)),
                 hardware: None,
-                name: names[rank(next(), NAMES) as usize].as_wire().into(),
+                name: names[number as usize].as_wire().into(),
                 rtype: RecordType(rtype),
                 rcode: if next() % 9 == 0 { 3 } else { 0 },
                 source: if next() % 5 == 0 { AnswerSource::Own } else { AnswerSource::Cache },

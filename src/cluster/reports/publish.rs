@@ -9,15 +9,26 @@ use tokio::time::{Instant, sleep, timeout};
 use super::own_report::LastReport;
 use super::state::Reports;
 use crate::inquiry::{
-    ALIASES, LOCAL_NAMES, OBSERVATIONS, RESOLVER_RULES, SEALED_URLS, SEVERAL_RECORDS, SIGNING, VIEWS, WHOLE_CHANGES,
+    ALIASES, LOCAL_NAMES, LOGGED_ADDRESSES, OBSERVATIONS, RESOLVER_RULES, SEALED_URLS, SEVERAL_RECORDS, SIGNING, VIEWS,
+    WHOLE_CHANGES,
 };
 use crate::node::{Inspection, InspectionResult};
 use crate::report::{DiskFault, NodeDetails, NodeReport};
 use crate::wall_clock::wall_ms;
 
 /// The features of this release that not every release has.
-const CAPABILITIES: [&str; 9] =
-    [SEALED_URLS, SEVERAL_RECORDS, ALIASES, SIGNING, WHOLE_CHANGES, OBSERVATIONS, LOCAL_NAMES, RESOLVER_RULES, VIEWS];
+const CAPABILITIES: [&str; 10] = [
+    SEALED_URLS,
+    SEVERAL_RECORDS,
+    ALIASES,
+    SIGNING,
+    WHOLE_CHANGES,
+    OBSERVATIONS,
+    LOCAL_NAMES,
+    RESOLVER_RULES,
+    VIEWS,
+    LOGGED_ADDRESSES,
+];
 /// How often the facts without a notification are read, such as the state of upstreams.
 const POLL: Duration = Duration::from_millis(500);
 /// The pause after a change, for each member. It bounds the traffic of a flapping node.

@@ -53,6 +53,7 @@ fn query_search() -> QuerySearch {
 fn found_queries() -> FoundQueries {
     let client = AskingClient { address: Some(sighting().address), hardware: sighting().hardware };
     let query = KeptQuery {
+        addresses: Vec::new(),
         at_ms: 1_700_000_000_000,
         count: 2,
         client,

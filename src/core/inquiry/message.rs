@@ -172,6 +172,8 @@ pub const VIEWS: &str = "views";
 pub const LOCAL_NAMES: &str = "local-names";
 /// Device rules, upstreams by host name, routes to the default upstreams, and `resolver.deny`.
 pub const RESOLVER_RULES: &str = "resolver-rules";
+/// The query log has the answered addresses.
+pub const LOGGED_ADDRESSES: &str = "logged-addresses";
 /// The ability to sign zones.
 pub const SIGNING: &str = "signing";
 /// The member records all edits of a command as one change.

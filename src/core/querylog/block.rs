@@ -91,6 +91,8 @@ pub trait BlockContent {
     fn span(&self) -> BlockSpan;
     /// One column.
     fn column(&self, column: Column) -> Option<Cow<'_, [u8]>>;
+    /// The answered addresses for each entry of [`Column::Names`]. Empty if the block has none.
+    fn addresses(&self) -> Option<Cow<'_, [u8]>>;
     /// The clients.
     fn clients(&self) -> Option<Cow<'_, [AskingClient]>>;
     /// The kinds of answers.

@@ -153,7 +153,14 @@ impl FigureSum {
         for (step, count) in of_steps.into_iter().enumerate().filter(|(_, count)| *count > 0) {
             sum.took.add_step(step as u8, count);
         }
-        let top = |counts: Vec<u64>| {
+        let top = |mut counts: Vec<u64>| {
+            // A name with several sets of addresses has several entries.
+            let mut firsts = hashbrown::HashMap::new();
+            for number in 0..counts.len() {
+                if let count @ 1.. = std::mem::take(&mut counts[number]) {
+                    counts[*firsts.entry(names[number]).or_insert(number)] += count;
+                }
+            }
             // The names are made only for those that are kept.
             let top = TopCounts::new(counts.into_iter().enumerate());
             top.map(|number| Name::from_valid_wire(names[number]))

@@ -6,8 +6,9 @@
 //! ```
 //!
 //! A block holds up to 65,536 queries in columns. Names, clients and kinds of answers are dictionary-encoded, so a
-//! search checks a block's few names before its many rows.
+//! search checks a block's few names before its many rows. A name has one entry for each set of answered addresses.
 
+mod addresses;
 mod block;
 mod durations;
 mod exclusions;
@@ -19,6 +20,7 @@ mod sealed_block;
 pub mod search;
 mod top_counts;
 
+pub use addresses::{PackedAddresses, addresses_in, sort_addresses, unpack_addresses};
 pub use block::{AnswerKind, BlockContent, BlockSpan, rows_before};
 pub use durations::{DurationSketch, shown_us};
 pub use exclusions::Exclusions;

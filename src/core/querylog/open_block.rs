@@ -35,6 +35,8 @@ pub struct NewQuery<'a> {
     pub source: &'a AnswerSource,
     /// How long the answer took, in microseconds.
     pub took_us: u64,
+    /// The answered addresses, packed and sorted.
+    pub addresses: &'a [u8],
 }
 
 /// A block that still accepts queries.
@@ -42,8 +44,10 @@ pub struct NewQuery<'a> {
 pub struct OpenBlock {
     span: BlockSpan,
     columns: [Vec<u8>; Column::ALL.len()],
-    /// Where each name begins.
-    starts: Vec<u32>,
+    /// The addresses of each name, after their length.
+    addresses: Vec<u8>,
+    /// Where each name and its addresses begin.
+    starts: Vec<[u32; 2]>,
     names: HashTable<u16>,
     hasher: DefaultHashBuilder,
     clients: Vec<AskingClient>,
@@ -69,7 +73,8 @@ impl OpenBlock {
         if rows == MAX_ROWS || at_ms - query.at_ms > DISORDER_MS || since > u64::from(u32::MAX) {
             return false;
         }
-        let (name, client, kind) = (self.name(query.name), self.client(query.client), self.kind(query));
+        let (name, client, kind) =
+            (self.name(query.name, query.addresses), self.client(query.client), self.kind(query));
         let topic = (usize::from(name) * 31 + usize::from(client) * 7 + usize::from(kind)) % REMEMBERED;
         let last = self.recent[topic] as usize;
         if last < rows && self.is_equal(last, [name, client, kind], at_ms) && self.count_once_more(last) {
@@ -112,30 +117,24 @@ impl OpenBlock {
         true
     }
 
-    fn name(&mut self, name: &[u8]) -> u16 {
-        let OpenBlock { names, starts, columns, hasher, .. } = self;
+    fn name(&mut self, name: &[u8], answered: &[u8]) -> u16 {
+        let OpenBlock { names, starts, columns, addresses, hasher, .. } = self;
         let texts = &mut columns[Column::Names as usize];
-        let text = |texts: &[u8], number: u16| {
-            let number = usize::from(number);
-            let end = starts.get(number + 1).map_or(texts.len(), |end| *end as usize);
-            (starts[number] as usize, end)
+        let entry = |number: &u16| {
+            let [name, length] = starts[usize::from(*number)].map(|start| start as usize);
+            let end = starts.get(usize::from(*number) + 1).map_or(texts.len(), |[end, _]| *end as usize);
+            (&texts[name..end], &addresses[length + 1..][..usize::from(addresses[length])])
         };
-        let hash = hasher.hash_one(name);
-        let is_same = |number: &u16| {
-            let (start, end) = text(texts, *number);
-            texts[start..end] == *name
-        };
-        if let Some(number) = names.find(hash, is_same) {
+        let hash = hasher.hash_one((name, answered));
+        if let Some(number) = names.find(hash, |number| entry(number) == (name, answered)) {
             return *number;
         }
         let number = starts.len() as u16;
-        let hash_of = |number: &u16| {
-            let (start, end) = text(texts, *number);
-            hasher.hash_one(&texts[start..end])
-        };
-        names.insert_unique(hash, number, hash_of);
-        starts.push(texts.len() as u32);
+        names.insert_unique(hash, number, |number| hasher.hash_one(entry(number)));
+        starts.push([texts.len() as u32, addresses.len() as u32]);
         texts.extend_from_slice(name);
+        addresses.push(answered.len() as u8);
+        addresses.extend_from_slice(answered);
         number
     }
 
@@ -167,6 +166,10 @@ impl BlockContent for OpenBlock {
 
     fn column(&self, column: Column) -> Option<Cow<'_, [u8]>> {
         Some(Cow::Borrowed(&self.columns[column as usize]))
+    }
+
+    fn addresses(&self) -> Option<Cow<'_, [u8]>> {
+        Some(Cow::Borrowed(if self.addresses.len() > self.starts.len() { &self.addresses } else { &[] }))
     }
 
     fn clients(&self) -> Option<Cow<'_, [AskingClient]>> {

@@ -74,6 +74,9 @@ pub struct KeptQuery {
     pub source: AnswerSource,
     /// How long the answer took, in microseconds. It is rounded up by at most a fifth.
     pub took_us: u64,
+    /// The answered addresses, packed. They are sent separately, because earlier releases do not know them.
+    #[serde(skip)]
+    pub addresses: Vec<u8>,
 }
 
 /// The filter on answers.

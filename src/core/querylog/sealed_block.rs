@@ -12,13 +12,15 @@ use super::query::AskingClient;
 use crate::codec::{self, DecodeError};
 use crate::zone::MAX_NAME;
 
-/// The format version. Blocks of another version are not read.
-const VERSION: u8 = 1;
+/// The format versions. Blocks of another version are not read.
+const WITHOUT_ADDRESSES: u8 = 1;
+const WITH_ADDRESSES: u8 = 2;
 /// The maximum uncompressed size of a part.
 const MAX_PART: usize = MAX_ROWS * MAX_NAME;
-/// The parts after the columns: the clients and the kinds of answers.
+/// The parts after the columns: the clients, the kinds of answers, and the answered addresses.
 const CLIENTS: usize = Column::ALL.len();
 const KINDS: usize = CLIENTS + 1;
+const ADDRESSES: usize = KINDS + 1;
 /// A client that fills a block in less time floods the node.
 const FLOOD_MS: u64 = 60_000;
 /// The maximum size of a header.
@@ -40,7 +42,8 @@ impl SealedHead {
     /// Reads the header from the first bytes of a block. Returns its length too.
     pub fn read(bytes: &[u8]) -> Result<(SealedHead, usize), DecodeError> {
         let (head, length): (SealedHead, usize) = codec::decode_prefix(bytes)?;
-        if head.version != VERSION || head.parts.len() != KINDS + 1 || head.span.rows as usize > MAX_ROWS {
+        let formats = [(WITHOUT_ADDRESSES, KINDS + 1), (WITH_ADDRESSES, ADDRESSES + 1)];
+        if !formats.contains(&(head.version, head.parts.len())) || head.span.rows as usize > MAX_ROWS {
             return Err(DecodeError::new("no block of queries, or one of another release"));
         }
         Ok((head, length))
@@ -54,14 +57,17 @@ impl SealedHead {
 
 /// The bytes of a block.
 pub fn seal(block: &impl BlockContent) -> Option<Vec<u8>> {
-    let mut parts = Vec::with_capacity(KINDS + 1);
+    let mut parts = Vec::with_capacity(ADDRESSES + 1);
     for column in Column::ALL {
         parts.push(compress_prepend_size(&block.column(column)?));
     }
     parts.push(compress_prepend_size(&codec::encode(&block.clients()?)));
     parts.push(compress_prepend_size(&codec::encode(&block.kinds()?)));
+    let addresses = block.addresses()?;
+    let version = if addresses.is_empty() { WITHOUT_ADDRESSES } else { WITH_ADDRESSES };
+    parts.extend((version == WITH_ADDRESSES).then(|| compress_prepend_size(&addresses)));
     let lengths = parts.iter().map(|part| part.len() as u32).collect();
-    let head = SealedHead { version: VERSION, span: block.span(), flooded_by: flooding_client(block)?, parts: lengths };
+    let head = SealedHead { version, span: block.span(), flooded_by: flooding_client(block)?, parts: lengths };
     let mut bytes = codec::encode(&head);
     parts.iter().for_each(|part| bytes.extend_from_slice(part));
     Some(bytes)
@@ -106,6 +112,10 @@ impl<R: Fn(Range<u64>) -> Option<Vec<u8>>> BlockContent for SealedBlock<'_, R> {
 
     fn column(&self, column: Column) -> Option<Cow<'_, [u8]>> {
         self.part(column as usize).map(Cow::Owned)
+    }
+
+    fn addresses(&self) -> Option<Cow<'_, [u8]>> {
+        if self.head.version == WITH_ADDRESSES { self.part(ADDRESSES).map(Cow::Owned) } else { Some(Cow::default()) }
     }
 
     fn clients(&self) -> Option<Cow<'_, [AskingClient]>> {

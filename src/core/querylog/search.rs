@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use memchr::memmem::Finder;
 
+use super::addresses::each_entry;
 use super::block::{AnswerKind, BlockContent, Column, MAX_ROWS, Numbers, Times};
 use super::durations::{shown_us, step_of};
 use super::query::{AnswerSource, KeptQuery, QuerySearch, WantedAnswers, WantedNames};
@@ -126,6 +127,8 @@ pub fn search(block: &impl BlockContent, search: &QuerySearch) -> Option<Vec<Kep
     }
     let (names, clients, kinds) = (block.column(Column::Names)?, block.clients()?, block.kinds()?);
     let (count, starts) = (Numbers::read(block, Column::Count0, Column::Count1)?, starts(&names));
+    let addresses = block.addresses()?;
+    let addresses = Vec::from_iter(each_entry(&addresses));
     let query = |row: usize| {
         let start = *starts.get(selection.name.get(row))?;
         let length = wire_name_len(&names[start..]).ok()?;
@@ -139,6 +142,7 @@ pub fn search(block: &impl BlockContent, search: &QuerySearch) -> Option<Vec<Kep
             rcode,
             source,
             took_us: shown_us(selection.took[row]),
+            addresses: addresses.get(selection.name.get(row)).map(|packed| packed.to_vec()).unwrap_or_default(),
         })
     };
     rows.into_iter().map(query).collect()

@@ -60,6 +60,7 @@ fn queries(count: u64, seed: u64) -> Vec<KeptQuery> {
             rcode,
             source,
             took_us: shown_us(random.random_range(0..90)),
+            addresses: Vec::new(),
         }
     };
     (0..count).map(query).collect()
@@ -74,6 +75,7 @@ fn add(block: &mut OpenBlock, query: &KeptQuery) -> bool {
         rcode: query.rcode,
         source: &query.source,
         took_us: query.took_us,
+        addresses: &query.addresses,
     })
 }
 
@@ -207,6 +209,31 @@ fn a_block_ends_when_it_is_full_or_the_clock_was_set_back() {
     assert_eq!(block.span().last_ms, NOW_MS, "threads report at different times");
     assert!(!add(&mut block, &query(NOW_MS - 60_000, 3)));
     assert!(!add(&mut block, &query(NOW_MS + (1 << 32), 3)));
+}
+
+#[test]
+fn answered_addresses_are_found_again_and_do_not_split_the_count_of_a_name() {
+    let plain = queries(40, 6);
+    let (mut with, mut without, mut expected) = (OpenBlock::default(), OpenBlock::default(), Vec::new());
+    for (number, query) in (0..).zip(plain) {
+        let query = KeptQuery { at_ms: NOW_MS + number * 1000, ..query };
+        expected.insert(0, KeptQuery { addresses: vec![number as u8 % 5; number as usize % 3 * 16], ..query.clone() });
+        assert!(add(&mut without, &query) && add(&mut with, &expected[0]));
+    }
+    let all = QuerySearch { until_ms: u64::MAX, limit: 1000, ..QuerySearch::default() };
+    let bytes = seal(&with).expect("it can be read");
+    assert_eq!(search(&with, &all).as_ref(), Some(&expected));
+    assert_eq!(found_in(&bytes, &all), Some(expected));
+    let [mut split, mut whole] = [Figures::default(), Figures::default()];
+    assert!(split.add(&with, 0..usize::MAX).and(whole.add(&without, 0..usize::MAX)).is_some());
+    assert_eq!(split.between(0, u64::MAX), whole.between(0, u64::MAX));
+
+    let mut golden = Golden::stored("answered_addresses");
+    golden.readable("a sealed block", &bytes, |bytes| {
+        let found = found_in(bytes, &all).expect("it can be read");
+        found.into_iter().flat_map(|query| query.addresses).collect()
+    });
+    golden.check();
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::admin::Needs::Reader;
 use crate::admin::routes::{ApiRoute, on};
 use crate::checks::ProbeNetworks;
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Problem, Responders, Status, Tasks};
+use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::features::console::{ConsoleFile, console_file};
@@ -63,7 +63,7 @@ impl Feature for ChecksFeature {
     }
 
     fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.public.extend(Problem::Checks.says_all(self.problems(&status.node_status)));
+        notices.public.extend(self.problems(&status.node_status));
     }
 
     fn gauges(&self) -> Vec<Gauge> {

@@ -7,7 +7,7 @@ use super::report::{AddressHealth, CheckReport, CheckedAddress};
 use super::state::ChecksFeature;
 use crate::admin::Caller;
 use crate::checks::Probers;
-use crate::cluster::Gauge;
+use crate::cluster::{Gauge, Notice, Problem};
 use crate::node::NodeStatus;
 use crate::text::{plural, span};
 use crate::zone::{Name, Record, RecordType, Zone};
@@ -17,7 +17,7 @@ const MAX_NOTICES: usize = 20;
 
 impl ChecksFeature {
     /// The problems of all checks, the most serious first.
-    pub(super) fn problems(&self, status: &NodeStatus) -> Vec<String> {
+    pub(super) fn problems(&self, status: &NodeStatus) -> Vec<Notice> {
         let (mut checks, probers) = (self.reports(&Caller::public_reader(), |_| true), Probers::of(status));
         checks.sort_by_key(|check| !check.is_down);
         let old_member = status.without_observations.as_ref().filter(|_| !checks.is_empty());
@@ -31,12 +31,15 @@ impl ChecksFeature {
         let addresses = checks
             .iter()
             .flat_map(|check| check.addresses.iter().filter_map(|it| dead_address(check, it, status.at_ms)));
-        let mut all = (without_quorum.into_iter().chain(old_member).chain(checks.iter().filter_map(dead_name)))
-            .chain(addresses)
-            .chain(checks.iter().flat_map(|check| check.warnings.iter().cloned()));
-        let mut notices: Vec<String> = all.by_ref().take(MAX_NOTICES).collect();
+        let mut all = (Problem::Checks
+            .says_all(without_quorum.into_iter().chain(old_member))
+            .chain(checks.iter().filter_map(dead_name)))
+        .chain(addresses)
+        .chain(Problem::Checks.says_all(checks.iter().flat_map(|check| check.warnings.iter().cloned())));
+        let mut notices: Vec<Notice> = all.by_ref().take(MAX_NOTICES).collect();
         if let more @ 1.. = all.count() {
-            notices.push(format!("{} with health checks: see `grapevine check list`", plural(more, "more problem")));
+            let text = format!("{} with health checks: see `grapevine check list`", plural(more, "more problem"));
+            notices.push(Problem::Checks.says(text));
         }
         notices
     }
@@ -87,7 +90,7 @@ impl ChecksFeature {
     }
 }
 
-fn dead_name(check: &CheckReport) -> Option<String> {
+fn dead_name(check: &CheckReport) -> Option<Notice> {
     let is_on_backup = check.addresses.iter().any(|it| it.is_backup && it.is_answered);
     let problem = match (check.is_down, is_on_backup) {
         (true, true) => "has no working address, and is answered with its backup, which does not work either",
@@ -95,13 +98,16 @@ fn dead_name(check: &CheckReport) -> Option<String> {
         (false, true) => "is answered with its backup",
         (false, false) => return None,
     };
-    Some(format!("{} {problem}; see `grapevine check list`", check.name))
+    let text = format!("{} {problem}; see `grapevine check list`", check.name);
+    Some(Problem::NameDown { name: check.name.clone(), is_down: check.is_down }.says(text))
 }
 
 /// An address in maintenance is expected to be down.
-fn dead_address(check: &CheckReport, it: &CheckedAddress, now_ms: u64) -> Option<String> {
+fn dead_address(check: &CheckReport, it: &CheckedAddress, now_ms: u64) -> Option<Notice> {
     let reason = it.reason.as_ref().filter(|_| it.state == AddressHealth::Down && !it.is_in_maintenance)?;
-    let time = span(Duration::from_millis(now_ms.saturating_sub(it.since_ms.unwrap_or(now_ms))));
+    let since_ms = it.since_ms.unwrap_or(now_ms);
+    let time = span(Duration::from_millis(now_ms.saturating_sub(since_ms)));
     let (address, name, nodes) = (it.address, &check.name, it.nodes.join(" and "));
-    Some(format!("{address} of {name} has failed its health check for {time}: {reason}, seen by {nodes}"))
+    let text = format!("{address} of {name} has failed its health check for {time}: {reason}, seen by {nodes}");
+    Some(Problem::AddressDown { name: name.clone(), address, since_ms, reason: reason.clone() }.says(text))
 }

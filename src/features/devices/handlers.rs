@@ -480,13 +480,14 @@ fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot, dev
     let mut known = BTreeSet::new();
     hardware.retain(|address| known.insert(*address));
     let mut addresses: Vec<IpAddr> = seen.iter().map(|seen| seen.address).collect();
+    let named_address = blocking_address(key, zones);
     if addresses.is_empty() && hardware.is_empty() {
-        addresses.extend(blocking_address(key, zones));
+        addresses.extend(named_address);
     }
     let newest = hardware.first().copied();
     let device = newest
         .map(|hardware| crate::devices::ClientDevice { addresses: addresses.clone(), ..devices.device_with(hardware) });
-    let client = addresses.first().copied().or(blocking_address(key, zones));
+    let client = addresses.first().copied().or(named_address);
     let group = client.or(device.as_ref().map(|_| IpAddr::from([0, 0, 0, 0]))).and_then(|client| {
         let rules = zones.state().clients().of(client, device.as_ref());
         let own = rules.own.first()?;

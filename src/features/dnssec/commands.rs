@@ -204,6 +204,8 @@ mod tests {
             roll_days: Some(90),
             next: "Give it these:".to_owned(),
             next_s: None,
+            step: crate::features::dnssec::step::SigningStep::AddDs,
+            waits_for: Vec::new(),
             notes: vec!["K1 is left out".to_owned()],
             expires_s: 1_209_600,
             renewed_s: 604_800,

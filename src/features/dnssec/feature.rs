@@ -8,7 +8,7 @@ use super::{commands, handlers, signed_zones};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 
@@ -32,6 +32,6 @@ impl Feature for DnssecFeature {
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.public.extend(Problem::Zones.says_all(self.late_renewals()));
+        notices.public.extend(self.late_renewals());
     }
 }

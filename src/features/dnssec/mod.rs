@@ -14,6 +14,7 @@ mod renewal;
 mod report;
 pub(crate) mod signed_zones;
 mod state;
+mod step;
 mod undo;
 
 pub use handlers::{RollKey, SignZone, UnsignZone};

@@ -1,16 +1,14 @@
 //! Reports on signed zones: their keys, the next step, and any action that the operator must take.
 
-use std::time::Duration;
-
 use data_encoding::HEXUPPER;
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 
 use super::handlers::now_s;
-use super::parent::date;
 use super::state::DnssecFeature;
-use crate::dnssec::{KeyUse, ParentRecords, SigningPlan, Situation, key_tag, next_step};
-use crate::text::span;
+use super::step::SigningStep;
+use crate::cluster::{Notice, Problem};
+use crate::dnssec::{KeyUse, SigningPlan, Situation, key_tag, next_step};
 use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
@@ -36,6 +34,12 @@ pub struct SignedZone {
     pub roll_days: Option<u16>,
     /// The next step, and any action that the operator must take.
     pub next: String,
+    /// The same as data.
+    #[serde(default)]
+    pub step: SigningStep,
+    /// The members that are away. The rollover waits for them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waits_for: Vec<String>,
     /// The next automatic rollover step, in seconds since 1970. Absent if there is none, or if it awaits another event.
     #[serde(default)]
     pub next_s: Option<u32>,
@@ -92,11 +96,12 @@ impl DnssecFeature {
         };
         let next_s = next_step(&plan, &situation).filter(|_| missing.is_empty());
         let next_s = next_s.map(|step| now_s.saturating_add(step.in_s));
-        let mut next = advice(&plan, parent.as_ref(), next_s);
-        if let [first, ..] = missing[..]
-            && plan.keys.iter().any(|planned| planned.is_for != KeyUse::Current)
-        {
-            let names = missing.join(", ");
+        let step = SigningStep::of(&plan, parent.as_ref());
+        let mut next = step.advice(parent.is_some(), next_s);
+        let is_rolling = plan.keys.iter().any(|planned| planned.is_for != KeyUse::Current);
+        let waits_for = Vec::from_iter(missing.into_iter().filter(|_| is_rolling).map(str::to_owned));
+        if let [first, ..] = &waits_for[..] {
+            let names = waits_for.join(", ");
             next = format!(
                 "The keys stay as they are while {names} is away; if it will not return: `grapevine member remove {first}`. {next}"
             );
@@ -108,6 +113,8 @@ impl DnssecFeature {
             denial: plan.denial.to_string(),
             roll_days: plan.roll_days,
             next,
+            step,
+            waits_for,
             next_s,
             notes: self.other_keys(&plan).into_iter().collect(),
             parent: parent.map(|parent| parent.ds.iter().map(|ds| ds_text(ds)).collect()),
@@ -133,16 +140,17 @@ impl DnssecFeature {
 
 impl DnssecFeature {
     /// The zones whose signatures are not renewed, or cannot be generated.
-    pub(crate) fn late_renewals(&self) -> Vec<String> {
+    pub(crate) fn late_renewals(&self) -> Vec<Notice> {
         let now_s = wall_ms() / 1000;
         let late = self.present_plans().into_iter().filter_map(|plan| {
             let left_s = u64::from(plan.expiration_s()).saturating_sub(now_s);
             let days = left_s / 86_400;
             let zone = &plan.origin;
             (left_s < EARLY_S).then(|| {
-                format!(
+                let at_ms = u64::from(plan.expiration_s()) * 1000;
+                Problem::SignaturesExpire { zone: zone.clone(), at_ms, is_own: true }.says(format!(
                     "the signatures of {zone} expire in {days} days, and no node renews them; the nodes' logs say why"
-                )
+                ))
             })
         });
         let closed = self.closed_zones().into_iter().map(|zone| {
@@ -156,7 +164,8 @@ impl DnssecFeature {
                 "the program fails to sign {zone}, which is a bug: `grapevine dnssec unsign {zone} --now --yes` ends the attempts"
             )
         });
-        late.chain(closed).chain(failed).chain(self.zones_without_expected_signatures()).collect()
+        late.chain(Problem::Zones.says_all(closed.chain(failed).chain(self.zones_without_expected_signatures())))
+            .collect()
     }
 }
 
@@ -166,132 +175,4 @@ pub(crate) fn ds_text(ds: &[u8]) -> String {
     let number = |place: usize| head.get(place).copied().unwrap_or_default();
     let tag = u16::from_be_bytes([number(0), number(1)]);
     format!("{tag} {} {} {}", number(2), number(3), HEXUPPER.encode(digest))
-}
-
-/// Describes the next step, and any action that the operator must take. The report lists the right DS records after
-/// this text. `next_s` is the next automatic rollover step.
-fn advice(plan: &SigningPlan, parent: Option<&ParentRecords>, next_s: Option<u32>) -> String {
-    let has_named = |is_for| plan.keys_for(is_for).any(|key| key.is_named());
-    let when = next_s.map_or("once all members are there".to_owned(), |next_s| format!("on {}", date(next_s)));
-    let (from, until) = match next_s {
-        Some(next_s) => (format!("From {} on", date(next_s)), format!("until {}", date(next_s))),
-        None => ("Once all members are there, and caches know it".to_owned(), "until then".to_owned()),
-    };
-    let Some(parent) = parent else {
-        return if plan.is_ending() {
-            "The signing ends, but this node cannot find out whether the parent zone still has DS records. Once they have been \
-             gone for two days: `grapevine dnssec unsign --now`."
-                .to_owned()
-        } else if plan.is_first() {
-            format!(
-                "This node cannot find out which DS records the parent zone has. Caches and secondaries can still \
-                 have unsigned answers. {from}, the parent zone can have these:"
-            )
-        } else if has_named(KeyUse::Next) {
-            format!(
-                "A new key signs beside the old one. {from}, the parent zone can change to it. This node cannot find out which DS \
-                 records it has. Until then it needs these:"
-            )
-        } else if has_named(KeyUse::Past) {
-            "The zone has a new key, and this node cannot find out which DS records the parent zone has. Replace them by those \
-             below. Two days later, remove the old key: `grapevine dnssec roll --finish`."
-                .to_owned()
-        } else {
-            "This node cannot find out which DS records the parent zone has. It needs these:".to_owned()
-        };
-    };
-    let names = |is_for| parent.names_one(plan, is_for);
-    if plan.is_ending() {
-        return if parent.ds.is_empty() {
-            format!("The signatures are removed {when}: no cache has its DS record then. There is nothing to do.")
-        } else {
-            let after = span(Duration::from_secs(parent.forgotten_after_s.into()));
-            format!(
-                "The signing ends. Remove the DS records from the parent zone; some parents do that automatically. \
-                 The signatures are removed {after} after that."
-            )
-        };
-    }
-    if plan.is_first() {
-        return if parent.ds.is_empty() {
-            format!(
-                "The parent zone has no DS record, so resolvers do not validate the signatures yet. Caches and \
-                 secondaries can still have unsigned answers. {from}, give the parent zone these:"
-            )
-        } else {
-            format!(
-                "The parent zone has a DS record already, so validating resolvers reject the unsigned answers that \
-                 caches and secondaries can still have, {until}. These are the right records:"
-            )
-        };
-    }
-    if parent.ds.is_empty() {
-        return "The parent zone has no DS record, so resolvers do not validate the signatures yet. Give it these:"
-            .to_owned();
-    }
-    match (names(KeyUse::Current), names(KeyUse::Past)) {
-        _ if has_named(KeyUse::Next) => {
-            format!(
-                "A new key signs beside the old one. {from}, the parent zone can change to it. Until then it needs these DS records:"
-            )
-        }
-        (true, true) => {
-            "The parent zone has DS records for the new key and the old one. Remove the DS record of the old key, and keep these:".to_owned()
-        }
-        (false, true) => "The zone has a new key. Replace the DS records at the parent zone by these:".to_owned(),
-        (true, false) if has_named(KeyUse::Past) => {
-            format!("The parent zone has the new key's DS record. The old key is removed {when}. There is nothing to do. The DS records:")
-        }
-        (true, false) => {
-            let next = next_s.map(|next_s| format!(" The next rollover is on {}.", date(next_s))).unwrap_or_default();
-            format!("The parent zone has the key's DS record.{next} There is nothing to do. The DS records:")
-        }
-        (false, false) => {
-            "The parent zone has DS records for other keys, so validation fails. Replace its DS records by these:".to_owned()
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::dnssec::{Algorithm, Denial, PlannedKey, ZoneKey};
-
-    #[test]
-    fn the_advice_follows_from_the_keys_and_the_parent() {
-        let key = |number| ZoneKey::new(Algorithm::Ecdsa, &[number; 32], true).expect("a key");
-        let origin: Name = "corp.example.".parse().expect("a name");
-        let said = |uses: &[KeyUse], parent: Option<&[u8]>| {
-            let keys = (1..).zip(uses).map(|(number, is_for)| PlannedKey { is_for: *is_for, key: key(number) });
-            let plan = SigningPlan::new(origin.clone(), 0, keys.collect(), Denial::Nsec);
-            let parent = parent.map(|numbers| ParentRecords {
-                ds: numbers.iter().map(|number| key(*number).ds(&origin)).collect(),
-                settled_in_s: 0,
-                forgotten_after_s: 90_000,
-                is_direct: true,
-            });
-            advice(&plan, parent.as_ref(), Some(86_341))
-        };
-        let one = [KeyUse::Current];
-        assert!(said(&one, None).contains("cannot find out"));
-        assert!(said(&[KeyUse::Current, KeyUse::Next], None).contains("From 1970-01-02T00:00:00Z on, the parent"));
-        assert!(said(&[KeyUse::Past, KeyUse::Current], None).contains("roll --finish"));
-        assert!(said(&one, Some(&[])).contains("no DS record"));
-        assert!(said(&one, Some(&[1])).contains("nothing to do"));
-        assert!(said(&one, Some(&[9])).contains("for other keys"));
-        let first = [KeyUse::Next];
-        assert!(said(&first, None).contains("From 1970-01-02T00:00:00Z on"));
-        assert!(said(&first, Some(&[])).contains("From 1970-01-02T00:00:00Z on, give"));
-        assert!(said(&first, Some(&[1])).contains("until 1970-01-02T00:00:00Z"));
-        assert!(said(&[KeyUse::Current, KeyUse::Next], Some(&[1])).contains("can change to it"));
-        let changed = [KeyUse::Past, KeyUse::Current];
-        assert!(said(&changed, Some(&[1])).contains("Replace the DS records"));
-        assert!(said(&changed, Some(&[1, 2])).contains("Remove the DS record of the old key"));
-        assert!(said(&changed, Some(&[2])).contains("removed on 1970-01-02T00:00:00Z"));
-        let ending = [KeyUse::Past];
-        assert!(said(&ending, None).contains("--now"));
-        assert!(said(&ending, Some(&[1])).contains("removed 1day 1h after that"));
-        assert!(said(&ending, Some(&[])).contains("removed on 1970-01-02T00:00:00Z"));
-        assert_eq!(ds_text(&[1, 2, 13, 2, 0xab]), "258 13 2 AB");
-    }
 }

@@ -79,6 +79,9 @@ pub enum OneChange {
     Filter(FilterRequest),
     /// Creates or changes a client group.
     Group(GroupRequest),
+    /// Removes a client group with its rules.
+    #[serde(rename = "remove_group")]
+    RemoveGroup(String),
     /// Names a device.
     Device(NameDevice),
     /// Changes local names.
@@ -233,7 +236,14 @@ impl HistoryFeature {
     /// addresses of all devices at once, since each lookup can wait for a timeout.
     async fn prepare_policy_changes(&self, changes: &[OneChange], caller: &Caller) -> Result<(), ApiError> {
         let is_of_policy = |change: &OneChange| {
-            matches!(change, OneChange::List(_) | OneChange::Filter(_) | OneChange::Group(_) | OneChange::Device(_))
+            matches!(
+                change,
+                OneChange::List(_)
+                    | OneChange::Filter(_)
+                    | OneChange::Group(_)
+                    | OneChange::RemoveGroup(_)
+                    | OneChange::Device(_)
+            )
         };
         if changes.iter().any(is_of_policy) {
             self.permissions.check_right(caller, Needs::Editor, Some(&POLICY_ZONE.parse().expect("a name")))?;
@@ -303,6 +313,7 @@ impl HistoryFeature {
                 change
             }
             OneChange::Group(request) => self.blocking.group_change(request)?,
+            OneChange::RemoveGroup(name) => BlockingChange::RemoveGroup(name),
             OneChange::Device(request) => self.devices.device_name(&request, caller)?,
         };
         self.permissions.check_right(caller, Needs::Editor, Some(&change.zone()))?;

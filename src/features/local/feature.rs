@@ -8,7 +8,7 @@ use super::{commands, handlers};
 use crate::admin::Needs::PolicyReader;
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::features::console::{ConsoleFile, console_file};
@@ -39,6 +39,6 @@ impl Feature for LocalFeature {
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.restricted.extend(Problem::LocalNames.says_all(self.warnings()));
+        notices.restricted.extend(self.warnings());
     }
 }

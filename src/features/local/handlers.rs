@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::state::{Ctx, LocalFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, Needs};
-use crate::cluster::blocking;
+use crate::cluster::{Notice, Problem, blocking};
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::zones::{RecordVerb, RecordsRequest};
 use crate::inquiry::LOCAL_NAMES;
@@ -96,7 +96,7 @@ pub(super) async fn list(
             device_domain: assigned.map(|(domain, _)| domain),
             more,
             old_member,
-            warnings: shared.warnings(),
+            warnings: shared.warnings().into_iter().map(|it| it.text).collect(),
         })
     })
     .await
@@ -135,24 +135,25 @@ impl LocalFeature {
     }
 
     /// The local names that are not answered as written.
-    pub(super) fn warnings(&self) -> Vec<String> {
+    pub(super) fn warnings(&self) -> Vec<Notice> {
         let (zones, decisions) = (self.cluster.zones.load(), self.cluster.decisions());
         let mut names = local_names(decisions.tables()).peekable();
         let is_used = names.peek().is_some() || self.domain.borrow().is_some();
         let old = self.cluster.status_handle.last().member_lacking(LOCAL_NAMES).filter(|_| is_used);
         let old = old.map(|member| format!("{member} runs a release that ignores local names; upgrade it"));
         let conflicts = decisions.local().conflicts().take(MAX_WARNINGS).map(|name| {
-            format!(
+            Problem::LocalConflict { name: name.clone() }.says(format!(
                 "the local name {name} has a CNAME beside another record, so that CNAME is not answered; see \
                  `grapevine local show {name}`, and remove one"
-            )
+            ))
         });
         let signed = self.assigned.borrow().as_ref().and_then(|(domain, names)| {
             let is_signed = names.iter().any(|it| it.refusal == Some(NameRefusal::SignedZone));
             is_signed
                 .then(|| format!("devices get no names, because {domain} is in a signed zone; change devices.domain"))
         });
-        old.into_iter().chain(signed).chain(conflicts).chain(hidden(&zones, names)).collect()
+        let hidden = Problem::LocalNames.says_all(hidden(&zones, names));
+        Problem::LocalNames.says_all(old.into_iter().chain(signed)).chain(conflicts).chain(hidden).collect()
     }
 }
 

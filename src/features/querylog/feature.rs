@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::list_hits::{CountHits, LIST_HITS, list_hits};
+use super::member_search::SearchWithAddresses;
 use super::state::QueryLogFeature;
 use super::{commands, handlers};
 use crate::admin::Needs::QueryReader;
@@ -38,6 +39,7 @@ impl Feature for QueryLogFeature {
     fn responders(on: &mut Responders<'_, Self>) {
         on.later(|log, CountHits(from_ms)| async move { log.policy_hits(from_ms).await.ok() });
         on.later(|log, SearchQueries(search)| async move { log.search_queries(search).await.ok() });
+        on.later(|log, SearchWithAddresses(search)| async move { log.search_with_addresses(search).await });
         on.later(|log, QueryStatistics(search)| async move { Some(log.query_figures(search).await.ok()?.encode()) });
     }
 

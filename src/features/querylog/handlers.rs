@@ -10,25 +10,25 @@ use axum::http::StatusCode;
 use domain::base::iana::Rcode;
 use serde::{Deserialize, Serialize};
 
+use super::member_search::SEARCH_TIME;
+use super::reasons::AnswerCause;
 use super::state::{Ctx, QueryLogFeature};
 use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{MemberReply, blocking};
 use crate::features::devices::DeviceNames;
 use crate::features::explain::UPSTREAMS_QUERIED;
-use crate::inquiry::{QueryStatistics, SearchQueries};
+use crate::inquiry::QueryStatistics;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::querylog::{
     AnswerSource, AskingClient, DurationSketch, FoundQueries, GapCause, KeptQuery, KeptSpan, Modification, NodeFigures,
-    QueryGap, QuerySearch, WantedAnswers, WantedNames,
+    QueryGap, QuerySearch, WantedAnswers, WantedNames, unpack_addresses,
 };
 use crate::text::{QueryNameError, asked_name};
 use crate::wall_clock::wall_ms;
 use crate::zone::{Name, ViewName};
 
-/// How long a node may search. A large store on a slow disk takes a while.
-const SEARCH_TIME: Duration = Duration::from_secs(8);
 /// The default number of queries in a response.
 const USUAL_LIMIT: u32 = 100;
 const MAX_LIMIT: u32 = 1000;
@@ -105,6 +105,12 @@ pub struct QueryLine {
     pub from: String,
     /// The source in detail: the upstream's address, the list that blocks the name, or the error.
     pub source: String,
+    /// The same as data.
+    #[serde(default)]
+    pub cause: AnswerCause,
+    /// Up to eight addresses of the answer to an A or AAAA query, sorted.
+    #[serde(default)]
+    pub addresses: Vec<IpAddr>,
     /// The client's view, if the node answered from its own zones or local names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub view: Option<ViewName>,
@@ -243,10 +249,8 @@ pub(crate) async fn queries(
         let after = after.as_ref().and_then(|after| after.get(node).copied()).or(latest);
         QuerySearch { from_ms: wanted.from_ms.max(after.unwrap_or_default()), ..wanted.clone() }
     };
-    let (own, others) = tokio::join!(
-        shared.search_queries(search(&node_status.name)),
-        shared.cluster.members.ask_each(&node_status, |node| SearchQueries(search(node)), SEARCH_TIME)
-    );
+    let (own, others) =
+        tokio::join!(shared.search_queries(search(&node_status.name)), shared.search_members(&node_status, search));
     let mut nodes = absent(&node_status);
     let (mut found, mut newest) = (Vec::new(), BTreeMap::new());
     let mut add = |node: String, answer: FoundQueries, took: Duration, nodes: &mut Vec<KeptOnNode>| {
@@ -405,11 +409,14 @@ enum FilterError {
 /// Parses a name filter: a single word matches as a substring.
 fn wanted_names(text: &str) -> Result<WantedNames, FilterError> {
     let text = text.trim();
-    let is_word = !text.contains(['.', '/', ':', '\\']) && text.is_ascii();
-    if is_word {
+    let is_word = !text.contains(['.', '/', ':', '\\']);
+    if is_word && text.is_ascii() {
         return Ok(WantedNames::With(text.to_ascii_lowercase().into_bytes()));
     }
-    asked_name(text).map(WantedNames::Below).map_err(FilterError::Name)
+    let name = asked_name(text).map_err(FilterError::Name)?;
+    // Punycode has no substrings, so an international word matches a whole label.
+    let label = name.labels().next().filter(|_| is_word).map(<[u8]>::to_vec);
+    Ok(label.map_or(WantedNames::Below(name), WantedNames::With))
 }
 
 /// The members whose query logs cannot be requested.
@@ -469,7 +476,7 @@ fn together(found: Vec<(KeptQuery, String)>) -> Vec<(KeptQuery, u64, String)> {
         let is_equal = |(other, _, at): &&mut (KeptQuery, u64, String)| {
             *at == node
                 && (&other.name, other.rtype, other.rcode) == (&query.name, query.rtype, query.rcode)
-                && (&other.client, &other.source) == (&query.client, &query.source)
+                && (&other.client, &other.source, &other.addresses) == (&query.client, &query.source, &query.addresses)
         };
         match lines[begin..].iter_mut().find(is_equal) {
             Some((other, count, _)) => {
@@ -530,6 +537,8 @@ impl QueryLogFeature {
                 source => source.to_string(),
             },
             view: if let AnswerSource::View(view) = &query.source { Some(view.clone()) } else { None },
+            cause: AnswerCause::of(&query),
+            addresses: unpack_addresses(&query.addresses, query.rtype),
             why: self.why(&query),
             took_us: query.took_us,
             node,

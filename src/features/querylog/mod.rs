@@ -4,6 +4,7 @@ pub(crate) mod commands;
 mod feature;
 pub(crate) mod handlers;
 mod list_hits;
+mod member_search;
 mod reasons;
 mod state;
 

@@ -1,8 +1,59 @@
-//! Explains why a logged answer was changed.
+//! Explains where a logged answer came from, and why it was changed.
 
-use crate::querylog::{AnswerSource, Modification};
+use domain::base::iana::Rcode;
+use serde::{Deserialize, Serialize};
+
+use crate::blocking::{group_of, list_of, policy_zone};
+use crate::querylog::{AnswerSource, KeptQuery, Modification};
 use crate::text::shell_word;
-use crate::zone::Name;
+use crate::zone::{Name, ViewName};
+
+/// Where a logged answer came from.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum AnswerCause {
+    /// A zone of the cluster, as the clients of `view` see it.
+    Zone { view: Option<ViewName> },
+    /// The client may not use the resolver.
+    Refusal,
+    /// The cache.
+    Cache,
+    /// An upstream resolver.
+    Upstream { address: String },
+    /// A list blocked or rewrote the name.
+    List { list: String, is_rewrite: bool },
+    /// A rule for a group, or for all clients or a device, blocked or rewrote the name.
+    Rule { group: Option<String>, is_rewrite: bool },
+    /// Another policy zone blocked or rewrote the name.
+    PolicyZone { zone: Name, is_rewrite: bool },
+    /// A failure, or another feature of the resolver. `source` has its description.
+    #[default]
+    #[serde(other)]
+    Other,
+}
+
+impl AnswerCause {
+    pub(super) fn of(query: &KeptQuery) -> AnswerCause {
+        match (&query.source, Modification::of(&query.source)) {
+            (AnswerSource::Own, _) if query.rcode == Rcode::REFUSED.to_int() => AnswerCause::Refusal,
+            (AnswerSource::Own, _) => AnswerCause::Zone { view: None },
+            (AnswerSource::View(view), _) => AnswerCause::Zone { view: Some(view.clone()) },
+            (AnswerSource::Cache, _) => AnswerCause::Cache,
+            (AnswerSource::Upstream(address), _) => AnswerCause::Upstream { address: address.to_string() },
+            (AnswerSource::Blocked(zone), _) => zone.parse().map_or(AnswerCause::Other, |it| Self::policy(it, false)),
+            (_, Some(Modification::Rewrite(zone))) => Self::policy(zone, true),
+            (AnswerSource::Explained(_), _) => AnswerCause::Other,
+        }
+    }
+
+    fn policy(zone: Name, is_rewrite: bool) -> AnswerCause {
+        match (list_of(&zone), group_of(&zone)) {
+            (Some(list), _) => AnswerCause::List { list, is_rewrite },
+            (None, None) if zone != policy_zone() => AnswerCause::PolicyZone { zone, is_rewrite },
+            (None, group) => AnswerCause::Rule { group, is_rewrite },
+        }
+    }
+}
 
 /// The cause at the time of the query, with the setting or command that changes it.
 pub(super) fn describe(modification: &Modification, name: &Name) -> String {

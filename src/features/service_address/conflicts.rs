@@ -1,28 +1,29 @@
 //! The messages about other machines that have a service address.
 
+use crate::cluster::{Notice, Problem};
 use crate::service_address::ServiceAddress;
 
 /// A message with the remedy for each address conflict.
-pub(super) fn about_conflicts(address: &ServiceAddress) -> impl Iterator<Item = String> {
+pub(super) fn about_conflicts(address: &ServiceAddress) -> impl Iterator<Item = Notice> {
     let ip = address.address;
     address.others.iter().map(move |machine| match &machine.node {
-        _ if machine.is_copy => format!(
+        _ if machine.is_copy => Problem::Cluster.says(format!(
             "a copy of the machine that holds {ip} is in the network, with the same hardware address: {machine}; stop the copy, \
              or give it another one"
-        ),
+        )),
         // Another cluster can have the same names, and a node does not notice itself.
-        Some(node) if is_other_member(address, node) => format!(
+        Some(node) if is_other_member(address, node) => Problem::Cluster.says(format!(
             "{machine} holds {ip} too, because heartbeats are lost: let UDP through between the nodes, at the port after \
              that of gossip"
-        ),
-        Some(_) => format!(
+        )),
+        Some(_) => Problem::ForeignHolder { address: ip, machine: machine.to_string() }.says(format!(
             "a node outside this cluster has the service address {ip} too: {machine}; stop it, or take the address from one \
              of the clusters with `grapevine service remove {ip}`"
-        ),
-        None => format!(
+        )),
+        None => Problem::Cluster.says(format!(
             "another machine has the service address {ip} too, and gets the queries of some clients: {machine}; give it \
              another address"
-        ),
+        )),
     })
 }
 

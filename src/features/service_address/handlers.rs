@@ -236,7 +236,7 @@ pub(crate) fn notices(addresses: &[ServiceAddress], is_drained: impl Fn(&str) ->
             Problem::AddressUnheld { address: *address }.says(format!("no node holds the service address {address}")),
         );
     }
-    notices.extend(Problem::Cluster.says_all(addresses.iter().flat_map(about_conflicts)));
+    notices.extend(addresses.iter().flat_map(about_conflicts));
     for address in addresses.iter().filter(|address| address.is_virtual_ip) {
         notices.extend(address.routers.iter().filter(|it| it.is_announced).map(|NodeSession { node, .. }| {
             Problem::Cluster.says(format!(

@@ -49,7 +49,7 @@ impl StatusFeature {
         notices.extend(Problem::Cluster.says_all(unused).chain(of_features.public).chain(of_features.restricted));
         notices.extend(Problem::Cluster.says_all(differing(&clocks)));
         notices.extend(of_members(&health, |report| &report.health.warnings));
-        notices.extend(Problem::Cluster.says_all(versions(&health)));
+        notices.extend(versions(&health));
         reserved.extend(notices.iter().map(|it| &it.text).filter(|text| ViewName::is_mentioned_in(text)).cloned());
         let held = status.held.len() + status.held_elsewhere.len();
         let is_silent = others(node_status).any(|member| !health.contains_key(&member.name));
@@ -217,7 +217,7 @@ fn of_zone(status: &ZoneStatus) -> Vec<Notice> {
 }
 
 /// The members whose version differs from the majority's.
-fn versions(health: &BTreeMap<String, HealthReport>) -> Option<String> {
+fn versions(health: &BTreeMap<String, HealthReport>) -> Option<Notice> {
     let mut by_version = BTreeMap::<&str, Vec<&str>>::new();
     for (node, report) in health {
         by_version.entry(&report.health.version).or_default().push(node);
@@ -226,7 +226,11 @@ fn versions(health: &BTreeMap<String, HealthReport>) -> Option<String> {
     let (old, nodes) = by_version.pop_first()?;
     // An old version does not tell its number.
     let old = if old.is_empty() { "another version" } else { old };
-    Some(format!("{newest} does not run everywhere yet: {} on {}", old, nodes.join(", ")))
+    let text = format!("{newest} does not run everywhere yet: {} on {}", old, nodes.join(", "));
+    Some(
+        Problem::MixedVersions { newest: newest.to_owned(), nodes: nodes.into_iter().map(str::to_owned).collect() }
+            .says(text),
+    )
 }
 
 #[cfg(test)]

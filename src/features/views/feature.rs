@@ -8,7 +8,7 @@ use super::{commands, handlers};
 use crate::admin::Needs::PolicyReader;
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::features::console::{ConsoleFile, console_file};
@@ -31,6 +31,6 @@ impl Feature for ViewsFeature {
     }
 
     fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.restricted.extend(Problem::Views.says_all(self.warnings(&status.node_status)));
+        notices.restricted.extend(self.warnings(&status.node_status));
     }
 }

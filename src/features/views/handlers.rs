@@ -87,7 +87,13 @@ pub(super) const LIST_VIEWS: ApiRequest<(), ViewsReport> = get("/v1/views", "The
 
 pub(super) async fn list(State(shared): State<Arc<ViewsFeature>>) -> Result<Json<ViewsReport>, ApiError> {
     let status = shared.cluster.node_status().await;
-    blocking(move || Json(ViewsReport { views: shared.reports(), warnings: shared.warnings(&status) })).await
+    blocking(move || {
+        Json(ViewsReport {
+            views: shared.reports(),
+            warnings: shared.warnings(&status).into_iter().map(|it| it.text).collect(),
+        })
+    })
+    .await
 }
 
 impl ViewsFeature {

@@ -1,9 +1,10 @@
 //! Warnings about views, for `status` and after edits.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::ViewsFeature;
 use crate::admin::Remedy;
+use crate::cluster::{Notice, Problem};
 use crate::features::local::local_names;
 use crate::inquiry::VIEWS;
 use crate::local::has_addresses;
@@ -20,7 +21,7 @@ const MAX_WARNINGS: usize = 10;
 
 impl ViewsFeature {
     /// The views that do not apply as written.
-    pub(super) fn warnings(&self, status: &NodeStatus) -> Vec<String> {
+    pub(super) fn warnings(&self, status: &NodeStatus) -> Vec<Notice> {
         let zones = self.cluster.zones.load();
         let overlays = Vec::from_iter(zones.iter().filter(|zone| zone.is_overlay() && zone.written_count() > 0));
         let orphans = local_names(zones.state().tables())
@@ -29,7 +30,7 @@ impl ViewsFeature {
             .take(MAX_WARNINGS)
             .map(|name| format!("the view of the local name {name} does not exist; add the view, or remove the name"));
         if overlays.is_empty() && zones.views().names().is_empty() {
-            return orphans.collect();
+            return Problem::Views.says_all(orphans).collect();
         }
         let flaws = BTreeSet::from_iter(overlays.iter().flat_map(|overlay| self.flaws(overlay.origin())));
         let old = status
@@ -39,17 +40,25 @@ impl ViewsFeature {
             format!("{member} runs a release that ignores views and does not protect their records; upgrade it")
         });
         let conflicts = zones.views().conflicts().take(MAX_WARNINGS).map(|(network, [first, other])| {
-format!("{network} is in the views {first} and {other}, and {first} applies; run `grapevine view remove VIEW {network}` for one") });
+            let text = format!(
+                "{network} is in the views {first} and {other}, and {first} applies; run `grapevine view remove VIEW \
+                 {network}` for one"
+            );
+            Problem::ViewOverlap { network: network.to_string(), view: first.to_string(), other: other.to_string() }
+                .says(text)
+        });
         let secondary = following_zones(&zones);
-        let unserved = BTreeSet::from_iter(overlays.into_iter().filter_map(|overlay| {
-            let (origin, reason) =
-                (overlay.origin(), overlay_obstacle(overlay, &zones, zones.views(), &secondary)?.with_remedy());
-            Some(format!(
+        let obstacle = |overlay| overlay_obstacle(overlay, &zones, zones.views(), &secondary);
+        let unserved =
+            BTreeMap::from_iter(overlays.into_iter().filter_map(|it| Some((it.origin(), obstacle(it)?.with_remedy()))));
+        let unserved = unserved.into_iter().take(MAX_WARNINGS).map(|(origin, reason)| {
+            let text = format!(
                 "the records of {origin} are not served: {reason}; `grapevine zone remove {origin}` deletes them"
-            ))
-        }));
-        let of_zones = [unserved, flaws].into_iter().flat_map(|all| all.into_iter().take(MAX_WARNINGS));
-        old.into_iter().chain(conflicts).chain(of_zones).chain(orphans).collect()
+            );
+            Problem::ViewUnserved { zone: origin.clone(), reason }.says(text)
+        });
+        let others = Problem::Views.says_all(flaws.into_iter().take(MAX_WARNINGS).chain(orphans));
+        Problem::Views.says_all(old).chain(conflicts).chain(unserved).chain(others).collect()
     }
 
     /// The removed views that still have records or local names, which were added concurrently.

@@ -8,7 +8,7 @@ use super::{adopt, commands, decide, declare, handlers, nesting, record_pages, r
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Responders, Status, Tasks, served};
+use crate::cluster::{ClusterFacts, Notices, Parts, Responders, Status, Tasks, served};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::features::console::{ConsoleFile, console_file};
@@ -93,7 +93,7 @@ impl Feature for ZonesFeature {
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
         notices.public.extend(self.without_servers());
-        notices.public.extend(Problem::Zones.says_all(self.expiring_signatures()));
+        notices.public.extend(self.expiring_signatures());
         notices.public.extend(nesting::denied_zones(&self.served.0.load(), nesting::is_signed));
     }
 }

@@ -30,7 +30,7 @@ impl ZonesFeature {
     }
 
     /// Signed zones whose signatures expire soon. Their SOA is signed with every new version.
-    pub(super) fn expiring_signatures(&self) -> Vec<String> {
+    pub(super) fn expiring_signatures(&self) -> Vec<Notice> {
         let zones = self.cluster.zones.load();
         let now = std::time::SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let soonest = |zone: &crate::zone::Zone| {
@@ -43,14 +43,15 @@ impl ZonesFeature {
         };
         let mut notices = Vec::new();
         for zone in zones.iter().filter(|zone| zone.is_signed()) {
-            match soonest(zone) {
-                Some(left) if left <= 0 => notices.push(format!("the signatures of {} have expired", zone.origin())),
-                Some(left) if left < SIGNATURE_TIME.as_secs() as i64 => {
-                    let left = span(Duration::from_secs(left as u64));
-                    notices.push(format!("the signatures of {} expire in {left}: sign it again", zone.origin()));
+            let Some(left) = soonest(zone).filter(|left| *left < SIGNATURE_TIME.as_secs() as i64) else { continue };
+            let (zone, at_ms) = (zone.origin().clone(), now.as_secs().saturating_add_signed(left) * 1000);
+            let text = match u64::try_from(left) {
+                Ok(left @ 1..) => {
+                    format!("the signatures of {zone} expire in {}: sign it again", span(Duration::from_secs(left)))
                 }
-                _ => {}
-            }
+                _ => format!("the signatures of {zone} have expired"),
+            };
+            notices.push(Problem::SignaturesExpire { zone, at_ms, is_own: false }.says(text));
         }
         notices
     }

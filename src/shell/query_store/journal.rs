@@ -22,7 +22,7 @@ use crate::metrics::UpstreamTime;
 use crate::ports::DeviceLookup;
 use crate::querylog::{
     AskingClient, BlockContent, Figures, FoundQueries, GapCause, KeptQuery, KeptSpan, NewQuery, OpenBlock, PolicyHits,
-    QueryGap, QuerySearch, add_policy_hits, rows_before, seal, search,
+    QueryGap, QuerySearch, add_policy_hits, rows_before, seal, search, sort_addresses,
 };
 
 /// The most bytes of sealed blocks that wait for the disk.
@@ -161,7 +161,9 @@ impl Journal {
         for answer in &mut *answers {
             let client = self.client(answer, devices);
             answer.name.make_ascii_lowercase();
+            sort_addresses(&mut answer.addresses, answer.rtype);
             let query = NewQuery {
+                addresses: &answer.addresses,
                 at_ms: answer.at_ms,
                 client,
                 name: &answer.name,

@@ -91,9 +91,9 @@ impl KeptBlock {
         let mut queries = search(&self.content()?, &all)?;
         queries.retain(|query| query.client != client);
         let mut others = OpenBlock::default();
-        for KeptQuery { at_ms, count, client, name, rtype, rcode, source, took_us } in queries.iter().rev() {
+        for KeptQuery { at_ms, count, client, name, rtype, rcode, source, took_us, addresses } in queries.iter().rev() {
             let (at_ms, client, rtype, rcode, took_us) = (*at_ms, *client, *rtype, *rcode, *took_us);
-            let query = NewQuery { at_ms, client, name: name.as_wire(), rtype, rcode, source, took_us };
+            let query = NewQuery { at_ms, client, name: name.as_wire(), rtype, rcode, source, took_us, addresses };
             for _ in 0..*count {
                 others.add(&query);
             }

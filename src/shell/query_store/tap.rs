@@ -8,7 +8,7 @@ use std::thread::Thread;
 use smallvec::SmallVec;
 
 use crate::net::HardwareAddress;
-use crate::querylog::AnswerSource;
+use crate::querylog::{AnswerSource, PackedAddresses};
 use crate::zone::RecordType;
 
 /// The most answers that wait in a tap. Further ones are left out.
@@ -35,6 +35,8 @@ pub struct NotedAnswer {
     pub source: AnswerSource,
     /// How long it took, in microseconds.
     pub took_us: u32,
+    /// The addresses in the answer.
+    pub addresses: PackedAddresses,
 }
 
 /// Whether answers are wanted, and who takes them.

@@ -39,6 +39,7 @@ fn answer(name: &str, last: u8, at_ms: u64) -> NotedAnswer {
         rcode: 0,
         source: AnswerSource::Cache,
         took_us: 30,
+        addresses: [192, 0, 2, 80][..].into(),
     }
 }
 

@@ -10,7 +10,7 @@ use super::responder::AnswerData;
 use crate::answer::Deferred;
 use crate::net::HardwareAddress;
 use crate::query_store::{NotedAnswer, NotedBatch};
-use crate::querylog::{AnswerSource, Modification};
+use crate::querylog::{AnswerSource, Modification, addresses_in};
 use crate::zone::{RecordType, wire_name_len};
 
 /// Who has asked when, and where the answer came from.
@@ -49,13 +49,15 @@ impl AnswerOrigin {
         let question = response.get(HEADER..).unwrap_or_default();
         let Ok(length) = wire_name_len(question) else { return };
         let Some(rtype) = question.get(length..length + 2).and_then(|rtype| rtype.first_chunk()) else { return };
+        let rtype = RecordType(u16::from_be_bytes(*rtype));
         let took = self.asked.map_or(Duration::ZERO, |asked| asked.elapsed());
         batch.note(NotedAnswer {
             at_ms: self.at_ms,
             client: self.client,
             hardware: self.hardware,
             name: question[..length].into(),
-            rtype: RecordType(u16::from_be_bytes(*rtype)),
+            rtype,
+            addresses: addresses_in(response, HEADER + length + 4, rtype),
             rcode: response[3] & 0x0f,
             source: self.source,
             took_us: took.as_micros().try_into().unwrap_or(u32::MAX),

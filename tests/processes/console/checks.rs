@@ -2,7 +2,7 @@
 
 use hickory_server::proto::rr::RecordType;
 
-use super::{cluster_with_pages, logged_in};
+use super::{answer, cluster_with_pages, keep, logged_in, undo};
 use crate::support::browser::ENTER;
 use crate::support::harness::*;
 use crate::support::web_server::{Behaviour, WebServer};
@@ -22,13 +22,18 @@ fn a_check_can_be_added_permitted_changed_and_removed() {
     browser.await_text("main tbody", "HTTP status 503");
     browser.await_text("main tbody", "node1");
 
+    let has_both = || answer(&cluster.nodes[0], "www.example.test").lines().count() == 2;
+    keep(&browser, "one address", || !has_both());
+    browser.click("main button >> Remove");
+    undo(&browser, "the removal", has_both);
     browser.click("main button >> Change");
     browser.fill("#check-probe", &format!("tcp:{port}{ENTER}"));
-    await_answer(&[dead, alive]);
+    keep(&browser, "the other probe", has_both);
     browser.click("main button >> Start maintenance");
+    keep(&browser, "the maintenance", || !has_both());
     await_answer(&[alive]);
     browser.click("main button >> End maintenance");
-    await_answer(&[dead, alive]);
+    undo(&browser, "its end", has_both);
     browser.click("main button >> Remove");
     browser.await_text("main", "No name has a health check");
     assert!(!cluster.nodes[0].told(&["zone", "show", ORIGIN]).contains("CHECK"));

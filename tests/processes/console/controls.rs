@@ -9,6 +9,7 @@ use crate::support::browser::ENTER;
 use crate::support::client::{dig, lookup, resolve};
 use crate::support::harness::*;
 
+use super::wording::assert_worded;
 use super::{cluster_with_pages, is_blocked, logged_in, page_of};
 
 fn is_signed(node: &Node) -> bool {
@@ -29,6 +30,10 @@ fn a_zone_can_be_signed_and_its_signing_can_be_ended() {
 
     // The node cannot query the parent zone, so it warns, and the signatures stay for the validating clients.
     browser.click("main .actions button >> End signing");
+    browser.await_text("dialog[open]", "In a terminal");
+    assert_worded(&browser);
+    browser.click("dialog summary");
+    browser.await_text("dialog[open]", "grapevine dnssec unsign");
     browser.click("dialog button.main >> Do it all the same");
     browser.await_text("#tray", "The signing of example.test ends");
     assert!(is_signed(node));

@@ -1,4 +1,4 @@
-//! Finds the controls of the console that no browser test operates. `scripts/console-coverage` runs it.
+//! Finds the controls of the console that no browser test operates. `scripts/test` and `scripts/console-coverage` run it.
 //!
 //! A control is a call in the console's source that creates a button, field or link, so those in dialogs that no test
 //! opens are found too. The browser records the call stack that created each operated element.
@@ -11,7 +11,10 @@ use regex::Regex;
 use crate::support::browser::operated_calls_file;
 
 /// The calls that create a control: `make` with its tag, and the helpers around it.
-const CONTROL: &str = r#"(?:function |\.)?(?-u:\b)(?:make\("(?:a|button|input|select|summary|textarea)"|(?:button|copyable|formDialog|input|link|request|select)\()"#;
+const CONTROL: &str = r#"(?x) (?:function\ |\.)? (?-u:\b) (?:
+    (?:make|draw)\("(?:a|button|input|select|summary|textarea)" | make\("li"[^\n]*?onclick
+    | (?:[a-z][A-Za-z]*(?:Button|Dialog)|button|copyable|input|link|moreRows|nameFilter|openPage|request|select)\(
+    | (?:choice|list|word)\(")"#;
 /// Methods, definitions, and other functions with the names of helpers.
 const OTHERS: [&str; 5] = [".", "function ", "input().", "request(\"GET\"", "request(\"POST\""];
 
@@ -42,7 +45,7 @@ fn controls() -> Vec<(String, String)> {
 }
 
 #[test]
-#[ignore = "needs the record of the other tests: scripts/console-coverage"]
+#[ignore = "needs the record of the other tests"]
 fn every_control_is_operated_by_a_test() {
     let record = std::fs::read_to_string(operated_calls_file().expect("the script names the record")).expect("text");
     let (operated, all) = (HashSet::<&str>::from_iter(record.lines()), controls());

@@ -11,13 +11,14 @@ use crate::support::harness::*;
 use crate::support::upstream::assert_outcomes;
 use crate::zones::views::clients::{INSIDE, OUTSIDE, expect};
 
+use super::views::create_view;
 use super::wording::assert_worded;
 use super::{cluster_with_pages, logged_in, page_of};
 
 const KID: &str = "127.0.0.17";
 
 /// A node as `init` leaves it: without zones or upstreams.
-fn empty_node(scene: &Scene) -> Node {
+pub(super) fn empty_node(scene: &Scene) -> Node {
     let mut node = scene.node("home").flag("--http", free_address().to_string());
     node.start();
     node
@@ -190,12 +191,7 @@ fn an_operator_turns_a_zone_file_into_a_signed_zone_with_a_view_and_a_check() {
     step(&browser, "operator-3-signed");
 
     browser.click(".views a >> Views");
-    browser.click("main button >> New view");
-    browser.fill("[name=Name]", "inside");
-    browser.fill("[name=Networks]", &format!("{INSIDE}{ENTER}"));
-    browser.click("main button >> Add record");
-    browser.fill("[name=Zone]", "corp.example");
-    browser.fill("[name=Record]", &format!("www A 10.0.0.80{ENTER}"));
+    create_view(&browser, "corp.example");
     expect(node.dns, INSIDE, "www.corp.example", "10.0.0.80");
     expect(node.dns, OUTSIDE, "www.corp.example", "192.0.2.80");
     step(&browser, "operator-4-view");

@@ -1,20 +1,28 @@
 //! The console in a real browser: the tasks that people have, who may do them, and the page itself.
 
+mod access;
 mod blocking;
 mod certificates;
 mod checks;
+mod cluster;
+mod conflicts;
 mod controls;
 mod coverage;
+mod frame;
+mod groups;
 mod journeys;
 mod local;
 mod page;
 mod pictures;
+mod queries;
 mod revocation;
 mod roles;
 mod sessions;
+mod signing;
 mod tasks;
 mod views;
 mod wording;
+mod zones;
 
 use std::io::Write;
 use std::process::Stdio;
@@ -75,4 +83,38 @@ fn type_password(browser: &Browser, name: &str) {
     browser.keys(&format!("{PASSWORD}{ENTER}"));
     until("the name in the bar", || browser.shows(".who", name));
     assert_eq!(browser.script("return document.querySelector('#login-secret')?.value ?? ''"), "");
+}
+
+/// Undoes the last change. `is_changed` must hold before that, and not afterwards.
+#[track_caller]
+fn undo(browser: &Browser, what: &str, is_changed: impl Fn() -> bool) {
+    until(what, &is_changed);
+    browser.click("#tray button >> Undo");
+    until("the undo, or a question", || {
+        browser.shows("#tray", "Undone") || browser.shows("dialog[open]", "Before you")
+    });
+    if !browser.shows("#tray", "Undone") {
+        browser.click("dialog button.main");
+        browser.await_text("#tray", "Undone");
+    }
+    until(&format!("the undo of {what}"), || !is_changed());
+}
+
+/// Keeps the last change, and closes its message, so that the next Undo belongs to the next change.
+#[track_caller]
+fn keep(browser: &Browser, what: &str, is_changed: impl Fn() -> bool) {
+    until(what, is_changed);
+    browser.await_text("#tray", "Undo");
+    browser.click("#tray [aria-label=Close]");
+}
+
+/// Opens a view by its address, and waits for a text in it.
+fn visit(browser: &Browser, view: &str, ready: &str) {
+    browser.script(&format!("location.hash = {view:?}"));
+    browser.await_text("main", ready);
+}
+
+/// The short answer of `dig`.
+fn answer(node: &Node, question: &str) -> String {
+    dig(node.dns, &Vec::from_iter(["+rec", "+short"].into_iter().chain(question.split(' ')))).trim().to_owned()
 }

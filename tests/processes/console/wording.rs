@@ -10,7 +10,7 @@ use super::{add_person, cluster_with_pages, logged_in};
 /// Asserts that the page shows no raw timestamp, internal name or command. Folded advice is not shown.
 #[track_caller]
 pub(super) fn assert_worded(browser: &Browser) {
-    let raw = r"/.*(\d{4}-\d\d-\d\dT\d\d|\brpz\b|\.(list|group)\b|\.invalid\b|grapevine [a-z]+|a decision|undefined|\bnull\b|\[object).*/";
+    let raw = r"/.*(\d{4}-\d\d-\d\dT\d\d|\brpz\b|\.(list|group)\b|\.invalid\b|\.@|=>|grapevine [a-z]+|a decision|undefined|\bnull\b|\[object).*/";
     let found = browser.script(&format!("return document.body.innerText.match({raw})?.[0] ?? ''"));
     assert_eq!(found, "");
 }
@@ -114,6 +114,14 @@ fn each_kind_of_problem_has_a_sentence() {
             return notes.map((note, index) => [problems[index].kind, note.innerText]);
         })"#,
     );
+    let links = browser
+        .script("return [...document.querySelectorAll('body > .note a')].map(it => it.closest('.note').dataset.key)");
+    for key in links.as_array().expect("a list").iter().map(word) {
+        browser.script("location.hash = 'queries'");
+        browser.await_text("h1", "asked");
+        browser.click(&format!("body > [data-key='{key}'] a"));
+        until(&key, || !browser.shows("h1", "asked") && !browser.shows("#news", "There is no page"));
+    }
     let notes: Vec<(String, String)> = serde_json::from_value(notes).expect("pairs");
     assert_worded(&browser);
     // These name a page, and show the node's text without its command.

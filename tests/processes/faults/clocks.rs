@@ -9,7 +9,7 @@ use crate::support::cluster::Cluster;
 use crate::support::harness::{Node, ORIGIN, PROGRAM, run, text, until};
 
 /// The path of the library, as the faketime program would use it.
-fn library() -> String {
+pub(crate) fn library() -> String {
     let machine = String::from_utf8(run("uname", &["-m"]).stdout).expect("a name");
     let path = format!("/usr/lib/{}-linux-gnu/faketime/libfaketimeMT.so.1", machine.trim());
     assert!(fs::exists(&path).unwrap_or(false), "{path} is missing; scripts/setup test installs it");

@@ -44,7 +44,7 @@ impl Browser {
             flags.push("--blink-settings=preferredColorScheme=0");
         }
         let options = json!({ "args": flags });
-        let wanted = json!({ "goog:chromeOptions": options, "acceptInsecureCerts": true });
+        let wanted = json!({ "goog:chromeOptions": options, "acceptInsecureCerts": true, "goog:loggingPrefs": { "browser": "WARNING" } });
         let session = call(&format!("{base}/session"), &json!({ "capabilities": { "alwaysMatch": wanted } }));
         let id = session["sessionId"].as_str().expect("a session").to_owned();
         let browser = Browser { session: format!("{base}/session/{id}"), _driver: driver, _scene: scene };
@@ -54,15 +54,6 @@ impl Browser {
                 .call("goog/cdp/execute", &json!({ "cmd": "Page.addScriptToEvaluateOnNewDocument", "params": params }));
         }
         browser
-    }
-
-    /// Moves the page's record of operated controls to the file, if one is wanted.
-    fn save_operated(&self) {
-        let Some(path) = operated_calls_file() else { return };
-        let script = "const calls = sessionStorage.operated; delete sessionStorage.operated; return calls";
-        let calls = try_call(&format!("{}/execute/sync", self.session), &json!({ "script": script, "args": [] }));
-        let mut file = File::options().append(true).open(path).expect("the script has created it");
-        file.write_all(calls.unwrap_or_default().as_str().unwrap_or_default().as_bytes()).expect("it is writable");
     }
 
     fn call(&self, what: &str, body: &Value) -> Value {
@@ -114,6 +105,11 @@ impl Browser {
         });
     }
 
+    /// Waits until a part of the page lacks this text.
+    pub(crate) fn await_no_text(&self, selector: &str, words: &str) {
+        until(&format!("no {words:?} in {selector}"), || !self.shows(selector, words));
+    }
+
     /// Replaces the text of a field by typing these keys.
     pub(crate) fn fill(&self, selector: &str, keys: &str) {
         self.click(selector);
@@ -126,7 +122,7 @@ impl Browser {
         let (selector, words) = what.split_once(" >> ").unwrap_or((what, ""));
         let find = format!(
             "const found = [...document.querySelectorAll({selector:?})]
-                .find(it => (it.text ?? it.innerText).includes({words:?}) && (it.closest('select') ?? it).checkVisibility());
+                .find(it => (it.text ?? it.innerText ?? it.textContent).includes({words:?}) && (it.closest('select') ?? it).checkVisibility());
             found?.scrollIntoView({{ block: 'center', behavior: 'instant' }});
             return found ?? null"
         );
@@ -136,7 +132,6 @@ impl Browser {
             let id = id.ok_or_else(|| "it is not there".to_owned())?;
             try_call(&format!("{}/element/{id}/click", self.session), &json!({}))
         });
-        self.save_operated();
     }
 
     /// Chooses the option with this text in a list.
@@ -150,7 +145,6 @@ impl Browser {
         let found = wait_for(selector, || try_call(&format!("{}/element", self.session), &find));
         let id = found.as_object().and_then(|found| found.values().next()).and_then(Value::as_str).expect("an element");
         self.call(&format!("element/{id}/value"), &json!({ "text": path }));
-        self.save_operated();
     }
 
     /// Types these keys where the focus is.
@@ -160,7 +154,6 @@ impl Browser {
             .flat_map(|key| ["keyDown", "keyUp"].map(|kind| json!({ "type": kind, "value": key.to_string() })));
         let actions = json!([{ "type": "key", "id": "keyboard", "actions": strokes.collect::<Vec<_>>() }]);
         self.call("actions", &json!({ "actions": actions }));
-        self.save_operated();
     }
 
     /// Presses Tab until this has the focus.
@@ -183,6 +176,19 @@ impl Browser {
         let answer: Value = serde_json::from_str(&answer.into_body().read_to_string().expect("text")).expect("JSON");
         let png = BASE64.decode(answer["value"].as_str().expect("a picture").as_bytes()).expect("base64");
         std::fs::write(path, png).expect("the picture can be written");
+    }
+}
+
+impl Drop for Browser {
+    /// Appends the calls that created the operated controls to the record, if one is wanted.
+    fn drop(&mut self) {
+        let Some(path) = operated_calls_file().filter(|_| !std::thread::panicking()) else { return };
+        let log = self.call("se/log", &json!({ "type": "browser" }));
+        let messages = log.as_array().expect("a list").iter().map(|entry| word(&entry["message"]));
+        let calls =
+            String::from_iter(messages.filter_map(|it| Some(it.split_once("operated ")?.1.replace(' ', "\n") + "\n")));
+        let mut file = File::options().append(true).open(path).expect("the script has created it");
+        file.write_all(calls.as_bytes()).expect("it is writable");
     }
 }
 

@@ -1,7 +1,11 @@
 //! Machines in one network: a network namespace each, on one bridge.
 
+use std::fs::File;
 use std::net::{Ipv6Addr, SocketAddr};
+use std::os::fd::AsFd;
 use std::sync::atomic::{AtomicUsize, Ordering};
+
+use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use crate::support::harness::{Node, PROGRAM, run, said};
 
@@ -60,6 +64,12 @@ impl Net {
     pub(crate) fn place(&self, node: &mut Node, index: usize, dns_port: u16) {
         (node.dns, node.gossip) = (address(index, dns_port), address(index, 7946));
         node.wrapper = ["ip", "netns", "exec", &self.spaces[index], PROGRAM].map(str::to_owned).to_vec();
+    }
+
+    /// Moves this thread, and the programs that it starts, to a machine.
+    pub(crate) fn enter(&self, index: usize) {
+        let space = File::open(format!("/run/netns/{}", self.spaces[index])).expect("the namespace exists");
+        move_into_link_name_space(space.as_fd(), Some(LinkNameSpaceType::Network)).expect("root may do that");
     }
 
     /// Drops what one machine sends to the other.

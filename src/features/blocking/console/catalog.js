@@ -1,10 +1,11 @@
 /** Subscribes to lists: a catalogue of well-known ones, and any other by its address. */
 
 import { get, post } from "./api.js";
-import { button } from "./controls.js";
+import { button, infoDialog } from "./controls.js";
 import { make } from "./dom.js";
 import { freeName } from "./format.js";
-import { ask, close, refuse } from "./login.js";
+import { close, refuse } from "./login.js";
+import { filterOfList } from "./sentences.js";
 import { save } from "./tray.js";
 import { words } from "./words.js";
 
@@ -21,7 +22,11 @@ const CATALOG = [
 ];
 
 /** @returns {Promise<Report>} */
-export const blockingReport = () => get("/v1/blocking");
+export async function blockingReport() {
+  const report = /** @type {Report} */ (await get("/v1/blocking"));
+  for (const { name, filter } of report.lists) if (filter) filterOfList.set(name, filter);
+  return report;
+}
 
 /** The file name in the address of a list, without its extension. @param {string} source */
 const fileOf = source => (source.split(/[?#]/)[0].split("/").filter(Boolean).pop() ?? "").replace(/\.[a-z0-9]+$/i, "");
@@ -51,5 +56,5 @@ export async function openCatalog(group = "") {
     make("th", { scope: "row" }, title, " ", make("span", { class: "tag" }, licence), make("p", { class: "soft small" }, purpose)),
     make("td", { class: "number" }, report.lists.some(it => it.source === source && has(report, it, group) !== "no") ? "Added"
       : button(words.add, async () => (await subscribe({ source, group, name })) && close(), title)));
-  ask(`Well-known blocklists for ${group || words.everybody}`, make("table", { class: "rows" }, make("tbody", {}, CATALOG.map(row))), make("p", { class: "actions more" }, button(words.close, close)));
+  infoDialog(`Well-known blocklists for ${group || words.everybody}`, make("table", { class: "rows" }, make("tbody", {}, CATALOG.map(row))));
 }

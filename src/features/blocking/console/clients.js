@@ -2,11 +2,10 @@
 
 import { live, now, post } from "./api.js";
 import { blockingReport } from "./catalog.js";
-import { button, field, formDialog, input, may, select } from "./controls.js";
+import { button, field, formDialog, input, may, moreRows, select } from "./controls.js";
 import { make } from "./dom.js";
 import { ago, shortClient } from "./format.js";
 import { close, confirm } from "./login.js";
-import { filterTitle } from "./sentences.js";
 import { save } from "./tray.js";
 import { words } from "./words.js";
 
@@ -20,13 +19,16 @@ const membersOf = group => [...(group?.devices ?? []), ...(group?.clients ?? [])
 /** The picker's value that creates a group. It is not a valid name. */
 const NEW_GROUP = "+";
 
-/** The node refuses to remove a group that has a list of its own, and filters are lists. @param {string} name */
-async function removeGroup(name) {
-  const own = (await blockingReport()).lists.filter(it => it.groups.join() === name);
-  const filters = new Set(own.flatMap(it => (it.filter ? [filterTitle(it.filter)] : [])));
-  if (filters.size) throw new Error(`Turn off the filters of ${name} first: ${[...filters].join(", ")}.`);
-  return post("/v1/groups/remove?wait=all", name);
+/** The changes that remove a group with its content filters. @param {import("./types").BlockingReport} report @param {string} group */
+function removal(report, group) {
+  const own = report.lists.filter(it => it.groups.join() === group);
+  const kept = own.find(it => !it.filter);
+  if (kept) throw new Error(`The list ${kept.name} applies only to ${group}. Remove the list first, or give it to other clients.`);
+  return [...[...new Set(own.map(it => it.filter))].map(name => ({ filter: { name, group, enabled: false } })), { remove_group: group }];
 }
+
+/** @param {string} name */
+const removeGroup = async name => post("/v1/changes", { wait: "all", changes: removal(await blockingReport(), name) });
 
 /** Creates a group, or changes it. @param {Group} [group] */
 export function editGroup(group) {
@@ -77,12 +79,14 @@ function nameDevice(page, device) {
 async function move(device, group) {
   const client = device.is_named ? String(device.name) : markOf(device);
   const marks = [client, ...device.hardware, ...device.addresses];
-  const others = (await blockingReport()).groups.filter(it => it.name !== group);
-  const emptied = others.find(it => membersOf(it).length > 0 && membersOf(it).every(member => marks.includes(member)));
-  if (emptied) throw new Error(`${client} is the only client of ${emptied.name}, and a group cannot be empty. Add another client to ${emptied.name}, or open that group and remove it.`);
-  const removals = others.map(it => ({ name: it.name, remove: membersOf(it).filter(member => marks.includes(member)) })).filter(it => it.remove.length);
-  if (!group && !removals.length) throw new Error(`${client} is in the group ${device.group} through its network. Put it into another group, or change that one.`);
-  return post("/v1/changes", { wait: "all", changes: [...removals, ...(group ? [{ name: group, add: [client] }] : [])].map(it => ({ group: it })) });
+  const report = await blockingReport();
+  const left = report.groups.filter(it => it.name !== group && membersOf(it).some(member => marks.includes(member)));
+  if (!group && !left.length) throw new Error(`${client} is in the group ${device.group} through its network. Put it into another group, or change that one.`);
+  const isEmptied = (/** @type {Group} */ it) => membersOf(it).every(member => marks.includes(member));
+  const changes = left.flatMap(/** @returns {unknown[]} */ it => (isEmptied(it) ? removal(report, it.name) : [{ group: { name: it.name, remove: membersOf(it).filter(member => marks.includes(member)) } }]));
+  const emptied = left.find(isEmptied)?.name;
+  if (emptied && !(await confirm(`${client} is the only client of ${emptied}, and a group cannot be empty. Remove ${emptied} with its rules and filters? Undo restores them.`, `Move it, and remove ${emptied}`))) return undefined;
+  return post("/v1/changes", { wait: "all", changes: [...changes, ...(group ? [{ group: { name: group, add: [client] } }] : [])] });
 }
 
 /** @param {Device} device @param {string} name */
@@ -114,6 +118,6 @@ export function devices(changed) {
   return (/** @type {Page} */ page) => live.session?.sees_queries && make("section", { id: "devices", "data-key": "devices" }, make("h2", {}, words.devices),
     page.devices.length === 0 ? make("p", { class: "more soft" }, "Devices appear here when they send their first query.") : make("table", { class: "rows fold" }, make("thead", {}, make("tr", {}, [words.name, "Group", "Addresses", "MAC address"].map(title => make("th", {}, title)), make("th", { class: "number" }, "Last activity"))),
       make("tbody", {}, page.devices.slice(0, shown).map(device => row(page, device)))),
-    page.devices.length > shown && make("p", { class: "more soft" }, words.shownOf(shown, page.devices.length), " ", button(words.more100, () => { shown += 100; changed(); })),
+    page.devices.length > shown && moreRows(shown, page.devices.length, () => { shown += 100; changed(); }),
     may.editBlocking() && make("p", { class: "more" }, button(words.newDevice, () => nameDevice(page))));
 }

@@ -50,14 +50,15 @@ function actions({ name, enabled }) {
 /** @param {Page} page @param {List} it */
 const row = ({ report, whom, hits, schedule }, it) => make("tr", { "data-key": it.name, class: it.enabled ? null : "off" },
   make("th", { scope: "row" }, make("span", { class: "name", title: it.source }, it.name), it.allow && [" ", make("span", { class: "tag good" }, words.allowList)],
-    !it.enabled && [" ", make("span", { class: "tag" }, "disabled")], it.schedule && [" ", make("span", { class: "tag" }, schedule(it.schedule))], it.problem && make("div", { class: "warning small" }, advice(it.problem))),
+    !it.enabled && [" ", make("span", { class: "tag" }, "disabled")], it.schedule && [" ", make("span", { class: "tag" }, schedule(it.schedule))], it.problem && make("div", { class: "warning small" }, advice(it.problem)),
+    may.editBlocking() && make("div", { class: "narrow-only small" }, actions(it))),
   Object.entries(whom).map(([group, title]) => {
     const state = has(report, it, group);
     return make("td", {}, make("button", { class: "tick", type: "button", disabled: !may.editBlocking(), "aria-pressed": String(state !== "no"), "aria-label": (state === "common" ? words.listAsAll : words.listFor)(it.name, title), onclick: () => toggle(it, group, state) },
       state === "own" ? grape(true) : make("span", { class: "soft", "aria-hidden": "true" }, state === "common" ? "✓" : "○")));
   }),
   make("td", { class: "number wide-only" }, it.rules === null ? "–" : count(it.rules)), hits && make("td", { class: "number hits" }, it.allow ? "–" : count(hits.hits[it.name] ?? 0)),
-  make("td", { class: "number soft wide-only" }, it.read_ms ? ago(it.read_ms, now()) : "–"), make("td", { class: "number" }, may.editBlocking() && actions(it)));
+  make("td", { class: "number soft wide-only" }, it.read_ms ? ago(it.read_ms, now()) : "–"), make("td", { class: "number wide-only" }, may.editBlocking() && actions(it)));
 
 /** Returns the function that renders the section. */
 export function lists() {
@@ -72,7 +73,7 @@ export function lists() {
     return make("section", { id: "lists", "data-key": "lists" }, make("h2", {}, words.whoHasWhich),
       make("div", {}, shown.length > 0 && [make("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": words.whoHasWhich }, make("table", { class: "rows matrix" },
         make("thead", {}, make("tr", {}, make("th", {}, words.list), Object.values(page.whom).map(one => make("th", {}, one)), make("th", { class: "number wide-only" }, words.names),
-          page.hits && make("th", { class: "number" }, "Hits in 24 h"), make("th", { class: "number wide-only" }, words.read), make("td", {}))),
+          page.hits && make("th", { class: "number" }, "Hits in 24 h"), make("th", { class: "number wide-only" }, words.read), make("td", { class: "wide-only" }))),
         make("tbody", {}, shown.map(it => row(page, it))))),
       make("p", { class: "more soft" }, grape(true), ` ${words.setHere}`, Boolean(page.hits?.missing.length) && ` The hits lack the queries of ${page.hits?.missing.join(", ")}.`)]),
       may.editBlocking() && make("form", { class: "say calm", "aria-label": words.addList, onsubmit: submitted(add) }, "Add the ",

@@ -1,7 +1,7 @@
 /** The user's own block and allow rules, for all clients, a group or a device. */
 
 import { get, post } from "./api.js";
-import { button, may, select, submitted, take } from "./controls.js";
+import { button, may, moreRows, nameFilter, select, submitted, take } from "./controls.js";
 import { bold, make } from "./dom.js";
 import { plain } from "./format.js";
 import { typedHours } from "./schedule.js";
@@ -75,14 +75,10 @@ export function rules(name, changed) {
   /** @param {Page} page */
   function table(page) {
     const found = page.rules.filter(it => it.name.includes(filter.toLowerCase()));
-    const oninput = (/** @type {Event} */ event) => {
-      filter = /** @type {HTMLInputElement} */ (event.target).value;
-      changed();
-    };
     return make("section", { id: "rules" }, make("h2", {}, words.byHand, " ", make("small", {}, words.beforeLists)),
-      page.rules.length > 10 && make("input", { class: "plain-input more", "aria-label": words.filter, placeholder: words.anyName, value: filter, oninput }),
-      found.length === 0 ? make("p", { class: "more soft" }, words.nothingYet) : make("table", { class: "rows fold" }, make("tbody", {}, found.slice(0, shown).map(it => row(page, it)))),
-      found.length > shown && make("p", { class: "more soft" }, words.shownOf(shown, found.length), " ", button(words.more100, () => { shown += SHOWN; changed(); })));
+      (page.rules.length > 10 || Boolean(filter)) && make("p", { class: "say calm" }, "Show rules with ", nameFilter(filter, text => { filter = text; changed(); })),
+      found.length === 0 ? make("p", { class: "more soft" }, filter ? words.nothingFound : words.nothingYet) : make("table", { class: "rows fold" }, make("tbody", {}, found.slice(0, shown).map(it => row(page, it)))),
+      found.length > shown && moreRows(shown, found.length, () => { shown += SHOWN; changed(); }));
   }
   return { sentence, table };
 }

@@ -1,10 +1,9 @@
 /** The health checks: the state of each address, maintenance, and the probe of each name. */
 
 import { get, now, post, query } from "./api.js";
-import { may } from "./controls.js";
+import { button, field, formDialog, input, may, moreRows, nameFilter, newButton } from "./controls.js";
 import { advice, make, prose, renew, unseen } from "./dom.js";
-import { ago, path, plain } from "./format.js";
-import { ask, close } from "./login.js";
+import { ago, path, plain, titled } from "./format.js";
 import { save } from "./tray.js";
 import { waiting } from "./vine.js";
 import { words } from "./words.js";
@@ -20,28 +19,18 @@ const POLL_MS = 2000;
 const edit = (check, lines) => post(`/v1/zones/${path(check.zone)}/records`,
   { lines: lines.join("\n"), seen: check.probes.map(it => `${check.name} CHECK ${it}`).join("\n"), source: "check", wait: "all" });
 
-/** @param {string} label @param {string} subject @param {() => void} onclick */
-const button = (label, subject, onclick) => make("button", { type: "button", class: "small", onclick }, label, unseen(subject));
-
 /** Adds a check, or changes this one. @param {Check} [known] */
 function editProbe(known) {
-  const field = { class: "plain-input", required: true, autocapitalize: "none", spellcheck: "false" };
-  const name = make("input", { ...field, id: "check-name", placeholder: "www.corp.example", value: known && plain(known.name), disabled: Boolean(known) });
-  const probe = make("input", { ...field, id: "check-probe", placeholder: "https:/healthz backup=192.0.2.99", value: known?.probes[0] });
+  const name = input({ required: true, id: "check-name", placeholder: "www.corp.example", value: known && plain(known.name), disabled: Boolean(known) });
+  const probe = input({ required: true, id: "check-probe", placeholder: "https:/healthz backup=192.0.2.99", value: known?.probes[0] });
   const write = async () => {
     const check = known ?? /** @type {Check} */ (await get(`/v1/checks/${path(name.value.trim())}`));
     if (!known && check.probes.length) throw new Error(`${plain(check.name)} already has a health check.`);
     // In quotes, a semicolon does not begin a comment.
     return edit(check, [...check.probes.map(old => `remove ${check.name} CHECK ${old}`), `add ${check.name} CHECK ${JSON.stringify(probe.value.trim())}`]);
   };
-  const onsubmit = async (/** @type {Event} */ event) => {
-    event.preventDefault();
-    if (await save(write, () => `The check of ${name.value} is saved.`)) close();
-  };
-  ask("Health check", make("form", { onsubmit }, make("label", { class: "field more" }, words.name, name), make("label", { class: "field more" }, "Probe", probe),
-    make("p", { class: "soft small" }, prose("`tcp:PORT`, `http:/PATH` or `https:8443/PATH`, then any of `backup=`, `interval=`, `status=`, `host=` and `verify=`.")),
-    make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt))));
-  (known ? probe : name).focus();
+  const help = prose("`tcp:PORT`, `http:/PATH` or `https:8443/PATH`, then any of `backup=`, `interval=`, `status=`, `host=` and `verify=`.");
+  formDialog("Health check", [field(words.name, name), field("Probe", probe), make("p", { class: "soft small" }, help)], () => save(write, () => `The check of ${name.value} is saved.`));
 }
 
 /** @param {Check} check @param {Address} it */
@@ -55,16 +44,16 @@ function row(check, it) {
     make("td", {}, make("span", { class: it.state === "up" ? "tag" : "tag warn" }, it.state.replace("_", " ")), tags.map(tag => [" ", make("span", { class: "tag" }, tag)])),
     make("td", { class: "soft keep" }, it.since_ms ? ago(it.since_ms, now()) : ""), make("td", {}, it.nodes.join(", ")),
     make("td", {}, [it.reason, ...differing].filter(Boolean).join("; ")),
-    make("td", { class: "number" }, it.is_unlisted && may.administer() && [button("Permit probes", `of ${it.address}`, permit), " "], may.editZone(check.zone) && button(label, `of ${it.address}`, toggle)));
+    make("td", { class: "number small" }, it.is_unlisted && may.administer() && [button("Permit probes", permit, `of ${it.address}`), " "], may.editZone(check.zone) && button(label, toggle, `of ${it.address}`)));
 }
 
 /** @param {Check} check */
 function section(check) {
-  const name = plain(check.name);
+  const name = titled(check.name);
   const remove = () => save(() => edit(check, [`remove ${check.name} CHECK`]), () => `The check of ${name} is removed.`);
   return make("section", { "data-key": `${check.zone} ${name}` },
     make("div", { class: "head" }, make("h2", {}, name),
-      may.editZone(check.zone) && make("div", { class: "actions" }, button("Change", `the check of ${name}`, () => editProbe(check)), button(words.remove, `the check of ${name}`, remove))),
+      may.editZone(check.zone) && make("div", { class: "actions small" }, button("Change", () => editProbe(check), `the check of ${name}`), button(words.remove, remove, `the check of ${name}`))),
     make("p", {}, make("code", {}, check.probes[0] ?? "no probe")),
     check.is_down && make("p", { class: "note bad" }, "No address works."),
     check.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))),
@@ -89,19 +78,18 @@ export function open(main) {
     timer = setTimeout(load, POLL_MS);
     show();
   }
-  const oninput = (/** @type {Event} */ event) => {
-    wanted.text = /** @type {HTMLInputElement} */ (event.target).value.trim();
+  const filter = (/** @type {string} */ text) => {
+    wanted.text = text.trim();
     load();
   };
   const create = () => editProbe();
   const show = () => renew(main,
-    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.editZone() && make("button", { class: "main", type: "button", id: "new", onclick: create }, "New check ", make("kbd", {}, "n"))),
-    make("p", { class: "say" }, "Show checks with ", make("input", { "aria-label": words.textInName, placeholder: words.anyName, size: 18, oninput })),
+    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.editZone() && newButton("New check", create)),
+    make("p", { class: "say" }, "Show checks with ", nameFilter("", filter)),
     failure && make("div", { class: "note bad" }, make("span", {}, advice(failure))),
     page ? page.checks.map(section) : waiting(3),
     page?.total === 0 && make("p", { class: "empty lead" }, wanted.text ? "No checked name matches." : "No name has a health check. A checked name is answered with the addresses that work."),
-    page && page.checks.length < page.total && make("div", { class: "head more soft" }, make("span", {}, words.shownOf(page.checks.length, page.total)),
-      make("button", { type: "button", onclick: () => { wanted.limit += 100; load(); } }, words.more100)));
+    page && page.checks.length < page.total && moreRows(page.checks.length, page.total, () => { wanted.limit += 100; load(); }));
   show();
   load();
   return { reload: load, close: () => { turn++; clearTimeout(timer); }, create: () => may.editZone() && create(), title: () => TITLE };

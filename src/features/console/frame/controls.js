@@ -19,6 +19,8 @@ export const may = {
   editBlocking: () => permits(it => it.edits),
   /** Without a zone: in any zone. @param {string} [zone] */
   editRecords: zone => permits(it => (zone ? isInScope(it, zone) : it.edits_records || it.zones.length > 0)),
+  /** A user who is limited to some zones can create only those. @param {(zone: string) => boolean} exists */
+  createZone: exists => may.editZone() && permits(it => it.edits_records || !it.zones.every(exists)),
   /** To create, replace or delete it. @param {string} [zone] */
   editZone: zone => may.editRecords(zone) && permits(it => it.reads_settings),
 };
@@ -35,6 +37,20 @@ export const field = (label, control) => make("label", { class: "field more" }, 
 
 /** @param {Child} label @param {() => unknown} onclick @param {string} [subject] for screen readers */
 export const button = (label, onclick, subject) => make("button", { type: "button", onclick }, label, subject && unseen(subject));
+
+/** Opens a dialog that has nothing to save. @param {string} title @param {...Child} content */
+export const infoDialog = (title, ...content) => ask(title, content, make("p", { class: "actions more" }, make("button", { type: "button", class: "main", onclick: close }, words.close)));
+
+/** The end of a list that has further rows. @param {number} shown @param {number | null} total @param {() => unknown} onclick */
+export const moreRows = (shown, total, onclick) => make("p", { class: "more soft" }, total !== null && [words.shownOf(shown, total), " "], button(words.more100, onclick));
+
+/** A field that filters a list by name. @param {string} value @param {(text: string) => void} changed */
+export const nameFilter = (value, changed) => make("input", {
+  "aria-label": words.textInName, placeholder: words.anyName, size: 18, value, oninput: (/** @type {Event} */ event) => changed(/** @type {HTMLInputElement} */ (event.target).value),
+});
+
+/** The main action of a view, which the key `n` also starts. @param {string} label @param {() => unknown} onclick */
+export const newButton = (label, onclick) => make("button", { class: "main", type: "button", id: "new", onclick }, label, " ", make("kbd", {}, "n"));
 
 /** Stores the value of a field in an object. @param {Record<string, any>} values @param {string} key */
 export const take = (values, key) => (/** @type {Event} */ event) => void (values[key] = /** @type {HTMLInputElement} */ (event.target).value);
@@ -53,8 +69,9 @@ export function formDialog(title, content, submit, { label = words.saveEverywher
   /** @type {HTMLFormElement} */
   const form = make("form", { onsubmit: submitted(async () => (await submit()) && form.isConnected && close()) }, content,
     make("p", { class: "actions more" }, make("button", { class: "main" }, label), button(words.leaveIt, close), further));
-  ask(title, form);
+  const opened = ask(title, form);
   /** @type {HTMLElement | null} */ (form.querySelector(":is(input, select, textarea):enabled"))?.focus();
+  return opened;
 }
 
 /** A text with a button that copies it. @param {string} content @param {string} subject */

@@ -3,9 +3,9 @@
 import { get, now, post, query } from "./api.js";
 import { may } from "./controls.js";
 import { advice, bold, draw, make, unseen } from "./dom.js";
-import { clock, dayOf, path, plain } from "./format.js";
+import { clock, dayOf, path, plain, titled, withoutView } from "./format.js";
 import { act, confirm, refuse } from "./login.js";
-import { eventPhrase, rowPhrases, rulePhrase } from "./sentences.js";
+import { eventPhrase, listTitle, rowPhrases, rulePhrase } from "./sentences.js";
 import { reloadView, say } from "./tray.js";
 import { words } from "./words.js";
 
@@ -32,7 +32,7 @@ function namesIn(change) {
 }
 
 /** @param {string} zone */
-const linkTo = zone => make("a", { href: `#zones/${path(zone)}` }, plain(zone));
+const linkTo = zone => make("a", { href: `#zones/${path(zone)}` }, titled(zone));
 
 /** Whether a change is about the configuration, and not about the records of a zone. @param {Change} change */
 export const isOfConfiguration = change => change.is_policy || change.origin === CATALOG;
@@ -43,7 +43,7 @@ function phrases(change) {
   const found = [...(change.rows ?? []).flatMap(rowPhrases), ...(change.rules ?? []).map(rule => rulePhrase(rule, name))];
   // The zones of lists and groups come and go with their rows.
   if (found.length || change.what !== "edit" || !change.is_policy) return found;
-  if (kind === "list") return [`downloaded the list ${name}`];
+  if (kind === "list") return [`downloaded ${listTitle(name)}`];
   return change.added + change.removed > 0 && !change.set ? [words.changedRules] : [];
 }
 
@@ -63,6 +63,9 @@ export function merged(changes) {
   return [...sets.values()].filter(parts => parts.some(isShown)).map(parts => ({ ...(parts.find(it => it.id && isShown(it)) ?? parts[0]), parts }));
 }
 
+/** @param {{ note?: string }} change */
+export const noteOf = ({ note }) => (note ? [" – ", note.replace(/^taken back: .*/, "an undo")] : []);
+
 /** A change in a sentence. @param {Change & { parts?: Change[] }} change @returns {import("./dom.js").One[]} */
 export function sentence(change) {
   const who = bold(author(change));
@@ -74,16 +77,16 @@ export function sentence(change) {
   }
   const zone = linkTo(change.origin);
   if (change.what === "created") return words.createdZone(who, zone);
-  if (change.what === "deleted") return words.deletedZone(who, plain(change.origin));
+  if (change.what === "deleted") return words.deletedZone(who, titled(change.origin));
   if (change.what !== "edit") return [zone, ` ${words.whatElse[change.what] ?? change.what}`];
   const maintenance = change.changes.length === 1 && /^([-+]) ?(\S+)\s.*\bmaintenance=([\da-f.:]+)/.exec(change.changes[0]);
   if (maintenance) return [who, ` ${maintenance[1] === "+" ? "started" : "ended"} the maintenance of ${maintenance[3]} for ${plain(maintenance[2])}`];
   if (change.added + change.removed === 0 || change.changes.every(line => /^(~ SOA|[-+~] ?\S+\s+(\d+\s+)?(IN\s+)?SOA)\s/.test(line)) && change.changes.length > 0) {
-    return [...words.changedOne(who, zone), ...(change.note ? [" – ", change.note] : [])];
+    return [...words.changedOne(who, zone), ...noteOf(change)];
   }
   const names = namesIn(change);
-  const one = names.length === 1 && !change.more_changes ? make("a", { href: `#zones/${path(change.origin)}?text=${encodeURIComponent(plain(names[0]))}` }, plain(names[0])) : null;
-  const said = change.note ? [" – ", change.note] : [];
+  const one = names.length === 1 && !change.more_changes ? make("a", { href: `#zones/${path(change.origin)}?text=${encodeURIComponent(plain(names[0]))}` }, titled(names[0])) : null;
+  const said = noteOf(change);
   if (!change.removed) return [...(one ? words.addedOne(who, one) : words.addedTo(who, change.added, zone)), ...said];
   if (!change.added) return [...(one ? words.removedOne(who, one) : words.removedFrom(who, change.removed, zone)), ...said];
   return [...(one ? words.changedOne(who, one) : words.changedZone(who, zone, change.added, change.removed)), ...said];
@@ -92,7 +95,7 @@ export function sentence(change) {
 /** Records with the signs before them. @param {string[]} lines @param {number} [more] */
 export const difference = (lines, more = 0) =>
   make("div", { class: "diff" },
-    lines.map(line => make("span", { class: line[0] === "-" ? "minus" : line[0] === "+" ? "plus" : "other" }, line.replace(/^[-+] ?/, ""))),
+    lines.map(line => make("span", { class: line[0] === "-" ? "minus" : line[0] === "+" ? "plus" : "other" }, line.replace(/^[-+] ?/, "").replace(/^(~ )?\S+/, withoutView))),
     more > 0 && make("span", { class: "soft" }, words.furtherRecords(more)));
 
 /** Whether a change can be taken back here. @param {Change} change */
@@ -106,7 +109,7 @@ function hasWayBack(change) {
 /** Undoes a change, whatever it was. @param {Change} change */
 export async function undoChange(change) {
   const isCreation = change.what === "created" && !change.set;
-  if (isCreation && !(await confirm(words.deleteCreated(plain(change.origin)), words.deleteIt))) return;
+  if (isCreation && !(await confirm(words.deleteCreated(titled(change.origin)), words.deleteIt))) return;
   try {
     const done = await act(isAccepted =>
       isCreation ? post(`/v1/zones/${path(change.origin)}/delete`) : post("/v1/undo", { id: change.id, accept_loss: isAccepted }));

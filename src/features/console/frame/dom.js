@@ -72,11 +72,11 @@ export const prose = said => said.split("`").map((part, index) =>
 
 /** The same for a text with a remedy. The clauses with a command are folded away. @param {string} said @returns {Child} */
 export function advice(said) {
-  const clauses = said.replace(/^[\w ]+:(\d+):\d+: error: /, "Line $1: ").split(/; |(?<!(?:^|; )if [^;]*): (?=`grapevine )/);
+  const clauses = said.replace(/^[\w ]+:(\d+):\d+: error: /, "Line $1: ").split(/(?<=;) |(?<=\.) (?=[A-Z`])|(?<=:)(?<!(?:^|; )if [^;]*) (?=`grapevine )/);
   const hasCommand = (/** @type {string} */ clause) => clause.includes("`grapevine ");
   if (!clauses.some(hasCommand) || clauses.every(hasCommand)) return prose(said);
-  return [prose(clauses.filter(clause => !hasCommand(clause)).join("; ")),
-    make("details", { class: "small" }, make("summary", {}, "In a terminal"), prose(clauses.filter(hasCommand).join("; ")))];
+  const part = (/** @type {boolean} */ isFolded) => prose(clauses.filter(clause => hasCommand(clause) === isFolded).join(" ").replace(/[;:]$/, ""));
+  return [part(false), make("details", { class: "small" }, make("summary", {}, "In a terminal"), part(true))];
 }
 
 /** @param {string} id */

@@ -20,6 +20,9 @@ export const toAscii = name => name.replace(/[^.]*[^ -~][^.]*/g, label => (URL.c
 /** An absolute name without the view that qualifies it. @param {string} name */
 export const withoutView = name => name.replace(/(^|\.)@[\w-]+\.$/, ".");
 
+/** A name for sentences: without its final dot, and with its view in words. @param {string} name */
+export const titled = name => plain(name).replace(/\.?@([\w-]+)$/, " in the view $1");
+
 /** A name within a zone, as people write it there. @param {string} name @param {string} zone */
 export function within(name, zone) {
   if (name === zone) return "@";

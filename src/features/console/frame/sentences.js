@@ -1,7 +1,7 @@
 /** Words the changes of the configuration and the events of members. */
 
 import { now } from "./api.js";
-import { moment, plain, scheduleText, shortClient } from "./format.js";
+import { moment, scheduleText, shortClient, titled } from "./format.js";
 
 /** @typedef {import("./types").ChangedRow} Row */
 
@@ -9,6 +9,12 @@ import { moment, plain, scheduleText, shortClient } from "./format.js";
 const SETTINGS = {
   "resolver.upstreams": "the upstreams", "resolver.allow": "the networks that may resolve", "resolver.routes": "the forwarding routes",
   "resolver.time-zone": "the time zone", "dns.service": "the service addresses", "queries.keep": "the retention time of the query log",
+  "queries.addresses": "the detail of addresses in the query log", "queries.size": "the size of the query log", "resolver.order": "the order of the upstreams",
+  "checks.networks": "the networks that may be probed",
+};
+/** The switches among them. @type {Record<string, string>} */
+const SWITCHES = {
+  "resolver.allow-local": "resolving for the nodes' own networks", "queries.disk": "storing the query log on disk", "resolver.validate": "DNSSEC validation",
 };
 /** @type {Record<string, string>} */
 const NOUNS = {
@@ -17,6 +23,17 @@ const NOUNS = {
 };
 /** @type {Record<string, string>} */
 export const ROLES = { read: "Viewer", queries: "Viewer, with the query log", edit: "Editor", "edit+queries": "Editor, with the query log", admin: "Administrator" };
+
+/** A scope in words. @param {string} scope @param {Record<string, string>} [titles] */
+export function roleText(scope, titles = ROLES) {
+  const [, kind, zones, extra = ""] = /^([a-z]+)(?::([^+]*))?(\+queries)?$/.exec(scope) ?? [];
+  return `${kind + extra}` in titles ? `${titles[kind + extra]}${zones ? ` (only ${zones.split(",").map(titled).join(", ")})` : ""}` : scope;
+}
+
+/** The content filter of each list that is one, as far as the page has loaded the lists. @type {Map<string, string>} */
+export const filterOfList = new Map();
+/** @param {string} list */
+export const listTitle = list => (filterOfList.has(list) ? `the filter ${filterTitle(String(filterOfList.get(list)))}` : `the list ${list}`);
 
 /** The title of a content filter without the registry. @param {string} name */
 export const filterTitle = name =>
@@ -53,7 +70,8 @@ function ofList(row) {
 const TABLES = {
   setting(row) {
     const [name, head] = [SETTINGS[row.key] ?? `the setting ${row.key}`, /** @type {{ value: string | null } | undefined} */ (row.after.head?.[0])];
-    if (!head?.value) return [`reset ${name} to the default`];
+    if (!head?.value) return [`reset ${SWITCHES[row.key] ?? name} to the default`];
+    if (row.key in SWITCHES) return [`turned ${head.value === "true" ? "on" : "off"} ${SWITCHES[row.key]}`];
     const elements = moved(row, "elements", name);
     return elements.length ? elements : [`set ${name} to ${head.value === "[]" ? "an empty list" : listed([head.value])}`];
   },
@@ -65,7 +83,7 @@ const TABLES = {
   "blocklist-refresh": ({ key, verb }) => (verb === "removed" ? [] : [`refreshed the list ${key}`]),
   irreversible: ({ after }) => (after.what ?? []).map(what => `made a change that cannot be undone: ${what}`),
   user: ({ key, verb, after }) => (verb === "changed"
-    ? [...(after.rights ? [`gave ${key} the role ${ROLES[String(after.rights[0])] ?? after.rights[0]}`] : []), ...(after.hash ? [`changed the password of ${key}`] : [])] : []),
+    ? [...(after.rights ? [`gave ${key} the role ${roleText(String(after.rights[0]))}`] : []), ...(after.hash ? [`changed the password of ${key}`] : [])] : []),
   group: row => (row.verb === "changed"
     ? [...moved(row, "clients", `the group ${row.key}`), ...(row.after.is_exempt ?? []).map(is => `${is ? "exempted" : "no longer exempts"} ${row.key} from the rules for everybody`)]
     : row.verb === "added" && row.after.clients ? [`added the group ${row.key} with ${listed(row.after.clients)}`] : []),
@@ -78,7 +96,7 @@ export function rowPhrases(row) {
   const own = TABLES[row.table]?.(row) ?? [];
   if (own.length || row.table === "blocklist-refresh") return own;
   const noun = row.table === "blocklist" ? "the list" : NOUNS[row.table];
-  return noun ? [`${row.verb} ${noun} ${row.key.split(" ").map(plain).join(" ")}`] : [];
+  return noun ? [`${row.verb} ${noun} ${row.key.split(" ").map(titled).join(" ")}`] : [];
 }
 
 /** The same for a block or allow rule. @param {import("./types").ChangedRule} rule @param {string | undefined} group */

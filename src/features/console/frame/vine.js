@@ -59,7 +59,7 @@ export function vine(traffic, events, from, now) {
   const grapes = [...bunches].map(([place, found]) => draw("svg", { x: `${Math.min(98.6, Math.max(1.4, place))}%`, y: stem, overflow: "visible" },
     draw("path", { class: "stalk", d: "M0,0q3,5 0,10" }),
     found.slice(0, MOST).map((event, index) => draw("a", { href: event.href, tabindex: -1 },
-      draw("title", {}, `${clock(event.at_ms)} ${event.said}${found.length > MOST && index === MOST - 1 ? `, ${words.andMore}` : ""}`),
+      draw("title", {}, `${clock(event.at_ms)} ${event.said}${found.length > MOST && index === MOST - 1 ? `, ${words.andMore(found.length - MOST)}` : ""}`),
       draw("circle", { class: event.isPerson ? "grape" : "grape ring", cx: PLACES[index][0], cy: PLACES[index][1], r: event.isPerson ? 5.3 : 4.3 })))));
   return draw("svg", { height: stem + 66, "aria-hidden": "true" },
     shapes.length > 0 && draw("line", { class: "tick", x1: 0, x2: "100%", y1: 18, y2: 18 }),

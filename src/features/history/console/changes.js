@@ -1,6 +1,7 @@
 /** Who changed what, and how do I take it back? */
 
 import { live, onChange } from "./api.js";
+import { blockingReport } from "./catalog.js";
 import { remember } from "./controls.js";
 import { make, renew } from "./dom.js";
 import { diary, merged, older } from "./diary.js";
@@ -30,7 +31,7 @@ export function open(main, place) {
     if (mine !== turn) return;
     isAll = found.length < limit;
     changes = more && changes ? [...changes, ...found] : found;
-    toDecide = await conflicts().catch(() => []);
+    [toDecide] = await Promise.all([conflicts().catch(() => []), live.session?.who && blockingReport().catch(() => null)]);
     if (mine !== turn) return;
     show();
     if (place.params.has("number")) document.getElementById(`change-${place.params.get("number")}`)?.scrollIntoView({ block: "center" });

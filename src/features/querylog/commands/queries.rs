@@ -157,6 +157,16 @@ fn answer(line: &QueryLine) -> &str {
     if line.from == "blocked" { "blocked" } else { &line.rcode }
 }
 
+fn addresses(line: &QueryLine) -> String {
+    Vec::from_iter(line.addresses.iter().map(ToString::to_string)).join(" ")
+}
+
+/// The reason, after the addresses that were answered.
+fn reason(line: &QueryLine) -> String {
+    let text = if line.addresses.is_empty() { line.why.clone() } else { format!("{}: {}", addresses(line), line.why) };
+    wrap(&text, "    ")
+}
+
 fn source(line: &QueryLine) -> String {
     let count = if line.count > 1 { format!(", {} times", line.count) } else { String::new() };
     format!("{}{count}", line.source)
@@ -183,7 +193,7 @@ fn render(lines: &[QueryLine], with_reasons: bool) -> String {
         return text;
     }
     let (head, rows) = text.split_once('\n').unwrap_or((&text, ""));
-    let rows = rows.lines().zip(lines).map(|(row, line)| format!("{row}\n{}", wrap(&line.why, "    ")));
+    let rows = rows.lines().zip(lines).map(|(row, line)| format!("{row}\n{}", reason(line)));
     format!("{head}\n{}", rows.collect::<String>())
 }
 
@@ -191,8 +201,8 @@ fn render(lines: &[QueryLine], with_reasons: bool) -> String {
 fn follow_line(line: &QueryLine, with_reason: bool) -> String {
     let time = ClockTimes::since(line.at_ms).show(line.at_ms);
     let (client, answer, source) = (client(line), answer(line), source(line));
-    let QueryLine { name, rtype, node, why, .. } = line;
-    let why = if with_reason { wrap(why, "    ") } else { String::new() };
+    let QueryLine { name, rtype, node, .. } = line;
+    let why = if with_reason { reason(line) } else { String::new() };
     format!("{time}  {client:<20}  {name:<32}  {rtype:<5}  {answer:<8}  {source}  {node}\n{why}")
 }
 
@@ -203,8 +213,20 @@ fn csv(lines: &[QueryLine]) -> String {
         format!("\"{guard}{}\"", text.replace('"', "\"\""))
     };
     let row = |cells: &[&str]| cells.iter().map(|text| cell(text)).collect::<Vec<_>>().join(",") + "\r\n";
-    let head =
-        ["time", "count", "client", "device", "name", "type", "answer", "from", "source", "microseconds", "node"];
+    let head = [
+        "time",
+        "count",
+        "client",
+        "device",
+        "name",
+        "type",
+        "answer",
+        "from",
+        "source",
+        "microseconds",
+        "node",
+        "addresses",
+    ];
     let rows = lines.iter().map(|line| {
         let time = humantime::format_rfc3339_millis(std::time::UNIX_EPOCH + Duration::from_millis(line.at_ms));
         row(&[
@@ -219,6 +241,7 @@ fn csv(lines: &[QueryLine]) -> String {
             &line.source,
             &line.took_us.to_string(),
             &line.node,
+            &addresses(line),
         ])
     });
     row(&head) + &rows.collect::<String>()
@@ -235,7 +258,6 @@ mod tests {
 
     fn line(name: &str, from: &str, source: &str) -> QueryLine {
         QueryLine {
-            view: None,
             at_ms: 1_700_000_000_000,
             count: 1,
             client: "192.0.2.17".parse().ok(),
@@ -248,6 +270,7 @@ mod tests {
             why: "the blocklist ads blocks it".to_owned(),
             took_us: 12,
             node: "ns1".to_owned(),
+            ..QueryLine::default()
         }
     }
 

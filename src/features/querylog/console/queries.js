@@ -1,10 +1,12 @@
 /** Who asked what, and why did they get this answer? */
 
 import { get, live, now, post, query } from "./api.js";
-import { may, remember, select } from "./controls.js";
+import { blockingReport } from "./catalog.js";
+import { button, may, remember, select } from "./controls.js";
 import { advice, bold, make, prose, renew } from "./dom.js";
 import { count, path, plain, scheduleText, second, took } from "./format.js";
 import { refuse } from "./login.js";
+import { listTitle } from "./sentences.js";
 import { save, say } from "./tray.js";
 import { bars, waiting } from "./vine.js";
 import { words } from "./words.js";
@@ -25,12 +27,30 @@ const cell = value => {
 };
 
 /** @param {Line} line */
-const csvRow = line => [new Date(line.at_ms).toISOString(), line.count, line.device ?? line.client, line.name, line.rtype, line.rcode, line.source, line.node].map(cell).join(",");
+const csvRow = line => [new Date(line.at_ms).toISOString(), line.count, line.device ?? line.client, line.name, line.rtype, line.rcode, line.source, line.node, line.addresses?.join(" ")].map(cell).join(",");
+
+/** @param {string[]} addresses */
+const shortList = ([first, ...rest]) => (rest.length ? `${first} and ${rest.length} more` : first);
 
 /** The rule that decides an answer, in a sentence. @param {import("./types").StepRule} rule */
 function ruleText({ zone, rule, effect, list, group, device, schedule }) {
-  const source = list ? `the list ${list}` : device ? `a rule for the device ${device}` : group ? `a rule for the group ${group}` : zone === "rpz." ? "a rule for everybody" : `the policy zone ${plain(zone)}`;
+  const source = list ? listTitle(list) : device ? `a rule for the device ${device}` : group ? `a rule for the group ${group}` : zone === "rpz." ? "a rule for everybody" : `the policy zone ${plain(zone)}`;
   return [`${effect === "replaced" ? "rewritten" : effect} by ${source}${schedule ? `, ${scheduleText(schedule)}` : ""}: `, make("code", {}, plain(rule))];
+}
+
+/** Where a logged answer came from. @param {Line} line */
+function sourceText({ cause, source }) {
+  const by = (/** @type {string} */ who) => `${cause && "is_rewrite" in cause && cause.is_rewrite ? "rewritten " : ""}by ${who}`;
+  switch (cause?.kind) {
+    case "zone": return cause.view ? `from the view ${cause.view}` : "from an own zone";
+    case "refusal": return "";
+    case "cache": return "from the cache";
+    case "upstream": return `from ${cause.address}`;
+    case "list": return by(listTitle(cause.list));
+    case "rule": return by(cause.group ? `a rule for the group ${cause.group}` : "an own rule");
+    case "policy_zone": return by(`the policy zone ${plain(cause.zone)}`);
+    default: return source;
+  }
 }
 
 /** @param {HTMLElement} main @param {import("./main.js").Place} place */
@@ -62,7 +82,7 @@ export function open(main, place) {
     const mine = ++turn;
     const from = Math.round(now() - SPANS[wanted.span]);
     try {
-      const [lines, all] = await Promise.all([get(`/v1/queries${query({ ...search(), from, limit: 100 })}`), get(`/v1/figures${query({ ...search(), from })}`)]);
+      const [lines, all] = await Promise.all([get(`/v1/queries${query({ ...search(), from, limit: 100 })}`), get(`/v1/figures${query({ ...search(), from })}`), blockingReport().catch(() => null)]);
       if (mine !== turn) return;
       [report, figures, newest, waitingLines, problem] = [lines, all, lines.newest, [], ""];
       // Whoever looks at one client wants to know what does not work there.
@@ -113,7 +133,7 @@ export function open(main, place) {
       group && make("button", { class: "plain", type: "button", onclick: allow(`${encodeURIComponent(group)}.group`, group) }, `the group ${group}`),
       make("button", { class: "plain", type: "button", onclick: allow("rpz", words.everybody) }, words.everybody),
       above.includes(".") && make("button", { type: "button", onclick: () => save(() => post("/v1/zones/rpz/allow?wait=all", { names: [above] }), () => words.allowed(above, words.everybody)) }, words.allOf(above)),
-      make("button", { type: "button", onclick: () => askAll(name, line.rtype, line.client ?? "") }, words.askAll));
+      askAllButton(name, line.rtype, line.client));
   }
 
   /** @param {Line} line */
@@ -137,10 +157,11 @@ export function open(main, place) {
       get("/v1/devices").catch(() => null)]);
     if (opened !== id) return;
     const device = blocking?.devices.find((/** @type {import("./types").DeviceReport} */ it) => it.addresses.includes(String(line.client)));
-    const steps = () => (found instanceof Error ? make("p", {}, prose(found.message)) : found.steps.map(describe));
+    const steps = () => (found instanceof Error ? make("div", {}, advice(found.message)) : found.steps.map(describe));
     const answered = () => line.from !== "blocked" && found.answer?.records.length > 0 && [make("p", { class: "soft" }, "The present answer:"), make("pre", { class: "diff" }, found.answer.records.join("\n"))];
-    why = () => [steps(), answered(), line.from === "blocked" && may.editBlocking() ? choices(line, device?.group ?? null)
-      : make("div", { class: "actions" }, make("button", { type: "button", onclick: () => askAll(plain(line.name), line.rtype, line.client ?? "") }, words.askAll),
+    const logged = () => Boolean(line.addresses?.length) && make("p", {}, `Answered at ${second(line.at_ms)}: ${line.addresses?.join(", ")}`);
+    why = () => [logged(), steps(), answered(), line.from === "blocked" && may.editBlocking() ? choices(line, device?.group ?? null)
+      : make("div", { class: "actions" }, askAllButton(plain(line.name), line.rtype, line.client),
         line.from !== "blocked" && may.editBlocking() && make("a", { href: `#blocking?name=${encodeURIComponent(plain(line.name))}` }, words.blockIt))];
     show();
   }
@@ -171,6 +192,8 @@ export function open(main, place) {
     show();
     main.querySelector("[data-key=result]")?.scrollIntoView({ block: "nearest" });
   }
+  /** @param {string} name @param {string} rtype @param {string | null} client */
+  const askAllButton = (name, rtype, client) => button(words.askAll, () => askAll(name, rtype, client ?? ""));
   /** Builds the answers of all nodes. @type {() => import("./dom.js").Child} */
   let result = () => null;
 
@@ -178,8 +201,8 @@ export function open(main, place) {
   function row(line) {
     const id = idOf(line);
     const isOpen = opened === id;
-    const answer = line.from === "blocked" ? bold(words.blocked) : words.rcodes[line.rcode] ?? line.rcode;
-    const source = make("span", { class: "soft small wide-only" }, line.source.replace("a rule of the cluster", "an own rule").replace(/in (\S+)\.list\.$/, "by the list $1").replace("in rpz.", "by an own rule"));
+    const answer = line.from === "blocked" ? bold(words.blocked) : line.addresses?.length ? shortList(line.addresses) : words.rcodes[line.rcode] ?? line.rcode;
+    const source = make("span", { class: "soft small wide-only" }, sourceText(line));
     return [
       make("tr", { "data-key": id, class: isOpen ? "open" : null },
         make("td", { class: "soft" }, second(line.at_ms)),
@@ -195,7 +218,7 @@ export function open(main, place) {
   async function download() {
     // The filter and the period stay the same for all pages.
     const filter = { ...search(), from: Math.round(now() - SPANS[wanted.span]), limit: DOWNLOAD_PAGE };
-    const parts = ["time,count,client,name,type,answer,source,node"];
+    const parts = ["time,count,client,name,type,answer,source,node,addresses"];
     /** @type {Set<string>} */
     const problems = new Set();
     downloaded = 0;
@@ -265,7 +288,7 @@ export function open(main, place) {
         make("input", { "aria-label": words.clientOrNetwork, value: wanted.client, placeholder: words.everybody, size: 14, onchange: change("client") }), ` ${words.about} `,
         make("input", { "aria-label": words.name, value: wanted.name, placeholder: words.anyName, size: 12, onchange: change("name") }), ` ${words.inThe} `,
         select(words.time, words.spans, wanted.span, change("span")), ", ", select(words.form, words.queryForms, wanted.form, change("form"))),
-      problem && make("div", { class: "note bad" }, prose(problem)), result(),
+      problem && make("div", { class: "note bad" }, make("span", {}, advice(problem))), result(),
       report && !isKept && !may.administer() && make("p", { class: "lead" }, words.notKept),
       report && !isKept && may.administer() && make("form", { class: "say calm", onsubmit: keep }, words.notRemembered, " ",
         make("select", { name: "time", "aria-label": words.howLong }, ["1d", "7d", "30d"].map(time => make("option", { value: time }, words.keepTimes[time]))), ` ${words.with} `,
@@ -280,7 +303,7 @@ export function open(main, place) {
           : wanted.form === "names" ? table(figures?.names ?? [], "name")
           : wanted.form === "clients" ? table((figures?.clients ?? []).map(it => ({ name: it.device ?? it.client ?? words.someClient, queries: it.queries })), "client")
           : report.queries.length === 0 ? isKept && make("p", {}, words.noQuery, " ", wanted.span !== "month" && make("button", { type: "button", onclick: () => { wanted.span = "month"; load(); } }, words.lookFurther), " ",
-            wanted.name && make("button", { type: "button", onclick: () => askAll(wanted.name, "A", "") }, words.askAll))
+            wanted.name && askAllButton(wanted.name, "A", null))
           : make("table", { class: "rows fold queries" }, make("thead", {}, make("tr", {}, make("th", {}, words.time), make("th", {}, words.name), make("th", {}, words.type), make("th", {}, words.answer), make("td", {}), make("th", { class: "number wide-only" }, words.nodeTitle))),
             make("tbody", {}, report.queries.map(row))),
         report && make("div", { class: "head more soft" }, make("span", {}, report.nodes.filter(node => node.problem || node.missing.length).map(node => `${node.node}: ${node.problem ?? node.missing[0].reason}. `)),

@@ -212,7 +212,7 @@ fn render(addresses: &[ServiceAddress], now_ms: u64) -> String {
         };
         format!("{} {what}: {}\n", absence.node, absence.problem)
     });
-    let others = addresses.iter().flat_map(about_conflicts);
+    let others = addresses.iter().flat_map(about_conflicts).map(|notice| notice.text);
     let others = others.chain(sessions.iter().filter_map(NodeSession::trouble)).map(|line| line + "\n");
     let remarks: String = limits.chain(others).chain(absent).collect();
     if !remarks.is_empty() {

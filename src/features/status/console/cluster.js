@@ -8,7 +8,7 @@ import { people } from "./access.js";
 import { CATALOG } from "./diary.js";
 import { act, close, confirm, refuse } from "./login.js";
 import { conditionOf, rateOf } from "./now.js";
-import { forget } from "./problems.js";
+import { forgetButton } from "./problems.js";
 import { importBackup, invite } from "./setup.js";
 import { save, say } from "./tray.js";
 import { words } from "./words.js";
@@ -151,7 +151,7 @@ export function open(main) {
       make("th", { scope: "row", class: "keep" }, make("span", { class: `state ${condition}`, role: "img", "aria-label": words.condition[condition] }), " ", make("span", { class: "name" }, member.name)),
       make("td", {}, member.gossip.replace(/:\d+$/, ""), member.site !== "default" && [" ", make("span", { class: "tag" }, member.site)], held.map(address => [" ", make("span", { class: "tag" }, words.has(address.address))]), condition === "away" && member.since_ms > 0 && ` ${words.awaySince(ago(member.since_ms, now()))}`),
       make("td", { class: "number" }, health ? count(rateOf(member.name)) : "–"), make("td", { class: "number wide-only" }, health?.version ?? ""),
-      make("td", { class: "number" }, !may.administer() ? null : ["down", "left"].includes(member.state) ? make("button", { type: "button", onclick: () => forget(member.name), "aria-label": words.forgetNode(member.name) }, words.forget)
+      make("td", { class: "number" }, !may.administer() ? null : ["down", "left"].includes(member.state) ? forgetButton(member.name)
         : isDrained ? make("button", { type: "button", onclick: () => drained(member.name, false), "aria-label": words.takeAgainNode(member.name) }, words.takeAgain)
         : held.length > 0 && make("button", { type: "button", onclick: () => drained(member.name), "aria-label": words.handOverNode(member.name) }, words.handOver)));
   }

@@ -1,12 +1,13 @@
 /** Is everything well, and what happened? */
 
 import { get, live, now, onChange, post, query } from "./api.js";
+import { blockingReport } from "./catalog.js";
 import { may } from "./controls.js";
 import { advice, byId, make, prose, renew, text, bold } from "./dom.js";
 import { diary, isByPerson, merged, sentence } from "./diary.js";
 import { count, took } from "./format.js";
 import { pauseNote } from "./pauses.js";
-import { problemNote } from "./problems.js";
+import { lagText, problemNote } from "./problems.js";
 import { conflicts, heldFile, settle } from "./settle.js";
 import { setup } from "./setup.js";
 import { save } from "./tray.js";
@@ -40,8 +41,11 @@ export const conditionOf = member =>
   ["down", "left", "suspect"].includes(member.state) ? "away" : member.this_node || member.in_sync ? "well" : "late";
 
 /** The summary of the status without its pauses, which have sentences of their own. A resolver needs no zones. */
-const headline = () => words.capital((live.state?.overview.summary ?? "").replace("there are no zones yet", "the cluster is running")
-  .split("; ").filter(clause => !clause.includes("nothing is blocked")).join("; "), true);
+function headline() {
+  const { summary = "", lags = [] } = live.state?.overview ?? {};
+  const [first, ...rest] = summary.replace("there are no zones yet", "the cluster is running").split("; ").filter(clause => !clause.includes("nothing is blocked"));
+  return words.capital([lags.length ? lagText(lags[0]) : first, ...rest].join("; "), true);
+}
 
 /** A list of names with their numbers. @param {string} title @param {{ name: string, queries: number, href: string }[]} rows @param {string} [form] */
 const most = (title, rows, form) =>
@@ -96,7 +100,11 @@ export function open(main) {
       [day, hour] = await Promise.all([get(`/v1/figures${query({ from: Math.round(begin) })}`), get(`/v1/figures${query({ from: Math.round(now() - HOUR) })}`)])
         .catch(() => [day, hour]);
     }
-    [toDecide] = await Promise.all([conflicts().catch(() => []), steps.load()]);
+    await loadPending();
+  }
+
+  async function loadPending() {
+    [toDecide] = await Promise.all([conflicts().catch(() => []), steps.load(), live.session?.who && blockingReport().catch(() => null)]);
     if (!isClosed) show();
   }
 
@@ -157,10 +165,7 @@ export function open(main) {
     byId("main").removeAttribute("aria-busy");
   }
   show();
-  const findConflicts = onChange(async () => {
-    [toDecide] = await Promise.all([conflicts().catch(() => []), steps.load()]);
-    if (!isClosed) show();
-  });
+  const findConflicts = onChange(loadPending);
   return {
     reload: ask,
     /** @param {import("./api.js").State} state */

@@ -1,10 +1,10 @@
 /** The steps that remain until a new cluster serves a network. */
 
 import { get, live, post } from "./api.js";
-import { button, copyable, field, formDialog, input, select } from "./controls.js";
+import { button, copyable, field, formDialog, infoDialog, input, select } from "./controls.js";
 import { grape } from "./diary.js";
 import { bold, make } from "./dom.js";
-import { act, ask, close, refuse } from "./login.js";
+import { act, refuse } from "./login.js";
 import { browserTimeZone, useTimeZone } from "./schedule.js";
 import { reloadView, save } from "./tray.js";
 import { words } from "./words.js";
@@ -30,8 +30,7 @@ export async function invite() {
   const made = await act(() => post("/v1/invite", 600)).catch(refuse);
   if (!made) return;
   const host = live.state?.members.find(member => member.this_node)?.gossip.replace(/:\d+$/, "") ?? location.hostname;
-  ask(words.inviteTitle, make("p", { class: "more" }, words.inviteHelp), copyable(`grapevine join ${host} --token ${made}`, "the invitation"),
-    make("p", { class: "actions more" }, make("button", { class: "main", type: "button", onclick: close }, words.close)));
+  infoDialog(words.inviteTitle, make("p", { class: "more" }, words.inviteHelp), copyable(`grapevine join ${host} --token ${made}`, "the invitation"));
 }
 
 export const importBackup = async () => (await import("./import.js")).chooseBackup();

@@ -1,11 +1,11 @@
 /** People and programs: who may do what. */
 
 import { get, live, now, post } from "./api.js";
-import { copyable, field, formDialog, input, select } from "./controls.js";
+import { button, copyable, field, formDialog, infoDialog, input, select } from "./controls.js";
 import { advice, bold, make, text, unseen } from "./dom.js";
 import { ago } from "./format.js";
-import { act, ask, close, confirm, refuse } from "./login.js";
-import { ROLES } from "./sentences.js";
+import { act, close, confirm, refuse } from "./login.js";
+import { ROLES, roleText } from "./sentences.js";
 import { save } from "./tray.js";
 import { words } from "./words.js";
 
@@ -60,7 +60,7 @@ export function people(changed) {
       const request = { name: name.value.trim(), rights: scope.read(), password: password.value || undefined };
       const isDemotion = person?.name === live.session?.who && request.rights !== "admin";
       if (isDemotion && !(await confirm("You will no longer be an administrator, so you cannot undo this."))) return false;
-      return change(() => post(person ? "/v1/people/change" : "/v1/people", request), words.mayNow(request.name, ROLES[request.rights] ?? request.rights));
+      return change(() => post(person ? "/v1/people/change" : "/v1/people", request), words.mayNow(request.name, roleText(request.rights)));
     };
     const remove = async () => await confirm(words.removePerson(name.value), words.remove) && await change(() => post("/v1/people/remove", name.value), words.removed(name.value)) && close();
     formDialog(person ? person.name : words.newPerson, [field(words.name, name), field(person ? words.newPasswordOrNone : words.password, password), scope.fields], submit,
@@ -72,8 +72,7 @@ export function people(changed) {
     formDialog(words.newToken, [field(words.name, name), scope.fields], async () => {
       const made = await act(() => post("/v1/tokens", { name: name.value.trim(), scope: scope.read() })).catch(refuse);
       if (!made) return;
-      ask(words.newToken, make("p", { class: "more" }, words.tokenOnce), copyable(made.token, "the token"), made.warning && make("div", { class: "note" }, make("span", {}, advice(made.warning))),
-        make("p", { class: "actions more" }, make("button", { class: "main", type: "button", onclick: close }, words.close)));
+      infoDialog(words.newToken, make("p", { class: "more" }, words.tokenOnce), copyable(made.token, "the token"), made.warning && make("div", { class: "note" }, make("span", {}, advice(made.warning))));
       load();
     }, { label: words.newToken });
   }
@@ -82,23 +81,23 @@ export function people(changed) {
   async function keys() {
     const known = await act(() => get("/v1/tsig")).catch(refuse);
     if (!known) return;
-    const name = make("input", { class: "plain-input", required: true, placeholder: "acme", autocapitalize: "none", spellcheck: "false" });
-    ask(words.keysForServers, make("table", { class: "rows" }, make("tbody", {}, known.map((/** @type {import("./types").SharedKey} */ key) => make("tr", {}, make("th", { scope: "row", class: "name" }, key.name), make("td", {}, key.algorithm),
+    const name = input({ required: true, placeholder: "acme" });
+    const remove = async (/** @type {string} */ key) => (await change(() => post("/v1/tsig/remove", key), words.removed(key))) && close();
+    const row = (/** @type {import("./types").SharedKey} */ key) => make("tr", {}, make("th", { scope: "row", class: "name" }, key.name), make("td", {}, key.algorithm),
       make("td", { class: "data" }, make("details", {}, make("summary", {}, words.secret), copyable(key.secret, `the secret of ${key.name}`))),
-      make("td", {}, make("button", { type: "button", "aria-label": words.removeElement(key.name), onclick: async () => { close(); await change(() => post("/v1/tsig/remove", key.name), words.removed(key.name)); } }, words.remove)))))),
-      make("form", { onsubmit: async (/** @type {Event} */ event) => {
-        event.preventDefault();
-        if (await change(() => post("/v1/tsig", { new: name.value.trim() }), words.keyMade(name.value.trim()))) keys();
-      } }, make("label", { class: "field more" }, words.newKey, name), make("p", { class: "actions more" }, make("button", { class: "main" }, words.add), make("button", { type: "button", onclick: close }, words.close))));
+      make("td", {}, button(words.remove, () => remove(key.name), key.name)));
+    formDialog(words.keysForServers, [make("table", { class: "rows" }, make("tbody", {}, known.map(row))), field(words.newKey, name)], async () => {
+      if (await change(() => post("/v1/tsig", { new: name.value.trim() }), words.keyMade(name.value.trim()))) await keys();
+    }, { label: words.add });
   }
 
   const show = () => make("section", { id: "people" }, make("h2", {}, words.peopleAndPrograms),
     !live.session?.is_admin && make("p", { class: "more soft" }, words.onlyAdmins),
     persons.map(person => make("div", { class: "setting", "data-key": `person ${person.name}` }, make("h3", {}, person.name),
-      make("p", { class: "say calm" }, `${words.role}: `, make("button", { class: "word", type: "button", onclick: () => edit(person) }, ROLES[person.rights] ?? person.rights, unseen(words.changeRights(person.name))), "."),
+      make("p", { class: "say calm" }, `${words.role}: `, make("button", { class: "word", type: "button", onclick: () => edit(person) }, roleText(person.rights), unseen(words.changeRights(person.name))), "."),
       make("p", { class: "by" }, person.last_use ? text`${ago(person.last_use.at_ms, now())}, ${bold(person.last_use.client)}` : words.neverHere))),
     tokens.map(it => make("div", { class: "setting", "data-key": `token ${it.name}` }, make("h3", {}, it.name),
-      make("p", { class: "say calm" }, `API token with the scope ${scopeText(it.scope)}. `, make("button", { type: "button", class: "small", "aria-label": words.removeElement(it.name), onclick: async () => {
+      make("p", { class: "say calm" }, `API token: ${roleText(scopeText(it.scope), words.scopes)}. `, make("button", { type: "button", class: "small", "aria-label": words.removeElement(it.name), onclick: async () => {
         if (await confirm(words.removeToken(it.name), words.remove)) await change(() => post("/v1/tokens/remove", it.name), words.removed(it.name));
       } }, words.remove)),
       make("p", { class: "by" }, it.last_use ? ago(it.last_use.at_ms, now()) : words.neverUsed))),

@@ -1,10 +1,10 @@
 /** Views (split horizon): their networks, and the zones that they change. */
 
 import { get, post } from "./api.js";
-import { may } from "./controls.js";
+import { field, formDialog, input, may, newButton } from "./controls.js";
 import { advice, make, renew, unseen } from "./dom.js";
-import { path, withoutView } from "./format.js";
-import { ask, close, confirm } from "./login.js";
+import { path, plain, toAscii, withoutView } from "./format.js";
+import { confirm } from "./login.js";
 import { save } from "./tray.js";
 import { waiting } from "./vine.js";
 import { words } from "./words.js";
@@ -19,14 +19,8 @@ const split = (/** @type {string} */ text) => text.split(/[\s,]+/).filter(Boolea
 
 /** A dialog whose fields each have a label, an example and a value. @param {string} title @param {string[][]} fields @param {(...values: string[]) => Promise<unknown>} submit */
 function dialog(title, fields, submit) {
-  const inputs = fields.map(([label, placeholder, value]) => make("input", { class: "plain-input", name: label, required: true, autocapitalize: "none", spellcheck: "false", placeholder, value }));
-  const onsubmit = async (/** @type {Event} */ event) => {
-    event.preventDefault();
-    if (await submit(...inputs.map(input => input.value.trim()))) close();
-  };
-  ask(title, make("form", { onsubmit }, inputs.map(input => make("label", { class: "field more" }, input.name, input)),
-    make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt))));
-  inputs[0].focus();
+  const inputs = fields.map(([name, placeholder, value]) => input({ name, required: true, placeholder, value }));
+  formDialog(title, inputs.map(it => field(it.name, it)), () => submit(...inputs.map(it => it.value.trim())));
 }
 
 const create = () => dialog("New view", [["Name", "inside"], ["Networks", "10.0.0.0/8 fd00::/8"]],
@@ -40,13 +34,13 @@ const create = () => dialog("New view", [["Name", "inside"], ["Networks", "10.0.
 function row({ name, networks, zones, local_names }) {
   const actions = {
     "Add record": () => dialog(`New record in ${name}`, [["Zone", "corp.example"], ["Record", "www A 10.0.0.80"]],
-      (zone, lines) => change({ records: { zone: `${zone.replace(/\.$/, "")}.@${name}`, verb: "add", lines, ttl: null, expect: null } }, `${lines} is added.`)),
+      (zone, lines) => change({ records: { zone: `${plain(toAscii(zone))}.@${name}`, verb: "add", lines: lines.replace(/^\S+/, toAscii), ttl: null, expect: null } }, `${lines} is added.`)),
     "Networks": () => dialog(`Networks of ${name}`, [["Networks", "10.0.0.0/8", networks.join(" ")]],
       text => change({ view: { verb: "set", name, networks: split(text) } }, `The view ${name} is saved.`)),
     [words.remove]: async () => await confirm(`Remove the view ${name} with its records and local names?`, words.remove)
       && change({ view: { verb: "delete", name, networks: [] } }, `The view ${name} is removed.`),
   };
-  const links = zones.map(zone => make("div", {}, make("a", { href: `#zones/${path(zone.origin)}` }, withoutView(zone.origin)), ` (${zone.records})`));
+  const links = zones.map(zone => make("div", {}, make("a", { href: `#zones/${path(zone.origin)}` }, plain(withoutView(zone.origin))), ` (${zone.records})`));
   return make("tr", { "data-key": name }, make("th", { scope: "row", class: "name" }, name), make("td", { class: "break" }, networks.join(" ")),
     make("td", {}, links, local_names > 0 && make("a", { href: "#local" }, `local names (${local_names})`)),
     make("td", {}, may.administer() && make("div", { class: "actions" }, Object.entries(actions).map(([label, onclick]) => make("button", { type: "button", class: "small", onclick }, label, unseen(name))))));
@@ -63,7 +57,7 @@ export function open(main) {
   let turn = 0;
   /** @param {import("./types").ViewsReport | Error} [page] */
   const show = page => renew(main,
-    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.administer() && make("button", { class: "main", type: "button", id: "new", onclick: create }, "New view ", make("kbd", {}, "n"))),
+    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.administer() && newButton("New view", create)),
     page instanceof Error ? make("div", { class: "note bad" }, make("span", {}, advice(page.message)))
       : page ? [...page.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))), table(page.views)] : waiting(3));
   async function load() {

@@ -1,11 +1,12 @@
 /** Zone files that are dropped on any view: what they would change is shown before anything changes. */
 
 import { get, post } from "./api.js";
+import { field, formDialog, input } from "./controls.js";
 import { advice, bold, make } from "./dom.js";
 import { difference } from "./diary.js";
-import { count, path, plain } from "./format.js";
-import { act, ask, close, refuse } from "./login.js";
-import { reloadView, say } from "./tray.js";
+import { count, path, titled } from "./format.js";
+import { act, refuse } from "./login.js";
+import { save, say } from "./tray.js";
 import { words } from "./words.js";
 
 /** The most records that the node lists for a new zone. */
@@ -50,7 +51,7 @@ export async function offerFiles(files) {
 
 /** Returns the zone if it was saved. @param {string} file @param {string} content @param {string} [known] @returns {Promise<string>} */
 async function offer(file, content, known) {
-  const origin = make("input", { class: "plain-input", value: known ?? originOf(file, content), autocapitalize: "none", spellcheck: "false" });
+  const origin = input({ value: known ?? originOf(file, content) });
   const preview = make("div", { class: "more", "aria-live": "polite" });
   let [isKnown, saved] = [false, ""];
   const zone = () => origin.value.trim();
@@ -65,8 +66,8 @@ async function offer(file, content, known) {
       const isCut = !isKnown && planned.changes.length >= MAX_PREVIEW;
       preview.replaceChildren(
         make("p", { class: "lead" }, isKnown
-          ? planned.changed ? words.getsVersion(bold(plain(zone()))) : words.isSameAlready(bold(plain(zone())))
-          : words.isNew(bold(plain(zone())))),
+          ? planned.changed ? words.getsVersion(bold(titled(zone()))) : words.isSameAlready(bold(titled(zone())))
+          : words.isNew(bold(titled(zone())))),
         planned.changes.length ? difference(planned.changes.slice(0, 40), isCut ? 0 : planned.changes.length - 40) : "",
         isCut ? make("p", { class: "soft small" }, `The file has ${count(MAX_PREVIEW)} records or more.`) : "",
         ...planned.warnings?.map((/** @type {string} */ warning) => make("div", { class: "note" }, make("span", {}, advice(warning)))) ?? []);
@@ -75,26 +76,13 @@ async function offer(file, content, known) {
     }
   };
   return new Promise(settle => {
-    /** @param {SubmitEvent} event */
-    const submit = async event => {
-      event.preventDefault();
-      try {
-        const request = { content, source: file, wait: "all", only_create: !isKnown, prune: isKnown, may_shrink: true };
-        const made = await act(() => post(`/v1/zones/${path(zone())}/declare`, request));
-        if (!made) return;
-        saved = zone();
-        close();
-        say(isKnown ? words.deployed(plain(zone())) : words.created(plain(zone())));
-        reloadView();
-      } catch (error) {
-        refuse(error);
-      }
+    const submit = async () => {
+      const request = { content, source: file, wait: "all", only_create: !isKnown, prune: isKnown, may_shrink: true };
+      if (await save(() => post(`/v1/zones/${path(zone())}/declare`, request), () => (isKnown ? words.deployed : words.created)(titled(zone())))) saved = zone();
+      return saved;
     };
     origin.onchange = look;
-    const opened = ask(words.fromFile(file), make("form", { onsubmit: submit },
-      make("label", { class: "field" }, words.zoneName, origin), preview,
-      make("p", { class: "actions more" }, make("button", { class: "main" }, words.saveEverywhere),
-        make("button", { type: "button", onclick: close }, words.leaveIt))));
+    const opened = formDialog(words.fromFile(file), [field(words.zoneName, origin), preview], submit);
     opened.onclose = () => {
       opened.onclose = null;
       settle(saved);

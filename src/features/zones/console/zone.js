@@ -1,10 +1,10 @@
 /** One zone: its records, changed in place, several as one edit. */
 
 import { Refused, get, live, now, onChange, post, query } from "./api.js";
-import { button, may, select } from "./controls.js";
+import { button, may, moreRows, select } from "./controls.js";
 import { advice, bold, make, renew } from "./dom.js";
 import { difference } from "./diary.js";
-import { ago, path, plain, within, withoutView } from "./format.js";
+import { ago, path, plain, titled, toAscii, within, withoutView } from "./format.js";
 import { act, confirm, refuse } from "./login.js";
 import { recordForm } from "./record_form.js";
 import { signingSection } from "./signing.js";
@@ -139,7 +139,7 @@ export function open(main, place) {
         if (undone) say([words.takenBack, ` the edit of ${plain(origin)}.`]);
         reload();
       }, refuse);
-      say([words.savedRecords(plain(origin), done.changes.length), " ", done.spread ? (done.spread.seen >= done.spread.live ? words.onAllNodes(done.spread.live) : words.onSomeNodes(done.spread.seen, done.spread.live)) : "",
+      say([words.savedRecords(titled(origin), done.changes.length), " ", done.spread ? (done.spread.seen >= done.spread.live ? words.onAllNodes(done.spread.live) : words.onSomeNodes(done.spread.seen, done.spread.live)) : "",
         done.warnings?.map((/** @type {string} */ warning) => make("span", { class: "warning" }, advice(words.capital(warning, true))))], undo);
     } catch (error) {
       if (!(error instanceof Refused) || error.status !== 409) return refuse(error);
@@ -238,7 +238,7 @@ export function open(main, place) {
     const field = /** @type {HTMLInputElement} */ (main.querySelector("#new-record"));
     const typed = field.value.trim();
     if (!typed) return void store();
-    added.push(typed);
+    added.push(typed.replace(/^\S+/, toAscii));
     field.value = "";
     check();
   }
@@ -275,8 +275,8 @@ export function open(main, place) {
   const unsign = () => save(() => removeSignatures("unsign"), () => words.unsigned(plain(origin)));
   const isEditable = () => !zone?.mirrored && !zone?.signed && may.editRecords(origin);
   const remove = async () => {
-    if (!(await confirm(`${words.deleteEverywhere(plain(origin))}${signing ? " It is signed: remove its DS record from the parent zone first." : ""}`, words.deleteIt))) return;
-    if (!(await save(() => post(`${url}/delete`), () => words.deleted(plain(origin))))) return;
+    if (!(await confirm(`${words.deleteEverywhere(titled(origin))}${signing ? " It is signed: remove its DS record from the parent zone first." : ""}`, words.deleteIt))) return;
+    if (!(await save(() => post(`${url}/delete`), () => words.deleted(titled(origin))))) return;
     drafts.clear();
     added = [];
     location.hash = "#zones";
@@ -290,7 +290,7 @@ export function open(main, place) {
     const count = page?.records ?? 0;
     if (!page && problem) return renew(main, make("h1", { class: "title" }, plain(origin)), make("div", { class: "note bad", role: "alert" }, make("span", {}, advice(words.capital(problem, true))), make("a", { href: "#zones" }, "Show all zones")));
     renew(main,
-      make("div", { class: "head" }, make("h1", { class: "title" }, page ? words.hasRecords(plain(origin), count) : plain(origin)),
+      make("div", { class: "head" }, make("h1", { class: "title" }, page ? words.hasRecords(titled(origin), count) : plain(origin)),
         make("div", { class: "actions" }, make("a", { href: `#changes?text=${encodeURIComponent(plain(origin))}` }, words.history), make("button", { type: "button", onclick: download }, words.download),
           isEditable() && button(words.asText, () => editText(origin)),
           !may.administer() ? null : zone?.mirrored || zone?.signed ? make("button", { type: "button", onclick: adopt }, words.takeOver)
@@ -315,7 +315,7 @@ export function open(main, place) {
           make("thead", {}, make("tr", {}, make("th", {}, words.name), make("th", {}, words.type), make("th", { class: "number" }, words.ttl), make("th", {}, words.data), make("th", {}, words.changedBy), make("td", {}))),
           make("tbody", {}, page.rows.map((row, index, rows) => line(row, rows[index - 1])))),
         page && page.found === 0 && make("p", { class: "more" }, words.nothingFound),
-        page?.after && make("p", { class: "more soft" }, words.shownOf(page.rows.length, page.found), " ", make("button", { type: "button", onclick: () => load(true) }, words.more100))),
+        page?.after && moreRows(page.rows.length, page.found, () => load(true))),
       make("div", { id: "pending", "data-key": "pending" }, pending()));
   }
   show();
@@ -326,15 +326,14 @@ export function open(main, place) {
     close: () => void (isClosed = true),
     create: () => /** @type {HTMLElement | null} */ (main.querySelector("#new-record"))?.focus(),
     hasDrafts: () => Object.values(lines()).flat().length > 0,
-    title: () => (page ? words.hasRecords(plain(origin), page.records) : plain(origin)),
+    title: () => (page ? words.hasRecords(titled(origin), page.records) : plain(origin)),
   };
 }
 
 /** Lets the browser save a text. @param {string} name @param {BlobPart} content */
 export function saveFile(name, content) {
   const url = URL.createObjectURL(new Blob([content]));
-  const link = make("a", { href: url, download: name });
-  link.click();
+  Object.assign(document.createElement("a"), { href: url, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(url), 10000);
 }
 

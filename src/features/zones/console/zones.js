@@ -1,10 +1,11 @@
 /** Which names do we serve, and who wrote them? */
 
 import { get, live, now, onChange, post, query } from "./api.js";
-import { may, remember, select } from "./controls.js";
+import { field, formDialog, input, may, moreRows, nameFilter, newButton, remember, select } from "./controls.js";
+import { noteOf } from "./diary.js";
 import { bold, make, prose, renew } from "./dom.js";
-import { ago, count, path, plain, toAscii } from "./format.js";
-import { ask, close } from "./login.js";
+import { ago, count, path, plain, titled, toAscii } from "./format.js";
+import { close } from "./login.js";
 import { heldFile } from "./settle.js";
 import { save } from "./tray.js";
 import { offerFiles } from "./upload.js";
@@ -24,17 +25,14 @@ async function newSecondary(zone, primary) {
 
 /** Creates a zone, or lets one follow another server. */
 export function newZone() {
-  const name = make("input", { class: "plain-input", id: "new-zone", required: true, placeholder: "corp.example", autocapitalize: "none", spellcheck: "false" });
-  const server = make("input", { class: "plain-input", value: "ns1", autocapitalize: "none", spellcheck: "false" });
-  const primary = make("input", { class: "plain-input", placeholder: "192.0.2.1", autocapitalize: "none", spellcheck: "false" });
+  const [name, server] = [input({ id: "new-zone", required: true, placeholder: "corp.example" }), input({ name: "server", value: "ns1" })];
+  const primary = input({ name: "primary", placeholder: "192.0.2.1" });
   const file = make("input", { type: "file", multiple: true, "aria-label": words.chooseFile });
   file.onchange = () => {
     close();
     offerFiles([...(file.files ?? [])]);
   };
-  /** @param {SubmitEvent} event */
-  const submit = async event => {
-    event.preventDefault();
+  const submit = async () => {
     const zone = toAscii(name.value.trim()).replace(/\.?$/, ".");
     const host = server.value.trim() || "ns1";
     const content = `$ORIGIN ${zone}\n$TTL 3600\n@ SOA ${host} hostmaster ${TIMERS}\n@ NS ${host}\n`;
@@ -47,12 +45,9 @@ export function newZone() {
     close();
     location.hash = `#zones/${path(zone)}`;
   };
-  ask(words.newZone, make("form", { onsubmit: submit },
-    make("div", { class: "fields more" }, make("label", { class: "field" }, words.zoneName, name), make("label", { class: "field" }, words.nameServer, server)),
-    make("details", { class: "more" }, make("summary", {}, words.otherWays),
-      may.administer() && make("label", { class: "field more" }, words.followPrimary, primary), make("label", { class: "field more" }, words.fromFiles, file)),
-    make("p", { class: "actions more" }, make("button", { class: "main" }, words.createEverywhere), make("button", { type: "button", onclick: close }, words.leaveIt))));
-  name.focus();
+  formDialog(words.newZone, [make("div", { class: "fields" }, field(words.zoneName, name), field(words.nameServer, server)),
+    make("details", { class: "more" }, make("summary", {}, words.otherWays), may.administer() && field(words.followPrimary, primary), field(words.fromFiles, file))],
+  submit, { label: words.createEverywhere });
 }
 
 /** @param {HTMLElement} main @param {import("./main.js").Place} place */
@@ -76,30 +71,32 @@ export function open(main, place) {
     const last = zone.last;
     const isSame = zone.same_on >= zone.live;
     return make("tr", { "data-key": zone.origin },
-      make("th", { scope: "row" }, make("a", { class: "name", href: `#zones/${path(zone.origin)}` }, plain(zone.origin)),
+      make("th", { scope: "row" }, make("a", { class: "name", href: `#zones/${path(zone.origin)}` }, titled(zone.origin)),
         zone.has_signatures && [" ", make("span", { class: "tag" }, words.signed)], zone.mirrored && [" ", make("span", { class: "tag" }, words.mirror)],
         !isSame && [" ", make("span", { class: "tag warn" }, words.sameOn(zone.same_on, zone.live))],
         zone.conflicts + zone.shadowed + zone.contested > 0 && [" ", make("span", { class: "tag warn" }, words.toDecide)]),
       make("td", { class: "number" }, count(zone.records)), make("td", { class: "soft keep" }, last ? ago(last.at_ms, now()) : ""),
-      make("td", {}, last && [last.who.replace(/^token /, "") || words.theNodes, last.note && `: ${last.note}`]),
+      make("td", {}, last && [last.who.replace(/^token /, "") || words.theNodes, noteOf(last)]),
       make("td", { class: "number wide-only soft" }, zone.serial));
   };
 
-  /** @param {"kind" | "text" | "order"} key */
-  const change = key => (/** @type {Event} */ event) => {
-    wanted[key] = /** @type {HTMLInputElement} */ (event.target).value;
+  /** @param {"kind" | "text" | "order"} key @param {string} value */
+  function filter(key, value) {
+    wanted[key] = value;
     remember({ text: wanted.text });
     load();
-  };
+  }
+  const change = (/** @type {"kind" | "order"} */ key) => (/** @type {Event} */ event) => filter(key, /** @type {HTMLSelectElement} */ (event.target).value);
+  const mayCreate = () => may.createZone(zone => !page || page.found < page.total || page.zones.some(it => it.origin === zone));
 
   function show() {
     const held = live.state?.held ?? [];
     renew(main,
       make("div", { class: "head" }, make("h1", { class: "title" }, page ? words.zonesTitle(page.total) : words.zones),
-        may.editZone() && make("div", { class: "actions" }, make("button", { class: "main", type: "button", id: "new", onclick: newZone }, words.newZone, " ", make("kbd", {}, "n")))),
+        mayCreate() && newButton(words.newZone, newZone)),
       make("form", { class: "say", "aria-label": words.filter, onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
         words.show, " ", select(words.kind, words.zoneKinds, wanted.kind, change("kind")), ` ${words.with} `,
-        make("input", { "aria-label": words.textInName, placeholder: words.anyName, size: 18, value: wanted.text, oninput: change("text") }), ", ",
+        nameFilter(wanted.text, text => filter("text", text)), ", ",
         select(words.order, words.zoneOrders, wanted.order, change("order"))),
       held.map(heldFile),
       make("section", {}, !page ? waiting(5) : page.zones.length === 0 && page.total === 0
@@ -107,8 +104,7 @@ export function open(main, place) {
         : make("table", { class: "rows fold" },
           make("thead", {}, make("tr", {}, make("th", {}, words.zone), make("th", { class: "number" }, words.recordsTitle), make("th", {}, words.changed), make("th", {}, words.by), make("th", { class: "number wide-only" }, words.serial))),
           make("tbody", {}, page.zones.map(row))),
-      page && page.zones.length < page.found && make("div", { class: "head more soft" }, make("span", {}, words.shownOf(page.zones.length, page.found)),
-        make("button", { type: "button", onclick: () => load(true) }, words.more100))),
+      page && page.zones.length < page.found && moreRows(page.zones.length, page.found, () => load(true))),
       may.editZone() && make("p", { class: "soft more" }, prose(words.dropFiles)));
   }
   show();
@@ -122,7 +118,7 @@ export function open(main, place) {
     reload,
     update: onChange(reload),
     close: () => void turn++,
-    create: () => may.editZone() && newZone(),
+    create: () => mayCreate() && newZone(),
     title: () => (page ? words.zonesTitle(page.total) : words.zones),
   };
 }
