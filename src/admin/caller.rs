@@ -13,7 +13,7 @@ use super::error::ApiError;
 use super::needs::Needs;
 use crate::access::NotCovered;
 use crate::account;
-use crate::blocking::{group_of, list_of, policy_zone};
+use crate::blocking::{group_of, list_of, mentions_group_filter, policy_zone};
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::history::LogEntry;
 use crate::ports::CredentialCheck;
@@ -268,10 +268,11 @@ impl Caller {
         !self.is_public_reader || self.may_list(zone) && !(is_about_blocking || is_hidden() || was_of_group())
     }
 
-    /// Whether the client may know that a zone exists. An overlay needs the scope `read`, or one that names it.
+    /// Whether the client may know that a zone exists. An overlay or a group's filter needs the scope `read`, or one that names it.
     pub(crate) fn may_list(&self, zone: &Name) -> bool {
         let names_it = |rights: &Arc<RecordRights>| rights.scope.zones().contains(zone);
-        !self.is_public_reader || !zone.has_view() || self.records.as_ref().is_some_and(names_it)
+        let is_reserved = || zone.has_view() || list_of(zone).is_some() && mentions_group_filter(&zone.to_string());
+        !self.is_public_reader || !is_reserved() || self.records.as_ref().is_some_and(names_it)
     }
 
     /// A change of a zone as the client may see it.

@@ -1,7 +1,7 @@
 //! Content filters: safe search and blocked services. Each is a subscription to a file of AdGuard's Hostlists Registry,
 //! so it has the groups, schedules, history and downloads of any other list. Its source identifies it.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use super::change::BlockingChange;
 use super::config::{Blocking, Blocklist, ListPurpose};
@@ -19,6 +19,8 @@ pub const REWRITING_FILTERS: [(&str, &str, &str); 2] = [
 /// The longest name of a list, and the most that its filter's name takes of it.
 const MAX_NAME: usize = 63;
 const MAX_STEM: usize = 40;
+/// Precedes the group in the name of a list.
+const FOR_GROUP: &str = "-for-";
 
 /// The state that a filter shall have for one group, or for all clients.
 #[derive(Clone, Copy, Debug)]
@@ -29,6 +31,27 @@ pub struct WantedFilter<'f> {
     pub group: Option<&'f str>,
     /// One element for each period. `None` means always, and the filter is off without any.
     pub periods: &'f [Option<Hours>],
+}
+
+/// What the other changes in one change set do to the lists.
+#[derive(Debug, Default)]
+pub struct ListDraft {
+    /// The names of new lists.
+    taken: HashSet<String>,
+    /// The remaining groups of lists that a filter has left.
+    groups: HashMap<String, Vec<String>>,
+}
+
+impl ListDraft {
+    /// The change set has lists with these names.
+    pub fn with_names(names: impl IntoIterator<Item = String>) -> ListDraft {
+        ListDraft { taken: names.into_iter().collect(), groups: HashMap::new() }
+    }
+}
+
+/// Whether a text has the zone of a group's filter. Its name reveals the configuration.
+pub fn mentions_group_filter(text: &str) -> bool {
+    text.split(' ').any(|word| word.contains(FOR_GROUP) && word.contains(".list."))
 }
 
 /// The service that the source of a list selects.
@@ -58,31 +81,33 @@ fn file_name(url: &str) -> &str {
 
 impl WantedFilter<'_> {
     /// The changes of lists that lead to this state. A list is reused for another period, so it needs no new download.
-    /// `taken` has the names of the other lists in the same change set, and gets the new ones.
-    pub fn changes(self, blocking: &Blocking, directory: &str, taken: &mut HashSet<String>) -> Vec<BlockingChange> {
+    pub fn changes(self, blocking: &Blocking, directory: &str, draft: &mut ListDraft) -> Vec<BlockingChange> {
         let groups = Vec::from_iter(self.group.map(str::to_owned));
-        let applies = |list: &&Blocklist| {
-            filter_of(list) == Some(self.name)
-                && groups.first().map_or(list.groups.is_empty(), |group| list.groups.contains(group))
+        let drafted = |list: &Blocklist| Blocklist {
+            groups: draft.groups.get(&list.name).unwrap_or(&list.groups).clone(),
+            ..list.clone()
         };
-        let (mut own, shared): (Vec<_>, Vec<_>) =
-            blocking.lists.iter().filter(applies).partition(|it| it.groups == groups);
-        let mut changes = Vec::from_iter(shared.into_iter().map(|list| BlockingChange::SetListGroups {
-            name: list.name.clone(),
-            groups: list.groups.iter().filter(|it| !groups.contains(it)).cloned().collect(),
+        let applies =
+            |list: &Blocklist| groups.first().map_or(list.groups.is_empty(), |group| list.groups.contains(group));
+        let lists = blocking.lists.iter().filter(|list| filter_of(list) == Some(self.name)).map(drafted);
+        let (mut own, shared): (Vec<_>, Vec<_>) = lists.filter(applies).partition(|it| it.groups == groups);
+        let mut changes = Vec::from_iter(shared.into_iter().map(|Blocklist { name, groups: mut others, .. }| {
+            others.retain(|it| !groups.contains(it));
+            draft.groups.insert(name.clone(), others.clone());
+            BlockingChange::SetListGroups { name, groups: others }
         }));
         let mut missing = self.periods.to_vec();
         own.retain(|list| {
             let found = missing.iter().position(|hours| *hours == list.hours && !list.is_off);
             found.map(|at| missing.remove(at)).is_none()
         });
-        let reused = Vec::from_iter(own.drain(..own.len().min(missing.len())).map(|list| list.name.clone()));
-        let free = self.names().filter(|name| blocking.list(name).is_none() && taken.insert(name.clone()));
+        let reused = Vec::from_iter(own.drain(..own.len().min(missing.len())).map(|list| list.name));
+        let free = self.names().filter(|name| blocking.list(name).is_none() && draft.taken.insert(name.clone()));
         for (hours, name) in missing.into_iter().zip(reused.into_iter().chain(free)) {
             let (source, purpose, groups) = (self.source(directory), ListPurpose::Block, groups.clone());
             changes.push(BlockingChange::SetList { name, source, purpose, groups, hours });
         }
-        changes.extend(own.into_iter().map(|list| BlockingChange::RemoveList(list.name.clone())));
+        changes.extend(own.into_iter().map(|list| BlockingChange::RemoveList(list.name)));
         changes
     }
 
@@ -95,7 +120,7 @@ impl WantedFilter<'_> {
 
     /// They are the same on all nodes, so concurrent changes merge.
     fn names(self) -> impl Iterator<Item = String> {
-        let whom = self.group.map(|group| format!("-for-{group}")).unwrap_or_default();
+        let whom = self.group.map(|group| format!("{FOR_GROUP}{group}")).unwrap_or_default();
         let stem = String::from_iter(self.name.replace('_', "-").chars().take(MAX_STEM));
         (1..).map(move |number| {
             let name = if number == 1 { format!("{stem}{whom}") } else { format!("{stem}-{number}{whom}") };

@@ -57,7 +57,10 @@ pub use changed_rules::{ChangedRule, changed_rules};
 pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
 pub(crate) use compiled::CompiledRules;
 pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, NamedDevice, pause_text};
-pub use content_filter::{FILTER_SOURCE, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, service_of};
+pub use content_filter::{
+    FILTER_SOURCE, ListDraft, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, mentions_group_filter,
+    service_of,
+};
 pub use device_rule::{DeviceRule, device_rules};
 pub use device_rule_index::DeviceRuleIndex;
 pub use draft::BlockingDraft;

@@ -1,6 +1,6 @@
 //! Handlers for content filters: safe search and blocked services. [`WantedFilter`] maps them to lists.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,7 @@ use super::state::{BlockingFeature, Ctx};
 use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::blocking::{
-    BlockingChange, REWRITING_FILTERS, SERVICES_FILE, Schedule, WantedFilter, is_short_name, without_quote,
+    BlockingChange, ListDraft, REWRITING_FILTERS, SERVICES_FILE, Schedule, WantedFilter, is_short_name, without_quote,
 };
 use crate::inquiry::RESOLVER_RULES;
 
@@ -115,7 +115,7 @@ impl BlockingFeature {
     pub(crate) fn filter_changes(
         &self,
         request: &FilterRequest,
-        taken: &mut HashSet<String>,
+        draft: &mut ListDraft,
     ) -> Result<Vec<BlockingChange>, ApiError> {
         let (name, group) = (request.name.to_ascii_lowercase(), request.group.as_deref().map(str::to_ascii_lowercase));
         if !is_short_name(&name.replace('_', "-")) {
@@ -140,6 +140,6 @@ impl BlockingFeature {
             (true, false) => hours.into_iter().collect(),
         };
         let wanted = WantedFilter { name: &name, group: group.as_deref(), periods: &periods };
-        Ok(wanted.changes(self.cluster.zones.load().state().blocking(), &self.filter_source(), taken))
+        Ok(wanted.changes(self.cluster.zones.load().state().blocking(), &self.filter_source(), draft))
     }
 }

@@ -1,7 +1,5 @@
 //! Atomic change sets: several changes, across zones, that one request applies and one request undoes.
 
-use std::collections::HashSet;
-
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -26,7 +24,9 @@ use super::state::{Ctx, HistoryFeature};
 use crate::access::AccessRule;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, Needs};
-use crate::blocking::{BlockingChange, ForWhom, ListPurpose, POLICY_ZONE, Schedule, is_generated, zone_of_removed};
+use crate::blocking::{
+    BlockingChange, ForWhom, ListDraft, ListPurpose, POLICY_ZONE, Schedule, is_generated, zone_of_removed,
+};
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::features::blocking::result_message;
 use crate::features::local::LocalRequest;
@@ -215,12 +215,12 @@ impl HistoryFeature {
         let guard =
             if has_settings && caller.may(Needs::Admin, None) { Some(self.settings.lock.lock().await) } else { None };
         let (mut parts, mut warnings) = (Vec::new(), Vec::new());
-        let mut list_names = HashSet::from_iter(request.changes.iter().filter_map(|change| match change {
+        let mut lists = ListDraft::with_names(request.changes.iter().filter_map(|change| match change {
             OneChange::List(list) => Some(list.name.to_ascii_lowercase()),
             _ => None,
         }));
         for change in request.changes {
-            parts.extend(self.part(change, caller, &mut list_names, &mut warnings).await?);
+            parts.extend(self.part(change, caller, &mut lists, &mut warnings).await?);
         }
         let settings = Vec::from_iter(
             parts.iter().filter_map(setting_of).filter(|_| !request.dry_run && request.wait == WaitFor::All),
@@ -261,7 +261,7 @@ impl HistoryFeature {
         &self,
         change: OneChange,
         caller: &Caller,
-        list_names: &mut HashSet<String>,
+        lists: &mut ListDraft,
         warnings: &mut Vec<String>,
     ) -> Result<Vec<Part>, ApiError> {
         let names = |of: NamesFor, action| async move {
@@ -303,7 +303,9 @@ impl HistoryFeature {
                 warnings.extend(rule.warning(&[]));
                 return Ok(vec![Part::Decide(EntryChange::add_rule(&rule).into())]);
             }
-            OneChange::Filter(request) => return self.filter_parts(&request, list_names),
+            OneChange::Filter(request) => {
+                return Ok(self.with_deletions(self.blocking.filter_changes(&request, lists)?));
+            }
             OneChange::Block(of) => names(of, Some(ListPurpose::Block)).await?,
             OneChange::Allow(of) => names(of, Some(ListPurpose::Allow)).await?,
             OneChange::Unblock(of) => names(of, None).await?,
@@ -313,20 +315,20 @@ impl HistoryFeature {
                 change
             }
             OneChange::Group(request) => self.blocking.group_change(request)?,
-            OneChange::RemoveGroup(name) => BlockingChange::RemoveGroup(name),
+            OneChange::RemoveGroup(name) => return Ok(self.with_deletions(vec![BlockingChange::RemoveGroup(name)])),
             OneChange::Device(request) => self.devices.device_name(&request, caller)?,
         };
         self.permissions.check_right(caller, Needs::Editor, Some(&change.zone()))?;
         Ok(vec![Part::Decide(change.into())])
     }
 
-    /// The zone of a removed list is deleted with it.
-    fn filter_parts(&self, request: &FilterRequest, list_names: &mut HashSet<String>) -> Result<Vec<Part>, ApiError> {
-        let (changes, zones) = (self.blocking.filter_changes(request, list_names)?, self.cluster.zones.load());
+    /// The zone of a removed list or group is deleted with it.
+    fn with_deletions(&self, changes: Vec<BlockingChange>) -> Vec<Part> {
+        let zones = self.cluster.zones.load();
         let is_left_over = |zone: &Name| zones.get(zone).is_some_and(|zone| is_generated(zone));
         let deletions =
             Vec::from_iter(changes.iter().filter_map(zone_of_removed).filter(is_left_over).map(Part::Delete));
-        Ok(changes.into_iter().map(|change| Part::Decide(change.into())).chain(deletions).collect())
+        changes.into_iter().map(|change| Part::Decide(change.into())).chain(deletions).collect()
     }
 
     async fn records_part(&self, edit: EditOne, caller: &Caller, warnings: &mut Vec<String>) -> Result<Part, ApiError> {

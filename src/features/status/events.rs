@@ -21,7 +21,7 @@ use crate::blocking::{group_of, list_of};
 use crate::cluster::{Overview, Refresh};
 use crate::features::blocking::PauseReport;
 use crate::features::history::LogEntry;
-use crate::membership::MemberEvent;
+use crate::membership::{MemberEvent, MemberEventKind};
 use crate::node::{Inspection, InspectionResult, MemberStatus, ZoneStatus};
 use crate::wall_clock::wall_ms;
 use crate::working_copy::HeldOn;
@@ -37,6 +37,8 @@ const KEEP_ALIVE: Duration = Duration::from_secs(15);
 const MAX_ZONES: usize = 200;
 /// The number of changes in a snapshot.
 const DEFAULT_CHANGES: usize = 30;
+/// The most events of members in a state.
+const MAX_MEMBER_EVENTS: usize = 100;
 /// The maximum number of changes per response.
 const MAX_CHANGES: usize = 500;
 /// The maximum number of records listed per change.
@@ -244,6 +246,8 @@ impl StatusFeature {
         else {
             return Vec::new();
         };
-        events.split_off(events.len().saturating_sub(DEFAULT_CHANGES))
+        let is_of_detection = |kind| matches!(kind, MemberEventKind::Suspected | MemberEventKind::Refuted);
+        events.retain(|event| !is_of_detection(event.kind));
+        events.split_off(events.len().saturating_sub(MAX_MEMBER_EVENTS))
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::state::StatusFeature;
 use crate::admin::Caller;
-use crate::blocking::{group_of, list_of, policy_zone};
+use crate::blocking::{group_of, list_of, mentions_group_filter, policy_zone};
 use crate::cluster::{
     ClusterFacts, HealthReport, Lag, LagReport, Notice, Overview, Problem, Status, differing, others,
 };
@@ -50,7 +50,7 @@ impl StatusFeature {
         notices.extend(Problem::Cluster.says_all(differing(&clocks)));
         notices.extend(of_members(&health, |report| &report.health.warnings));
         notices.extend(versions(&health));
-        reserved.extend(notices.iter().map(|it| &it.text).filter(|text| ViewName::is_mentioned_in(text)).cloned());
+        reserved.extend(notices.iter().map(|it| &it.text).filter(|text| is_reserved(text)).cloned());
         let held = status.held.len() + status.held_elsewhere.len();
         let is_silent = others(node_status).any(|member| !health.contains_key(&member.name));
         let is_well = notices.is_empty() && lags.is_empty() && held == 0 && node_status.initialised && !is_silent;
@@ -68,7 +68,7 @@ impl StatusFeature {
             lags,
             service,
         };
-        let mut public = without_views(Overview { settings: Vec::new(), ..whole.clone() });
+        let mut public = without_reserved(Overview { settings: Vec::new(), ..whole.clone() });
         public.problems.retain(|notice| !reserved.contains(&notice.text));
         public.problems.extend((!reserved.is_empty()).then(|| {
             let count = plural(reserved.len(), "problem");
@@ -114,15 +114,20 @@ fn of_members(health: &BTreeMap<String, HealthReport>, texts: fn(&HealthReport) 
     .collect()
 }
 
-/// Removes the reports of members that concern an overlay.
-fn without_views(mut overview: Overview) -> Overview {
+/// Whether a text names a view or a group's filter, which need the scope `read`.
+fn is_reserved(text: &str) -> bool {
+    ViewName::is_mentioned_in(text) || mentions_group_filter(text)
+}
+
+/// Removes the reports of members that have such names.
+fn without_reserved(mut overview: Overview) -> Overview {
     for report in overview.health.values_mut() {
         for messages in [&mut report.health.problems, &mut report.health.warnings] {
-            messages.retain(|message| !ViewName::is_mentioned_in(message));
+            messages.retain(|message| !is_reserved(message));
         }
     }
-    overview.lags.retain(|lag| !lag.zone.has_view());
-    if ViewName::is_mentioned_in(&overview.summary) {
+    overview.lags.retain(|lag| !lag.zone.has_view() && !mentions_group_filter(&lag.zone.to_string()));
+    if is_reserved(&overview.summary) {
         "a zone differs between the nodes".clone_into(&mut overview.summary);
     }
     overview

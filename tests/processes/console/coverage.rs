@@ -13,10 +13,11 @@ use crate::support::browser::operated_calls_file;
 /// The calls that create a control: `make` with its tag, and the helpers around it.
 const CONTROL: &str = r#"(?x) (?:function\ |\.)? (?-u:\b) (?:
     (?:make|draw)\("(?:a|button|input|select|summary|textarea)" | make\("li"[^\n]*?onclick
-    | (?:[a-z][A-Za-z]*(?:Button|Dialog)|button|copyable|input|link|moreRows|nameFilter|openPage|request|select)\(
+    | (?:[a-z][A-Za-z]*(?:Button|Dialog)|button|confirm|copyable|input|link|moreRows|nameCell|nameFilter|openPage|request|select)\(
     | (?:choice|list|word)\(")"#;
 /// Methods, definitions, and other functions with the names of helpers.
-const OTHERS: [&str; 5] = [".", "function ", "input().", "request(\"GET\"", "request(\"POST\""];
+const OTHERS: [&str; 6] =
+    [".", "function ", "confirm(words.leaveDrafts", "input().", "request(\"GET\"", "request(\"POST\""];
 
 fn scripts_in(directory: &Path) -> Vec<PathBuf> {
     let paths = std::fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path());

@@ -74,7 +74,7 @@ fn a_filter_has_several_periods_and_ends_with_its_group() {
     let (registry, browser) = (Registry::start(node), logged_in(node, "admin", "blocking"));
     command(node, &format!("settings set resolver.routes example={}", registry.upstream.address));
     command(node, &format!("device set {KID} tablet\ngroup add kids tablet\ngroup add teens {OTHER}"));
-    command(node, "filter add safe-search --group kids");
+    command(node, "filter add safe-search --group kids\nblock game.example --group kids");
     let is_unfiltered = || answer(node, &format!("-b {KID} search.example")) == REAL;
     until("safe search", || answer(node, &format!("-b {KID} search.example")).ends_with(SAFE));
     browser.click("[aria-label='Safe search for kids'][aria-pressed=true]");
@@ -92,7 +92,8 @@ fn a_filter_has_several_periods_and_ends_with_its_group() {
     until("both periods", || node.told(&["filter", "list"]).contains("mon, tue, wed, thu, fri, sat"));
     undo(&browser, "the second period", || is_blocked(node, KID, "video.example"));
 
-    let is_removed = || is_unfiltered() && !node.told(&["group", "list"]).contains("kids");
+    let is_removed =
+        || is_unfiltered() && node.zone("kids.group").is_none() && !node.told(&["group", "list"]).contains("kids");
     browser.select("[aria-label='Group of tablet']", "teens");
     browser.click("dialog button.main >> Move it, and remove kids");
     until("the move", || node.told(&["group", "list"]).lines().any(|it| it.contains("teens") && it.contains("tablet")));

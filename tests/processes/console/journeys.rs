@@ -132,6 +132,8 @@ fn another_products_configuration_is_previewed_imported_and_undone() {
     until("the dialog", || browser.shows("dialog[open]", "Import from another product"));
     browser.choose_file("#backup", text(&file));
     browser.await_text("dialog[open]", "did not come with it");
+    browser.click("dialog summary >> to import");
+    browser.await_text("dialog details[open]", "host-record");
     step(&browser, "household-import");
     assert_outcomes(node.dns, &[("nas.lan", REAL)]);
     browser.click("dialog button.main");

@@ -12,9 +12,9 @@ fn a_rollover_is_finished_and_the_signatures_are_removed() {
     // A resolver knows without any upstream that `test` has no DS records.
     cluster.nodes[0].save("corp.example", &outside_zone());
     let browser = logged_in(&cluster.nodes[0], "admin", "zones/corp.example.");
-    cluster.nodes[1].kill();
     browser.click("main button >> Sign");
     browser.await_text("#dnssec", "Give the DS records to the parent zone");
+    cluster.nodes[1].kill();
     browser.click("#dnssec button >> Forget node2");
     browser.click("dialog button.main");
     browser.await_no_text("#dnssec", "node2");

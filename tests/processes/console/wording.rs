@@ -106,7 +106,7 @@ fn each_kind_of_problem_has_a_sentence() {
     let notes = browser.script(
         r#"return Promise.all([fetch("/v1/openapi.json").then(it => it.json()), import("/console/problems.js")]).then(([api, { problemNote }]) => {
             const example = ([name, it]) => [name, it.const ?? it.enum?.[0] ?? (name.endsWith("_ms") ? Date.now()
-                : it.type === "integer" ? 2 : it.$ref ? "corp.example." : "sample")];
+                : it.type === "integer" ? 2 : it.type === "array" ? ["ns2"] : it.$ref ? "corp.example." : "sample")];
             const problems = api.components.schemas.Problem.oneOf.map(it => Object.fromEntries(Object.entries(it.properties).map(example)));
             const text = "it failed at 2026-01-01T00:00:00Z; `grapevine status --all` has the details";
             const notes = problems.map((problem, index) => problemNote({ problem, text }, index));

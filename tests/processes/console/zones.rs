@@ -55,6 +55,25 @@ fn a_zone_is_created_by_name_from_a_primary_or_from_a_file_and_deleted() {
 }
 
 #[test]
+fn an_upload_saves_only_what_its_preview_has_shown() {
+    let cluster = cluster_with_pages(1);
+    let (node, file) = (&cluster.nodes[0], cluster.scene.path("new.test.zone"));
+    std::fs::write(&file, "$TTL 60\n@ SOA ns hostmaster 1 7200 900 604800 60\n@ NS ns.example.\n").expect("it is ours");
+    let browser = logged_in(node, "admin", "zones");
+    browser.click("#new");
+    browser.choose_file("dialog input[type=file]", text(&file));
+    browser.await_text("dialog[open]", "new.test is new");
+    browser.fill("dialog input", &format!("example.test{ENTER}"));
+    browser.await_text("dialog .diff", "www.example.test");
+    command(node, "record add example.test late A 192.0.2.7");
+    browser.click("dialog button.main");
+    browser.await_text("dialog .field-error", "has changed since the preview");
+    assert!(browser.shows("dialog .diff", "late") && answer(node, "www.example.test") == "192.0.2.80");
+    browser.click("dialog button.main");
+    undo(&browser, "the upload", || answer(node, "late.example.test").is_empty());
+}
+
+#[test]
 fn records_are_changed_deleted_and_discarded_in_the_table() {
     let cluster = cluster_with_pages(1);
     let node = &cluster.nodes[0];
@@ -102,6 +121,7 @@ fn long_lists_of_zones_records_and_checks_are_paged_and_filtered() {
         node.save(&format!("z{number}.test"), "$TTL 60\n@ SOA ns hostmaster 1 7200 900 604800 60\n@ NS ns.example.\n");
     }
     node.told(&["record", "add", ORIGIN, &lines]);
+    until("the zones", || node.status()["zones"].as_array().is_some_and(|all| all.len() > 105));
     command(node, "dnssec sign z204.test");
     let shows_only =
         |shown: &str, hidden: &str| until(shown, || browser.shows("main", shown) && !browser.shows("main", hidden));

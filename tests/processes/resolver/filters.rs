@@ -2,6 +2,9 @@
 
 use std::time::UNIX_EPOCH;
 
+use serde_json::json;
+
+use crate::operation::http::{curl, with_http};
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 use crate::support::upstream::{Outcome, Upstream, assert_outcomes};
@@ -130,6 +133,49 @@ fn the_import_carries_over_safe_search_and_blocked_services() {
         node.dns,
         &[("clips.example A 127.0.0.9", REAL), ("clips.example A 127.0.0.7", REAL), ("www.video.example", REAL)],
     );
+}
+
+#[test]
+fn the_import_uses_only_the_settings_that_apply_to_a_client() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let (registry, file) = (Registry::start(&node), scene.path("AdGuardHome.yaml"));
+    let services =
+        |zone: &str| format!("blocked_services: {{ids: [tiktok], schedule: {{time_zone: {zone}, mon: {{end: 1m}}}}}}");
+    let config = format!(
+        "schema_version: 29\ndns: {{upstream_dns: ['{}']}}\nclients:\n  persistent:\n  \
+         - {{name: Parent, ids: [127.0.1.5], use_global_settings: true, use_global_blocked_services: true, {}}}\n  \
+         - {{name: Kids, ids: [127.0.1.0/24], use_global_settings: false, safe_search: {{enabled: true, yandex: false}}, {}}}\n  \
+         - {{name: Guest, ids: [127.0.2.5], {}}}\n",
+        registry.upstream.address,
+        services("Asia/Tokyo"),
+        services("Europe/Berlin"),
+        services("America/Lima"),
+    );
+    std::fs::write(&file, config).expect("the directory is ours");
+    let report = said(&node.ctl(&["resolver", "import", text(&file)])).replace(['\n', ' '], "");
+    assert!(report.contains("allschedulesuseEurope/Berlin") && report.contains("allsearchengines"), "{report}");
+    await_outcome(&node, "search.example A 127.0.1.6", SAFE);
+    assert_outcomes(node.dns, &[("search.example A 127.0.1.5", REAL)]);
+}
+
+#[test]
+fn one_change_ends_a_shared_filter_for_two_groups_and_visitors_see_no_filter_of_a_group() {
+    let scene = Scene::new();
+    let (mut node, page) = with_http(&scene, "one");
+    node.start();
+    let registry = Registry::start(&node);
+    command(&node, "group add kids 127.0.0.8\ngroup add teens 127.0.0.9\nfilter add youtube --group kids");
+    command(&node, &format!("blocklist add clips {}/services.json#tiktok --group kids --group teens", registry.url));
+    until("the lists", || node.zone("clips.list").and(node.zone("youtube-for-kids.list")).is_some());
+    for path in ["/v1/status", "/v1/zones", "/v1/changes", "/metrics"] {
+        assert!(!curl(&page, path, &[]).1.contains("youtube"), "{path}");
+    }
+    let header = format!("Authorization: Bearer {}", command(&node, "token add ci --scope edit").trim());
+    let changes =
+        ["kids", "teens"].map(|group| json!({ "filter": { "name": "tiktok", "group": group, "enabled": false } }));
+    assert_eq!(curl(&page, "/v1/changes", &["-H", &header, "-d", &json!({ "changes": changes }).to_string()]).0, "200");
+    assert!(!command(&node, "blocklist list").contains("clips"));
 }
 
 #[test]

@@ -12,6 +12,8 @@ for (const method of ["createElement", "createElementNS"]) {
 for (const type of ["click", "input", "change"]) {
   addEventListener(type, event => {
     const calls = event.target.closest?.("[data-calls]")?.dataset.calls;
-    if (calls) console.warn(`operated ${calls.replaceAll("\n", " ")} .`);
+    // Cancelling a dialog does not operate it.
+    const own = calls?.split("\n").filter(call => event.target.textContent !== "Cancel" || /^(controls|login)\.js/.test(call));
+    if (own) console.warn(`operated ${own.join(" ")} .`);
   }, true);
 }

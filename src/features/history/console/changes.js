@@ -24,10 +24,11 @@ export function open(main, place) {
   let isAll = false;
   let turn = 0;
 
+  const until = () => (wanted.day ? new Date(`${wanted.day}T23:59:59`).getTime() : undefined);
+
   async function load(more = false, limit = PAGE) {
     const mine = ++turn;
-    const until = wanted.day ? new Date(`${wanted.day}T23:59:59`).getTime() : undefined;
-    const found = await older({ who: wanted.who, text: wanted.text, until, limit, before: more ? changes?.at(-1)?.number : undefined }).catch(() => []);
+    const found = await older({ who: wanted.who, text: wanted.text, until: until(), limit, before: more ? changes?.at(-1)?.number : undefined }).catch(() => []);
     if (mine !== turn) return;
     isAll = found.length < limit;
     changes = more && changes ? [...changes, ...found] : found;
@@ -44,8 +45,9 @@ export function open(main, place) {
     load();
   };
 
-  /** The events of members in the period of the loaded changes. Filters are about changes only. */
-  const events = () => (wanted.who || wanted.text || wanted.day ? [] : live.state?.member_events ?? []).filter(it => isAll || it.at_ms >= (changes?.at(-1)?.at_ms ?? 0));
+  /** The events of members in the period of the loaded changes. They have no author. */
+  const events = () => (wanted.who ? [] : live.state?.member_events ?? [])
+    .filter(it => (isAll || it.at_ms >= (changes?.at(-1)?.at_ms ?? 0)) && it.at_ms <= (until() ?? Infinity) && `${it.member} ${it.address ?? ""}`.includes(wanted.text));
 
   function show() {
     const held = live.state?.held ?? [];
@@ -58,7 +60,7 @@ export function open(main, place) {
         make("input", { "aria-label": words.zoneOrSetting, placeholder: words.anyZone, size: 16, value: wanted.text, onchange: change("text") }), ` ${words.until} `,
         make("input", { type: "date", "aria-label": words.until, value: wanted.day, onchange: change("day") })),
       unsettled.length > 0 && make("section", {}, make("h2", { id: "decide" }, words.toDecideTitle(unsettled.length)), unsettled),
-      make("section", {}, !changes ? waiting(6) : changes.length ? diary(changes, events()) : make("p", {}, words.nothingFound),
+      make("section", {}, !changes ? waiting(6) : changes.length + events().length ? diary(changes, events()) : make("p", {}, words.nothingFound),
         changes && !isAll && make("p", { class: "more" }, make("button", { type: "button", onclick: () => load(true) }, words.olderChanges))));
   }
   show();

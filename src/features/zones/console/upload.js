@@ -53,16 +53,20 @@ export async function offerFiles(files) {
 async function offer(file, content, known) {
   const origin = input({ value: known ?? originOf(file, content) });
   const preview = make("div", { class: "more", "aria-live": "polite" });
-  let [isKnown, saved] = [false, ""];
+  let saved = "";
+  /** The zone and the version that the preview shows. @type {{ zone: string, isKnown: boolean, serial: number } | null} */
+  let shown = null;
   const zone = () => origin.value.trim();
   const look = async () => {
+    const name = zone();
+    shown = null;
     try {
-      isKnown = await get(`/v1/zones/${path(zone())}`).then(() => true, () => false);
-      const request = { content, source: file, dry_run: true, only_create: !isKnown, prune: isKnown, may_shrink: true };
-      const send = () => post(`/v1/zones/${path(zone())}/declare`, request);
+      const isKnown = await get(`/v1/zones/${path(name)}`).then(() => true, () => false);
+      const send = () => post(`/v1/zones/${path(name)}/declare`, { content, source: file, dry_run: true, only_create: !isKnown, prune: isKnown, may_shrink: true });
       // Only a missing login needs a dialog. Mistakes in the file appear in the preview.
       const planned = await send().catch(error => ([401, 403].includes(error.status) ? act(send) : Promise.reject(error)));
-      if (!planned) return;
+      if (!planned || name !== zone()) return;
+      shown = { zone: name, isKnown, serial: planned.serial };
       const isCut = !isKnown && planned.changes.length >= MAX_PREVIEW;
       preview.replaceChildren(
         make("p", { class: "lead" }, isKnown
@@ -77,8 +81,15 @@ async function offer(file, content, known) {
   };
   return new Promise(settle => {
     const submit = async () => {
-      const request = { content, source: file, wait: "all", only_create: !isKnown, prune: isKnown, may_shrink: true };
-      if (await save(() => post(`/v1/zones/${path(zone())}/declare`, request), () => (isKnown ? words.deployed : words.created)(titled(zone())))) saved = zone();
+      if (shown?.zone !== zone()) return look();
+      const { zone: name, isKnown, serial } = shown;
+      const request = { content, source: file, wait: "all", only_create: !isKnown, prune: isKnown, may_shrink: true, expect: isKnown ? serial : undefined };
+      const send = () => post(`/v1/zones/${path(name)}/declare`, request).catch(async error => {
+        if (error.status !== 409) throw error;
+        await look();
+        throw shown && (shown.serial !== serial || shown.isKnown !== isKnown) ? new Error(`${titled(name)} has changed since the preview. Check the new preview, and save again.`) : error;
+      });
+      if (await save(send, () => (isKnown ? words.deployed : words.created)(titled(name)))) saved = name;
       return saved;
     };
     origin.onchange = look;

@@ -320,9 +320,18 @@ export function open(main, place) {
   }
   show();
   reload();
+  const follow = onChange(reload, change => change.origin === origin);
+  let memberStates = "";
   return {
     reload,
-    update: onChange(reload, change => change.origin === origin),
+    /** @param {import("./api.js").State} state */
+    update(state) {
+      follow(state);
+      // The members that are away are part of the DNSSEC state.
+      const states = state.members.map(it => it.state).join();
+      if (signing && states !== memberStates) about();
+      memberStates = states;
+    },
     close: () => void (isClosed = true),
     create: () => /** @type {HTMLElement | null} */ (main.querySelector("#new-record"))?.focus(),
     hasDrafts: () => Object.values(lines()).flat().length > 0,

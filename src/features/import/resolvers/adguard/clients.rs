@@ -39,11 +39,9 @@ pub(super) fn import(tree: &mut OptionTree, common: &Filters, imported: &mut Imp
     let clients = Vec::from_iter(
         clients.into_iter().map(|it| client(OptionTree::new(it, "clients.persistent."), common, imported)),
     );
-    // The most specific client applies, so one inside an unfiltered network needs a group too.
-    let exempt = Vec::from_iter(clients.iter().filter(|it| it.is_exempt).flat_map(Client::networks));
-    for client in
-        clients.iter().filter(|it| !it.is_exempt && !it.has_group && exempt.iter().any(|network| it.overlaps(*network)))
-    {
+    // The most specific client applies, so one inside a network with other settings needs a group too.
+    let special = Vec::from_iter(clients.iter().filter(|it| it.has_group).flat_map(Client::networks));
+    for client in clients.iter().filter(|it| !it.has_group && special.iter().any(|network| it.overlaps(*network))) {
         imported.report.begin_key("clients.persistent.ids");
         imported.group(&client.name, client.ids.clone(), false);
     }
@@ -113,7 +111,7 @@ fn client(mut tree: OptionTree, common: &Filters, imported: &mut Imported) -> Cl
     own.services.extend(common.services.iter().filter(|_| is_exempt && !has_services).cloned());
     own.searches.retain(|it| is_exempt || !common.searches.contains(it));
     own.services.retain(|it| is_exempt || !common.services.contains(it));
-    let has_group = is_exempt || own != Filters::default() && !ids.is_empty();
+    let has_group = is_exempt || !(own.searches.is_empty() && own.services.is_empty() || ids.is_empty());
     if has_group {
         let group = imported.group(&name, ids.clone(), is_exempt);
         if !ids.is_empty() {

@@ -7,6 +7,8 @@ use crate::features::import::resolvers::option_tree::OptionTree;
 use crate::features::import::resolvers::report::Report;
 
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+const ENGINES: [&str; 6] = ["bing", "duckduckgo", "ecosia", "google", "pixabay", "yandex"];
+const TIME_ZONE: &str = "resolver.time-zone";
 const DAY_MINUTES: u64 = 24 * 60;
 
 /// The filters of all clients, or of one.
@@ -14,6 +16,8 @@ const DAY_MINUTES: u64 = 24 * 60;
 pub(super) struct Filters {
     pub(super) searches: Vec<FilterRequest>,
     pub(super) services: Vec<FilterRequest>,
+    /// The time zone of the services' schedule, if they have one.
+    time_zone: Option<String>,
 }
 
 impl Filters {
@@ -23,24 +27,22 @@ impl Filters {
         let (report, mut filters) = (&mut imported.report, Filters::default());
         let request =
             |name: &str, schedules| FilterRequest { name: name.to_owned(), group: None, enabled: true, schedules };
-        let is_off = |engine: &str| *tree.peek(&path(&format!("safe_search.{engine}"))) == false;
-        let (spares_youtube, spares_some) =
-            (is_off("youtube"), ["bing", "duckduckgo", "google"].map(is_off).contains(&true));
         if tree.switch(&path("safe_search.enabled"), report) == Some(true) {
             filters.searches.push(request("safe-search", Vec::new()));
-            filters.searches.extend((!spares_youtube).then(|| request("youtube-restricted", Vec::new())));
-            if spares_some {
-                report.note("safe search applies to all search engines here; `grapevine allow` exempts one");
+            if tree.switch(&path("safe_search.youtube"), report) != Some(false) {
+                filters.searches.push(request("youtube-restricted", Vec::new()));
+            }
+            for engine in ENGINES {
+                if tree.switch(&path(&format!("safe_search.{engine}")), report) == Some(false) {
+                    report.note("safe search applies to all search engines here; `grapevine allow` exempts one");
+                }
             }
         }
         let pauses = DAYS.map(|day| pause(tree, &path(&format!("blocked_services.schedule.{day}")), report));
         let zone = tree.text(&path("blocked_services.schedule.time_zone"), report).unwrap_or("Local".to_owned());
         let (services, schedules) = (tree.texts(&path("blocked_services.ids"), report), periods(&pauses));
         if !services.is_empty() && pauses.iter().any(Option::is_some) {
-            match zone.as_str() {
-                "Local" => report.note("its schedule is in the old machine's time zone; check resolver.time-zone"),
-                zone => imported.set("resolver.time-zone", zone),
-            }
+            filters.time_zone = Some(zone);
             // They are paused for the whole week.
             if schedules.is_empty() {
                 return filters;
@@ -53,7 +55,17 @@ impl Filters {
     /// Imports them for a group, or for all clients.
     pub(super) fn add(&self, group: Option<&str>, imported: &mut Imported) {
         let requests = self.searches.iter().chain(&self.services).cloned();
-        let option = imported.report.current;
+        let (option, whose) = (imported.report.current, group.unwrap_or("all clients"));
+        let mut note = |reason: &str| imported.report.note_part(format!("the schedule of {whose}"), reason);
+        match (self.time_zone.as_deref().filter(|_| !self.services.is_empty()), imported.settings.values.get(TIME_ZONE))
+        {
+            (Some("Local"), _) => note("it is in the old machine's time zone; check resolver.time-zone"),
+            (Some(zone), None) => imported.set(TIME_ZONE, zone),
+            (Some(zone), Some((first, _))) if zone != first => {
+                note(&format!("it is in {zone}, but all schedules use {first} here"))
+            }
+            _ => {}
+        }
         imported.filters.extend(requests.map(|it| (FilterRequest { group: group.map(str::to_owned), ..it }, option)));
     }
 }
