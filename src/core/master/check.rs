@@ -200,6 +200,7 @@ impl Checks<'_> {
                     }
                 }
                 RecordType::TXT | RecordType::SPF if complete => self.texts(node, rrset),
+                RecordType::CAA if complete => self.authorizations(node, rrset),
                 RecordType::DNAME => {
                     self.singleton(node, rrset);
                     if complete {
@@ -499,11 +500,22 @@ impl Checks<'_> {
         written.map_or_else(String::new, |written| format!("; if a final dot is missing, write {written}."))
     }
 
+    /// A CAA value that names no CA forbids all certificates (RFC 8659 §4.2).
+    fn authorizations(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>) {
+        fn value(rdata: &[u8]) -> Option<&[u8]> {
+            rdata.get(2 + usize::from(*rdata.get(1)?)..)
+        }
+        for rdata in rrset.rdatas().filter(|rdata| value(rdata).is_some_and(has_typographic_quote)) {
+            let message = "the value begins with a typographic quote, which becomes a part of it; use straight quotes";
+            self.find(node.name(), rrset.rtype, Some(rdata), Level::Warning, message.to_owned());
+        }
+    }
+
     /// Texts that programs read as one, but that were written without quotes: receivers join the words without blanks.
     fn texts(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>) {
         for rdata in rrset.rdatas() {
             let first = rdata.get(1..=usize::from(rdata[0])).unwrap_or_default();
-            if ["\u{201c}", "\u{201d}", "\u{201e}"].iter().any(|quote| first.starts_with(quote.as_bytes())) {
+            if has_typographic_quote(first) {
                 let message =
                     "the text begins with a typographic quote, which becomes a part of it, and blanks divide it; use \
                      straight quotes"
@@ -665,6 +677,10 @@ fn locate(parser: &mut Parser<'_>, found: Vec<Finding>) {
             parser.report(&place, (entry.start as usize, entry.line), at, finding.level, message);
         }
     }
+}
+
+fn has_typographic_quote(text: &[u8]) -> bool {
+    ["\u{201c}", "\u{201d}", "\u{201e}"].iter().any(|quote| text.starts_with(quote.as_bytes()))
 }
 
 #[cfg(test)]

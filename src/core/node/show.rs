@@ -148,7 +148,8 @@ impl Node {
             signed: zone.snapshot().is_signed(),
             mirrored: self.state.replica.catalog().is_mirrored(state.incarnation()),
             provisional: false,
-            stale: others && silent > u64::from(served.soa().expire),
+            // An overlay has no EXPIRE of its own.
+            stale: others && !served.inherits_soa() && silent > u64::from(served.soa().expire),
         }
     }
 }

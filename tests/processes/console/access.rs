@@ -36,6 +36,12 @@ fn a_user_can_be_removed_and_can_log_out() {
     browser.click("dialog[aria-label] button.main");
     until("the removal", || !can_log_in());
 
+    browser.click("[data-key='person ops'] button");
+    browser.select("dialog select", "Viewer");
+    browser.click("dialog button.main");
+    browser.click("dialog[aria-label] button.main");
+    until("the own role", || !node.told(&["user", "list"]).contains("admin"));
+
     browser.click(".who summary");
     browser.click(".who button >> Log out");
     browser.click("#log-in");
@@ -79,7 +85,10 @@ fn a_new_tsig_key_authenticates_queries_until_it_is_removed() {
     let is_accepted = || dig(node.dns, &["-y", &key, "www.example.test"]).contains("192.0.2.80");
     assert!(is_accepted());
 
+    node.told(&["access", "add", "xfr", "transfer", ORIGIN]);
     browser.click("main button >> TSIG keys");
     browser.click("dialog button >> Remove");
+    browser.await_text("dialog[aria-label]", "Its access rules stay");
+    browser.click("dialog[aria-label] button.main");
     until("the removal", || !is_accepted());
 }

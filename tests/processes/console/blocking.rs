@@ -208,5 +208,6 @@ fn undo_restores_a_removed_list_and_a_removed_group_in_the_view_and_in_the_answe
     undo("tr[data-key=ads]", "ads.example");
     browser.click("tr[data-key=kids] button");
     browser.click("dialog button >> Remove the group");
+    browser.click("dialog[aria-label] button.main");
     undo("tr[data-key^='kids game.example']", "game.example");
 }

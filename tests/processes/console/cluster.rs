@@ -38,6 +38,7 @@ fn each_word_of_the_sentences_changes_its_setting() {
     for (key, option, wanted) in [
         ("resolver.order", "in this order", "given"),
         ("resolver.validate", "by the nodes", "true"),
+        ("queries.addresses", "shortened addresses", "networks"),
         ("queries.disk", "on disk", "true"),
     ] {
         assert!(!value(node, key).contains(wanted), "{key}");
@@ -46,7 +47,6 @@ fn each_word_of_the_sentences_changes_its_setting() {
     }
     for (control, key, typed) in [
         ("main button >> Change queries.keep", "queries.keep", "3d"),
-        ("main button >> Change queries.addresses", "queries.addresses", "networks"),
         ("main button >> Change queries.size", "queries.size", "64MiB"),
         ("#add-resolver-routes", "resolver.routes", "corp.internal.=127.0.0.2:5"),
         ("#add-resolver-allow", "resolver.allow", "198.51.100.0/24"),

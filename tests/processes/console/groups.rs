@@ -50,6 +50,30 @@ fn a_group_gets_its_own_rules_lists_and_pauses() {
 }
 
 #[test]
+fn a_device_keeps_its_group_in_the_picker_and_is_renamed_only_on_request() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    command(node, &format!("device set {KID} tablet\ndevice set {OTHER} tv\ngroup add kids tablet"));
+    let browser = logged_in(node, "admin", "blocking");
+    browser.await_text("#devices", "tablet");
+    command(node, "group add adults 127.0.0.20");
+    browser.await_text("#devices", "adults");
+    assert_eq!(browser.script("return document.querySelector(\"[aria-label='Group of tablet']\").value"), "kids");
+
+    for (name, address, question) in [("phone", KID, "is the device tablet"), ("tv", "127.0.0.21", "Another device is")]
+    {
+        browser.click("#devices button >> New device");
+        browser.fill("dialog input", name);
+        browser.fill("dialog [name=address]", &format!("{address}{ENTER}"));
+        browser.await_text("dialog[aria-label]", question);
+        browser.click("dialog[aria-label] button.main");
+        undo(&browser, name, || {
+            node.told(&["device", "list"]).lines().any(|it| it.starts_with(name) && it.contains(address))
+        });
+    }
+}
+
+#[test]
 fn a_list_is_refreshed_on_request() {
     let cluster = cluster_with_pages(1);
     let (node, at) = (&cluster.nodes[0], free_address());
@@ -101,6 +125,7 @@ fn a_filter_has_several_periods_and_ends_with_its_group() {
     until("safe search", || !is_unfiltered());
     browser.click("#groups button >> kids");
     browser.click("dialog button >> Remove the group");
+    browser.click("dialog[aria-label] button.main");
     undo(&browser, "the removal", is_removed);
 }
 

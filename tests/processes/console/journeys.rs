@@ -312,4 +312,6 @@ fn international_names_and_expressions_with_commas_work_as_typed() {
     });
     browser.fill("#new-record", &format!("@ TXT v=spf1 -all{ENTER}"));
     browser.await_text("main", "Put the text of @ in quotes");
+    browser.fill("#new-record", &format!("@ CAA 0 issue “ca.example”{ENTER}"));
+    browser.await_text("main", "typographic quote");
 }

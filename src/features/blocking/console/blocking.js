@@ -30,13 +30,18 @@ import { words } from "./words.js";
 /** How often the page reloads while a list is being downloaded. */
 const POLL_MS = 2000;
 
-/** @returns {Promise<Page>} */
+/** The devices and the hits come from all nodes, so the page does not wait for them. @returns {Promise<Pick<Page, "devices" | "hits">>} */
+async function fetchActivity() {
+  const [seen, hits] = await Promise.all(["/v1/devices", "/v1/figures/lists"].map(url => (live.session?.sees_queries ? get(url).catch(() => null) : null)));
+  return { devices: seen?.devices ?? [], hits: hits?.is_logged ? hits : null };
+}
+
+/** @returns {Promise<Omit<Page, "devices" | "hits">>} */
 async function fetchPage() {
   const [report, timeZone] = await Promise.all([blockingReport(), clusterTimeZone()]);
-  const ofLog = (/** @type {string} */ url) => (live.session?.sees_queries ? get(url).catch(() => null) : null);
-  const [own, seen, hits] = await Promise.all([allRules(report), ofLog("/v1/devices"), ofLog("/v1/figures/lists")]);
+  const own = await allRules(report);
   const whom = Object.fromEntries([["", words.everybody], ...report.groups.map(group => [group.name, group.name])]);
-  return { report, rules: own, devices: seen?.devices ?? [], hits: hits?.is_logged ? hits : null, whom, timeZone, schedule: hours => `${scheduleText(hours)}${timeZone && ` (${timeZone})`}` };
+  return { report, rules: own, whom, timeZone, schedule: hours => `${scheduleText(hours)}${timeZone && ` (${timeZone})`}` };
 }
 
 /** @param {HTMLElement} main @param {import("./main.js").Place} place */
@@ -51,11 +56,15 @@ export function open(main, place) {
   async function load() {
     if (!live.session?.who) return;
     const mine = ++turn;
+    const activity = fetchActivity();
     const next = await fetchPage().catch((/** @type {Error} */ error) => error);
     if (mine !== turn || turn < 0) return;
-    [page, problem] = next instanceof Error ? [page, next.message] : [next, ""];
+    [page, problem] = next instanceof Error ? [page, next.message] : [{ devices: [], hits: null, ...page, ...next }, ""];
     clearTimeout(timer);
     if (page?.report.lists.some(it => it.enabled && !it.read_ms && !it.problem)) timer = setTimeout(load, POLL_MS);
+    show();
+    const found = await activity;
+    if (mine === turn && page) page = { ...page, ...found };
     show();
   }
 
@@ -64,7 +73,7 @@ export function open(main, place) {
     if (!(pause.group in whom)) pause.group = "";
     const start = () => save(() => post("/v1/pause?wait=all", { time: `${pause.length}${pause.unit}`, group: pause.group || null }), () => words.paused);
     return make("form", { class: "say calm", "aria-label": words.pause, "data-key": "pause", onsubmit: submitted(start) }, `${words.pauseFor} `,
-      make("input", { "aria-label": words.howLong, inputmode: "numeric", pattern: "[0-9]+", required: true, size: 3, value: pause.length, oninput: take(pause, "length") }), " ",
+      make("input", { "aria-label": words.howLong, inputmode: "numeric", pattern: "[0-9]+", title: "A whole number.", required: true, size: 3, value: pause.length, oninput: take(pause, "length") }), " ",
       select("Unit", words.pauseUnits, pause.unit, take(pause, "unit")), ` ${words.for} `, select(words.whom, whom, pause.group, take(pause, "group")), " ", make("button", { class: "plain" }, words.pause));
   }
 

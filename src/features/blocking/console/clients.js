@@ -28,7 +28,10 @@ function removal(report, group) {
 }
 
 /** @param {string} name */
-const removeGroup = async name => post("/v1/changes", { wait: "all", changes: removal(await blockingReport(), name) });
+async function removeGroup(name) {
+  const changes = removal(await blockingReport(), name);
+  if (await confirm(`Remove the group ${name} with its rules and filters? Undo restores them.`, words.remove)) return post("/v1/changes", { wait: "all", changes });
+}
 
 /** Creates a group, or changes it. @param {Group} [group] */
 export function editGroup(group) {
@@ -38,8 +41,11 @@ export function editGroup(group) {
   const exempt = make("input", { type: "checkbox", checked: group?.exempt });
   const store = async () => {
     const [wanted, typed] = [name.value.trim(), new Set(clients.value.split(/[\s,]+/).filter(Boolean))];
-    const present = (await blockingReport()).groups.find(it => it.name === wanted.toLowerCase());
+    const all = (await blockingReport()).groups;
+    const present = all.find(it => it.name === wanted.toLowerCase());
     if (present && !group) throw new Error(words.groupExists(wanted));
+    const other = all.find(it => it !== present && membersOf(it).some(client => typed.has(client)));
+    if (other) throw new Error(`${membersOf(other).find(client => typed.has(client))} is in the group ${other.name}. Remove it there first, or move it in the table of devices.`);
     // Only the edits in this form apply, because others can have changed the group since it opened.
     const kept = membersOf(present ?? group).filter(client => typed.has(client) || !listed.has(client));
     const added = [...typed].filter(client => !listed.has(client));
@@ -71,6 +77,8 @@ function nameDevice(page, device) {
     const [wanted, mark] = [name.value.trim().toLowerCase(), device ? markOf(device) : address.value.trim()];
     const isTaken = wanted !== (device?.is_named && device.name) && page.devices.some(it => it.is_named && it.name === wanted);
     if (isTaken && !(await confirm(words.deviceExists(wanted)))) return false;
+    const known = !device && page.devices.find(it => it.is_named && it.name !== wanted && [...it.hardware, ...it.addresses].includes(mark.toLowerCase()));
+    if (known && !(await confirm(`${mark} is the device ${known.name}. Rename it to ${wanted}?`, "Rename it"))) return false;
     return save(() => post("/v1/devices?wait=all", { device: mark, name: wanted }), () => `${mark} is named ${wanted}.`);
   });
 }
@@ -109,7 +117,7 @@ function row(page, device) {
   return make("tr", { "data-key": [...device.hardware, ...device.addresses].join(" ") }, nameCell(name, () => nameDevice(page, device), words.nameOfDevice(name)),
     make("td", {}, may.editBlocking() ? select(`Group of ${name}`, { ...page.whom, "": "no group", [NEW_GROUP]: "a new group…" }, device.group ?? "", pick) : device.group),
     make("td", { class: "soft break" }, device.addresses.join(", ")), make("td", { class: "soft keep" }, device.hardware.join(", "), device.is_random && [" ", make("span", { class: "tag" }, "randomised")]),
-    make("td", { class: "soft number" }, device.seen_ms ? ago(device.seen_ms, now()) : "never seen"));
+    make("td", { class: "soft number" }, device.seen_ms ? ago(device.seen_ms, now()) : "unknown"));
 }
 
 /** Returns the function that renders the table of devices. @param {() => void} changed */

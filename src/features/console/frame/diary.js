@@ -23,7 +23,7 @@ export const grape = isPerson =>
 export const isByPerson = change => Boolean(change.via && change.via !== "system");
 
 /** Who made a change: a person, a program with its token, or the nodes. @param {Change} change */
-const author = change => (change.who || (isByPerson(change) ? words.somebody : words.theNodes)).replace(/^token /, "");
+const author = change => ((change.who === "view" && !isByPerson(change) ? "" : change.who) || (isByPerson(change) ? words.somebody : words.theNodes)).replace(/^token /, "");
 
 /** The names in the records of a change. @param {Change} change */
 function namesIn(change) {
@@ -70,7 +70,8 @@ export const noteOf = ({ note }) => (note ? [" – ", note.replace(/^taken back:
 export function sentence(change) {
   const who = bold(author(change));
   if (isOfConfiguration(change)) {
-    const said = [...new Set((change.parts ?? [change]).flatMap(phrases))];
+    // The removal of a group explains that of its filters and rules.
+    const said = [...new Set((change.parts ?? [change]).flatMap(phrases))].sort((a, b) => Number(b.includes(" the group ")) - Number(a.includes(" the group ")));
     // Signing has no rows, and a very large change has too many.
     if (!said.length) return change.note && !change.is_policy ? words.decidedThat(who, change.note) : [who, ` ${change.is_policy ? words.changedRules : words.changedConfiguration}`];
     return [who, ` ${said.slice(0, 3).join(", ")}`, said.length > 3 ? `, ${words.andMore(said.length - 3)}` : ""];

@@ -72,10 +72,10 @@ export const prose = said => said.split("`").map((part, index) =>
 
 /** The same for a text with a remedy. The clauses with a command are folded away. @param {string} said @returns {Child} */
 export function advice(said) {
-  const clauses = said.replace(/^[\w ]+:(\d+):\d+: error: /, "Line $1: ").split(/(?<=;) |(?<=\.) (?=[A-Z`])|(?<=:)(?<!(?:^|; )if [^;]*) (?=`grapevine )/);
+  const clauses = said.replace(/^[\w ]+:(\d+):\d+: error: /, "Line $1: ").split(/(?<=;) |(?<=\.) (?=[A-Z`])|(?<=,) (?=or if )|(?<=:)(?<!\bif [^;]*) (?=`grapevine )/);
   const hasCommand = (/** @type {string} */ clause) => clause.includes("`grapevine ");
   if (!clauses.some(hasCommand) || clauses.every(hasCommand)) return prose(said);
-  const part = (/** @type {boolean} */ isFolded) => prose(clauses.filter(clause => hasCommand(clause) === isFolded).join(" ").replace(/[;:]$/, ""));
+  const part = (/** @type {boolean} */ isFolded) => prose(clauses.filter(clause => hasCommand(clause) === isFolded).join(" ").replace(/[;:,]$/, ""));
   return [part(false), make("details", { class: "small" }, make("summary", {}, "In a terminal"), part(true))];
 }
 
@@ -136,6 +136,9 @@ function patch(old, fresh) {
   const isNewValue = value !== old.getAttribute("value");
   for (const { name } of [...old.attributes]) if (!fresh.hasAttribute(name) && name !== "open" && name !== "aria-errormessage") old.removeAttribute(name);
   for (const { name, value: wanted } of fresh.attributes) if (old.getAttribute(name) !== wanted) old.setAttribute(name, wanted);
+  // Options are patched by position, so a selection would otherwise move to another value.
+  const selected = old.tagName === "SELECT" ? old.value : null;
   patchChildren(old, [...fresh.childNodes]);
+  if (selected !== null && old.value !== selected) old.value = [...old.options].some(it => it.value === selected) ? selected : value ?? old.options[0]?.value;
   if (isNewValue && "value" in old && old.tagName !== "BUTTON") old.value = value ?? "";
 }

@@ -426,7 +426,6 @@ export const words = {
   whatIsKept: "What is kept",
   eachNodeKeeps: "Retention on each node:",
   notAtAll: "off",
-  wholeAddresses: "whole addresses",
   inAtMost: "in at most",
   allSettings: (/** @type {number} */ all) => (all ? `All ${all} settings` : "All settings"),
   downloadBackup: "Download a backup",

@@ -49,7 +49,7 @@ function sourceText({ cause, source }) {
     case "list": return by(listTitle(cause.list));
     case "rule": return by(cause.group ? `a rule for the group ${cause.group}` : "an own rule");
     case "policy_zone": return by(`the policy zone ${plain(cause.zone)}`);
-    default: return source;
+    default: return `(${source})`;
   }
 }
 
@@ -89,7 +89,7 @@ export function open(main, place) {
       const first = wanted.client && report?.queries.find(line => line.from === "blocked");
       if (first && !opened) explain(first);
     } catch (error) {
-      problem = /** @type {Error} */ (error).message;
+      if (mine === turn) [report, figures, newest, problem] = [null, null, "", /** @type {Error} */ (error).message];
     }
     show();
   }
@@ -208,7 +208,7 @@ export function open(main, place) {
         make("td", { class: "soft" }, second(line.at_ms)),
         make("th", { scope: "row" }, make("button", { class: "cell name", type: "button", "aria-expanded": String(isOpen), onclick: () => explain(line) }, plain(line.name))),
         make("td", {}, line.rtype), make("td", { class: "break" }, answer, " ", source),
-        make("td", { class: "soft" }, !wanted.client && make("a", { href: `#queries?client=${encodeURIComponent(line.device ?? line.client ?? "")}` }, line.device ?? line.client ?? ""), line.count > 1 && ` ${words.times(line.count)}`),
+        make("td", { class: "soft" }, wanted.client !== (line.device ?? line.client) && make("a", { href: `#queries?client=${encodeURIComponent(line.device ?? line.client ?? "")}` }, line.device ?? line.client ?? ""), line.count > 1 && ` ${words.times(line.count)}`),
         make("td", { class: "soft number wide-only" }, line.node)),
       isOpen && make("tr", { class: "open", "data-key": `why ${id}` }, make("td", { colspan: 6 }, make("div", { class: "why" }, why()))),
     ];
@@ -295,7 +295,7 @@ export function open(main, place) {
         make("select", { name: "addresses", "aria-label": words.addresses }, Object.entries(words.addressForms).map(([value, said]) => make("option", { value }, said))), ". ",
         make("button", { class: "main" }, words.keepQueries)),
       figures && figures.traffic.length > 1 && make("figure", { class: "vine", "aria-labelledby": "bars-words" },
-        make("figcaption", { class: "legend", id: "bars-words" }, make("span", {}, make("i", { class: "all" }), bold(count(figures.queries)), " ", words.queries.toLowerCase()), make("span", {}, make("i", {}), bold(count(figures.blocked)), " ", words.blocked),
+        make("figcaption", { class: "legend", id: "bars-words" }, make("span", {}, make("i", { class: "all" }), bold(count(figures.queries)), figures.queries === 1 ? " query" : " queries"), make("span", {}, make("i", {}), bold(count(figures.blocked)), " ", words.blocked),
           make("span", {}, bold(took(figures.half_us)), ` ${words.forHalf}, `, bold(took(figures.most_us)), ` ${words.forMost}`), missing.length > 0 && make("span", { class: "warning" }, words.shareMissing(missing))), bars(figures.traffic)),
       make("section", {},
         waitingLines.length > 0 && make("p", {}, make("button", { type: "button", class: "plain", onclick: showLater }, words.newQueries(waitingLines.length))),
@@ -304,9 +304,9 @@ export function open(main, place) {
           : wanted.form === "clients" ? table((figures?.clients ?? []).map(it => ({ name: it.device ?? it.client ?? words.someClient, queries: it.queries })), "client")
           : report.queries.length === 0 ? isKept && make("p", {}, words.noQuery, " ", wanted.span !== "month" && make("button", { type: "button", onclick: () => { wanted.span = "month"; load(); } }, words.lookFurther), " ",
             wanted.name && askAllButton(wanted.name, "A", null))
-          : make("table", { class: "rows fold queries" }, make("thead", {}, make("tr", {}, make("th", {}, words.time), make("th", {}, words.name), make("th", {}, words.type), make("th", {}, words.answer), make("td", {}), make("th", { class: "number wide-only" }, words.nodeTitle))),
+          : make("table", { class: "rows fold queries" }, make("thead", {}, make("tr", {}, make("th", {}, words.time), make("th", {}, words.name), make("th", {}, words.type), make("th", {}, words.answer), make("th", {}, "Client"), make("th", { class: "number wide-only" }, words.nodeTitle))),
             make("tbody", {}, report.queries.map(row))),
-        report && make("div", { class: "head more soft" }, make("span", {}, report.nodes.filter(node => node.problem || node.missing.length).map(node => `${node.node}: ${node.problem ?? node.missing[0].reason}. `)),
+        report && make("div", { class: "head more soft" }, make("span", {}, report.nodes.filter(node => node.problem || node.missing.length).map(node => `Queries of ${node.node} may be missing: ${node.problem ?? node.missing[0].reason}. `)),
           make("span", { class: "actions" }, report.older !== null && make("button", { type: "button", onclick: older }, words.older), report.queries.length > 0 && make("button", { type: "button", disabled: downloaded !== null, onclick: download }, downloaded === null ? words.download : words.downloading(downloaded))))));
   }
   show();

@@ -189,7 +189,7 @@ export function open(main) {
         row(words.checks, "resolver.validate", `${words.signatures} `, choice("resolver.validate", words.checkedBy), ".")),
       access.show(),
       settings.length > 0 && make("section", { id: "kept", "data-key": "kept" }, make("h2", {}, words.whatIsKept),
-        row(words.queries, "queries.keep", `${words.eachNodeKeeps} `, word("queries.keep", words.notAtAll), `, ${words.with} `, word("queries.addresses", words.wholeAddresses), `, ${words.inAtMost} `, word("queries.size"), ", ", choice("queries.disk", { false: "in memory", true: "on disk" }), ".")),
+        row(words.queries, "queries.keep", `${words.eachNodeKeeps} `, word("queries.keep", words.notAtAll), `, ${words.with} `, choice("queries.addresses", words.addressForms), `, ${words.inAtMost} `, word("queries.size"), ", ", choice("queries.disk", { false: "in memory", true: "on disk" }), ".")),
       make("section", {}, make("h2", {}, words.more),
         make("p", { class: "actions more" }, make("button", { type: "button", disabled: settings.length === 0, onclick: () => { isAll = !isAll; show(); }, "aria-expanded": String(isAll) }, words.allSettings(settings.length)),
           may.administer() && [button(words.downloadBackup, backup), button("Import from another product", importBackup), button(words.keysForServers, access.keys)],

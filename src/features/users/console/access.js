@@ -3,7 +3,7 @@
 import { get, live, now, post } from "./api.js";
 import { button, copyable, field, formDialog, infoDialog, input, select } from "./controls.js";
 import { advice, bold, make, text, unseen } from "./dom.js";
-import { ago } from "./format.js";
+import { ago, plain } from "./format.js";
 import { act, close, confirm, refuse } from "./login.js";
 import { ROLES, roleText } from "./sentences.js";
 import { save } from "./tray.js";
@@ -82,8 +82,12 @@ export function people(changed) {
     const known = await act(() => get("/v1/tsig")).catch(refuse);
     if (!known) return;
     const name = input({ required: true, placeholder: "acme" });
-    const remove = async (/** @type {string} */ key) => (await change(() => post("/v1/tsig/remove", key), words.removed(key))) && close();
-    const row = (/** @type {import("./types").SharedKey} */ key) => make("tr", {}, make("th", { scope: "row", class: "name" }, key.name), make("td", {}, key.algorithm),
+    const remove = async (/** @type {string} */ key) => {
+      const rules = /** @type {string[]} */ (await get("/v1/access").catch(() => [])).filter(rule => plain(rule.split(" ")[0]) === plain(key));
+      const stay = rules.length ? ` Its access rules stay, and apply to a new key of that name: ${rules.join("; ")}.` : "";
+      if (await confirm(`Messages with the key ${plain(key)} are refused after that.${stay}`, words.remove) && await change(() => post("/v1/tsig/remove", key), words.removed(plain(key)))) close();
+    };
+    const row = (/** @type {import("./types").SharedKey} */ key) => make("tr", {}, make("th", { scope: "row", class: "name" }, plain(key.name)), make("td", {}, key.algorithm),
       make("td", { class: "data" }, make("details", {}, make("summary", {}, words.secret), copyable(key.secret, `the secret of ${key.name}`))),
       make("td", {}, button(words.remove, () => remove(key.name), key.name)));
     formDialog(words.keysForServers, [make("table", { class: "rows" }, make("tbody", {}, known.map(row))), field(words.newKey, name)], async () => {

@@ -50,4 +50,4 @@ export const signingSection = zone => make("section", { id: "dnssec", "data-key"
   make("p", { class: "more" }, "Next step: ", stepText(zone), " ", may.administer() && stepButton(zone)),
   (zone.waits_for ?? []).map(node => make("p", { class: "more" }, `The keys do not change while ${node} is away. `, may.administer() && forgetButton(node))),
   zone.ds.length > 0 && [make("p", { class: "more" }, words.dsRecords), copyable(zone.ds.map(data => `${zone.zone} IN DS ${data}`).join("\n"), "the DS records")],
-  make("p", { class: "soft small" }, `Keys: ${zone.keys.map(key => `${key.tag} (${key.algorithm}, ${key.state})`).join(", ")}. The first signature would expire on ${moment(zone.expires_s * 1000, now())}.`));
+  make("p", { class: "soft small" }, `Keys: ${zone.keys.map(key => `${key.tag} (${key.algorithm}, ${key.state === "past" ? "retired" : key.state === "next" ? "new" : key.state})`).join(", ")}. The first signature would expire on ${moment(zone.expires_s * 1000, now())}.`));
