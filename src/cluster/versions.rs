@@ -154,7 +154,7 @@ pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send 
 
 /// The differences between two versions as lines.
 pub(crate) fn difference(old: &Zone, new: &Zone) -> Vec<String> {
-    delta_lines(old.origin(), &old.delta(new), usize::MAX).0
+    delta_lines(old.origin(), &old.unpacked().delta(&new.unpacked()), usize::MAX).0
 }
 
 /// The first lines of an entry of the history, and their total number.
@@ -166,6 +166,7 @@ pub(crate) fn delta_lines(origin: &Name, delta: &ZoneDelta, most: usize) -> (Vec
     }
     let mut records: Vec<(&Record, char)> = delta.removed.iter().map(|record| (record, '-')).collect();
     records.extend(delta.added.iter().map(|record| (record, '+')));
+    records.retain(|(record, _)| record.rtype != RecordType::NAME_SET);
     // `-` before `+` within an RRset.
     records.sort_by_key(|(record, sign)| (record.owner.clone(), record.rtype, *sign == '+', record.rdata.clone()));
     let count = (lines.len() + records.len()) as u64;

@@ -1,5 +1,8 @@
 //! The core: everything that Grapevine decides. It is pure and deterministic: time, randomness and bytes are passed in.
 
+#[cfg(not(target_pointer_width = "64"))]
+compile_error!("Grapevine needs a 64-bit system. On a Raspberry Pi 3 or later, install the 64-bit operating system.");
+
 // Some tests share code with tests outside the crate, which use its name.
 #[cfg(test)]
 extern crate self as grapevine;

@@ -9,15 +9,15 @@ use tokio::time::{Instant, sleep, timeout};
 use super::own_report::LastReport;
 use super::state::Reports;
 use crate::inquiry::{
-    ALIASES, LOCAL_NAMES, LOGGED_ADDRESSES, OBSERVATIONS, RESOLVER_RULES, SEALED_URLS, SEVERAL_RECORDS, SIGNING, VIEWS,
-    WHOLE_CHANGES,
+    ALIASES, LOCAL_NAMES, LOGGED_ADDRESSES, NAME_SETS, OBSERVATIONS, RESOLVER_RULES, SEALED_URLS, SEVERAL_RECORDS,
+    SIGNING, VIEWS, WHOLE_CHANGES,
 };
 use crate::node::{Inspection, InspectionResult};
 use crate::report::{DiskFault, NodeDetails, NodeReport};
 use crate::wall_clock::wall_ms;
 
 /// The features of this release that not every release has.
-const CAPABILITIES: [&str; 10] = [
+const CAPABILITIES: [&str; 11] = [
     SEALED_URLS,
     SEVERAL_RECORDS,
     ALIASES,
@@ -28,6 +28,7 @@ const CAPABILITIES: [&str; 10] = [
     RESOLVER_RULES,
     VIEWS,
     LOGGED_ADDRESSES,
+    NAME_SETS,
 ];
 /// How often the facts without a notification are read, such as the state of upstreams.
 const POLL: Duration = Duration::from_millis(500);

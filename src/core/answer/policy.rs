@@ -14,7 +14,9 @@ use super::BlockedReply;
 use super::canary::is_canary;
 use super::policies::{ClientZones, Consulted, Policies};
 use crate::blocking::{PatternAction, PolicyZone};
-use crate::zone::{Labels, MAX_NAME, Name, NameEntry, NameHash, RecordType, Zone, ZoneSet, label_at};
+use crate::zone::{
+    Labels, MAX_NAME, Name, NameEntry, NameHash, PackedRule, RecordType, WILDCARD, Zone, ZoneSet, label_at,
+};
 
 /// The label below which a blocklist repeats its important rules. They count more than exceptions in other lists.
 const IMPORTANT: &[u8] = b"\x0drpz-important";
@@ -95,7 +97,7 @@ fn find_rule<'z>(
     }
     let by_name = |policy: Consulted<'_>| {
         let zone = zones.get(policy.name)?;
-        Some((&**zone, action(named_rule(zone, &policy, name, client)?)))
+        Some((&**zone, named_rule(zone, &policy, name, client)?.action()))
     };
     let by_pattern = |policy: Consulted<'_>| {
         let found = policy.expressions?.find(name)?;
@@ -113,17 +115,46 @@ fn find_rule<'z>(
     Some(important(zones, policies.lists(), name).unwrap_or(exception))
 }
 
-/// The data of a policy zone for a client or a name.
+/// The rule of a policy zone for a client or a name.
+#[derive(Clone, Copy)]
+pub(super) enum NamedRule<'z> {
+    Records(NameEntry<'z>),
+    Packed(PackedRule),
+}
+
+impl<'z> NamedRule<'z> {
+    pub(super) fn action(self) -> PolicyAction<'z> {
+        match self {
+            NamedRule::Records(entry) => action(entry),
+            NamedRule::Packed(_) => PolicyAction::NoName,
+        }
+    }
+}
+
+#[inline]
 pub(super) fn named_rule<'z>(
     zone: &'z Zone,
     policy: &Consulted<'_>,
     name: &[u8],
     client: IpAddr,
-) -> Option<NameEntry<'z>> {
-    match policy.part {
-        [] => client_trigger(zone, client).or_else(|| trigger(zone, name)),
-        part => trigger(zone, &below(name, part)),
+) -> Option<NamedRule<'z>> {
+    let of_client = if policy.part.is_empty() { client_trigger(zone, client) } else { None };
+    of_client.map(NamedRule::Records).or_else(|| rule_for_name(zone, policy.part, name))
+}
+
+/// The more specific one of the records and the packed rule for a name.
+#[inline]
+pub(super) fn rule_for_name<'z>(zone: &'z Zone, part: &[u8], name: &[u8]) -> Option<NamedRule<'z>> {
+    if !part.is_empty() {
+        return trigger(zone, &below(name, part)).map(NamedRule::Records);
     }
+    let (records, relative) = (trigger(zone, name), &name[..name.len() - 1]);
+    let Some(packed) = zone.packed_rule(relative) else { return records.map(NamedRule::Records) };
+    let start_of = |entry: &NameEntry<'_>| {
+        let owner = entry.owner().strip_prefix(WILDCARD).unwrap_or(entry.owner());
+        (relative.len() + zone.origin().as_wire().len()).saturating_sub(owner.len())
+    };
+    Some(records.filter(|entry| start_of(entry) <= packed.start).map_or(NamedRule::Packed(packed), NamedRule::Records))
 }
 
 /// The highest TTL for the real answer: the seconds until a schedule for the name starts or ends, or a pause ends.
@@ -148,7 +179,8 @@ fn seconds_until_change(
     now_s: u64,
 ) -> Option<u64> {
     let allows = |policy: &Consulted<'_>| {
-        let by_name = zones.get(policy.name).and_then(|zone| trigger(zone, &below(name, policy.part))).map(action);
+        let by_name =
+            zones.get(policy.name).and_then(|zone| rule_for_name(zone, policy.part, name)).map(NamedRule::action);
         let found = by_name.or_else(|| Some(action_of_pattern(policy.expressions?.find(name)?.action)))?;
         Some(matches!(found, PolicyAction::Pass))
     };
@@ -214,7 +246,7 @@ impl InZone {
         let mut name = InZone { buffer: [0; MAX_NAME], length: relative.len() + origin.len() };
         name.buffer.get_mut(..relative.len())?.copy_from_slice(relative);
         name.buffer.get_mut(relative.len()..name.length)?.copy_from_slice(origin);
-        name.buffer.make_ascii_lowercase();
+        name.buffer[..relative.len()].make_ascii_lowercase();
         Some(name)
     }
 

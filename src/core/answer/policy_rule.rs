@@ -4,11 +4,11 @@ use std::net::IpAddr;
 
 use super::name_buf::NameBuf;
 use super::policies::{Consulted, Policies};
-use super::policy::{PolicyAction, action, find, named_rule};
+use super::policy::{NamedRule, PolicyAction, find, named_rule};
 use crate::blocking::Hours;
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::ClientDevice;
-use crate::zone::Name;
+use crate::zone::{Name, PackedRule};
 
 /// A rule of a policy zone.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -73,10 +73,15 @@ impl Policies {
             return Some(PolicyRule { zone: origin.clone(), rule, effect, hours: own.hours, device });
         }
         let by_name = |policy: &Consulted<'_>| {
-            let entry = named_rule(zone, policy, name.lower(), client)?;
-            if PolicyEffect::from(action(entry)) != effect {
-                return None;
-            }
+            let found = named_rule(zone, policy, name.lower(), client)
+                .filter(|it| PolicyEffect::from(it.action()) == effect)?;
+            let entry = match found {
+                NamedRule::Records(entry) => entry,
+                NamedRule::Packed(PackedRule { start }) => {
+                    let domain = Name::from_valid_wire(&name.lower()[start..]).to_string();
+                    return Some(format!("{}{}", if start == 0 { "" } else { "*." }, domain.trim_end_matches('.')));
+                }
+            };
             let suffix = Name::from_wire(&[policy.part, origin.as_wire()].concat()).ok()?;
             let owner = entry.name().to_string();
             Some(owner.strip_suffix(&format!(".{suffix}")).unwrap_or(&owner).to_owned())

@@ -1,6 +1,7 @@
 //! The zones that say what is blocked for whom. They have the addresses of clients and of private lists, so only clients
 //! that may transfer them can query them.
 
+use super::policy::{NamedRule, rule_for_name};
 use crate::encryption::without_secrets;
 use crate::zone::{RecordType, Zone, rdata};
 
@@ -21,4 +22,11 @@ pub(super) fn has_secret(zone: &Zone, name: &[u8]) -> bool {
     let texts = zone.get(name).and_then(|node| node.get(RecordType::TXT));
     let mut texts = texts.into_iter().flat_map(|texts| texts.rdatas()).filter_map(rdata::joined_strings);
     texts.any(|text| without_secrets(&text) != text)
+}
+
+/// Whether a packed rule stands for the record at a name in a list's zone.
+#[cold]
+pub(super) fn is_packed(zone: &Zone, name: &[u8]) -> bool {
+    let listed = [&name[..name.len() - zone.origin().as_wire().len()], b"\0"].concat();
+    matches!(rule_for_name(zone, &[], &listed), Some(NamedRule::Packed(_)))
 }

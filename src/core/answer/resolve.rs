@@ -19,14 +19,14 @@ use super::message::{FoundRrset, Full, Message, Section};
 use super::name_buf::{NameBuf, is_at_or_below};
 use super::policies::{BlockedReply, Policies};
 use super::policy::{self, PolicyAction};
-use super::private_zones::{has_secret, may_be_private};
+use super::private_zones::{has_secret, is_packed, may_be_private};
 use super::query::Question;
 use super::rcode::Rcode;
 use super::reverse_names::{self, visible_target};
 use crate::cluster_state::ClusterState;
 use crate::local::LocalSource;
 use crate::querylog::Modification;
-use crate::zone::{MAX_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, serial_gt};
+use crate::zone::{MAX_NAME, NO_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, serial_gt};
 
 /// The most CNAMEs and DNAMEs followed for one query. It is above the limits of Knot (5) and BIND (11), and low enough
 /// that a chain cannot make one query expensive.
@@ -156,6 +156,12 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             Some(zone) if self.message.signatures() && has_expired_signatures(zone, self.context.now_s) => {
                 self.message.set_error(Rcode::SERVFAIL, ExtendedError::SignatureExpired);
                 Ok(true)
+            }
+            Some(zone) if zone.has_name_set() && is_packed(zone, name.lower()) => {
+                self.message.set_authoritative();
+                self.message
+                    .push_records(Section::Answer, name.owner(), [(RecordType::CNAME, zone.packed_ttl(), NO_NAME)])
+                    .map(|()| true)
             }
             Some(zone) => {
                 self.message.set_zone(zone);

@@ -42,6 +42,8 @@ pub struct Transfer {
     known_serial: Option<u32>,
     /// The records between the first and the last SOA. Made by [`Transfer::prepare`].
     content: Option<TransferContent>,
+    /// The shards of the name set that are not unpacked into the content yet.
+    shards: Vec<Block>,
     next: Position,
     first_message: bool,
 }
@@ -120,9 +122,10 @@ pub(super) fn begin(zones: &ClusterSnapshot, query: &Query<'_>, context: &Contex
         transport: context.transport,
         limit: size_limit(query.edns.as_ref(), context.transport, context.server),
         // A difference could contain internal records. A view's serial does not identify a version: the client's may be that of
-        // the base or of another view.
-        known_serial: known_serial.filter(|_| !zone.is_hidden() && zone.overlay().is_none()),
+        // the base or of another view. The history has no packed rules.
+        known_serial: known_serial.filter(|_| !zone.is_hidden() && zone.overlay().is_none() && !zone.has_name_set()),
         content: None,
+        shards: zone.set_shards().cloned().collect(),
         next: Position::FirstSoa,
         first_message: true,
     })
@@ -180,7 +183,7 @@ impl Transfer {
     /// Prepares the first message. That takes time in proportion to the zone, or to the difference if the client's
     /// version is known. Returns whether only the difference is sent: it is not if the whole zone is shorter.
     pub fn prepare(&mut self, client_version: Option<&Zone>) -> bool {
-        let changed = client_version.map(|old| difference(old, &self.zone));
+        let changed = client_version.filter(|old| !old.has_name_set()).map(|old| difference(old, &self.zone));
         // Each RRset that the cluster signs has a signature, too. Usually it is one record.
         let records = self.zone.record_count() * if self.zone.signer().is_some() { 2 } else { 1 };
         let changed = changed.filter(|changed| changed.len() <= records.max(SHORT_DIFFERENCE));
@@ -212,6 +215,13 @@ impl Transfer {
         let mut next = self.next;
         let content = self.content.get_or_insert_with(|| whole(&self.zone));
         while message.len() < MESSAGE_TARGET && next != Position::End {
+            if let (Position::Record { owner, .. }, TransferContent::Whole(owners)) = (next, &mut *content)
+                && owner == owners.len()
+                && let Some(shard) = self.shards.pop()
+            {
+                (*owners, next) = (self.zone.unpack_shard(&shard), Position::Record { owner: 0, rrset: 0, offset: 0 });
+                continue;
+            }
             match send(&self.zone, content, next, &mut message) {
                 Ok(after) => next = after,
                 Err(Full) => break,
@@ -232,6 +242,7 @@ impl Transfer {
 }
 
 fn whole(zone: &Zone) -> TransferContent {
+    let zone = &zone.without_name_set();
     let nodes = if zone.name_count() > MAX_SORTED { zone.iter().collect() } else { zone.sorted() };
     TransferContent::Whole(
         nodes

@@ -64,6 +64,7 @@ impl RuleEffect {
 
 /// All names in a policy zone in their order, and then all regular expressions.
 pub fn listed_names(zone: &Zone) -> Vec<ListedName> {
+    let zone = &zone.unpacked();
     let names = zone.iter().filter(|entry| !entry.owner().starts_with(WILDCARD)).filter_map(|entry| {
         let (name, hours) = name_and_hours(&entry.name(), zone.origin())?;
         Some(ListedName {

@@ -174,6 +174,8 @@ pub const LOCAL_NAMES: &str = "local-names";
 pub const RESOLVER_RULES: &str = "resolver-rules";
 /// The query log has the answered addresses.
 pub const LOGGED_ADDRESSES: &str = "logged-addresses";
+/// The ability to apply the packed rules of large blocklists.
+pub const NAME_SETS: &str = "name-sets";
 /// The ability to sign zones.
 pub const SIGNING: &str = "signing";
 /// The member records all edits of a command as one change.

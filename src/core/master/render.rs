@@ -22,7 +22,7 @@ pub fn render(zone: &Zone, marker: Option<Marker>) -> Vec<u8> {
 fn write_zone(zone: &Zone, marker: Option<Marker>, out: &mut String) -> std::fmt::Result {
     let (view, has_soa) = (zone.origin().view(), !zone.inherits_soa());
     let unqualified = view.is_some().then(|| zone.without_view());
-    let zone = unqualified.as_ref().unwrap_or(zone);
+    let (whole, zone) = (zone, &unqualified.as_ref().unwrap_or(zone).without_name_set());
     let origin = zone.origin();
     let default_ttl = most_common_ttl(zone);
     if let Some(marker) = marker {
@@ -67,6 +67,19 @@ fn write_zone(zone: &Zone, marker: Option<Marker>, out: &mut String) -> std::fmt
                 out.push('\n');
             }
         }
+    }
+    write_packed_rules(whole, default_ttl, out)
+}
+
+/// The rules of a name set follow the other records. They are not unpacked all at once.
+fn write_packed_rules(zone: &Zone, default_ttl: u32, out: &mut String) -> std::fmt::Result {
+    let mut names = Vec::from_iter(zone.set_shards().flat_map(Zone::packed_names));
+    names.sort_unstable();
+    names.dedup();
+    let ttl = if zone.packed_ttl() == default_ttl { String::new() } else { format!(" {}", zone.packed_ttl()) };
+    for owner in names.into_iter().flat_map(|name| zone.packed_owners(name)) {
+        write_name(&owner, Some(zone.origin()), out);
+        writeln!(out, "{ttl} IN CNAME .")?;
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 use super::history::Authorship;
 use super::owner_state::LiveRecord;
 use super::{Stamp, ZoneReplica};
-use crate::zone::{Name, Record, RecordType};
+use crate::zone::{NO_NAME, Name, NameEntry, Rdata, Record, RecordType};
 
 /// A live record with its edits.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,10 +43,11 @@ pub enum ShadowRule {
 impl ZoneReplica {
     /// The live records of one owner, or of all owners in order; `None` if there are more than `limit`.
     pub fn standings(&self, owner: Option<&Name>, limit: usize) -> Option<Vec<Standing>> {
-        let state = self.state();
+        let (state, served) = (self.state(), self.state().served());
         let mut owners: Vec<Name> = match owner {
             Some(owner) => vec![owner.clone()],
-            None if state.record_count() > limit => return None,
+            None if state.record_count().max(served.written_count() - 1) > limit => return None,
+            None if served.has_name_set() => served.unpacked().iter().map(NameEntry::name).collect(),
             None => state.owners().collect(),
         };
         owners.sort_unstable();
@@ -82,6 +83,12 @@ impl ZoneReplica {
                 stamps: live.stamps.to_vec(),
                 made: self.maker(live),
             }));
+        }
+        if let Some(head) = state.served().packing_head(owner.as_wire()) {
+            // A packed rule counts as written with the head of its set.
+            let (rtype, ttl, rdata) = (RecordType::CNAME, state.served().packed_ttl(), Rdata::new(NO_NAME));
+            let record = Record { owner: owner.clone(), rtype, ttl, rdata };
+            found.extend(self.standings_at(&head).pop().map(|of_head| Standing { record, ..of_head }));
         }
         found
     }

@@ -398,7 +398,7 @@ impl ZoneReplica {
             self.last_edit = None;
         }
         self.publish();
-        let mut recorder = DeltaRecorder::new(self.step_bytes);
+        let mut recorder = self.recorder(&before, &self.snapshot);
         recorder.zones(Some(&before), Some(&self.snapshot));
         let same_version = before.version() == self.snapshot.version();
         let nothing_new = same_version && recorder.removed + recorder.added == 0;
@@ -420,10 +420,15 @@ impl ZoneReplica {
         if touched.binary_search(self.state.zone()).is_err() {
             touched.push(self.state.zone().clone());
         }
-        let mut recorder = DeltaRecorder::new(self.step_bytes);
+        let mut recorder = self.recorder(before, after);
         touched.iter().for_each(|owner| recorder.node(before.get(owner.as_wire()), after.get(owner.as_wire())));
         touched.iter().for_each(|owner| recorder.observations(owner, before, after));
         self.steps.push(SnapshotChange::new(Cause::Edit(Authorship::by(batch)), before, after, recorder));
+    }
+
+    /// A refresh of a large blocklist rewrites much of its name set, so the history keeps none of its records.
+    fn recorder(&self, before: &Zone, after: &Zone) -> DeltaRecorder {
+        DeltaRecorder::new(if before.has_name_set() || after.has_name_set() { 0 } else { self.step_bytes })
     }
 
     /// Makes the present state the snapshot. Returns the serial if it is known to have another content elsewhere.

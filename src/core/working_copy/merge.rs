@@ -23,6 +23,7 @@ pub(super) fn difference(
     is_unseen: impl Fn(&RecordKey) -> bool,
     may_shrink: bool,
 ) -> Difference {
+    let base = &base.without_name_set();
     let mut changes = base.diff(&text.zone);
     changes.retain(|change| !matches!(change, Change::Remove(key) if is_unseen(key)));
     let serial = wanted_serial(text.zone.soa().serial, base.soa().serial);

@@ -23,6 +23,7 @@ impl WorkingCopy {
 
     /// Takes the new zones that are served. Returns the event for the file of each zone that has changed.
     pub fn serve(&mut self, zones: Arc<ZoneSet>) -> Vec<(Name, FileEvent)> {
+        let zones = self.without_name_sets(zones);
         let before = std::mem::replace(&mut self.zones, zones);
         let event = |origin: &Name| {
             let before = before.get(origin).map(|zone| zone.serial());
@@ -44,6 +45,17 @@ impl WorkingCopy {
         // The reason why a file was refused may be gone.
         let refused = refused.map(|(origin, _)| (origin.clone(), FileEvent::Retry));
         gone.chain(news).map(|zone| event(zone.origin())).chain(refused).collect()
+    }
+
+    /// The file of a large blocklist has only the rules that are not packed.
+    fn without_name_sets(&self, zones: Arc<ZoneSet>) -> Arc<ZoneSet> {
+        let mut plain = Arc::clone(&zones);
+        for zone in zones.iter().filter(|zone| zone.has_name_set()) {
+            let is_same = |known: &&Arc<Zone>| (known.version(), known.serial()) == (zone.version(), zone.serial());
+            let known = self.zones.get(zone.origin()).filter(is_same).cloned();
+            Arc::make_mut(&mut plain).insert(known.unwrap_or_else(|| Arc::new(zone.without_name_set())));
+        }
+        plain
     }
 
     /// Whether the cluster has deleted the zone.

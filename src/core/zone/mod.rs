@@ -11,7 +11,7 @@
 //!
 //! Where to change what:
 //! - A record type: `rtype` and `rdata`, and `master::rdata` if its text form is special.
-//! - The layout in memory: `name_entry` and `table`, and `replica::packed`.
+//! - The layout in memory: `name_entry` and `table`, and `replica::packed`. For large blocklists: `name_set`.
 
 mod alias;
 mod builder;
@@ -30,6 +30,7 @@ mod lua;
 mod name;
 mod name_entry;
 mod name_hash;
+mod name_set;
 mod nsec3_chain;
 mod observations;
 mod ordered_names;
@@ -68,6 +69,7 @@ pub use name::{
 };
 pub use name_entry::{Block, NameEntry, Rrsets};
 pub use name_hash::NameHash;
+pub use name_set::{NO_NAME, NameSetBuilder, PackedName, PackedRule};
 pub use nsec3_chain::nsec3_hash;
 pub use observations::{OBSERVATION_PREFIX, is_observation_mark};
 pub use overlay::ADDRESS_FAMILY;

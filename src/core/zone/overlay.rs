@@ -47,7 +47,7 @@ impl Zone {
 
     /// The number of records that users see.
     pub fn written_count(&self) -> usize {
-        self.record_count() - usize::from(self.inherits_soa())
+        self.unpacked_count() - usize::from(self.inherits_soa())
     }
 
     /// The records of an overlay under the names that DNS clients know.

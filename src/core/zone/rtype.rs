@@ -54,6 +54,9 @@ impl RecordType {
     /// Reserved by IANA, so no zone can have it (RFC 6895 §3.1). The replica stores its own notes under it.
     pub const RESERVED: RecordType = RecordType(u16::MAX);
 
+    /// The packed rules of a large blocklist. It is in the private range, and has no mnemonic.
+    pub const NAME_SET: RecordType = RecordType(65472);
+
     /// Whether the type exists only in messages and never in a zone: OPT, TSIG, and the query types 128 to 255
     /// (RFC 6895 §3.1).
     pub fn is_meta(self) -> bool {

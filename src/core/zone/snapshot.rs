@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::canonical_order::canonical_key;
 use super::name_entry::{Block, BlockWriter, NameEntry, in_order};
+use super::name_set::SetHead;
 use super::observations::ObservationMarks;
 use super::ordered_names::OrderedNames;
 use super::rrset::RrsetBuf;
@@ -34,6 +35,9 @@ pub struct Zone {
     /// The number of names below the apex with NS, and of names with DNAME. While it is zero, no name is occluded.
     cuts: usize,
     wildcards: usize,
+    /// The number of records of the name set, and its head.
+    pub(super) set_records: usize,
+    pub(super) set_head: Option<SetHead>,
     /// The owners of ALIAS records.
     pub(super) aliases: OrderedNames,
     /// The owners of CHECK records.
@@ -216,7 +220,12 @@ impl Zone {
     /// Like [`Zone::get`], for a name whose hash is known.
     #[inline]
     pub fn find(&self, hash: NameHash, wire: &[u8]) -> Option<NameEntry<'_>> {
-        self.table.find(hash, |owner| owner == wire).filter(|entry| entry.exists()).map(node)
+        self.find_by(hash, |owner| owner == wire)
+    }
+
+    #[inline]
+    pub(super) fn find_by(&self, hash: NameHash, is_owner: impl Fn(&[u8]) -> bool) -> Option<NameEntry<'_>> {
+        self.table.find(hash, is_owner).filter(|entry| entry.exists()).map(node)
     }
 
     /// Makes the signatures of the zone, if the cluster signs it.
@@ -238,7 +247,7 @@ impl Zone {
     /// The wildcard directly below a name whose hash is known.
     pub fn wildcard_below(&self, hash: NameHash, wire: &[u8]) -> Option<NameEntry<'_>> {
         let is_meant = |owner: &[u8]| owner.strip_prefix(WILDCARD).is_some_and(|parent| parent == wire);
-        self.table.find(hash.child(WILDCARD), is_meant).filter(|entry| entry.exists()).map(node)
+        self.find_by(hash.child(WILDCARD), is_meant)
     }
 
     /// The bytes at a name. They may be there although the name does not exist, with data of the replica alone.
@@ -386,6 +395,7 @@ impl Zone {
         self.record_count = self.record_count - old.records + new.records;
         self.cuts = self.cuts - old.cuts + new.cuts;
         self.wildcards = self.wildcards - old.wildcards + new.wildcards;
+        self.set_records = self.set_records - old.set_records + new.set_records;
         self.index_types(owner, &old, &new);
         if old.nsec != new.nsec {
             self.nsec.set(&Name::from_valid_wire(owner), new.nsec);
@@ -403,6 +413,9 @@ impl Zone {
         self.came_or_went(owner, existed, exists);
         if owner == self.origin.as_wire() {
             self.choose_nsec3_chain();
+        }
+        if self.set_records + old.set_records > 0 {
+            self.read_set_head();
         }
     }
 
@@ -466,6 +479,7 @@ impl Zone {
                 RecordType::ALIAS => tally.alias = true,
                 RecordType::CHECK => tally.check = true,
                 RecordType::LUA => tally.script = true,
+                RecordType::NAME_SET => tally.set_records = rrset.count(),
                 RecordType::NSEC => tally.nsec = true,
                 RecordType::NSEC3 => tally.nsec3 = self.is_in_nsec3_chain(Some(rrset)),
                 _ => {}
@@ -501,6 +515,8 @@ impl ZoneNodes {
             record_count: 0,
             cuts: 0,
             wildcards: 0,
+            set_records: 0,
+            set_head: None,
             aliases: OrderedNames::default(),
             checks: OrderedNames::default(),
             scripts: OrderedNames::default(),
@@ -535,6 +551,7 @@ impl ZoneNodes {
         zone.record_count += tally.records;
         zone.cuts += tally.cuts;
         zone.wildcards += tally.wildcards;
+        zone.set_records += tally.set_records;
         zone.index_types(owner, &ZoneTally::default(), &tally);
         if tally.nsec {
             self.nsec.push(Name::from_valid_wire(owner));
@@ -564,6 +581,7 @@ struct ZoneTally {
     records: usize,
     cuts: usize,
     wildcards: usize,
+    set_records: usize,
     alias: bool,
     check: bool,
     script: bool,

@@ -143,7 +143,7 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<Blockin
     let zones = shared.cluster.zones.load();
     let blocking = zones.state().blocking();
     // The SOA and the NS record are no rules.
-    let records = |zone: &Name| zones.get(zone).map(|zone| zone.record_count().saturating_sub(2));
+    let records = |zone: &Name| zones.get(zone).map(|zone| zone.written_count().saturating_sub(2));
     let groups = blocking.groups.iter().map(|group| GroupReport {
         name: group.name.clone(),
         clients: group.clients.iter().filter_map(network_of).collect(),

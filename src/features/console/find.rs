@@ -227,7 +227,8 @@ fn names(zones: &ZoneSet, text: &TextSearch, may_read: impl Fn(&Name) -> bool) -
     });
     let mut found = Vec::new();
     for zone in zones.iter().filter(|zone| !zone.is_hidden() && may_read(zone.origin())) {
-        for entry in zone.iter() {
+        for block in zone.unpacked_blocks() {
+            let entry = block.entry();
             let record = match &rdata {
                 Some((rtype, rdata)) => entry.get(*rtype).filter(|rrset| rrset.rdatas().any(|it| it == rdata)),
                 None if text.is_in_name(entry) => entry.rrsets().next(),

@@ -84,7 +84,7 @@ fn incarnation_report(origin: &Name, incarnation: &Incarnation, served: bool) ->
         incarnation: id.to_string(),
         generation: incarnation.generation,
         serial: incarnation.zone.as_ref().map(|zone| zone.soa().serial),
-        records: incarnation.zone.as_ref().map(|zone| zone.record_count()),
+        records: incarnation.zone.as_ref().map(|zone| zone.written_count()),
         show: format!("grapevine zone show {origin} --incarnation {id}"),
         drop: (!served).then(|| format!("grapevine zone drop {origin} {id}")),
     }

@@ -77,7 +77,7 @@ pub(crate) async fn export(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let zone = shared.power_zone(&id)?;
+    let zone = shared.power_zone(&id)?.unpacked();
     let mut text = String::new();
     for node in zone.sorted() {
         for rrset in node.rrsets() {
@@ -142,7 +142,7 @@ fn rrsets(zone: &Zone, comments: &Comments, wanted: &ZoneQuery) -> Vec<PowerRrse
     let wanted_name = wanted.rrset_name.as_ref().map(|name| format!("{}.", name.trim_end_matches('.')));
     let is_name = |name: &str| wanted_name.as_ref().is_none_or(|wanted| wanted.eq_ignore_ascii_case(name));
     let is_type = |rtype: &str| wanted.rrset_type.as_ref().is_none_or(|wanted| wanted.eq_ignore_ascii_case(rtype));
-    let mut found = Vec::new();
+    let (mut found, zone) = (Vec::new(), &zone.unpacked());
     for node in zone.sorted() {
         let owner = node.name();
         let name = owner.to_string();

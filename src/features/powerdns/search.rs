@@ -49,7 +49,8 @@ pub(crate) async fn search(State(shared): Ctx, caller: Caller, Query(query): Que
         if !wants("record") {
             continue;
         }
-        for node in zone.iter() {
+        for block in zone.unpacked_blocks() {
+            let node = block.entry();
             let name = node.name().to_string();
             for rrset in node.rrsets().filter(|rrset| rrset.rtype != RecordType::SOA) {
                 for rdata in rrset.rdatas().filter(|rdata| is_shown(zone, node.owner(), rrset.rtype, rdata)) {

@@ -38,10 +38,15 @@ pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Resu
         return Err(CommandError::NoSuchZone(origin).into());
     };
     let mut types = BTreeMap::new();
+    let plain = served.without_name_set();
     for rrset in
-        served.iter().flat_map(NameEntry::rrsets).filter(|it| it.rtype != RecordType::SOA || !served.inherits_soa())
+        plain.iter().flat_map(NameEntry::rrsets).filter(|it| it.rtype != RecordType::SOA || !plain.inherits_soa())
     {
         *types.entry(rrset.rtype.to_string()).or_default() += rrset.count();
+    }
+    let packed = served.written_count() - plain.written_count();
+    if packed > 0 {
+        *types.entry(RecordType::CNAME.to_string()).or_default() += packed;
     }
     let soa = served.soa();
     let soa = SoaReport {
@@ -53,7 +58,7 @@ pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Resu
         minimum: soa.minimum,
     };
     let held = shared.files.held(&origin).map(|held| HeldOn { node: node_status.name.clone(), held });
-    Ok(Json(ZoneReport { zone: summary, names: served.name_count(), types, soa, held }))
+    Ok(Json(ZoneReport { zone: summary, names: plain.name_count() + packed, types, soa, held }))
 }
 
 /// Delete the zone on every node.

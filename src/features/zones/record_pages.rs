@@ -1,5 +1,6 @@
 //! Lists the records of a zone with their authors, paginated.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 use std::sync::Arc;
@@ -20,7 +21,7 @@ use crate::inquiry::By;
 use crate::master::rdata_to_text;
 use crate::node::{CommandError, Inspection, InspectionResult};
 use crate::replica::{Standing, without_alias_addresses};
-use crate::zone::{Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Zone, canonical_cmp};
+use crate::zone::{Block, Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Zone, canonical_cmp};
 
 /// The number of records in a page.
 const USUAL_LIMIT: usize = 100;
@@ -97,7 +98,7 @@ struct Selected {
 }
 
 /// A name in the order of the zone.
-struct InOrder<'z>(NameEntry<'z>);
+struct InOrder<'z>(Cow<'z, Block>);
 
 impl PartialEq for InOrder<'_> {
     fn eq(&self, other: &Self) -> bool {
@@ -141,7 +142,8 @@ impl Wanted {
     /// The first matching records after the last page. A large zone is not sorted for that.
     fn select(&self, zone: &Zone) -> Selected {
         let (mut found, mut is_more, mut next) = (0, false, BinaryHeap::new());
-        for entry in zone.iter().filter(|entry| !zone.is_internal(entry.owner())) {
+        for block in zone.unpacked_blocks().filter(|block| !zone.is_internal(block.owner())) {
+            let entry = block.entry();
             let count =
                 if self.is_any() { entry.rrsets().map(|rrset| rrset.count()).sum() } else { self.of(entry).len() };
             found += count;
@@ -149,14 +151,15 @@ impl Wanted {
             if count == 0 || self.after.as_ref().is_some_and(is_before) {
                 continue;
             }
-            next.push(InOrder(entry));
+            next.push(InOrder(block));
             if next.len() > self.limit {
                 next.pop();
                 is_more = true;
             }
         }
         let (mut keys, mut last) = (Vec::new(), None);
-        for InOrder(entry) in next.into_sorted_vec() {
+        for InOrder(block) in next.into_sorted_vec() {
+            let entry = block.entry();
             if keys.len() >= self.limit {
                 is_more = true;
                 break;

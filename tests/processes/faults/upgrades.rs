@@ -12,6 +12,7 @@ use hickory_server::proto::rr::{RData, RecordType};
 use serde_json::Value;
 
 use crate::operation::shared_settings::outsider;
+use crate::resolver::large_lists::{is_blocked, is_packed, write_list};
 use crate::support::client::{ask, lookup, resolve};
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
@@ -198,6 +199,27 @@ fn a_cluster_is_upgraded_node_by_node_under_edits_and_queries_without_a_loss() {
     until("the zone to be served", || !lookup(restored.dns, "www.example.test.", RecordType::A).is_empty());
     assert_eq!(lookup(restored.dns, "www.example.test.", RecordType::A), ["192.0.2.81"]);
     assert_eq!(history(PROGRAM, &restored).len(), 3, "created, and edited twice");
+}
+
+#[test]
+fn a_large_list_is_packed_only_while_all_members_can_apply_it() {
+    let mut cluster = Cluster::start_program(2, &previous(), &["--upstream", &free_address().to_string()]);
+    let file = cluster.scene.path("ads");
+    write_list(&file, 0..11_000);
+    cluster.nodes[0].told(&["blocklist", "add", "ads", text(&file)]);
+    until("the list", || is_blocked(&cluster.nodes[1], "n10999.example"));
+    for (index, program, last) in [(0, PROGRAM, 11_001), (1, PROGRAM, 11_002), (1, &previous(), 11_003)] {
+        cluster.nodes[index].terminate();
+        cluster.nodes[index].wrapper = vec![program.to_owned()];
+        cluster.nodes[index].start();
+        until("both members", || cluster.nodes[0].sees_alive(2));
+        write_list(&file, 0..last + 1);
+        let is_upgraded = cluster.nodes[1].wrapper == [PROGRAM];
+        for node in &cluster.nodes {
+            until("the new list", || is_blocked(node, &format!("n{last}.example")) && is_packed(node) == is_upgraded);
+            assert!(is_blocked(node, "www.n7.example") && !is_blocked(node, "good.n5000.example"));
+        }
+    }
 }
 
 #[test]

@@ -12,6 +12,7 @@ mod forwarding;
 mod import_oracle;
 mod import_products;
 pub(crate) mod importing;
+pub(crate) mod large_lists;
 pub(crate) mod local_names;
 mod loopback_delegations;
 pub(crate) mod one_resolver;

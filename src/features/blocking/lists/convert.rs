@@ -14,22 +14,23 @@ use super::read::read;
 use super::rules::{Covers, ListAction, NameRule, Rules};
 use super::unpack::{UnpackError, unpacked};
 use crate::blocking::{ListPurpose, answers_owner, disabled_owner, expression_owner, expression_strings};
-use crate::text::text_of;
-use crate::zone::{Name, NameError, Rdata, RecordType, Soa, Zone, ZoneBuilder};
+use crate::text::legible;
+use crate::zone::{NO_NAME, Name, NameError, NameSetBuilder, Rdata, RecordType, Soa, Zone, ZoneBuilder};
 
 /// The no-break space, common in web pages.
 const NO_BREAK_SPACE: char = '\u{a0}';
 /// The TTL of blocked answers, in seconds.
 pub(super) const TTL: u32 = 300;
-/// The CNAME targets for the RPZ actions NXDOMAIN, NODATA and PASSTHRU.
-const NO_NAME: &[u8] = b"\0";
+/// The CNAME targets for the RPZ actions NODATA and PASSTHRU.
 const NO_DATA: &[u8] = b"\x01*\0";
 pub(super) const PASS: &[u8] = b"\x0crpz-passthru\0";
 /// The zone's name server, which is never queried.
 const LOCALHOST: &[u8] = b"\x09localhost\0";
 const NOBODY: &[u8] = b"\x06nobody\x07invalid\0";
+/// A list with this many names gets a name set. As records, they would take a few megabytes.
+const MIN_PACKED: usize = 10_000;
 /// The label below which rules that override exceptions are repeated.
-const IMPORTANT: &str = "rpz-important";
+pub(super) const IMPORTANT: &str = "rpz-important";
 
 /// A list as a policy zone.
 #[derive(Debug)]
@@ -68,30 +69,33 @@ pub(crate) enum ConvertError {
     NoZoneRules(String),
 }
 
-/// Builds the policy zone of a list. `disabling` are lines of other lists that disable rules.
+/// Builds the policy zone of a list. `disabling` are lines of other lists that disable rules. If `may_pack`, a large list gets a
+/// name set.
 pub(super) fn convert(
     origin: &Name,
-    text: &[u8],
+    bytes: Vec<u8>,
     purpose: ListPurpose,
     disabling: &[String],
+    may_pack: bool,
 ) -> Result<ConvertedList, ConvertError> {
-    let text = unpacked(text)?;
-    let text = text_of(&text);
-    let text = text.trim_start_matches('\u{feff}');
-    // Users copy lines from web pages.
-    let text =
-        &*if text.contains(NO_BREAK_SPACE) { Cow::Owned(text.replace(NO_BREAK_SPACE, " ")) } else { text.into() };
+    let whole = decoded(bytes)?;
+    let text = whole.trim_start_matches('\u{feff}');
     let allows = purpose == ListPurpose::Allow;
     if let Some(form) = policy_zone::form_of(text) {
-        return if allows { Err(ConvertError::ZoneAsAllowlist) } else { policy_zone::take_over(origin, text, form) };
+        let list =
+            if allows { Err(ConvertError::ZoneAsAllowlist) } else { policy_zone::take_over(origin, text, form) }?;
+        let is_packed = may_pack && list.rules >= MIN_PACKED;
+        return Ok(ConvertedList { zone: if is_packed { policy_zone::packed(&list.zone) } else { list.zone }, ..list });
     }
     let mut list = read(text, disabling)?;
+    drop(whole);
     if allows {
         list.allow_all();
     }
-    list.names.sort_unstable();
-    list.names.dedup();
-    let is_same_name = |a: &NameRule, b: &NameRule| a.name == b.name;
+    let key = |rule: &NameRule| (rule.name(&list.text), rule.action, rule.covers);
+    list.names.sort_unstable_by(|a, b| key(a).cmp(&key(b)));
+    list.names.dedup_by(|a, b| key(a) == key(b));
+    let names = list.names.chunk_by(|a, b| a.name(&list.text) == b.name(&list.text)).count();
     let exceptions = list.names.iter().filter(|rule| rule.action.is_exception()).count();
     let exceptions = match exceptions {
         _ if allows => ", all of them allowed".to_owned(),
@@ -100,23 +104,38 @@ pub(super) fn convert(
     };
     let left_out = std::mem::take(&mut list.left_out);
     Ok(ConvertedList {
-        rules: list.names.chunk_by(is_same_name).count() + list.patterns.len(),
+        rules: names + list.patterns.len(),
         read: format!("{}{exceptions}{}", list.form, left_out.told("line")),
         left_out,
-        zone: zone_of(origin, list),
+        zone: zone_of(origin, list, may_pack && !allows && names >= MIN_PACKED),
     })
 }
 
+/// The text of a download. The usual one is not copied.
+fn decoded(bytes: Vec<u8>) -> Result<String, UnpackError> {
+    let owned = |changed: Cow<'_, [u8]>| matches!(changed, Cow::Owned(_)).then(|| changed.into_owned());
+    let bytes = owned(unpacked(&bytes)?).unwrap_or(bytes);
+    let bytes = owned(legible(&bytes)).unwrap_or(bytes);
+    let text = String::from_utf8(bytes).unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
+    // Users copy lines from web pages.
+    Ok(if text.contains(NO_BREAK_SPACE) { text.replace(NO_BREAK_SPACE, " ") } else { text })
+}
+
 /// The zone for the sorted rules of a list.
-fn zone_of(origin: &Name, mut list: Rules) -> Zone {
+fn zone_of(origin: &Name, mut list: Rules, is_packed: bool) -> Zone {
     if list.are_ranked {
-        drop_outranked(&mut list.names);
+        drop_outranked(&mut list.names, &list.text);
     }
     let mut builder = ZoneBuilder::default();
-    builder.reserve(2 * list.names.len(), 64 * list.names.len());
+    let mut set =
+        is_packed.then(|| NameSetBuilder::with_capacity(list.names.len(), list.text.len() + list.names.len()));
+    if !is_packed {
+        builder.reserve(2 * list.names.len(), 64 * list.names.len());
+    }
     builder.add(origin.as_wire(), RecordType::NS, TTL, LOCALHOST);
-    let mut owner = Vec::new();
-    for rules in list.names.chunk_by(|a, b| a.name == b.name) {
+    let (mut owner, root) = (Vec::new(), Name::root());
+    for rules in list.names.chunk_by(|a, b| a.name(&list.text) == b.name(&list.text)) {
+        let (name, mut packed) = (rules[0].name(&list.text), [false; 2]);
         let is_redirected = rules.iter().any(|rule| rule.covers == Covers::Redirected);
         for wildcard in [false, true] {
             let is_meant = |rule: &&NameRule| match rule.covers {
@@ -126,6 +145,10 @@ fn zone_of(origin: &Name, mut list: Rules) -> Zone {
             };
             let actions = rules.iter().filter(is_meant).map(|rule| rule.action);
             let Some(first) = actions.clone().next() else { continue };
+            if is_packed && first == ListAction::Block {
+                packed[usize::from(wildcard)] = true;
+                continue;
+            }
             // A name has one action, or several addresses.
             let addresses = actions.skip(1).filter(|action| {
                 use ListAction::{Answer, Rewrite};
@@ -133,10 +156,14 @@ fn zone_of(origin: &Name, mut list: Rules) -> Zone {
             });
             let labels: &[&str] = if first < ListAction::Allow { &["", IMPORTANT] } else { &[""] };
             for label in labels {
-                set_owner(&mut owner, wildcard, &rules[0].name, label, origin);
+                set_owner(&mut owner, wildcard, name, label, origin);
                 let actions = [first].into_iter().chain(addresses.clone());
                 actions.for_each(|action| add_action(&mut builder, &owner, action, &list.aliases));
             }
+        }
+        if let Some(set) = set.as_mut().filter(|_| packed != [false; 2]) {
+            set_owner(&mut owner, false, name, "", &root);
+            set.add(&owner[..owner.len() - 1], packed[0], packed[1]);
         }
     }
     for rule in &list.patterns {
@@ -152,7 +179,9 @@ fn zone_of(origin: &Name, mut list: Rules) -> Zone {
     if let Some(owner) = answers_owner(origin).filter(|_| list.names.iter().any(|rule| rule.action.is_answer())) {
         builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&["yes"]));
     }
-    builder.finish(origin.clone(), soa())
+    drop(list);
+    let plain = builder.finish(origin.clone(), soa());
+    set.map_or_else(|| plain.clone(), |set| set.finish(&plain, TTL))
 }
 
 /// The name in wire form, below a label and the origin.
@@ -170,7 +199,7 @@ fn add_action(builder: &mut ZoneBuilder, owner: &[u8], action: ListAction, alias
     match action {
         ListAction::Alias(target) => {
             let mut name = Vec::new();
-            set_owner(&mut name, false, &aliases[target], "", &Name::root());
+            set_owner(&mut name, false, &aliases[target as usize], "", &Name::root());
             builder.add(owner, RecordType::CNAME, TTL, &name)
         }
         ListAction::Allow | ListAction::AllowAlways => builder.add(owner, RecordType::CNAME, TTL, PASS),
@@ -203,18 +232,18 @@ pub(super) fn txt(strings: &[&str]) -> Vec<u8> {
 
 /// Removes the rules for names below a domain whose own rule takes precedence, such as an exception. In a policy zone
 /// the longest name would win.
-fn drop_outranked(rules: &mut Vec<NameRule>) {
+fn drop_outranked(rules: &mut Vec<NameRule>, text: &str) {
     let is_above = |rule: &&NameRule| rule.covers != Covers::Name && rule.action != ListAction::Block;
-    let mut strong: HashMap<Box<str>, ListAction> = HashMap::new();
+    let mut strong: HashMap<&str, ListAction> = HashMap::new();
     // They are sorted, so the first rule for a name counts most.
     for rule in rules.iter().filter(is_above) {
-        strong.entry(rule.name.clone()).or_insert(rule.action);
+        strong.entry(rule.name(text)).or_insert(rule.action);
     }
     if strong.is_empty() {
         return;
     }
     rules.retain(|rule| {
-        let above = std::iter::successors(rule.name.split_once('.'), |(_, domain)| domain.split_once('.'));
+        let above = std::iter::successors(rule.name(text).split_once('.'), |(_, domain)| domain.split_once('.'));
         let mut above = above.filter_map(|(_, domain)| strong.get(domain));
         !above.any(|first| *first < rule.action && !(first.is_answer() && rule.action.is_answer()))
     });
@@ -227,7 +256,8 @@ mod tests {
 
     fn converted(text: &str) -> Vec<String> {
         let ConvertedList { zone, .. } =
-            convert(&"ads.list.".parse().expect("a name"), text.as_bytes(), ListPurpose::Block, &[]).expect("a zone");
+            convert(&"ads.list.".parse().expect("a name"), text.as_bytes().to_vec(), ListPurpose::Block, &[], true)
+                .expect("a zone");
         let text = String::from_utf8(render(&zone, None)).expect("text");
         let records = text.lines().filter(|line| line.contains("CNAME"));
         records.map(|line| line.split_ascii_whitespace().collect::<Vec<_>>().join(" ")).collect()
@@ -259,7 +289,8 @@ mod tests {
         assert!(records[0].starts_with("ads.example.net ") && records.len() == 1, "{records:?}");
         let list = format!("a.example\n{}.example\n", vec!["a"; 120].join("."));
         let list =
-            convert(&"ads.list.".parse().expect("a name"), list.as_bytes(), ListPurpose::Block, &[]).expect("a zone");
+            convert(&"ads.list.".parse().expect("a name"), list.as_bytes().to_vec(), ListPurpose::Block, &[], true)
+                .expect("a zone");
         assert_eq!((list.rules, list.read.starts_with("names; 1 line left out")), (1, true), "{}", list.read);
     }
 
@@ -268,7 +299,8 @@ mod tests {
         let list =
             "! list\n||a.example^\n@@||a.example^\n0.0.0.0 b.example\n192.0.2.1 b.example\n2001:db8::1 b.example\n";
         let ConvertedList { zone, rules, read, .. } =
-            convert(&"ads.list.".parse().expect("a name"), list.as_bytes(), ListPurpose::Block, &[]).expect("a zone");
+            convert(&"ads.list.".parse().expect("a name"), list.as_bytes().to_vec(), ListPurpose::Block, &[], true)
+                .expect("a zone");
         assert_eq!(
             (zone.record_count(), rules, &read[..]),
             (2 + 2 + 2 + 1, 2, "rules of an ad blocker, 1 of them exceptions")
@@ -279,12 +311,12 @@ mod tests {
     fn all_names_of_a_list_to_allow_are_allowed() {
         let origin = "good.list.".parse().expect("a name");
         for text in ["a.example\n", "0.0.0.0 a.example\n", "! list\n|a.example^\n", "192.0.2.1 a.example\n"] {
-            let list = convert(&origin, text.as_bytes(), ListPurpose::Allow, &[]).expect("a list");
+            let list = convert(&origin, text.as_bytes().to_vec(), ListPurpose::Allow, &[], true).expect("a list");
             let zone = String::from_utf8(render(&list.zone, None)).expect("text");
             assert!(zone.contains("rpz-passthru.") && list.read.contains("all of them allowed"), "{text}: {zone}");
         }
         let zone = "@ SOA localhost. root.localhost. 5 1h 1h 1h 1h\n NS localhost.\na.example CNAME .\n";
-        assert!(convert(&origin, zone.as_bytes(), ListPurpose::Allow, &[]).is_err());
+        assert!(convert(&origin, zone.as_bytes().to_vec(), ListPurpose::Allow, &[], true).is_err());
     }
 
     #[test]
@@ -317,7 +349,8 @@ mod tests {
         std::io::Write::write_all(&mut parts, b"# more\n").expect("into memory");
         let parts = [parts.finish().expect("into memory"), packed.clone()].concat();
         for bytes in [text.as_bytes().to_vec(), copied, wide, packed, parts] {
-            let list = convert(&"ads.list.".parse().expect("a name"), &bytes, ListPurpose::Block, &[]).expect("a zone");
+            let list =
+                convert(&"ads.list.".parse().expect("a name"), bytes, ListPurpose::Block, &[], true).expect("a zone");
             assert_eq!(list.zone.record_count(), 3);
         }
     }
@@ -326,7 +359,7 @@ mod tests {
     fn a_page_with_an_error_is_no_list() {
         let origin = "ads.list.".parse().expect("a name");
         for text in ["", "<html><body>Not found</body></html>", "\0\u{1}\u{2}", "@ SOA broken"] {
-            assert!(convert(&origin, text.as_bytes(), ListPurpose::Block, &[]).is_err(), "{text}");
+            assert!(convert(&origin, text.as_bytes().to_vec(), ListPurpose::Block, &[], true).is_err(), "{text}");
         }
     }
 }

@@ -74,7 +74,7 @@ impl DisabledRules {
     pub(super) fn partial<'t>(&'t self, rules: &'t Rules) -> impl Iterator<Item = &'t str> {
         let is_partial = |exception: &&AnswerException| {
             let mut wider = rules.names.iter().filter(|rule| rule.action.is_answer() && rule.covers != Covers::Name);
-            wider.any(|rule| exception.is_for(rule.action) && is_within(&exception.domain, &rule.name))
+            wider.any(|rule| exception.is_for(rule.action) && is_within(&exception.domain, rule.name(&rules.text)))
         };
         self.answers.iter().filter(is_partial).map(|exception| &exception.line[..])
     }

@@ -3,11 +3,13 @@
 use std::borrow::Cow;
 use std::net::IpAddr;
 
-use super::convert::{ConvertError, ConvertedList, PASS, TTL, soa};
+use super::convert::{ConvertError, ConvertedList, IMPORTANT, PASS, TTL, soa};
 use super::omitted::OmittedLines;
 use super::read::LOOKED_AT;
 use crate::master::{ZoneFile, soa_owner};
-use crate::zone::{Name, RecordType, Soa, WILDCARD, ZoneBuilder};
+use crate::zone::{
+    NO_NAME, Name, NameEntry, NameSetBuilder, RecordType, Soa, WILDCARD, Zone, ZoneBuilder, is_wire_at_or_below,
+};
 
 /// The RPZ triggers on addresses and name servers, which need more than the qname.
 const OTHER_TRIGGERS: [&[u8]; 4] = [b"rpz-ip", b"rpz-client-ip", b"rpz-nsdname", b"rpz-nsip"];
@@ -104,6 +106,32 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
     // The contact marks the zone as that of a list.
     let zone = builder.finish(origin.clone(), Soa { rname: soa().rname, ..zone.soa().clone() });
     Ok(ConvertedList { zone, rules, read: format!("a policy zone{told}"), left_out })
+}
+
+/// The same zone with its NXDOMAIN rules in a name set. Those with another TTL than the first one stay records.
+pub(super) fn packed(zone: &Zone) -> Zone {
+    let Ok(important) = format!("{IMPORTANT}.{}", zone.origin()).parse::<Name>() else { return zone.clone() };
+    let ttl_of = |entry: NameEntry<'_>| {
+        let rule =
+            entry.get(RecordType::CNAME).filter(|rrset| rrset.rdatas().eq([NO_NAME]) && entry.rrsets().len() == 1);
+        let name = entry.owner().strip_prefix(WILDCARD).unwrap_or(entry.owner());
+        let is_usual = !name.starts_with(WILDCARD) && !is_wire_at_or_below(name, important.as_wire());
+        rule.filter(|_| is_usual).map(|rrset| rrset.ttl)
+    };
+    let Some(ttl) = zone.iter().find_map(ttl_of) else { return zone.clone() };
+    let is_packed = |owner: &[u8]| zone.get(owner).and_then(ttl_of) == Some(ttl);
+    let (mut set, mut plain) = (NameSetBuilder::default(), Vec::new());
+    for entry in zone.iter().filter(|entry| entry.rrsets().len() > 0) {
+        let (owner, below) = (entry.owner(), entry.owner().strip_prefix(WILDCARD));
+        let relative = |name: &[u8]| name[..name.len() - zone.origin().as_wire().len()].to_vec();
+        match below {
+            _ if ttl_of(entry) != Some(ttl) => plain.push(entry.block().clone()),
+            None => set.add(&relative(owner), true, is_packed(&[WILDCARD, owner].concat())),
+            Some(name) if !is_packed(name) => set.add(&relative(name), false, true),
+            Some(_) => {}
+        }
+    }
+    set.finish(&Zone::from_blocks(zone.origin().clone(), zone.soa().clone(), zone.serial(), plain), ttl)
 }
 
 /// Why a name in wire form without the root is not a QNAME trigger. `None` if it is one.

@@ -24,6 +24,9 @@ pub(super) fn read(text: &str, disabling: &[String]) -> Result<Rules, ConvertErr
     let is_for_browsers = text.lines().map(str::trim).take(LOOKED_AT).any(|line| is_header(line) || is_typical(line));
     let text = &*if is_for_browsers { text.into() } else { server_line::without_comments(text) };
     let mut rules = Rules { are_ranked: is_for_browsers, ..Rules::default() };
+    // Growing in steps would copy them. Unused memory only costs address space.
+    rules.names.reserve(text.lines().count().min(text.len() / 4));
+    rules.text.reserve(text.len());
     read_disabled(text, disabling, &mut rules);
     let readers: [LineReader; 2] = if is_for_browsers {
         [browser_rule::add, server_line::add]
@@ -119,16 +122,17 @@ mod tests {
         let read = read(text).unwrap_or_else(|error| panic!("{text}: {error}"));
         let aliases = read.aliases.clone();
         let name = |rule: NameRule| {
+            let name = rule.name(&read.text);
             let name = match rule.covers {
-                Covers::Name => rule.name.into_string(),
-                Covers::Below => format!("below {}", rule.name),
-                Covers::Domain => format!("*.{}", rule.name),
-                Covers::Redirected => format!("redirected {}", rule.name),
+                Covers::Name => name.to_owned(),
+                Covers::Below => format!("below {name}"),
+                Covers::Domain => format!("*.{name}"),
+                Covers::Redirected => format!("redirected {name}"),
             };
             match rule.action {
                 ListAction::Allow => format!("+{name}"),
                 ListAction::AllowAlways => format!("+!{name}"),
-                ListAction::Alias(target) => format!("{name}={}", aliases[target]),
+                ListAction::Alias(target) => format!("{name}={}", aliases[target as usize]),
                 ListAction::Answer(address) => format!("{name}={address}"),
                 ListAction::Rewrite(address) => format!("!{name}={address}"),
                 ListAction::Block => name,
@@ -136,7 +140,7 @@ mod tests {
                 ListAction::NoData => format!("!{name}="),
             }
         };
-        let names: Vec<String> = read.names.into_iter().map(name).collect();
+        let names: Vec<String> = read.names.iter().copied().map(name).collect();
         let patterns = read.patterns.into_iter().map(|rule| match rule.action {
             PatternAction::Block => format!("/{}/", rule.expression),
             action => format!("{action:?} /{}/", rule.expression),

@@ -19,6 +19,7 @@ use crate::named_file::{open_at_once, read_opened};
 use crate::node::{Command, CommandError, Declare};
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::{SecretFiles, file_id};
+use crate::zone::is_cut_short;
 
 /// How long after a manual refresh a list may be much shorter than before.
 const WANTED_FOR: Duration = Duration::from_secs(600);
@@ -81,6 +82,8 @@ pub(super) struct ListReading {
     pub(super) tag: Option<HeaderValue>,
     /// The lines of all lists that disable rules.
     pub(super) disabling: Arc<[String]>,
+    /// Whether all members can apply a name set.
+    pub(super) may_pack: bool,
     pub(super) cluster: Cluster,
     pub(super) limits: ReadingLimits,
 }
@@ -96,7 +99,7 @@ pub(super) enum ReadList {
 impl ListReading {
     /// Reads the list. On an error it stays unchanged.
     pub(super) async fn run(self) -> Result<ReadList, RefreshError> {
-        let ListReading { list, file, secrets, tag, disabling, cluster, limits } = self;
+        let ListReading { list, file, secrets, tag, disabling, may_pack, cluster, limits } = self;
 
         let origin = list.zone.clone();
         if list.is_sealed() {
@@ -116,17 +119,30 @@ impl ListReading {
         let Some(Downloaded { text, tag }) = found else { return Ok(ReadList::Same) };
         let _permit = limits.conversions.acquire().await.map_err(|_| RefreshError::Stopping)?;
         let (zone, purpose, source) = (origin.clone(), list.purpose, list.source.clone());
-        let converted = move || Ok::<_, RefreshError>(convert(&zone, &selected(&source, text)?, purpose, &disabling)?);
+        let converted =
+            move || Ok::<_, RefreshError>(convert(&zone, selected(&source, text)?, purpose, &disabling, may_pack)?);
         let converted = tokio::task::spawn_blocking(converted).await;
         let ConvertedList { zone: content, rules, read, .. } = converted??;
-        let records = content.record_count();
+        let (records, mut may_shrink) = (content.written_count(), was_just_wanted(&list.wanted));
+        // The node would count the records of a name set, not its rules.
+        if let Some(served) = cluster.zones.load().get(&origin).filter(|it| it.has_name_set() || content.has_name_set())
+        {
+            let (lost, before) = (served.written_count().saturating_sub(records), served.written_count());
+            if is_cut_short(lost, before) && !may_shrink {
+                return Err(RefreshError::Refused {
+                    error: CommandError::Shrinks { lost, records: before },
+                    list: list.name,
+                });
+            }
+            may_shrink = true;
+        }
         let who = "blocklist".to_owned();
         let note = format!("{}: {}", list.shown_source(), without_quote(&read));
         let source = EditSource { who, note, ..EditSource::new(EditOrigin::System) };
         let declare = Declare {
             content: Box::new(content),
             prune: true,
-            may_shrink: was_just_wanted(&list.wanted),
+            may_shrink,
             dry_run: false,
             wait: None,
             compared_with: None,

@@ -15,6 +15,7 @@ use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::encryption::KeySealer;
+use crate::inquiry::NAME_SETS;
 use crate::jobs::{Backoff, Limits};
 use crate::node::{Command, Decide};
 use crate::replica::{EditOrigin, EditSource};
@@ -67,6 +68,8 @@ struct ListInput {
     /// When its file was last modified.
     modified: Option<SystemTime>,
     lacks_approval: bool,
+    /// Whether the list may have a name set. A small one has none anyway.
+    may_pack: bool,
 }
 
 impl ListJob {
@@ -89,7 +92,8 @@ impl ListJob {
         let lacks_approval = file.is_some() && !is_approved();
         let modified = file.filter(|_| !lacks_approval).and_then(|file| std::fs::metadata(file).ok()?.modified().ok());
         let disabling = Arc::clone(&self.disabling.lock().unwrap_or_else(PoisonError::into_inner));
-        ListInput { disabling, modified, lacks_approval }
+        let may_pack = self.cluster.status_handle.last().member_lacking(NAME_SETS).is_none();
+        ListInput { disabling, modified, lacks_approval, may_pack }
     }
 }
 
@@ -147,8 +151,10 @@ impl Job for ListJob {
             *state = RefreshState { input, problem: Some(error.to_string()), ..RefreshState::default() };
             return Err(error);
         }
-        // With other disabled rules, or without its zone, the list is needed even if it has not changed.
-        if input.disabling != state.input.disabling || self.cluster.zones.load().get(&list.zone).is_none() {
+        // With other disabled rules, in another form, or without its zone, the list is needed even if it has not changed.
+        if (&input.disabling, input.may_pack) != (&state.input.disabling, state.input.may_pack)
+            || self.cluster.zones.load().get(&list.zone).is_none()
+        {
             state.tag = None;
         }
         state.input = input;
@@ -158,6 +164,7 @@ impl Job for ListJob {
             secrets: self.secrets.clone(),
             tag: state.tag.clone(),
             disabling: Arc::clone(&state.input.disabling),
+            may_pack: state.input.may_pack,
             cluster: self.cluster.clone(),
             limits: self.limits.clone(),
         };

@@ -18,7 +18,7 @@ pub(super) enum ListAction {
     /// NODATA, overriding exceptions and rewrites.
     NoData,
     /// A rewrite to another name, such as for safe search: its index in the list's aliases.
-    Alias(usize),
+    Alias(u32),
     /// This address, overriding exceptions.
     Rewrite(IpAddr),
     /// NXDOMAIN, overriding exceptions.
@@ -83,12 +83,20 @@ pub(super) enum Covers {
 }
 
 /// A rule for a name.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct NameRule {
-    /// In lower case and ASCII, without the trailing dot.
-    pub(super) name: Box<str>,
+    /// The position and the length of its name in [`Rules::text`].
+    start: u32,
+    length: u8,
     pub(super) action: ListAction,
     pub(super) covers: Covers,
+}
+
+impl NameRule {
+    /// Its name, from the text of its rules.
+    pub(super) fn name<'t>(&self, text: &'t str) -> &'t str {
+        &text[self.start as usize..][..usize::from(self.length)]
+    }
 }
 
 /// The rules of a list, and its skipped lines.
@@ -97,6 +105,8 @@ pub(super) struct Rules {
     /// The format of the list, for users.
     pub(super) form: &'static str,
     pub(super) names: Vec<NameRule>,
+    /// Their names one after another, in lower case and ASCII, without trailing dots.
+    pub(super) text: String,
     pub(super) patterns: Vec<NamePattern>,
     /// The targets of aliases.
     pub(super) aliases: Vec<Box<str>>,
@@ -129,7 +139,9 @@ impl Rules {
 
     /// Adds a rule for a name.
     pub(super) fn add(&mut self, word: &str, covers: Covers, action: ListAction) -> LineResult {
-        self.names.push(NameRule { name: usable(word)?.into(), action, covers });
+        let name = usable(word)?;
+        self.names.push(NameRule { start: self.text.len() as u32, length: name.len() as u8, action, covers });
+        self.text.push_str(&name);
         Ok(())
     }
 
@@ -166,6 +178,6 @@ impl Rules {
         Ok(ListAction::Alias(known.unwrap_or_else(|| {
             self.aliases.push(target.into());
             self.aliases.len() - 1
-        })))
+        }) as u32))
     }
 }

@@ -3,10 +3,14 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
 use super::convert::convert;
-use crate::answer::{Policies, PolicyEffect};
-use crate::blocking::{ListPurpose, POLICY_ZONE, answers_owner, disabled_owner};
+use crate::answer::{Policies, PolicyEffect, PolicyRule};
+use crate::blocking::{ListPurpose, POLICY_ZONE, answers_owner, disabled_owner, list_of};
 use crate::cluster_state::ClusterSnapshot;
+use crate::master::{ZoneFile, render};
 use crate::tables::PolicyRecord;
 use crate::zone::rdata::txt;
 use crate::zone::{Name, RecordType, RrsetBuf, Zone, ZoneSet};
@@ -15,26 +19,86 @@ const BLOCKED: Option<PolicyEffect> = Some(PolicyEffect::Blocked);
 const ALLOWED: Option<PolicyEffect> = Some(PolicyEffect::Allowed);
 const REPLACED: Option<PolicyEffect> = Some(PolicyEffect::Replaced);
 
+/// A cluster that subscribes to the lists with these zones.
+fn snapshot(lists: Vec<Zone>) -> ClusterSnapshot {
+    let mut policy = Zone::new(POLICY_ZONE.parse().expect("a name"), super::convert::soa(), 1);
+    for list in &lists {
+        let name = list_of(list.origin()).expect("a list");
+        let owner = PolicyRecord::Source(&name).owner(policy.origin()).expect("a name");
+        policy.set(&owner, vec![RrsetBuf::new(RecordType::TXT, 300, [&txt(&["https://lists.example"])])]);
+    }
+    ZoneSet::new(lists.into_iter().chain([policy]).map(Arc::new)).into()
+}
+
+fn rule(zones: &ClusterSnapshot, name: &Name) -> Option<PolicyRule> {
+    Policies::default().rule(zones, name, IpAddr::V4(Ipv4Addr::LOCALHOST), None, 0)
+}
+
 /// Checks the effect of these lists on each name.
 fn check(lists: &[&str], expected: &[(&str, Option<PolicyEffect>)]) {
-    let read = |disabled: &[String]| -> ClusterSnapshot {
-        let mut policy = Zone::new(POLICY_ZONE.parse().expect("a name"), super::convert::soa(), 1);
-        let mut zones = ZoneSet::default();
-        for (number, text) in lists.iter().enumerate() {
-            let (name, origin) = (format!("l{number}"), format!("l{number}.list.").parse().expect("a name"));
-            let list = convert(&origin, text.as_bytes(), ListPurpose::Block, disabled).expect("a list");
-            let owner = PolicyRecord::Source(&name).owner(policy.origin()).expect("a name");
-            policy.set(&owner, vec![RrsetBuf::new(RecordType::TXT, 300, [&txt(&["https://lists.example"])])]);
-            zones.insert(Arc::new(list.zone));
-        }
-        zones.insert(Arc::new(policy));
-        zones.into()
+    let read = |disabled: &[String]| {
+        let zone = |(number, text): (usize, &&str)| {
+            let origin = format!("l{number}.list.").parse().expect("a name");
+            convert(&origin, text.as_bytes().to_vec(), ListPurpose::Block, disabled, true).expect("a list").zone
+        };
+        snapshot(lists.iter().enumerate().map(zone).collect())
     };
     let zones = read(&read(&[]).state().disabling());
     for (name, expected) in expected {
-        let name: Name = name.parse().expect("a name");
-        let rule = Policies::default().rule(&zones, &name, IpAddr::V4(Ipv4Addr::LOCALHOST), None, 0);
+        let rule = rule(&zones, &name.parse().expect("a name"));
         assert_eq!(rule.as_ref().map(|rule| rule.effect), *expected, "{name} with {lists:?}: {rule:?}");
+    }
+}
+
+/// A random list in one of four formats, whose rules overlap in many ways.
+fn large_list(format: usize) -> String {
+    let (mut random, mut text) = (StdRng::seed_from_u64(format as u64), String::new());
+    text += ["! title\n", "", "", "$TTL 60\n@ SOA a. b. 5 1h 1h 1h 1h\n NS a.\n"][format];
+    for number in 0..15_000 {
+        let name = format!("{}n{}.example", "a.".repeat(number % 3), number / 3);
+        let forms: &[&str] = match format {
+            0 => &[
+                "||N^",
+                "||N^",
+                "|N^",
+                "@@||N^",
+                "@@|N^",
+                "||N^$important",
+                "||N^\n@@|N^",
+                "||N^$dnsrewrite=192.0.2.1",
+            ],
+            1 => &["0.0.0.0 N", "N", "*.N", "192.0.2.1 N", "*.N\n192.0.2.1 N"],
+            2 => &["address=/N/", "address=/N/#", "server=/N/#", "address=/N/192.0.2.1", "address=/*.N/"],
+            _ => &[
+                "N CNAME .",
+                "*.N CNAME .",
+                "N CNAME .\n*.N CNAME .",
+                "*.N CNAME rpz-passthru.",
+                "N CNAME *.\n*.N CNAME .",
+            ],
+        };
+        text += &(forms[random.random_range(0..forms.len())].replace("CNAME", "cname").replace('N', &name) + "\n");
+    }
+    text
+}
+
+#[test]
+fn a_packed_list_has_the_records_and_the_rules_of_a_plain_one() {
+    for format in 0..4 {
+        let [plain, packed] = [false, true].map(|may_pack| {
+            let origin = "l0.list.".parse().expect("a name");
+            convert(&origin, large_list(format).into_bytes(), ListPurpose::Block, &[], may_pack).expect("a list").zone
+        });
+        assert!(packed.has_name_set() && !plain.has_name_set() && packed.unpacked() == plain, "{format}");
+        assert_eq!(packed.written_count(), plain.record_count());
+        let shown = ZoneFile::parse("shown", &render(&packed, None), plain.origin(), &mut |_| Err(String::new()));
+        assert!(*shown.expect("a zone").zone() == plain, "{format}");
+        let snapshots = [plain, packed].map(|zone| snapshot(vec![zone]));
+        for (number, depth) in (0..1000).flat_map(|number| (0..4).map(move |depth| (number, depth))) {
+            let name: Name = format!("{}n{number}.example", "a.".repeat(depth)).parse().expect("a name");
+            let [expected, found] = snapshots.each_ref().map(|zones| rule(zones, &name));
+            assert_eq!(found, expected, "{name} in format {format}");
+        }
     }
 }
 

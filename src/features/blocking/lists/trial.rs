@@ -51,7 +51,7 @@ pub(crate) fn try_list(source: &str) -> Result<ListTrial, TrialError> {
     };
     let origin: Name = "trial.list.".parse().expect("a name");
     let ConvertedList { rules, read, left_out, .. } =
-        convert(&origin, &selected(source, text)?, ListPurpose::Block, &[])?;
+        convert(&origin, selected(source, text)?, ListPurpose::Block, &[], true)?;
     let untold = left_out.count - left_out.lines.len();
     let left_out = left_out.lines.iter().map(|line| format!("{}: {}", line.text, line.reason)).collect();
     Ok(ListTrial { rules, read, left_out, untold })

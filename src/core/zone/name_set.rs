@@ -1,0 +1,335 @@
+//! The name set of a large blocklist: its `CNAME .` rules, packed into few records.
+//!
+//! The set replicates and is stored like any other records, but a rule costs little more than the bytes of its name.
+//! Users and secondaries never see these records. They get the rules that the set stands for.
+//!
+//! ```text
+//! rpz-set.ORIGIN         the head: the number of bits in a shard's index (1 byte), and of the rules (4 bytes)
+//! XXXXXX.rpz-set.ORIGIN  a shard; its label is `1 << bits | index` in hex
+//!                        the number of its names (1 byte), a byte of each one's hash, their lengths, and the names
+//! ```
+//!
+//! A name is in wire form without the origin. The two upper bits of its first length byte say whether the rule matches the
+//! name itself and the names below it. Concurrent refreshes leave several heads and shards, which count together.
+
+use std::borrow::Cow;
+
+use super::name_entry::BlockWriter;
+use super::{
+    Block, Labels, Name, NameEntry, NameHash, RecordType, WILDCARD, Zone, ZoneNodes, is_wire_at_or_below, label_at,
+    wire_name_len,
+};
+
+/// The rdata of the CNAME record that a packed rule stands for: NXDOMAIN in RPZ.
+pub const NO_NAME: &[u8] = b"\0";
+const SET_LABEL: &[u8] = b"\x07rpz-set";
+/// Only the zones of blocklists have a set.
+const LISTS: &[u8] = b"\x04list\0";
+/// A shard has at most this many names on average. More would save little memory, and make each refresh rewrite more.
+const SHARD_NAMES: usize = 32;
+/// The index of a shard and the bit above it fit six hex digits.
+const MAX_BITS: u32 = 23;
+const SHARD_LABEL: usize = 7;
+const ITSELF: u8 = 0x40;
+const BELOW: u8 = 0x80;
+
+/// The heads of a zone's set.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SetHead {
+    /// One bit for each size of index in use.
+    levels: u32,
+    rules: u32,
+    ttl: u32,
+    hash: NameHash,
+}
+
+/// A packed name, with the rules for itself and its wildcard.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct PackedName<'z>(&'z [u8]);
+
+/// The packed rule that matches a name.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct PackedRule {
+    /// The position in the name at which the rule's name begins. Unless it is 0, the rule is a wildcard.
+    pub start: usize,
+}
+
+/// FNV-1a over the labels from right to left, so a name's hash continues that of its parent. It is a stored format.
+#[derive(Clone, Copy)]
+struct SetHash(u64);
+
+impl SetHash {
+    const ROOT: SetHash = SetHash(0xcbf2_9ce4_8422_2325);
+
+    #[inline]
+    fn child(self, label: &[u8]) -> SetHash {
+        SetHash(label.iter().fold(self.0, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3)))
+    }
+
+    /// The tag in the lowest byte, and the shard's index in the highest bits.
+    #[inline]
+    fn finish(self) -> u32 {
+        ((self.0 ^ self.0 >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as u32
+    }
+}
+
+#[inline]
+fn shard_label(hash: u32, bits: u32) -> [u8; SHARD_LABEL] {
+    let number = ((1 << 32 | u64::from(hash)) >> (32 - bits)) as usize;
+    std::array::from_fn(|at| if at == 0 { 6 } else { b"0123456789abcdef"[number >> (24 - 4 * at) & 15] })
+}
+
+/// The tags, the lengths and the names of a shard.
+#[inline]
+fn columns(shard: &[u8]) -> Option<(&[u8], &[u8], &[u8])> {
+    let (count, rest) = shard.split_first()?;
+    let (tags, rest) = rest.split_at_checked(usize::from(*count))?;
+    let (lengths, names) = rest.split_at_checked(usize::from(*count))?;
+    Some((tags, lengths, names))
+}
+
+/// The flags of a name in a shard, or 0.
+#[inline]
+fn flags_in(shard: &[u8], tag: u8, name: &[u8]) -> u8 {
+    let Some((tags, lengths, names)) = columns(shard) else { return 0 };
+    let mut candidates = memchr::memchr_iter(tag, tags).filter(|at| usize::from(lengths[*at]) == name.len());
+    let flags = candidates.find_map(|at| {
+        let start = lengths[..at].iter().map(|length| usize::from(*length)).sum();
+        let (first, rest) = names.get(start..start + name.len())?.split_first()?;
+        (first & !(ITSELF | BELOW) == name[0] && *rest == name[1..]).then_some(first & (ITSELF | BELOW))
+    });
+    flags.unwrap_or_default()
+}
+
+impl PackedName<'_> {
+    /// The valid owners of its rules below an origin, in wire form.
+    fn owners(self, origin: &Name) -> impl Iterator<Item = Vec<u8>> {
+        let (first, rest) = self.0.split_first().map_or((0, &[][..]), |(first, rest)| (*first, rest));
+        let present = [(ITSELF, &[][..]), (BELOW, WILDCARD)].into_iter().filter(move |(flag, _)| first & flag != 0);
+        let owners =
+            present.map(move |(_, prefix)| [prefix, &[first & !(ITSELF | BELOW)], rest, origin.as_wire()].concat());
+        let is_valid = |owner: &Vec<u8>| {
+            wire_name_len(owner) == Ok(owner.len())
+                && is_wire_at_or_below(owner, origin.as_wire())
+                && !owner.iter().any(u8::is_ascii_uppercase)
+        };
+        owners.filter(is_valid)
+    }
+}
+
+impl Zone {
+    /// Whether some of its rules are packed.
+    pub fn has_name_set(&self) -> bool {
+        self.set_head.is_some()
+    }
+
+    /// Reads the heads again, after a change of the set's records.
+    pub(super) fn read_set_head(&mut self) {
+        let owner = [SET_LABEL, self.origin().as_wire()].concat();
+        let heads =
+            self.get(&owner).and_then(|entry| entry.get(RecordType::NAME_SET)).filter(|_| owner.ends_with(LISTS));
+        self.set_head = heads.map(|heads| {
+            let mut head = SetHead { levels: 0, rules: 0, ttl: heads.ttl, hash: NameHash::of(&owner) };
+            for (bits, rules) in heads.rdatas().filter_map(|rdata| Some((*rdata.first()?, *rdata[1..].first_chunk()?)))
+            {
+                head.levels |= 1 << u32::from(bits).min(MAX_BITS);
+                head.rules = head.rules.max(u32::from_be_bytes(rules));
+            }
+            head
+        });
+    }
+
+    /// The number of records, with the packed rules instead of the set's records.
+    pub(super) fn unpacked_count(&self) -> usize {
+        self.set_head.map_or(self.record_count(), |head| self.record_count() - self.set_records + head.rules as usize)
+    }
+
+    /// The most specific packed rule for a name in lower case. `name` ends where the origin or the root would begin.
+    #[inline]
+    pub fn packed_rule(&self, name: &[u8]) -> Option<PackedRule> {
+        let (head, mut labels) = (self.set_head.as_ref()?, Labels::NONE);
+        labels.read_before(name, name.len());
+        let (mut hash, mut found) = (SetHash::ROOT, None);
+        for (depth, start) in labels.rev().enumerate() {
+            hash = hash.child(label_at(name, start));
+            // A list has no rule for a top-level domain.
+            if depth > 0
+                && self.flags_of(head, hash.finish(), &name[start..]) & if start == 0 { ITSELF } else { BELOW } != 0
+            {
+                found = Some(PackedRule { start });
+            }
+        }
+        found
+    }
+
+    #[inline]
+    fn flags_of(&self, head: &SetHead, hash: u32, name: &[u8]) -> u8 {
+        let (mut levels, mut flags) = (head.levels, 0);
+        while levels != 0 {
+            let label = shard_label(hash, levels.trailing_zeros());
+            let is_shard = |owner: &[u8]| owner.starts_with(&label) && self.is_in_set(owner);
+            let shards = self.find_by(head.hash.child(&label), is_shard).and_then(|it| it.get(RecordType::NAME_SET));
+            flags |=
+                shards.map_or(0, |all| all.rdatas().fold(0, |flags, shard| flags | flags_in(shard, hash as u8, name)));
+            levels &= levels - 1;
+        }
+        flags
+    }
+
+    /// The owner of the set's head, if a packed rule stands for the record at this owner.
+    pub fn packing_head(&self, owner: &[u8]) -> Option<Name> {
+        let rule = self.packed_rule(owner.strip_suffix(self.origin().as_wire())?)?;
+        let is_own = rule.start == if owner.starts_with(WILDCARD) { WILDCARD.len() } else { 0 };
+        (is_own && self.lacks_records(owner))
+            .then(|| Name::from_valid_wire(&[SET_LABEL, self.origin().as_wire()].concat()))
+    }
+
+    fn lacks_records(&self, owner: &[u8]) -> bool {
+        self.get(owner).is_none_or(|entry| entry.rrsets().len() == 0)
+    }
+
+    /// Whether this owner is that of the set's head or of a shard.
+    #[inline]
+    fn is_in_set(&self, owner: &[u8]) -> bool {
+        let relative = &owner[..owner.len() - self.origin().as_wire().len()];
+        self.has_name_set()
+            && relative.ends_with(SET_LABEL)
+            && matches!(relative.len() - SET_LABEL.len(), 0 | SHARD_LABEL)
+    }
+
+    /// The blocks of the set's shards.
+    pub fn set_shards(&self) -> impl Iterator<Item = &Block> {
+        let all = self.has_name_set().then(|| self.blocks()).into_iter().flatten();
+        all.filter(|block| self.is_in_set(block.owner()) && !block.owner().starts_with(SET_LABEL))
+    }
+
+    /// The names in a shard.
+    pub fn packed_names(shard: &Block) -> impl Iterator<Item = PackedName<'_>> {
+        let versions = shard.entry().get(RecordType::NAME_SET).into_iter().flat_map(|all| all.rdatas());
+        versions.filter_map(columns).flat_map(|(_, lengths, mut names)| {
+            lengths.iter().map_while(move |length| names.split_off(..usize::from(*length)).map(PackedName))
+        })
+    }
+
+    /// The TTL of the packed rules.
+    pub fn packed_ttl(&self) -> u32 {
+        self.set_head.map_or(0, |head| head.ttl)
+    }
+
+    /// The owners of a packed name's rules. Other records at an owner replace its rule.
+    pub fn packed_owners(&self, name: PackedName<'_>) -> impl Iterator<Item = Vec<u8>> {
+        name.owners(self.origin()).filter(|owner| self.lacks_records(owner))
+    }
+
+    /// The records that a shard stands for.
+    pub fn unpack_shard(&self, shard: &Block) -> Vec<Block> {
+        let mut writer = BlockWriter::default();
+        let mut owners = Vec::from_iter(Zone::packed_names(shard).flat_map(|name| self.packed_owners(name)));
+        owners.sort_unstable();
+        owners.dedup();
+        let block = |owner: Vec<u8>| {
+            writer.begin(&owner);
+            writer.records(RecordType::CNAME, self.packed_ttl(), [NO_NAME].into_iter());
+            writer.finish(b"")
+        };
+        owners.into_iter().map(block).collect()
+    }
+
+    /// The names that are neither in the set nor its records.
+    pub fn plain_entries(&self) -> impl Iterator<Item = NameEntry<'_>> {
+        self.iter().filter(|entry| !self.is_in_set(entry.owner()))
+    }
+
+    /// All names as users see them, in no particular order. Only one shard is unpacked at a time.
+    pub fn unpacked_blocks(&self) -> impl Iterator<Item = Cow<'_, Block>> {
+        let packed = self.set_shards().flat_map(|shard| self.unpack_shard(shard));
+        self.plain_entries().map(|entry| Cow::Borrowed(entry.block())).chain(packed.map(Cow::Owned))
+    }
+
+    /// The zone with a record for each packed rule. It can take ten times the memory.
+    pub fn unpacked(&self) -> Zone {
+        self.rebuilt(self.unpacked_blocks().map(Cow::into_owned))
+    }
+
+    /// The zone without its packed rules.
+    pub fn without_name_set(&self) -> Zone {
+        self.rebuilt(self.plain_entries().map(|entry| entry.block().clone()))
+    }
+
+    fn rebuilt(&self, blocks: impl Iterator<Item = Block>) -> Zone {
+        if !self.has_name_set() {
+            return self.clone();
+        }
+        let mut nodes = ZoneNodes::new(self.origin().clone(), self.soa().clone(), self.serial());
+        // Concurrent refreshes can leave a name in shards of two sizes.
+        let mut seen = self.set_head.filter(|head| head.levels.count_ones() > 1).map(|_| hashbrown::HashSet::new());
+        let is_new = |block: &Block| seen.as_mut().is_none_or(|seen| seen.insert(block.owner().to_vec()));
+        blocks.filter(|block| block.rrset_count() > 0).filter(is_new).for_each(|block| nodes.push(block));
+        let mut zone = nodes.finish();
+        zone.set_version(self.version());
+        zone.last_edit = self.last_edit;
+        zone
+    }
+}
+
+/// Collects the names of a set.
+#[derive(Debug, Default)]
+pub struct NameSetBuilder {
+    /// Each name after its length.
+    names: Vec<u8>,
+    /// The hash and the position of each name.
+    index: Vec<(u32, u32)>,
+}
+
+impl NameSetBuilder {
+    /// Reserves memory for this number of names, with these bytes in all.
+    pub fn with_capacity(names: usize, bytes: usize) -> NameSetBuilder {
+        NameSetBuilder { names: Vec::with_capacity(names + bytes), index: Vec::with_capacity(names) }
+    }
+
+    /// Adds the rules for a name and for its wildcard. The name has two labels or more, in lower-case wire form without the
+    /// origin, and is added only once.
+    pub fn add(&mut self, name: &[u8], matches_itself: bool, matches_below: bool) {
+        let mut labels = Labels::NONE;
+        labels.read_before(name, name.len());
+        let hash = labels.rev().fold(SetHash::ROOT, |hash, start| hash.child(label_at(name, start)));
+        self.index.push((hash.finish(), self.names.len() as u32));
+        let flags = (u8::from(matches_itself) * ITSELF) | (u8::from(matches_below) * BELOW);
+        self.names.extend([name.len() as u8, name[0] | flags]);
+        self.names.extend_from_slice(&name[1..]);
+    }
+
+    /// Adds the set to a zone that has none.
+    pub fn finish(self, plain: &Zone, ttl: u32) -> Zone {
+        let NameSetBuilder { names, mut index } = self;
+        let name = |(_, at): &(u32, u32)| &names[*at as usize + 1..][..usize::from(names[*at as usize])];
+        index.sort_unstable_by(|a, b| a.0.cmp(&b.0).then_with(|| name(a).cmp(name(b))));
+        let bits = index.len().div_ceil(SHARD_NAMES).next_power_of_two().ilog2().min(MAX_BITS);
+        let head = [SET_LABEL, plain.origin().as_wire()].concat();
+        let mut nodes = ZoneNodes::new(plain.origin().clone(), plain.soa().clone(), plain.serial());
+        plain.blocks().filter(|block| block.rrset_count() > 0).for_each(|block| nodes.push(block.clone()));
+        let mut writer = BlockWriter::default();
+        let mut push = |owner: &[u8], mut rdatas: Vec<Vec<u8>>| {
+            rdatas.sort_unstable();
+            writer.begin(owner);
+            writer.records(RecordType::NAME_SET, ttl, rdatas.iter().map(Vec::as_slice));
+            nodes.push(writer.finish(b""));
+        };
+        for shard in index.chunk_by(|a, b| shard_label(a.0, bits) == shard_label(b.0, bits)) {
+            let rdata = |part: &[(u32, u32)]| {
+                let columns = part.iter().map(|it| it.0 as u8).chain(part.iter().map(|it| name(it).len() as u8));
+                let mut rdata = Vec::from_iter([part.len() as u8].into_iter().chain(columns));
+                part.iter().for_each(|it| rdata.extend_from_slice(name(it)));
+                rdata
+            };
+            // Only chosen collisions fill a record.
+            push(&[&shard_label(shard[0].0, bits)[..], &head].concat(), shard.chunks(128).map(rdata).collect());
+        }
+        let rules: u32 = index.iter().map(|it| (name(it)[0] & (ITSELF | BELOW)).count_ones()).sum();
+        push(&head, vec![[&[bits as u8][..], &rules.to_be_bytes()].concat()]);
+        nodes.finish()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,72 @@
+//! Large blocklists, whose rules are packed. Clients, secondaries and users still get one record for each rule.
+
+use std::ops::Range;
+use std::path::Path;
+
+use crate::support::client::dig;
+use crate::support::cluster::Cluster;
+use crate::support::harness::*;
+use crate::zones::views::clients::command;
+
+/// Replaces a list that blocks these domains, with one exception.
+pub(crate) fn write_list(file: &Path, numbers: Range<usize>) {
+    let rules = String::from_iter(numbers.map(|number| format!("||n{number}.example^\n")));
+    std::fs::write(file.with_extension("new"), format!("! ads\n@@||good.n5000.example^\n{rules}")).expect("it is ours");
+    std::fs::rename(file.with_extension("new"), file).expect("the directory is ours");
+}
+
+pub(crate) fn is_blocked(node: &Node, name: &str) -> bool {
+    dig(node.dns, &["+rec", name]).contains("NXDOMAIN")
+}
+
+/// Whether the list's file on a node lacks its blocked names, and has its exception.
+pub(crate) fn is_packed(node: &Node) -> bool {
+    std::fs::read_to_string(node.file("ads.list")).is_ok_and(|file| file.len() < 1000 && file.contains("good.n5000"))
+}
+
+#[test]
+fn a_packed_list_is_replicated_refreshed_shown_and_transferred() {
+    let flags = ["--upstream", &free_address().to_string(), "--allow-transfer", "127.0.0.0/8"].map(str::to_owned);
+    let mut cluster = Cluster::start_each(2, |_| flags.to_vec());
+    let file = cluster.scene.path("ads.txt");
+    write_list(&file, 0..12_000);
+    cluster.nodes[0].told(&["blocklist", "add", "ads", text(&file)]);
+    let other = &cluster.nodes[1];
+    until("the list", || is_blocked(other, "www.n11999.example") && is_packed(other));
+    assert!(is_blocked(other, "n5000.example") && !is_blocked(other, "good.n5000.example"));
+    assert!(command(other, "explain www.n7.example").contains("*.n7.example"));
+    assert_eq!(dig(other.dns, &["+short", "www.n7.example.ads.list", "CNAME"]).trim(), ".");
+
+    // The SOA and NS records, and two for each rule.
+    let records = 2 + 2 * 12_001;
+    assert_eq!(other.zone("ads.list").expect("the zone")["records"], records);
+    for question in ["AXFR", "IXFR=0"] {
+        let transfer = dig(other.dns, &["+noall", "+answer", "ads.list", question]);
+        assert!(transfer.lines().count() == records + 1 && !transfer.contains("rpz-set"), "{question}");
+    }
+    let shown = command(other, "zone show ads.list");
+    assert!(shown.matches("CNAME").count() == records - 2 && !shown.contains("rpz-set"));
+    let listed = command(other, "record list ads.list n11999.example");
+    assert!(listed.contains("n11999.example") && listed.contains("CNAME"), "{listed}");
+
+    // A save of the file is about its own records only.
+    other.save("ads.list", &(other.read_file("ads.list") + "n9.example CNAME rpz-passthru.\n"));
+    until("the save", || !is_blocked(&cluster.nodes[0], "n9.example"));
+    assert!(is_blocked(other, "www.n9.example") && is_blocked(other, "n10.example"));
+
+    write_list(&file, 100..20_000);
+    until("the new list", || is_blocked(other, "n19999.example") && !is_blocked(other, "n99.example"));
+    assert!(!command(other, "zone log ads.list").contains("TYPE"));
+    write_list(&file, 100..11_000);
+    until("the refusal", || command(other, "blocklist list").contains("blocklist refresh ads"));
+    cluster.nodes[1].kill();
+    cluster.nodes[1].start();
+    let other = &cluster.nodes[1];
+    assert!(is_blocked(other, "n19999.example"));
+
+    write_list(&file, 4990..5010);
+    command(other, "blocklist refresh ads");
+    until("the small list", || !is_blocked(other, "n100.example") && other.read_file("ads.list").contains("n5009"));
+    assert!(is_blocked(other, "n5009.example"));
+    assert!(cluster.nodes.iter().all(|node| node.status()["held"] == serde_json::json!([])));
+}
