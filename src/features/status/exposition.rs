@@ -2,6 +2,7 @@
 
 use std::fmt::{Display, Write};
 
+use crate::blocking::mentions_group_filter;
 use crate::cluster::{Gauge, LagReport, Status, label};
 use crate::dnssec::SigningPlan;
 use crate::membership::MemberState;
@@ -35,11 +36,13 @@ pub(crate) fn render(
     signed: &[SigningPlan],
     resolver: Option<&ResolverReport>,
     of_features: Vec<Gauge>,
+    sees_filters: bool,
 ) -> String {
     let mut page = String::new();
     counters(&mut page, metrics);
     answers(&mut page, &metrics.answers);
-    let blocked = metrics.blocked.by_zone();
+    let mut blocked = metrics.blocked.by_zone();
+    blocked.retain(|(zone, _)| sees_filters || !mentions_group_filter(zone));
     if !blocked.is_empty() {
         head(&mut page, "blocked_total", "Answers blocked by a policy zone or a blocklist, by zone.", "counter");
         for (zone, count) in blocked {

@@ -49,6 +49,7 @@ pub(crate) async fn metrics(State(shared): Ctx, caller: Caller) -> Response {
         &shared.dnssec.present_plans(),
         resolver.as_ref(),
         shared.reports.gauges(),
+        !caller.is_public_reader(),
     );
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], page).into_response()
 }

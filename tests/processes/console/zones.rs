@@ -71,6 +71,17 @@ fn an_upload_saves_only_what_its_preview_has_shown() {
     assert!(browser.shows("dialog .diff", "late") && answer(node, "www.example.test") == "192.0.2.80");
     browser.click("dialog button.main");
     undo(&browser, "the upload", || answer(node, "late.example.test").is_empty());
+
+    for content in [
+        "$ORIGIN .\ncorp.example 60 IN SOA a. b. 1 2 3 4 5\n$ORIGIN corp.example.",
+        "$ORIGIN corp.example.\n@ SOA a. b. 1 2 3 4 5\n$ORIGIN lab.corp.example.",
+        "@ SOA a. b. 1 2 3 4 5\n$ORIGIN lab.corp.example.",
+        "$ORIGIN example.\ncorp.example. SOA a. b. 1 2 3 4 5",
+    ] {
+        let script =
+            format!("return import('/console/upload.js').then(it => it.originOf('db.corp.example', {content:?}))");
+        assert_eq!(word(&browser.script(&script)).trim_end_matches('.'), "corp.example", "{content}");
+    }
 }
 
 #[test]

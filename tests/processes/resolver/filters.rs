@@ -168,6 +168,8 @@ fn one_change_ends_a_shared_filter_for_two_groups_and_visitors_see_no_filter_of_
     command(&node, "group add kids 127.0.0.8\ngroup add teens 127.0.0.9\nfilter add youtube --group kids");
     command(&node, &format!("blocklist add clips {}/services.json#tiktok --group kids --group teens", registry.url));
     until("the lists", || node.zone("clips.list").and(node.zone("youtube-for-kids.list")).is_some());
+    command(&node, &format!("settings set resolver.upstreams {}", registry.upstream.address));
+    await_outcome(&node, "video.example A 127.0.0.8", "NXDOMAIN");
     for path in ["/v1/status", "/v1/zones", "/v1/changes", "/metrics"] {
         assert!(!curl(&page, path, &[]).1.contains("youtube"), "{path}");
     }

@@ -99,6 +99,9 @@ export const difference = (lines, more = 0) =>
     lines.map(line => make("span", { class: line[0] === "-" ? "minus" : line[0] === "+" ? "plus" : "other" }, line.replace(/^[-+] ?/, "").replace(/^(~ )?\S+/, withoutView))),
     more > 0 && make("span", { class: "soft" }, words.furtherRecords(more)));
 
+/** The numbers of all added and removed records, for a difference that may be cut. @param {string[]} lines */
+export const tally = lines => `${words.moreAndFewer(lines.filter(line => line[0] === "+").length, lines.filter(line => line[0] === "-").length)}.`;
+
 /** Whether a change can be taken back here. @param {Change} change */
 function hasWayBack(change) {
   const isPermitted = change.is_policy ? may.editBlocking() : change.origin === CATALOG ? may.administer()

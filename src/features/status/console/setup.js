@@ -40,7 +40,7 @@ function addresses() {
   const { service = [], health = {} } = live.state?.overview ?? {};
   const ofMember = (/** @type {import("./types").MemberView} */ member) =>
     ((health[member.name]?.dns ?? []).find(address => !/^(0\.0\.0\.0|\[::1?\]|127\.)/.test(address)) ?? member.gossip).replace(/^\[?(.*?)\]?:\d+$/, "$1");
-  return service.length ? service.map(it => it.address) : [...new Set((live.state?.members ?? []).slice(0, 2).map(ofMember))];
+  return service.length ? service.map(it => it.address) : [...new Set((live.state?.members ?? []).filter(member => member.state === "alive").slice(0, 2).map(ofMember))];
 }
 
 export function setup() {

@@ -2,7 +2,7 @@
 
 import { get, post } from "./api.js";
 import { formDialog } from "./controls.js";
-import { difference } from "./diary.js";
+import { difference, tally } from "./diary.js";
 import { advice, make, renew } from "./dom.js";
 import { path, plain } from "./format.js";
 import { act, refuse } from "./login.js";
@@ -21,12 +21,17 @@ export async function editText(origin) {
   const send = (/** @type {boolean} */ dry_run) => post(`${url}/text`, { base: version.text, content: area.value, dry_run, wait: dry_run ? "local" : "all" });
   /** @param {import("./types").Edited} [planned] */
   const show = planned => {
-    renew(preview, planned && [difference(planned.changes.slice(0, SHOWN), planned.changes.length - SHOWN), !planned.changed && make("p", {}, "No record differs."),
+    renew(preview, planned && [planned.changes.length > SHOWN && make("p", {}, tally(planned.changes)), difference(planned.changes.slice(0, SHOWN), planned.changes.length - SHOWN), !planned.changed && make("p", {}, "No record differs."),
       planned.warnings?.map(warning => make("div", { class: "note" }, make("span", {}, advice(words.capital(warning, true)))))]);
     /** @type {HTMLElement} */ (area.form?.querySelector("button.main")).textContent = planned ? words.saveEverywhere : words.showDifference;
   };
   area.oninput = () => show();
+  const look = async () => {
+    const sent = area.value;
+    const planned = await act(() => send(true)).catch(refuse);
+    show(sent === area.value ? planned ?? undefined : undefined);
+  };
   formDialog(words.editText(plain(origin)), [area, preview],
-    async () => (preview.hasChildNodes() ? save(() => send(false), done => words.savedRecords(plain(origin), done.changes.length)) : show(await act(() => send(true)).catch(refuse) ?? undefined)),
+    async () => (preview.hasChildNodes() ? save(() => send(false), done => words.savedRecords(plain(origin), done.changes.length)) : look()),
     { label: words.showDifference });
 }

@@ -3,7 +3,7 @@
 import { get, post } from "./api.js";
 import { field, formDialog, input } from "./controls.js";
 import { advice, bold, make } from "./dom.js";
-import { difference } from "./diary.js";
+import { difference, tally } from "./diary.js";
 import { count, path, titled } from "./format.js";
 import { act, refuse } from "./login.js";
 import { save, say } from "./tray.js";
@@ -12,15 +12,17 @@ import { words } from "./words.js";
 /** The most records that the node lists for a new zone. */
 const MAX_PREVIEW = 1000;
 
-/** The zone that a file is about: the name in `$ORIGIN` or before the SOA record, or else the file's own name. @param {string} name @param {string} content */
+/** The zone that a file is about: the owner of its SOA record, or else the file's own name. @param {string} name @param {string} content */
 export function originOf(name, content) {
   const lines = content.split("\n").map(line => line.replace(/;.*/, ""));
-  const stated = lines.map(line => /^\s*\$ORIGIN\s+(\S+)/i.exec(line)?.[1]).find(Boolean);
-  const owner = lines.map(line => /^(\S+\.)\s+(?:\d+\S*\s+)?(?:IN\s+)?(?:\d+\S*\s+)?SOA\s/i.exec(line)?.[1]).find(Boolean);
+  const soaAt = lines.findIndex(line => /^\S*\s+(?:\d+\S*\s+)?(?:IN\s+)?(?:\d+\S*\s+)?SOA\s/i.test(line));
+  const origins = (soaAt < 0 ? lines : lines.slice(0, soaAt)).flatMap(line => /^\s*\$ORIGIN\s+(\S+)/i.exec(line)?.[1] ?? []);
+  const [origin, owner = ""] = [origins.at(soaAt < 0 ? 0 : -1), lines[soaAt]?.split(/\s/)[0]];
+  const stated = owner.endsWith(".") ? owner : origin && owner && owner !== "@" ? `${owner}.${origin.replace(/^\.$/, "")}` : origin;
   // The records of a view must not be offered to the base zone.
   const ofView = /^(.*@[\w-]+)( ?\(\d+\))?\.zone$/.exec(name)?.[1];
   const view = /^; The records of the view ([\w-]+)\./m.exec(content)?.[1];
-  return ofView ?? (view && stated && `${stated}@${view}`) ?? stated ?? owner ?? name.replace(/^db\./, "").replace(/\.(zone|db|txt|hosts?)$/i, "");
+  return ofView ?? (view && stated && `${stated}@${view}`) ?? stated ?? name.replace(/^db\./, "").replace(/\.(zone|db|txt|hosts?)$/i, "");
 }
 
 /** The zones in a configuration of BIND, by the names of their files. @param {string} config */
@@ -70,7 +72,7 @@ async function offer(file, content, known) {
       const isCut = !isKnown && planned.changes.length >= MAX_PREVIEW;
       preview.replaceChildren(
         make("p", { class: "lead" }, isKnown
-          ? planned.changed ? words.getsVersion(bold(titled(zone()))) : words.isSameAlready(bold(titled(zone())))
+          ? planned.changed ? [words.getsVersion(bold(titled(zone()))), " ", tally(planned.changes)] : words.isSameAlready(bold(titled(zone())))
           : words.isNew(bold(titled(zone())))),
         planned.changes.length ? difference(planned.changes.slice(0, 40), isCut ? 0 : planned.changes.length - 40) : "",
         isCut ? make("p", { class: "soft small" }, `The file has ${count(MAX_PREVIEW)} records or more.`) : "",
