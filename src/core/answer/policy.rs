@@ -149,7 +149,9 @@ pub(super) fn rule_for_name<'z>(zone: &'z Zone, part: &[u8], name: &[u8]) -> Opt
         return trigger(zone, &below(name, part)).map(NamedRule::Records);
     }
     let (records, relative) = (trigger(zone, name), &name[..name.len() - 1]);
-    let Some(packed) = zone.packed_rule(relative) else { return records.map(NamedRule::Records) };
+    // A name that is too long for the zone matches no exception either.
+    let fits = |_: &PackedRule| relative.len() + zone.origin().as_wire().len() <= MAX_NAME;
+    let Some(packed) = zone.packed_rule(relative).filter(fits) else { return records.map(NamedRule::Records) };
     let start_of = |entry: &NameEntry<'_>| {
         let owner = entry.owner().strip_prefix(WILDCARD).unwrap_or(entry.owner());
         (relative.len() + zone.origin().as_wire().len()).saturating_sub(owner.len())

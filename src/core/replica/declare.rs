@@ -79,7 +79,9 @@ impl ZoneState {
             added: Vec::new(),
             stated: 0,
         };
-        self.owners_to_compare(content).iter().for_each(|owner| draft.owner(owner));
+        // The file of a large blocklist does not have its packed rules.
+        let is_spared = |owner: &&Name| source.origin == EditOrigin::File && self.served().is_in_set(owner.as_wire());
+        self.owners_to_compare(content).iter().filter(|owner| !is_spared(owner)).for_each(|owner| draft.owner(owner));
         draft.finish()
     }
 

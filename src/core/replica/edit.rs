@@ -50,6 +50,7 @@ impl ZoneState {
     /// Creates the batch of an edit; `None` if it changes nothing.
     pub fn prepare(&self, edit: &EditRequest<'_>, dot: Dot, hlc: Hlc) -> Result<Option<Batch>, EditError> {
         edit.changes.iter().filter_map(Change::rtype).try_for_each(refuse_reserved)?;
+        self.refuse_packed(edit)?;
         let mut batch = self.empty_batch(dot, hlc, edit.source);
         let mut requested = RequestedRrsets::default();
         let none = BTreeSet::new();
@@ -86,6 +87,20 @@ impl ZoneState {
         self.note_statements(whole, &requested, &mut batch);
         self.prepare_ttls(&mut batch, requested.rrsets);
         self.finish_batch(batch, edit.serial)
+    }
+
+    /// The packed rules of a blocklist change only with the list.
+    fn refuse_packed(&self, edit: &EditRequest<'_>) -> Result<(), EditError> {
+        let prerequisites = if let EditMode::Update(all) = edit.mode { all } else { &[] };
+        let mut owners =
+            edit.changes.iter().filter_map(Change::owner).chain(prerequisites.iter().map(Prerequisite::name));
+        match owners.find(|owner| self.served().has_name_set() && self.served().is_packed(owner.as_wire())) {
+            Some(owner) => Err(EditError::Invalid(format!(
+                "{owner} is a packed rule of a large blocklist, which only a refresh changes; add an allow or block rule \
+                 for the name instead"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Refuses the edit of a client that has seen another version than the one served.

@@ -220,7 +220,7 @@ impl HistoryEntry {
         let (mut removed, mut added, mut delta) = (0, 0, None);
         match (before, after) {
             // Going back before a creation needs no records.
-            (None, Some(after)) => added = after.record_count() as u64 - 1,
+            (None, Some(after)) => added = after.unpacked_count() as u64 - 1,
             (Some(before), after) => {
                 recorder.zones(Some(before), after);
                 (removed, added) = (recorder.removed, recorder.added);

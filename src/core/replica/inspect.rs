@@ -84,11 +84,13 @@ impl ZoneReplica {
                 made: self.maker(live),
             }));
         }
-        if let Some(head) = state.served().packing_head(owner.as_wire()) {
+        if state.served().is_packed(owner.as_wire()) {
             // A packed rule counts as written with the head of its set.
             let (rtype, ttl, rdata) = (RecordType::CNAME, state.served().packed_ttl(), Rdata::new(NO_NAME));
             let record = Record { owner: owner.clone(), rtype, ttl, rdata };
-            found.extend(self.standings_at(&head).pop().map(|of_head| Standing { record, ..of_head }));
+            found.extend(
+                self.standings_at(&state.served().set_owner()).pop().map(|of_head| Standing { record, ..of_head }),
+            );
         }
         found
     }

@@ -18,6 +18,8 @@ const MAX_PENDING: usize = 1024;
 const CHECKPOINT_BATCHES: u64 = 2048;
 /// The bytes of journal entries after which it is written too, so that large edits do not fill the disk.
 const CHECKPOINT_BYTES: usize = 4 << 20;
+/// The most bytes of records in an entry of the history of a zone with a name set.
+const PACKED_STEP_BYTES: usize = 64 << 10;
 
 /// The result of applying a batch.
 #[derive(Debug, Default)]
@@ -426,9 +428,10 @@ impl ZoneReplica {
         self.steps.push(SnapshotChange::new(Cause::Edit(Authorship::by(batch)), before, after, recorder));
     }
 
-    /// A refresh of a large blocklist rewrites much of its name set, so the history keeps none of its records.
+    /// A refresh of a large blocklist rewrites much of its name set, so the history keeps only small edits of it.
     fn recorder(&self, before: &Zone, after: &Zone) -> DeltaRecorder {
-        DeltaRecorder::new(if before.has_name_set() || after.has_name_set() { 0 } else { self.step_bytes })
+        let is_packed = before.has_name_set() || after.has_name_set();
+        DeltaRecorder::new(if is_packed { self.step_bytes.min(PACKED_STEP_BYTES) } else { self.step_bytes })
     }
 
     /// Makes the present state the snapshot. Returns the serial if it is known to have another content elsewhere.

@@ -140,7 +140,7 @@ impl Zone {
     }
 
     /// The number of records, with the packed rules instead of the set's records.
-    pub(super) fn unpacked_count(&self) -> usize {
+    pub fn unpacked_count(&self) -> usize {
         self.set_head.map_or(self.record_count(), |head| self.record_count() - self.set_records + head.rules as usize)
     }
 
@@ -176,12 +176,24 @@ impl Zone {
         flags
     }
 
-    /// The owner of the set's head, if a packed rule stands for the record at this owner.
-    pub fn packing_head(&self, owner: &[u8]) -> Option<Name> {
-        let rule = self.packed_rule(owner.strip_suffix(self.origin().as_wire())?)?;
-        let is_own = rule.start == if owner.starts_with(WILDCARD) { WILDCARD.len() } else { 0 };
-        (is_own && self.lacks_records(owner))
-            .then(|| Name::from_valid_wire(&[SET_LABEL, self.origin().as_wire()].concat()))
+    /// Whether a packed rule stands for the record at this owner.
+    pub fn is_packed(&self, owner: &[u8]) -> bool {
+        let start = if owner.starts_with(WILDCARD) { WILDCARD.len() } else { 0 };
+        let rule = owner.strip_suffix(self.origin().as_wire()).and_then(|name| self.packed_rule(name));
+        rule == Some(PackedRule { start }) && self.lacks_records(owner)
+    }
+
+    /// The owner of the set's head. It is valid if the zone has a set.
+    pub(crate) fn set_owner(&self) -> Name {
+        Name::from_valid_wire(&[SET_LABEL, self.origin().as_wire()].concat())
+    }
+
+    /// The number of packed rules for whose owners another version has no rule.
+    pub fn packed_rules_missing_in(&self, other: &Zone) -> usize {
+        let is_same = |shard: &&Block| other.get(shard.owner()).is_some_and(|it| it.serves_same(shard.entry()));
+        let names = self.set_shards().filter(|shard| !is_same(shard)).flat_map(Zone::packed_names);
+        let owners = names.flat_map(|name| self.packed_owners(name));
+        owners.filter(|owner| other.lacks_records(owner) && !other.is_packed(owner)).count()
     }
 
     fn lacks_records(&self, owner: &[u8]) -> bool {
@@ -190,7 +202,7 @@ impl Zone {
 
     /// Whether this owner is that of the set's head or of a shard.
     #[inline]
-    fn is_in_set(&self, owner: &[u8]) -> bool {
+    pub(crate) fn is_in_set(&self, owner: &[u8]) -> bool {
         let relative = &owner[..owner.len() - self.origin().as_wire().len()];
         self.has_name_set()
             && relative.ends_with(SET_LABEL)

@@ -20,6 +20,16 @@ pub enum Prerequisite {
     RrsetIs(Name, RecordType, BTreeSet<Rdata>),
 }
 
+impl Prerequisite {
+    /// The name that it is about.
+    pub fn name(&self) -> &Name {
+        use Prerequisite::{NameInUse, NameNotInUse, RrsetExists, RrsetIs, RrsetMissing};
+        let (NameInUse(name) | NameNotInUse(name) | RrsetExists(name, _) | RrsetMissing(name, _) | RrsetIs(name, ..)) =
+            self;
+        name
+    }
+}
+
 impl fmt::Display for Prerequisite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -256,7 +256,7 @@ impl Backup {
         }
         let zones = replica.catalog().origins().filter_map(|(origin, _)| {
             let zone = replica.serving(origin)?;
-            let (serial, records) = (zone.state().soa().serial, zone.snapshot().record_count());
+            let (serial, records) = (zone.state().soa().serial, zone.snapshot().unpacked_count());
             Some(BackupZone { origin: origin.clone(), serial, records })
         });
         let zones = zones.collect();

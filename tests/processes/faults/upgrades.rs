@@ -211,8 +211,10 @@ fn a_large_list_is_packed_only_while_all_members_can_apply_it() {
     for (index, program, last) in [(0, PROGRAM, 11_001), (1, PROGRAM, 11_002), (1, &previous(), 11_003)] {
         cluster.nodes[index].terminate();
         cluster.nodes[index].wrapper = vec![program.to_owned()];
+        fs::remove_file(&file).expect("the file is ours");
         cluster.nodes[index].start();
         until("both members", || cluster.nodes[0].sees_alive(2));
+        until("the list without its source", || is_blocked(&cluster.nodes[index], "n7.example"));
         write_list(&file, 0..last + 1);
         let is_upgraded = cluster.nodes[1].wrapper == [PROGRAM];
         for node in &cluster.nodes {

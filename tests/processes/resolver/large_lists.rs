@@ -49,15 +49,22 @@ fn a_packed_list_is_replicated_refreshed_shown_and_transferred() {
     let listed = command(other, "record list ads.list n11999.example");
     assert!(listed.contains("n11999.example") && listed.contains("CNAME"), "{listed}");
 
-    // A save of the file is about its own records only.
-    other.save("ads.list", &(other.read_file("ads.list") + "n9.example CNAME rpz-passthru.\n"));
-    until("the save", || !is_blocked(&cluster.nodes[0], "n9.example"));
-    assert!(is_blocked(other, "www.n9.example") && is_blocked(other, "n10.example"));
+    // The file has only the other records, with or without its marker.
+    assert!(said(&other.ctl(&["record", "remove", "ads.list", "n9.example"])).contains("is a packed rule"));
+    for (name, skipped) in [("a.n9.example", 0), ("b.n9.example", 1)] {
+        let lines = String::from_iter(other.read_file("ads.list").split_inclusive('\n').skip(skipped));
+        other.save("ads.list", &format!("{lines}{name} CNAME rpz-passthru.\n"));
+        until("the save", || !is_blocked(&cluster.nodes[0], name));
+        cluster.await_files("ads.list");
+        assert!(is_blocked(other, "www.n9.example") && is_blocked(other, "n10.example"));
+    }
+    command(other, "undo --yes");
+    until("the undo", || is_blocked(other, "b.n9.example"));
 
     write_list(&file, 100..20_000);
     until("the new list", || is_blocked(other, "n19999.example") && !is_blocked(other, "n99.example"));
     assert!(!command(other, "zone log ads.list").contains("TYPE"));
-    write_list(&file, 100..11_000);
+    write_list(&file, 10_000..30_000);
     until("the refusal", || command(other, "blocklist list").contains("blocklist refresh ads"));
     cluster.nodes[1].kill();
     cluster.nodes[1].start();

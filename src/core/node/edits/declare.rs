@@ -8,7 +8,7 @@ use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
 use crate::replica::{ActorId, Declaration, Declared, Stated};
-use crate::zone::{Name, Zone, catalog_name, is_cut_short, records_lost};
+use crate::zone::{Change, Name, RecordType, Zone, catalog_name, is_cut_short, records_lost};
 
 impl Edits {
     /// Answers a declaration that is refused or a dry run. Gives back any other, to be carried out.
@@ -112,8 +112,8 @@ impl NodeState {
         self.refuses_new_forms(&declared.changes).map_or(Ok(()), Err)?;
         self.refuses_legacy_address(content.origin(), &declared.changes, |key| content.has(key)).map_or(Ok(()), Err)?;
         self.refuses_overlay_edit(content.origin(), &declared.changes).map_or(Ok(()), Err)?;
-        let lost = records_lost(&declared.changes);
-        let records = self.replica.serving(content.origin()).map_or(0, |zone| zone.snapshot().record_count());
+        let served = self.replica.serving(content.origin()).map(|zone| zone.snapshot());
+        let (lost, records) = served.map_or((0, 0), |served| loss(served, content, &declared.changes));
         if is_cut_short(lost, records) && !declare.may_shrink {
             return Err(CommandError::Shrinks { lost, records });
         }
@@ -121,8 +121,21 @@ impl NodeState {
     }
 }
 
+/// The number of records that a declaration removes, and of all records. Packed rules count as the records they stand for.
+fn loss(served: &Zone, content: &Zone, changes: &[Change]) -> (usize, usize) {
+    if !served.has_name_set() && !content.has_name_set() {
+        return (records_lost(changes), served.record_count());
+    }
+    let is_of_set = |change: &&Change| change.rtype() == Some(RecordType::NAME_SET);
+    let is_packed = |change: &&Change| change.owner().is_some_and(|owner| content.is_packed(owner.as_wire()));
+    let plain = Vec::from_iter(changes.iter().filter(|change| !is_of_set(change) && !is_packed(change)).cloned());
+    let packed = if changes.iter().any(|it| is_of_set(&it)) { served.packed_rules_missing_in(content) } else { 0 };
+    (records_lost(&plain) + packed, served.written_count())
+}
+
 fn detail(declared: &Declared) -> Detail {
-    Detail { changes: declared.changes.clone(), ..Detail::default() }
+    let changes = declared.changes.iter().filter(|change| change.rtype() != Some(RecordType::NAME_SET));
+    Detail { changes: changes.cloned().collect(), ..Detail::default() }
 }
 
 fn created() -> Detail {

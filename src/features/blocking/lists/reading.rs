@@ -16,10 +16,10 @@ use crate::blocking::{Blocklist, without_quote};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::encryption::LockedUrl;
 use crate::named_file::{open_at_once, read_opened};
-use crate::node::{Command, CommandError, Declare};
+use crate::node::{Applied, Command, CommandError, Declare};
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::{SecretFiles, file_id};
-use crate::zone::is_cut_short;
+use crate::zone::Zone;
 
 /// How long after a manual refresh a list may be much shorter than before.
 const WANTED_FOR: Duration = Duration::from_secs(600);
@@ -82,7 +82,7 @@ pub(super) struct ListReading {
     pub(super) tag: Option<HeaderValue>,
     /// The lines of all lists that disable rules.
     pub(super) disabling: Arc<[String]>,
-    /// Whether all members can apply a name set.
+    /// Whether the list may have a name set.
     pub(super) may_pack: bool,
     pub(super) cluster: Cluster,
     pub(super) limits: ReadingLimits,
@@ -123,41 +123,40 @@ impl ListReading {
             move || Ok::<_, RefreshError>(convert(&zone, selected(&source, text)?, purpose, &disabling, may_pack)?);
         let converted = tokio::task::spawn_blocking(converted).await;
         let ConvertedList { zone: content, rules, read, .. } = converted??;
-        let (records, mut may_shrink) = (content.written_count(), was_just_wanted(&list.wanted));
-        // The node would count the records of a name set, not its rules.
-        if let Some(served) = cluster.zones.load().get(&origin).filter(|it| it.has_name_set() || content.has_name_set())
-        {
-            let (lost, before) = (served.written_count().saturating_sub(records), served.written_count());
-            if is_cut_short(lost, before) && !may_shrink {
-                return Err(RefreshError::Refused {
-                    error: CommandError::Shrinks { lost, records: before },
-                    list: list.name,
-                });
-            }
-            may_shrink = true;
-        }
-        let who = "blocklist".to_owned();
+        let records = content.written_count();
         let note = format!("{}: {}", list.shown_source(), without_quote(&read));
-        let source = EditSource { who, note, ..EditSource::new(EditOrigin::System) };
-        let declare = Declare {
-            content: Box::new(content),
-            prune: true,
-            may_shrink,
-            dry_run: false,
-            wait: None,
-            compared_with: None,
-            expect: None,
-            source,
-        };
-        let applied = cluster.execute(Command::Declare(declare)).await.map_err(|failed| match failed {
-            CommandFailed::Refused(error) => RefreshError::Refused { error, list: list.name.clone() },
-            CommandFailed::Stopping => RefreshError::Stopping,
-        })?;
+        let applied = declare(&cluster, &list, content, note).await?;
         if applied.changed {
             tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
         }
         Ok(ReadList::New { tag, rules, read })
     }
+}
+
+/// Replaces the name set of a list with records, without its source.
+pub(super) async fn unpack(cluster: &Cluster, list: &Blocklist) -> Result<(), RefreshError> {
+    let Some(zone) = cluster.zones.load().get(&list.zone).filter(|zone| zone.has_name_set()).cloned() else {
+        return Ok(());
+    };
+    let content = tokio::task::spawn_blocking(move || zone.unpacked()).await?;
+    declare(cluster, list, content, "unpacked for an earlier release, or for signing".to_owned()).await.map(drop)
+}
+
+async fn declare(cluster: &Cluster, list: &Blocklist, content: Zone, note: String) -> Result<Applied, RefreshError> {
+    let declare = Declare {
+        content: Box::new(content),
+        prune: true,
+        may_shrink: was_just_wanted(&list.wanted),
+        dry_run: false,
+        wait: None,
+        compared_with: None,
+        expect: None,
+        source: EditSource { who: "blocklist".to_owned(), note, ..EditSource::new(EditOrigin::System) },
+    };
+    cluster.execute(Command::Declare(declare)).await.map_err(|failed| match failed {
+        CommandFailed::Refused(error) => RefreshError::Refused { error, list: list.name.clone() },
+        CommandFailed::Stopping => RefreshError::Stopping,
+    })
 }
 
 fn read_file(path: &Path, secrets: &SecretFiles) -> io::Result<Vec<u8>> {

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use tokio::sync::watch;
 use ureq::http::HeaderValue;
 
-use super::reading::{ListReading, ReadList, ReadingLimits, RefreshError};
+use super::reading::{ListReading, ReadList, ReadingLimits, RefreshError, unpack};
 use crate::blocking::{Blocklist, ListFile, ListState, file_of, without_quote};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
@@ -18,7 +18,7 @@ use crate::encryption::KeySealer;
 use crate::inquiry::NAME_SETS;
 use crate::jobs::{Backoff, Limits};
 use crate::node::{Command, Decide};
-use crate::replica::{EditOrigin, EditSource};
+use crate::replica::{EditOrigin, EditSource, signing_plans};
 use crate::secret_files::SecretFiles;
 use crate::tables::RowChange;
 use crate::wall_clock::wall_ms;
@@ -92,7 +92,8 @@ impl ListJob {
         let lacks_approval = file.is_some() && !is_approved();
         let modified = file.filter(|_| !lacks_approval).and_then(|file| std::fs::metadata(file).ok()?.modified().ok());
         let disabling = Arc::clone(&self.disabling.lock().unwrap_or_else(PoisonError::into_inner));
-        let may_pack = self.cluster.status_handle.last().member_lacking(NAME_SETS).is_none();
+        let is_signed = zones.get(&list.zone).is_some_and(|zone| !signing_plans(zone).is_empty());
+        let may_pack = !is_signed && self.cluster.status_handle.last().member_lacking(NAME_SETS).is_none();
         ListInput { disabling, modified, lacks_approval, may_pack }
     }
 }
@@ -158,6 +159,9 @@ impl Job for ListJob {
             state.tag = None;
         }
         state.input = input;
+        if !state.input.may_pack {
+            unpack(&self.cluster, list).await?;
+        }
         let reading = ListReading {
             list: list.clone(),
             file: file_of(&list.source).map(|(_, path)| PathBuf::from(path)),
