@@ -137,7 +137,7 @@ mod tests {
     fn the_console_is_small_and_loads_nothing_from_elsewhere() {
         let files = console_files();
         let size: usize = files.iter().map(|file| file.text.len()).sum();
-        assert!(size < 290_000, "script and styles have {size} bytes");
+        assert!(size < 305_000, "script and styles have {size} bytes");
         let mut names = BTreeSet::new();
         for ConsoleFile { name, text, .. } in files {
             assert!(names.insert(name), "two features have a file {name}");

@@ -51,10 +51,10 @@ impl BlockingDraft {
             return refuse(BlockingRefusal::UnmanagedExpression { expression: known.clone(), zone: origin.clone() });
         }
         let has_domain = names.iter().any(|name| matches!(name, Subject::Domain(_)));
+        if let Some(known) = names.iter().find(|name| hours.is_some() && matches!(name, Subject::Matching(_))) {
+            return refuse(BlockingRefusal::ExpressionWithHours(known.clone()));
+        }
         match hours {
-            Some(_) if let Some(known) = names.iter().find(|name| matches!(name, Subject::Matching(_))) => {
-                return refuse(BlockingRefusal::ExpressionWithHours(known.clone()));
-            }
             Some(_) if !self.is_managed(&origin) => {
                 return refuse(BlockingRefusal::UnmanagedHours(origin.clone()));
             }

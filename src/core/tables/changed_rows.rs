@@ -57,7 +57,9 @@ impl Tables {
             if schema.role == Role::Internal || schema.is::<SettingChange>() {
                 continue;
             }
-            let Ok(Cell { register, value: Some(value), .. }) = Cell::decode(&record, &self.sealer) else { continue };
+            // The first change of a migrated row also copies its other cells.
+            let cell = Cell::decode(&record, &self.sealer).ok().filter(|cell| !cell.is_copy());
+            let Some(Cell { register, value: Some(value), .. }) = cell else { continue };
             let (row, exists) = rows.entry((schema.table, key)).or_default();
             row.read_by = Some(schema.read_by);
             exists[usize::from(is_added)] |= register.field == PRESENCE;

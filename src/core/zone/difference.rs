@@ -2,9 +2,43 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::{Change, DeltaRecorder, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Zone, ZoneDelta};
+use super::{
+    Change, DeltaRecorder, Name, NameEntry, Rdata, Record, RecordKey, RecordType, RrsetBuf, RrsetContent, Zone,
+    ZoneDelta,
+};
 
 impl Zone {
+    /// A copy with the additions and removals of a dry run, for checks of its records.
+    pub fn preview(&self, changes: &[Change]) -> Zone {
+        let mut changed = BTreeMap::<&Name, BTreeMap<RecordType, RrsetContent>>::new();
+        let present = |owner: &Name| {
+            let rrsets = self.get(owner.as_wire()).into_iter().flat_map(NameEntry::rrsets);
+            rrsets
+                .map(|it| (it.rtype, RrsetContent { ttl: it.ttl, rdatas: it.rdatas().map(Rdata::new).collect() }))
+                .collect()
+        };
+        for change in changes {
+            let (Some(owner), Some(rtype)) = (change.owner(), change.rtype()) else { continue };
+            let rrset = changed.entry(owner).or_insert_with(|| present(owner)).entry(rtype).or_default();
+            match change {
+                Change::Add(record) => {
+                    rrset.ttl = record.ttl;
+                    rrset.rdatas.insert(record.rdata.clone());
+                }
+                Change::Remove(record) => {
+                    rrset.rdatas.remove(&record.rdata);
+                }
+                _ => {}
+            }
+        }
+        let mut zone = self.fork();
+        for (owner, rrsets) in changed {
+            let rrsets = rrsets.iter().filter(|(_, rrset)| !rrset.rdatas.is_empty());
+            zone.set(owner, rrsets.map(|(rtype, rrset)| RrsetBuf::new(*rtype, rrset.ttl, &rrset.rdatas)).collect());
+        }
+        zone
+    }
+
     /// The changes from this version to a newer one, without the SOA's serial: first removals, then additions, each in
     /// canonical order.
     pub fn diff(&self, newer: &Zone) -> Vec<Change> {
@@ -120,7 +154,7 @@ fn is_made_from_others(rtype: RecordType) -> bool {
 pub(super) mod tests {
     use std::cmp::Ordering;
 
-    use super::super::{RrsetContent, Soa, ZoneContent};
+    use super::super::{Soa, ZoneContent};
     use super::*;
 
     /// A zone of address records: owner label, last byte, TTL.

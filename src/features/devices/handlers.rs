@@ -186,10 +186,10 @@ impl DevicesFeature {
             let addresses = addresses.into_iter().map(|address| GroupMember::Network(address.into()));
             [GroupMember::Hardware(hardware)].into_iter().chain(addresses).collect()
         };
-        match GroupMember::read(text) {
-            Some(GroupMember::Hardware(hardware)) => of_hardware(hardware),
-            Some(member) if member.address().is_some_and(|address| devices.is_disputed(address)) => vec![member],
-            Some(member) if let Some(address) = member.address() => {
+        match GroupMember::read(text).map(|member| (member.address(), member)) {
+            Some((_, GroupMember::Hardware(hardware))) => of_hardware(hardware),
+            Some((Some(address), member)) if devices.is_disputed(address) => vec![member],
+            Some((Some(address), member)) => {
                 let device = devices.known(address).filter(|device| !device.addresses.is_empty());
                 // The node that has read the lease may be down.
                 let leased = || {
@@ -203,7 +203,7 @@ impl DevicesFeature {
                 };
                 device.map(|device| device.hardware).or_else(leased).map_or_else(|| vec![member], of_hardware)
             }
-            Some(GroupMember::Device(name)) => match zones.state().blocking().device(&name) {
+            Some((_, GroupMember::Device(name))) => match zones.state().blocking().device(&name) {
                 Some(device) => device.marks().collect(),
                 None => {
                     let is_meant = |device: &DeviceReport| {

@@ -206,18 +206,18 @@ pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
     let PolicyRule { zone, rule, effect, hours, device } = rule;
     let shown = hours.map_or_else(|| rule.clone(), |hours| format!("{rule} {hours}"));
     let (list, group) = (list_of(zone), group_of(zone));
-    let who = match (&list, &group) {
-        _ if let Some(device) = device => format!("a rule for the device {device}"),
-        (Some(list), _) => format!("the blocklist {list}"),
-        (None, Some(group)) => format!("the group {group}"),
-        (None, None) => format!("the policy zone {zone}"),
+    let who = match (device, &list, &group) {
+        (Some(device), ..) => format!("a rule for the device {device}"),
+        (None, Some(list), _) => format!("the blocklist {list}"),
+        (None, None, Some(group)) => format!("the group {group}"),
+        (None, None, None) => format!("the policy zone {zone}"),
     };
     let is_about_clients = rule.ends_with(".rpz-client-ip");
-    let place = match group {
-        _ if let Some(device) = device => format!(" --device {device}"),
-        Some(group) => format!(" --group {group}"),
-        None if zone.to_string() == POLICY_ZONE => String::new(),
-        None => format!(" --zone {zone}"),
+    let place = match (device, group) {
+        (Some(device), _) => format!(" --device {device}"),
+        (None, Some(group)) => format!(" --group {group}"),
+        (None, None) if zone.to_string() == POLICY_ZONE => String::new(),
+        (None, None) => format!(" --zone {zone}"),
     };
     match effect {
         PolicyEffect::Allowed => format!("{who} allows it: {shown}"),

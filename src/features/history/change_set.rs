@@ -407,7 +407,7 @@ impl HistoryFeature {
         source: &EditSource,
     ) -> Edited {
         let message = result_message(&applied);
-        let warnings = if dry_run { Vec::new() } else { self.zones.doubts(&zone, &applied) };
+        let warnings = if dry_run { Vec::new() } else { self.zones.doubts(&zone, &applied, false) };
         let edited = Edited { warnings, message, ..report(&zone, &applied, dry_run) };
         Edited { spread: self.zones.spread_of_zone(zone, source, wait).await, ..edited }
     }

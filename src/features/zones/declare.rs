@@ -116,7 +116,7 @@ pub(crate) async fn declare(
     // A client that does not wait may have many zones to deploy.
     let aliases =
         if wait.is_some() { shared.alias.await_aliases(&origin, &applied, dry_run).await } else { Vec::new() };
-    let doubts = if of_new.is_empty() { shared.doubts(&origin, &applied) } else { of_new };
+    let doubts = if of_new.is_empty() { shared.doubts(&origin, &applied, dry_run) } else { of_new };
     let warnings = [unfit, doubts, aliases, nesting::of_new_zone(&shared.served.0.load(), &origin)]
         .into_iter()
         .flatten()
@@ -197,7 +197,7 @@ impl ZonesFeature {
     }
 }
 
-/// The request, the zone in it, and its records that do not match its signatures.
+/// The request, the zone in it, and warnings about skipped records and wrong signatures.
 fn read(origin: &Name, body: &[u8]) -> Result<(DeclareRequest, Zone, Vec<String>), ApiError> {
     let request: DeclareRequest = serde_json::from_slice(body)
         .map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, format!("malformed request: {error}")))?;
@@ -213,8 +213,10 @@ pub(crate) fn parse_zone(origin: &Name, path: &str, text: &str) -> Result<(Zone,
         ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("nothing was changed:\n{}", found.join("\n")))
     })?;
     let content = file.zone().clone();
-    let unfit = if file.warnings().is_empty() { Vec::new() } else { signature_doubts(&content) };
-    Ok((content, unfit))
+    let mut warnings = if file.warnings().is_empty() { Vec::new() } else { signature_doubts(&content) };
+    let skipped = file.warnings().iter().filter(|found| found.is_out_of_zone);
+    warnings.extend(skipped.map(|found| format!("line {}: {}", found.line, found.message)));
+    Ok((content, warnings))
 }
 
 pub(crate) fn refusal(error: CommandError) -> ApiError {

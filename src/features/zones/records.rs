@@ -186,7 +186,7 @@ pub(super) async fn submit(shared: &ZonesFeature, caller: &Caller, mut direct: D
     let aliases = shared.alias.await_aliases(&origin, &applied, dry_run).await;
     let inherited = shared.views.still_inherited(&origin, &removals).filter(|_| !applied.changed);
     let warnings =
-        shared.doubts(&origin, &applied).into_iter().chain(readable).chain(inherited).chain(aliases).collect();
+        shared.doubts(&origin, &applied, dry_run).into_iter().chain(readable).chain(inherited).chain(aliases).collect();
     let edited = Edited { held, warnings, ..report(&origin, &applied, dry_run) };
     if edited.changed && !edited.dry_run {
         tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "records were edited");
@@ -216,15 +216,16 @@ fn no_zone(shared: &ZonesFeature, origin: &Name) -> Option<ApiError> {
 }
 
 impl ZonesFeature {
-    /// Likely mistakes in the records that an edit added to the served zone.
-    pub(crate) fn doubts(&self, origin: &Name, applied: &Applied) -> Vec<String> {
+    /// Likely mistakes in the records that an edit has added to the served zone, or would add.
+    pub(crate) fn doubts(&self, origin: &Name, applied: &Applied, dry_run: bool) -> Vec<String> {
         let zones = self.cluster.zones.load();
         let (Some(zone), Some(detail)) = (zones.get(origin), &applied.detail) else { return Vec::new() };
         let added = |change: &Change| if let Change::Add(record) = change { Some(record.clone()) } else { None };
         let added: Vec<Record> = detail.changes.iter().filter_map(added).collect();
         let mut found = self.views.doubts(zone, &added);
         if !zone.is_overlay() {
-            found.extend(doubts(zone, &added.iter().collect::<Vec<_>>()));
+            let preview = dry_run.then(|| zone.preview(&detail.changes));
+            found.extend(doubts(preview.as_ref().unwrap_or(zone), &added.iter().collect::<Vec<_>>()));
         }
         found.extend(self.checks.unprobed(zone, &added));
         found.extend(super::nesting::of_edit(&self.served.0.load(), zone, &detail.changes));

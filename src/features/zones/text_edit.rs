@@ -54,11 +54,11 @@ pub(super) async fn edit_text(
     let compare = move || {
         let TextEdit { base, content, dry_run, wait } = read(&body)?;
         let (base, _) = parse_zone(served.origin(), "the earlier text", &base)?;
-        let (content, _) = parse_zone(served.origin(), "line", &content)?;
+        let (content, skipped) = parse_zone(served.origin(), "line", &content)?;
         let theirs = if base.soa().serial == served.soa().serial { Vec::new() } else { base.diff(&served) };
-        Ok::<_, ApiError>((base.diff(&content), theirs, dry_run, wait))
+        Ok::<_, ApiError>((base.diff(&content), theirs, skipped, dry_run, wait))
     };
-    let (changes, theirs, dry_run, wait) = blocking(compare).await??;
+    let (changes, theirs, skipped, dry_run, wait) = blocking(compare).await??;
     let (own, theirs) = (rrsets(&origin, &changes), rrsets(&origin, &theirs));
     let both = Vec::from_iter(own.intersection(&theirs).take(MAX_NAMED).map(|(name, rtype)| format!("{name} {rtype}")));
     if !both.is_empty() {
@@ -71,6 +71,7 @@ pub(super) async fn edit_text(
     let edit = Edit { zone: origin, changes, serial: None, source: source_of(&caller) };
     let (wait, terms) = (parse_wait(wait, None)?, EditTerms::default());
     let mut edited = submit(&shared, &caller, DirectEdit { edit, wait, dry_run, prerequisites: None, terms }).await?;
+    edited.warnings.extend(skipped);
     let kept = "somebody else has changed other records since you opened the text; those changes stay";
     edited.warnings.extend((!theirs.is_empty()).then(|| kept.to_owned()));
     Ok(answer(edited))

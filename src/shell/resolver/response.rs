@@ -149,9 +149,11 @@ impl Answer {
 
     /// Where the answer to a question that came at `asked` is from. Without a time, it was in the cache.
     pub fn source(&self, asked: Option<Instant>) -> AnswerSource {
+        if let Some(modification) = &self.modification {
+            return modification.source();
+        }
         let reason = self.error.as_ref().filter(|_| self.is_failure()).map(|error| &error.text);
         match (reason, &self.upstream) {
-            _ if let Some(modification) = &self.modification => modification.source(),
             _ if self.stale_until.is_some() => Modification::Stale.source(),
             _ if self.upstream.is_some() && self.error.as_ref().is_some_and(Reason::is_filter) => {
                 Modification::UpstreamFilter.source()

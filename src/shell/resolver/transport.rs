@@ -95,10 +95,10 @@ pub(super) struct TransportFactory {
 impl TransportFactory {
     /// It connects when there is a query.
     pub(super) fn transport(&self, upstream: &UpstreamAddress) -> UpstreamTransport {
+        if let Some(host) = &upstream.host {
+            return UpstreamTransport::Named(NamedTransport::new(upstream, host, self.clone()).into());
+        }
         match &upstream.protocol {
-            _ if let Some(host) = &upstream.host => {
-                UpstreamTransport::Named(NamedTransport::new(upstream, host, self.clone()).into())
-            }
             UpstreamProtocol::Root => UpstreamTransport::Root(Arc::clone(&self.root)),
             UpstreamProtocol::Plain => UpstreamTransport::Plain(PlainTransport::new(upstream, self.sockets).into()),
             UpstreamProtocol::Tls { name } => {

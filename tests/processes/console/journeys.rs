@@ -133,7 +133,7 @@ fn another_products_configuration_is_previewed_imported_and_undone() {
     browser.choose_file("#backup", text(&file));
     browser.await_text("dialog[open]", "did not come with it");
     browser.click("dialog summary >> to import");
-    browser.await_text("dialog details[open]", "host-record");
+    browser.await_text("dialog details[open]", "address");
     step(&browser, "household-import");
     assert_outcomes(node.dns, &[("nas.lan", REAL)]);
     browser.click("dialog button.main");
@@ -219,7 +219,8 @@ fn a_text_edit_keeps_the_edits_of_others_and_declares_nothing() {
     browser.click("main button >> Edit as text");
     browser.click("dialog textarea");
     node.told(&["record", "add", ORIGIN, "other A 192.0.2.7"]);
-    replace("192.0.2.80", "192.0.2.81");
+    replace("192.0.2.80", "192.0.2.81\nwww.example.tset. A 192.0.2.1");
+    browser.await_text("dialog[open]", "www.example.tset. is not in the zone");
     browser.await_text("dialog[open]", "those changes stay");
     browser.click("dialog button >> Save on all nodes");
     await_outcome(node, "www.example.test", "192.0.2.81");

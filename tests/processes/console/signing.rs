@@ -50,6 +50,10 @@ fn a_rollover_is_finished_and_the_signatures_are_removed() {
     until("one key", || keys(node) == 1);
     browser.click("main button >> End signing");
     browser.click("dialog button.main >> Do it all the same");
+    browser.click("main button >> Keep signing");
+    until("the next step", || !node.told(&["dnssec", "list", "--json"]).contains("confirm_end"));
+    browser.click("main button >> End signing");
+    browser.click("dialog button.main >> Do it all the same");
     browser.click("#dnssec button >> Remove the signatures");
     assert_worded(&browser);
     browser.click("dialog button.main");

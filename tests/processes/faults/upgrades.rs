@@ -225,6 +225,21 @@ fn a_large_list_is_packed_only_while_all_members_can_apply_it() {
 }
 
 #[test]
+fn the_history_shows_only_the_changed_field_of_a_migrated_list() {
+    let mut cluster = Cluster::start_program(1, &previous(), &["--upstream", &free_address().to_string()]);
+    let file = cluster.scene.path("ads");
+    write_list(&file, 0..10);
+    let node = &mut cluster.nodes[0];
+    node.told(&["blocklist", "add", "ads", text(&file)]);
+    node.terminate();
+    node.wrapper = vec![PROGRAM.to_owned()];
+    node.start();
+    until("the switch to tables", || node.ctl(&["blocklist", "disable", "ads"]).status.success());
+    let log = node.told(&["zone", "log", "rpz", "-n", "1", "--json"]);
+    assert!(log.contains("is_off") && log.contains("\"changed\"") && !log.contains("\"source\": ["), "{log}");
+}
+
+#[test]
 fn lists_of_local_files_and_revocations_work_across_an_upgrade() {
     let mut cluster = Cluster::start_program(2, &previous(), &[]);
     let list = cluster.scene.path("ads");

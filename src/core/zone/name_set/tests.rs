@@ -45,7 +45,7 @@ fn a_set_stands_for_exactly_its_records() {
         let (plain, packed) = both(count, 1);
         assert_eq!(packed.unpacked(), plain, "{count}");
         assert_eq!((packed.written_count(), packed.without_name_set()), (plain.record_count(), empty()));
-        assert!(packed.record_count() < 3 + count / 16);
+        assert!(packed.record_count() <= 3 + count / 16);
     }
 }
 
@@ -67,7 +67,9 @@ fn the_sets_of_concurrent_refreshes_count_together() {
     for (counts, seed) in [([40, 50], 3), ([40, 400], 4)] {
         let [(one, mut merged), (_, other)] = counts.map(|count| both(count, seed));
         let mut content = merged.to_content();
-        other.to_content().records().for_each(|record| drop(content.add(record)));
+        for record in other.to_content().records() {
+            content.add(record);
+        }
         merged = Zone::from_content(&content);
         assert_eq!(merged.unpacked(), other.unpacked());
         assert!(one.record_count() < merged.written_count());

@@ -74,6 +74,9 @@ export function formDialog(title, content, submit, { label = words.saveEverywher
   return opened;
 }
 
+/** The button keeps its result when the page is rendered again. */
+let lastCopy = { content: "", label: "" };
+
 /** A text with a button that copies it. @param {string} content @param {string} subject */
 export function copyable(content, subject) {
   /** @param {Event} event */
@@ -82,9 +85,10 @@ export function copyable(content, subject) {
     getSelection()?.selectAllChildren(/** @type {Node} */ (control.previousSibling));
     // The clipboard API needs HTTPS.
     const isCopied = await navigator.clipboard?.writeText(content).then(() => true, () => false) || document.execCommand("copy");
-    control.replaceChildren(isCopied ? words.copied : words.copyByHand, unseen(subject));
+    lastCopy = { content, label: isCopied ? words.copied : words.copyByHand };
+    control.replaceChildren(lastCopy.label, unseen(subject));
   };
-  return make("div", { class: "copyable" }, make("pre", { class: "frame", tabindex: 0 }, content), make("button", { type: "button", class: "plain", onclick: copy }, words.copy, unseen(subject)));
+  return make("div", { class: "copyable" }, make("pre", { class: "frame", tabindex: 0 }, content), make("button", { type: "button", class: "plain", onclick: copy }, lastCopy.content === content ? lastCopy.label : words.copy, unseen(subject)));
 }
 
 /** Keeps the filters of a view in the address, for links and reloads. @param {Record<string, string>} values */

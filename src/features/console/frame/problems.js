@@ -37,7 +37,7 @@ function worded({ problem: it, text }) {
     case "address_unheld": return [`No node holds the service address ${it.address}, so its clients get no answers.`, openPage("cluster")];
     case "lag": return [`${lagText(it)}.`];
     case "conflicts": return [`${titled(it.zone)} has conflicting edits.`, openPage("changes")];
-    case "drift": return [`${titled(it.zone)} lacks ${plural(it.records, "record")} of its last deployment. Upload the same file to restore that state.`, openZone];
+    case "drift": return [`${titled(it.zone)} lacks ${plural(it.records, "record")} of the file that was last deployed or uploaded. If that is intended, upload the zone's current text.`, openZone];
     case "quarantined": return [`${titled(it.zone)} is out of date on this node: ${plural(it.edits, "edit")} cannot be applied. The node's log has the cause.`];
     case "stale": return [`${titled(it.zone)} may be out of date: no other node was reachable for longer than its EXPIRE time.`];
     case "no_name_server": return [`${titled(it.zone)} has no NS record, and is served with a placeholder.`, openZone];

@@ -62,7 +62,7 @@ function ofList(row) {
   if (filter && verb !== "changed") return [`turned ${verb === "added" ? "on" : "off"} the filter ${filterTitle(filter)}${whom}`];
   if (verb !== "changed") return [verb === "added" ? `added ${list}${whom}` : `removed ${list}`];
   return [
-    ...(after.is_off ? [`${after.is_off[0] ? "disabled" : "enabled"} ${list}`] : []), ...(after.is_for_all?.[0] ? [`applied ${list} to everybody`] : moved(row, "groups", `the groups of ${list}`)),
+    ...(after.is_off || before.is_off ? [`${after.is_off?.[0] ? "disabled" : "enabled"} ${list}`] : []), ...(after.is_for_all?.[0] ? [`applied ${list} to everybody`] : moved(row, "groups", `the groups of ${list}`)),
     ...(after.hours || before.hours ? [`applied ${list}${when(after.hours?.[0]) || " at all times"}`] : []), ...(after.source ? [`changed the address of ${list}`] : [])];
 }
 
@@ -88,6 +88,8 @@ const TABLES = {
     ? [...moved(row, "clients", `the group ${row.key}`), ...(row.after.is_exempt ?? []).map(is => `${is ? "exempted" : "no longer exempts"} ${row.key} from the rules for everybody`)]
     : row.verb === "added" && row.after.clients ? [`added the group ${row.key} with ${listed(row.after.clients)}`] : []),
   device: ({ key, verb, after }) => (verb === "removed" ? [`removed the device name ${key}`] : after.addresses ? [`named the device ${listed(after.addresses)} ${key}`] : []),
+  // A takeover removes the row too, and keeps the zone.
+  secondary: ({ key, verb }) => (verb === "removed" ? [`ended the transfers of ${titled(key)} from its primary`] : []),
   view: row => (row.verb === "changed" ? moved(row, "networks", `the view ${row.key}`) : []),
 };
 

@@ -15,7 +15,7 @@ use crate::features::devices::NameDevice;
 use crate::features::history::{DeclareOne, OneChange};
 use crate::local::{LocalRecord, check_local_record};
 use crate::master::{rdata_to_text, render};
-use crate::net::{HardwareAddress, reverse_zones};
+use crate::net::reverse_zones;
 use crate::text::text_of;
 use crate::zone::{MAX_NAME as MAX_WIRE_NAME, Name, Zone};
 
@@ -143,9 +143,9 @@ impl Imported {
         ));
     }
 
-    /// Names a device by its MAC address.
-    pub(super) fn device(&mut self, hardware: HardwareAddress, title: &str) {
-        self.devices.push((NameDevice { device: hardware.to_string(), name: title.to_owned() }, self.report.current));
+    /// Names a device by its MAC or IP address.
+    pub(super) fn device(&mut self, address: &impl ToString, title: &str) {
+        self.devices.push((NameDevice { device: address.to_string(), name: title.to_owned() }, self.report.current));
     }
 
     /// Adds a group, and returns its name.

@@ -224,9 +224,10 @@ impl Imported {
     fn device_pieces(&mut self, existing: &Existing) -> Vec<Piece> {
         let named = existing.devices.iter().filter(|device| device.is_named);
         let mut names = BTreeSet::from_iter(named.clone().filter_map(|device| device.name.clone()));
-        let mut hardware = BTreeSet::from_iter(named.flat_map(|device| device.hardware.clone()));
+        let mut addresses = BTreeSet::from_iter(named.clone().flat_map(|device| device.hardware.clone()));
+        addresses.extend(named.flat_map(|device| &device.addresses).map(ToString::to_string));
         let mut pieces = Vec::new();
-        for (mut device, option) in self.devices.drain(..).filter(|(it, _)| hardware.insert(it.device.clone())) {
+        for (mut device, option) in self.devices.drain(..).filter(|(it, _)| addresses.insert(it.device.clone())) {
             device.name = short_name(&device.name, "device", |name| names.contains(name));
             names.insert(device.name.clone());
             pieces.push((OneChange::Device(device), option));

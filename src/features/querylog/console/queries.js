@@ -44,7 +44,7 @@ function sourceText({ cause, source }) {
   switch (cause?.kind) {
     case "zone": return cause.view ? `from the view ${cause.view}` : "from an own zone";
     case "refusal": return "";
-    case "cache": return "from the cache";
+    case "cache": return "from the cluster's cache";
     case "upstream": return `from ${cause.address}`;
     case "list": return by(listTitle(cause.list));
     case "rule": return by(cause.group ? `a rule for the group ${cause.group}` : "an own rule");

@@ -159,7 +159,7 @@ export function open(main) {
               return { name, queries: it.queries, href: `#queries?client=${encodeURIComponent(name)}` };
             })),
             isKept && most(words.askedMost, (hour?.names ?? []).map(it => ({ ...it, href: `#queries?name=${encodeURIComponent(it.name)}` })), "wall-only"),
-            !isKept && make("section", {}, make("h2", {}, words.queries), make("p", { class: "more soft" }, live.session?.sees_queries ? words.notKept : words.notSeen, " ", make("a", { href: "#queries" }, words.changeThat)))))),
+            !isKept && make("section", {}, make("h2", {}, words.queries), make("p", { class: "more soft" }, live.session?.sees_queries ? words.notKept : words.notSeen, " ", live.session?.sees_queries && may.administer() && make("a", { href: "#queries" }, words.changeThat)))))),
       overview.remarks.length > 0 && make("section", {}, make("h2", {}, words.probablyNotMeant),
         make("ul", {}, overview.remarks.map(remark => make("li", { class: "more", "data-key": remark }, advice(remark.replace(/^(?:\/\S*\/)?(\S+?)(?:\.zone)?:\d+:\d+: (?:warning|error):/, "$1:")))))));
     byId("main").removeAttribute("aria-busy");

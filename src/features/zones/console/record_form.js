@@ -32,13 +32,16 @@ const PARTS = {
   PTR: [["Host name", "nas.example.net", undefined, host]],
 };
 
+/** The highest value of each numeric part. @type {Record<string, number>} */
+const MAXIMA = { Preference: 65535, Priority: 65535, Weight: 65535, Port: 65535, Flags: 255 };
+
 /** @param {(line: string) => Promise<unknown>} add */
 export function recordForm(add) {
   const [name, ttl, box] = [input({ name: "name", pattern: "\\s*\\S*\\s*", title: "A name has no spaces.", placeholder: "@ for the zone itself" }), input({ name: "ttl", inputmode: "numeric", placeholder: "default" }), make("div", { class: "fields" })];
   /** @type {HTMLInputElement[]} */
   let parts = [];
   const showParts = () => {
-    parts = PARTS[type.value].map(([label, placeholder, value]) => input({ name: label, placeholder, value, required: value !== "" }));
+    parts = PARTS[type.value].map(([label, placeholder, value]) => input({ name: label, placeholder, value, required: value !== "", ...(label in MAXIMA && { type: "number", min: 0, max: MAXIMA[label] }) }));
     renew(box);
     renew(box, parts.map(part => field(part.name, part)));
   };

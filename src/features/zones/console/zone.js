@@ -273,6 +273,7 @@ export function open(main, place) {
   });
   const sign = () => save(() => post(`${url}/sign`, {}).then(done => ({ warnings: done.record_warnings })), () => words.isSigned(plain(origin)));
   const unsign = () => save(() => removeSignatures("unsign"), () => words.unsigned(plain(origin)));
+  const isEnding = () => ["remove_ds", "ending", "confirm_end"].includes(signing?.step.kind ?? "");
   const isEditable = () => !zone?.mirrored && !zone?.signed && may.editRecords(origin);
   const remove = async () => {
     if (!(await confirm(`${words.deleteEverywhere(titled(origin))}${signing ? " It is signed: remove its DS record from the parent zone first." : ""}`, words.deleteIt))) return;
@@ -294,7 +295,7 @@ export function open(main, place) {
         make("div", { class: "actions" }, make("a", { href: `#changes?text=${encodeURIComponent(plain(origin))}` }, words.history), make("button", { type: "button", onclick: download }, words.download),
           isEditable() && button(words.asText, () => editText(origin)),
           !may.administer() ? null : zone?.mirrored || zone?.signed ? make("button", { type: "button", onclick: adopt }, words.takeOver)
-            : zone?.has_signatures ? make("button", { type: "button", onclick: unsign }, words.unsign) : origin === withoutView(origin) && make("button", { type: "button", onclick: sign }, words.sign),
+            : isEnding() ? button("Keep signing", sign) : zone?.has_signatures ? make("button", { type: "button", onclick: unsign }, words.unsign) : origin === withoutView(origin) && make("button", { type: "button", onclick: sign }, words.sign),
           may.editZone(origin) && make("button", { type: "button", class: "bad", onclick: remove }, words.deleteZone))),
       make("p", { class: "lead" }, zone && (zone.same_on >= zone.live ? words.sameEverywhere(zone.live) : words.sameOn(zone.same_on, zone.live)), " ",
         zone?.last && words.changedIt(bold(zone.last.who.replace(/^token /, "") || words.theNodes), ago(zone.last.at_ms, now()))),

@@ -105,7 +105,7 @@ export function open(main, place) {
           make("thead", {}, make("tr", {}, make("th", {}, words.zone), make("th", { class: "number" }, words.recordsTitle), make("th", {}, words.changed), make("th", {}, words.by), make("th", { class: "number wide-only" }, words.serial))),
           make("tbody", {}, page.zones.map(row))),
       page && page.zones.length < page.found && moreRows(page.zones.length, page.found, () => load(true))),
-      may.editZone() && make("p", { class: "soft more" }, prose(words.dropFiles)));
+      mayCreate() && make("p", { class: "soft more" }, prose(words.dropFiles)));
   }
   show();
   load();

@@ -1,5 +1,7 @@
 //! AdGuard Home's persistent clients.
 
+use std::net::IpAddr;
+
 use ipnet::IpNet;
 
 use super::content_filters::Filters;
@@ -90,16 +92,20 @@ fn client(mut tree: OptionTree, common: &Filters, imported: &mut Imported) -> Cl
             "clients are identified by MAC or IP address; see `grapevine device list`",
         );
     }
-    match ids.iter().find_map(|id| id.parse::<HardwareAddress>().ok()) {
-        Some(hardware) => imported.device(hardware, &name),
-        None if ids.is_empty() => {}
-        None if ids.iter().all(|id| id.contains('/')) => imported.report.note_part(
+    let hardware = ids.iter().find_map(|id| id.parse::<HardwareAddress>().ok());
+    match (hardware, &Vec::from_iter(ids.iter().flat_map(|id| id.parse::<IpAddr>()))[..]) {
+        (Some(hardware), _) => imported.device(&hardware, &name),
+        (None, [address, others @ ..]) => {
+            imported.device(address, &name);
+            for other in others {
+                let remedy = "only its first address gets the name; see `grapevine device set ADDRESS NAME`";
+                imported.report.note_part(format!("the name {name} for {other}"), remedy);
+            }
+        }
+        (None, []) if ids.is_empty() => {}
+        (None, []) => imported.report.note_part(
             format!("the name {name}"),
             "a network has no name here; `grapevine group add NAME NETWORK` makes it a group",
-        ),
-        None => imported.report.note_part(
-            format!("the name {name}"),
-            "it has no MAC address; name it with `grapevine device set ADDRESS NAME`",
         ),
     }
     if is_ignored && ids.iter().filter_map(|id| network(id)).any(|it| it.prefix_len() < it.max_prefix_len()) {

@@ -152,7 +152,10 @@ impl Records {
                 && !is_time(part)
         };
         let Some(name) = line.parts.iter().find(is_name) else { return imported.report.note(NO_DHCP) };
-        line.parts.iter().flat_map(|part| part.parse()).for_each(|hardware| imported.device(hardware, name));
+        line.parts
+            .iter()
+            .flat_map(|part| part.parse::<HardwareAddress>())
+            .for_each(|hardware| imported.device(&hardware, name));
         // `[::56]` is only the host part of an address.
         for address in
             line.parts.iter().filter(|it| !it.starts_with("[::")).flat_map(|it| it.trim_matches(['[', ']']).parse())

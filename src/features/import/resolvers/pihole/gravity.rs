@@ -64,7 +64,7 @@ impl Gravity<'_> {
             hardware
                 .filter(|_| !comment.is_empty())
                 .into_iter()
-                .for_each(|hardware| imported.device(hardware, comment));
+                .for_each(|hardware| imported.device(&hardware, comment));
             let groups = number(row, "id").and_then(|id| assigned.get(&id)).cloned().unwrap_or_default();
             let is_nested = network.is_some_and(|inner| networks.iter().any(|it| *it != inner && it.contains(&inner)));
             if hardware.is_some() && has_addresses {
