@@ -11,6 +11,7 @@ mod bind;
 mod descriptors;
 mod dns;
 mod first_settings;
+mod huge_pages;
 mod log;
 mod reload;
 mod service_manager;
@@ -35,12 +36,16 @@ pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
     // Before there is any other thread.
     let permission = AddressPermission::take();
     serve::give_back_memory_at_once();
+    let huge_pages = huge_pages::start();
     let (log, _last_lines) = LogLevel::start(&config.log)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .thread_name("grapevine")
         .build()
         .context("the runtime does not start")?;
+    if let Some(task) = huge_pages {
+        runtime.spawn(task);
+    }
     let streams = serve::stream_threads().context("the threads for streams do not start")?;
     let threads = streams.handle().clone();
     let result = runtime

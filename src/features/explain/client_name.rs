@@ -25,18 +25,15 @@ impl ExplainFeature {
                 Ok(if self.zones_for(address).view().is_some() { Some(Ipv4Addr::UNSPECIFIED.into()) } else { address })
             }
             // Not everybody may know the devices.
-            Some(text)
-                if caller.may(Needs::QueryReader, None)
-                    && let Some(address) = self.devices.address_of_device(text) =>
-            {
-                Ok(Some(address.to_canonical()))
-            }
-            Some(text)
-                if caller.may(Needs::QueryReader, None)
-                    && self.cluster.zones.load().state().blocking().device(&text.to_ascii_lowercase()).is_some() =>
-            {
-                let message = format!("the address of the device {text} is not known here; give an address");
-                Err(ApiError::new(StatusCode::CONFLICT, message))
+            Some(text) if caller.may(Needs::QueryReader, None) => {
+                if let Some(address) = self.devices.address_of_device(text) {
+                    return Ok(Some(address.to_canonical()));
+                }
+                if self.cluster.zones.load().state().blocking().device(&text.to_ascii_lowercase()).is_some() {
+                    let message = format!("the address of the device {text} is not known here; give an address");
+                    return Err(ApiError::new(StatusCode::CONFLICT, message));
+                }
+                self.client_address(text).await.map(Some)
             }
             Some(text) => self.client_address(text).await.map(Some),
             None => Ok(None),

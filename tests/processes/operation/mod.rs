@@ -8,6 +8,7 @@ pub(crate) mod interface;
 pub(crate) mod jobs;
 pub(crate) mod json_output;
 pub(crate) mod members;
+pub(crate) mod memory;
 pub(crate) mod monitoring;
 pub(crate) mod openapi;
 pub(crate) mod options;
