@@ -11,7 +11,7 @@
 //!
 //! Where to change what:
 //! - A record type: `rtype` and `rdata`, and `master::rdata` if its text form is special.
-//! - The layout in memory: `name_entry` and `table`, and `replica::packed`. For large blocklists: `name_set`.
+//! - The layout in memory: `name_entry` and `table`, and `replica::packed`. For large blocklists: `name_set` and `set_head`.
 
 mod alias;
 mod builder;
@@ -44,6 +44,7 @@ mod rrset;
 mod rtype;
 mod serial;
 mod service_params;
+mod set_head;
 mod signed;
 mod signer;
 mod snapshot;

@@ -15,6 +15,7 @@
 use std::borrow::Cow;
 
 use super::name_entry::BlockWriter;
+use super::set_head::SetHead;
 use super::{
     Block, Labels, Name, NameEntry, NameHash, RecordType, WILDCARD, Zone, ZoneNodes, is_wire_at_or_below, label_at,
     wire_name_len,
@@ -32,16 +33,6 @@ const MAX_BITS: u32 = 23;
 const SHARD_LABEL: usize = 7;
 const ITSELF: u8 = 0x40;
 const BELOW: u8 = 0x80;
-
-/// The heads of a zone's set.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct SetHead {
-    /// One bit for each size of index in use.
-    levels: u32,
-    rules: u32,
-    ttl: u32,
-    hash: NameHash,
-}
 
 /// A packed name, with the rules for itself and its wildcard.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use super::canonical_order::canonical_key;
 use super::name_entry::{Block, BlockWriter, NameEntry, in_order};
-use super::name_set::SetHead;
 use super::observations::ObservationMarks;
 use super::ordered_names::OrderedNames;
 use super::rrset::RrsetBuf;
+use super::set_head::SetHead;
 use super::table::{NameSlot, NameTable};
 use super::{
     Name, NameHash, Rdata, RecordKey, RecordType, Rrset, RrsetContent, RrsetSigner, Soa, ZoneContent, nsec3_chain,

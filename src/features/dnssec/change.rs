@@ -5,8 +5,8 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use tokio::time::{Instant, sleep};
 
-use super::handlers::{now_s, refused, unusable};
-use super::state::DnssecFeature;
+use super::handlers::{refused, unusable};
+use super::state::{DnssecFeature, now_s};
 use crate::admin::{ApiError, Caller};
 use crate::cluster::{SIGNED, TAKEN_OVER, UNSIGNED};
 use crate::cluster_state::EntryChange;

@@ -9,14 +9,13 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::report::SignedZone;
-use super::state::DnssecFeature;
+use super::state::{DnssecFeature, now_s};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, parse_base_origin};
 use crate::cluster::TAKEN_OVER;
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::features::access::read;
 use crate::inquiry::SIGNING;
-use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
 /// The options for signing a zone.
@@ -242,11 +241,6 @@ fn parse_algorithm(text: Option<&str>) -> Result<Option<Algorithm>, ApiError> {
 fn capitalised(text: &str) -> String {
     let (first, rest) = text.split_at(text.chars().next().map_or(0, char::len_utf8));
     first.to_uppercase() + rest
-}
-
-/// The time in seconds since 1970, as in RRSIG records.
-pub(super) fn now_s() -> u32 {
-    (wall_ms() / 1000) as u32
 }
 
 impl DnssecFeature {

@@ -1,7 +1,7 @@
 //! Imports the keys of a zone that another server signs.
 
-use super::handlers::{SignZone, now_s, unusable};
-use super::state::DnssecFeature;
+use super::handlers::{SignZone, unusable};
+use super::state::{DnssecFeature, now_s};
 use crate::admin::ApiError;
 use crate::dnssec::{
     KeyFileError, KeyStage, KeyUse, LeavingReason, PlannedKey, ZoneKey, is_revoked, key_tag, public_key, read_key,

@@ -4,8 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::handlers::now_s;
-use super::state::DnssecFeature;
+use super::state::{DnssecFeature, now_s};
 use crate::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
 use crate::node::{Command, Configure};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, catalog_notes};

@@ -7,9 +7,9 @@ use std::time::Duration;
 use futures_util::{StreamExt, stream};
 use tokio::time::Instant;
 
-use super::handlers::{now_s, refused};
+use super::handlers::refused;
 
-use super::state::DnssecFeature;
+use super::state::{DnssecFeature, now_s};
 use crate::admin::ApiError;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::ClusterSnapshot;

@@ -4,8 +4,7 @@ use data_encoding::HEXUPPER;
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 
-use super::handlers::now_s;
-use super::state::DnssecFeature;
+use super::state::{DnssecFeature, now_s};
 use super::step::SigningStep;
 use crate::cluster::{Notice, Problem};
 use crate::dnssec::{KeyUse, SigningPlan, Situation, key_tag, next_step};

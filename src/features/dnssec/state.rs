@@ -7,6 +7,7 @@ use crate::cluster::{Cluster, Component, Parts};
 use crate::dnssec::Signer;
 use crate::encryption::KeySealer;
 use crate::resolver::ResolverSlot;
+use crate::wall_clock::wall_ms;
 
 pub(crate) struct DnssecFeature {
     pub(super) cluster: Cluster,
@@ -27,4 +28,9 @@ impl Component for DnssecFeature {
             parents: Arc::default(),
         }
     }
+}
+
+/// The time in seconds since 1970, as in RRSIG records.
+pub(super) fn now_s() -> u32 {
+    (wall_ms() / 1000) as u32
 }

@@ -1,8 +1,7 @@
 //! Undoes a DNSSEC command, if neither the parent's DS record nor caches forbid that.
 
 use super::change::KEPT;
-use super::handlers::now_s;
-use super::state::DnssecFeature;
+use super::state::{DnssecFeature, now_s};
 use crate::admin::{ApiError, Caller};
 use crate::dnssec::SigningPlan;
 use crate::features::history::refused;
