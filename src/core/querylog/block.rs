@@ -91,7 +91,7 @@ pub trait BlockContent {
     fn span(&self) -> BlockSpan;
     /// One column.
     fn column(&self, column: Column) -> Option<Cow<'_, [u8]>>;
-    /// The answered addresses for each entry of [`Column::Names`]. Empty if the block has none.
+    /// The answered addresses for each entry of the names. Empty if the block has none.
     fn addresses(&self) -> Option<Cow<'_, [u8]>>;
     /// The clients.
     fn clients(&self) -> Option<Cow<'_, [AskingClient]>>;
