@@ -113,6 +113,7 @@ impl Node {
             zones.extend(here.map(|(origin, zone, count)| self.zone(origin, zone, count - 1, live, now)));
         }
         zones.sort_by(|a, b| a.origin.cmp(&b.origin));
+        zones.shrink_to_fit();
         zones
     }
 

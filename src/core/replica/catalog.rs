@@ -7,6 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use smallvec::SmallVec;
+
 use super::state::ZoneState;
 use super::{ActorId, IncarnationId};
 use crate::zone::{
@@ -113,7 +115,8 @@ pub(super) fn change_catalog_notes(kind: NoteKind, remove: &[String], add: &[Str
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Catalog {
     members: BTreeMap<IncarnationId, ListedZone>,
-    by_origin: BTreeMap<Name, BTreeSet<IncarnationId>>,
+    /// The incarnations of each name, sorted.
+    by_origin: BTreeMap<Name, SmallVec<[IncarnationId; 1]>>,
     /// Zones created by a deployment.
     deployed: BTreeSet<IncarnationId>,
     /// Zones that follow a primary outside the cluster.
@@ -288,7 +291,10 @@ impl Catalog {
         if rtype == RecordType::PTR
             && let Some(member) = ListedZone::read(owner, rdata)
         {
-            self.by_origin.entry(member.origin.clone()).or_default().insert(member.incarnation);
+            let listed = self.by_origin.entry(member.origin.clone()).or_default();
+            if let Err(at) = listed.binary_search(&member.incarnation) {
+                listed.insert(at, member.incarnation);
+            }
             self.members.insert(member.incarnation, member);
         } else if rtype == RecordType::TXT
             && let Some((origin, stub)) = read_stub(owner, rdata)

@@ -1,16 +1,19 @@
 //! Version vectors: the number of batches of each actor in a state.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use super::{ActorId, Dot};
 
 /// The number of the last batch of each actor in a state. Batches apply in order, so it stands for all earlier ones,
 /// and equal vectors mean equal states.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+///
+/// The entries are sorted by actor. Most vectors have one or two, for which a tree would take ten times the memory.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(try_from = "BTreeMap<ActorId, u64>")]
-pub struct VersionVector(BTreeMap<ActorId, u64>);
+pub struct VersionVector(Vec<(ActorId, u64)>);
 
 /// The most batches in a received vector: more than will ever be made, but few enough that sums with serials fit 64
 /// bits.
@@ -26,7 +29,16 @@ impl TryFrom<BTreeMap<ActorId, u64>> for VersionVector {
 
     fn try_from(counts: BTreeMap<ActorId, u64>) -> Result<VersionVector, VectorError> {
         let total = counts.values().try_fold(0_u64, |total, &count| total.checked_add(count));
-        if total.is_some_and(|total| total <= MAX_TOTAL) { Ok(VersionVector(counts)) } else { Err(VectorError) }
+        total
+            .filter(|total| *total <= MAX_TOTAL)
+            .map(|_| VersionVector(counts.into_iter().collect()))
+            .ok_or(VectorError)
+    }
+}
+
+impl Serialize for VersionVector {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.iter())
     }
 }
 
@@ -38,7 +50,11 @@ impl VersionVector {
 
     /// The number of the last batch of an actor; 0 if there is none.
     pub fn get(&self, actor: ActorId) -> u64 {
-        self.0.get(&actor).copied().unwrap_or(0)
+        self.position(actor).map_or(0, |at| self.0[at].1)
+    }
+
+    fn position(&self, actor: ActorId) -> Result<usize, usize> {
+        self.0.binary_search_by_key(&actor, |(actor, _)| *actor)
     }
 
     /// Whether the batch is in the state.
@@ -53,25 +69,30 @@ impl VersionVector {
 
     /// Adds a batch.
     pub fn advance(&mut self, dot: Dot) {
-        let seq = self.0.entry(dot.actor).or_default();
-        *seq = dot.seq.max(*seq);
+        match self.position(dot.actor) {
+            Ok(at) => self.0[at].1 = self.0[at].1.max(dot.seq),
+            Err(at) => {
+                self.0.reserve_exact(usize::from(self.0.is_empty()));
+                self.0.insert(at, (dot.actor, dot.seq));
+            }
+        }
     }
 
     /// Adds all batches of another vector.
     pub fn merge(&mut self, other: &VersionVector) {
-        for (actor, seq) in other.iter() {
-            self.advance(Dot { actor, seq });
-        }
+        self.0.extend(other.iter());
+        self.0.sort_by_key(|&(actor, seq)| (actor, Reverse(seq)));
+        self.0.dedup_by_key(|(actor, _)| *actor);
     }
 
     /// All actors with the number of their last batch.
     pub fn iter(&self) -> impl Iterator<Item = (ActorId, u64)> {
-        self.0.iter().map(|(&actor, &seq)| (actor, seq))
+        self.0.iter().copied()
     }
 
     /// The number of batches in the state, which is a part of the serial.
     pub fn total(&self) -> u64 {
-        self.0.values().fold(0, |total: u64, &count| total.saturating_add(count))
+        self.iter().fold(0, |total: u64, (_, count)| total.saturating_add(count))
     }
 
     /// A short hash that identifies the version, as in the marker of a zone file.

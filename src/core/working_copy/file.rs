@@ -38,9 +38,9 @@ pub(super) struct File {
     pub(super) is_half_written: bool,
     pub(super) state: FileState,
     /// A text that was saved while an earlier one was being handled.
-    pub(super) next: Option<SavedText>,
+    pub(super) next: Option<Box<SavedText>>,
     /// The hold whose reason is being checked again. The file stays in the list of held files in the meantime.
-    pub(super) checked_again: Option<Hold>,
+    pub(super) checked_again: Option<Box<Hold>>,
     /// The records that the last save took out together with the marker, see [`super::kept`].
     pub(super) taken_out: Vec<RecordKey>,
     /// Whether the zone or the cluster's settings have changed since the node was asked.
@@ -94,7 +94,7 @@ impl File {
         match &self.state {
             FileState::Held { hold, .. } => Some(hold),
             FileState::Settled | FileState::Doubted { .. } => None,
-            _ => self.checked_again.as_ref(),
+            _ => self.checked_again.as_deref(),
         }
     }
 

@@ -109,7 +109,7 @@ pub enum FileEffect {
 #[derive(Debug)]
 pub struct WorkingCopy {
     pub(super) kind: DirectoryKind,
-    pub(super) files: BTreeMap<Name, File>,
+    pub(super) files: BTreeMap<Name, Box<File>>,
     pub(super) zones: Arc<ZoneSet>,
     /// The versions that the node had when it started.
     pub(super) stored: BTreeMap<Name, Marker>,
@@ -127,7 +127,7 @@ impl WorkingCopy {
                 unread.push(note.zone.clone());
             }
             // Without its note, the file is still one that this node had. Any text in it counts as written since.
-            files.insert(note.zone.clone(), File::remembered(read.unwrap_or_default()));
+            files.insert(note.zone.clone(), Box::new(File::remembered(read.unwrap_or_default())));
         }
         let stored = stored.iter().filter(|zone| is_replicated(zone));
         let stored = stored.map(|zone| (zone.origin().clone(), marker_of(zone))).collect();
@@ -263,7 +263,7 @@ impl WorkingCopy {
         match &file.state {
             FileState::Asked { saved: asked, .. } => {
                 if asked.as_ref().is_none_or(|asked| asked.text.hash != hash) {
-                    file.next = Some(saved);
+                    file.next = Some(Box::new(saved));
                 }
                 return Vec::new();
             }

@@ -27,7 +27,7 @@ pub(super) const FILE: &str = "grapevine.redb";
 
 /// Memory for redb's page cache. The replica keeps the state in memory, so the store is rarely read; this is enough for
 /// the upper levels of its trees.
-const CACHE_BYTES: usize = 16 << 20;
+const CACHE_BYTES: usize = 4 << 20;
 
 /// Opens a database file, and verifies every page first if asked to. Tests replace it with a failing disk.
 pub(super) type Opener = dyn Fn(&Path, Verify) -> Result<Database, DatabaseError> + Send;
@@ -63,6 +63,11 @@ impl Store {
     /// Opens the store in a data directory and reads its whole content. Creates both if they are missing.
     pub fn open(data_dir: &Path) -> Result<(Store, StoredState), StoreError> {
         Store::open_with(data_dir, Box::new(open_file))
+    }
+
+    /// The file of the store in a data directory.
+    pub fn path_in(data_dir: &Path) -> PathBuf {
+        data_dir.join(FILE)
     }
 
     pub(super) fn open_with(data_dir: &Path, opener: Box<Opener>) -> Result<(Store, StoredState), StoreError> {
