@@ -14,6 +14,7 @@ use super::cache::Cache;
 use super::entries::Entries;
 use super::held::HeldFiles;
 use super::link::LinkTarget;
+use super::origin::FileNameKind;
 use super::read::Includable;
 use super::remarks::Remarks;
 use super::scan::view_of_directory;
@@ -334,7 +335,8 @@ impl ZoneFiles {
             self.surveys.want(&self.around.directory, UNSEEN);
         }
         let view = path.parent().and_then(|directory| self.view_at(directory));
-        if (view.is_some() || path.parent() == Some(&self.around.directory)) && self.entries.at(path).next().is_none() {
+        let is_listed = view.is_some() || path.parent() == Some(&self.around.directory);
+        if is_listed && origin::form_of(path) != FileNameKind::Other && self.entries.at(path).next().is_none() {
             // Its content shows whether it is a zone file, and of which zone.
             return self.surveys.identify(path, view, change);
         }

@@ -1,10 +1,11 @@
 //! Decides which file is next, hands it to a worker, and takes it back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
+use super::batch::{MAX_BATCH, MIN_BATCH};
 use super::directory::ZoneFiles;
 use super::entry::TrackedFile;
 use super::survey::TextsOfZones;
@@ -39,6 +40,14 @@ impl ZoneFiles {
             let errands = self.large.remove(&origin).unwrap_or_default();
             self.lend(origin, Lane::Large, errands);
         }
+        self.workers.relieve_batches(now);
+        while self.workers.is_free_for_batch() && self.is_crowded(now, may_ask) {
+            let mut seen = HashSet::new();
+            let origins = self.waiting(now, may_ask).filter(|origin| seen.insert(*origin)).take(MAX_BATCH);
+            let origins: Vec<Name> = origins.cloned().collect();
+            let files = origins.into_iter().map(|origin| (self.errands_of(&origin, now), origin)).collect();
+            self.lend_batch(files);
+        }
         while self.workers.is_free(Lane::Small, now)
             && let Some(origin) = self.next(now, may_ask)
         {
@@ -57,15 +66,26 @@ impl ZoneFiles {
         asking.into_iter().chain([self.outdated.after(now), self.workers.next_free(now)]).flatten().min()
     }
 
-    /// The most urgent file. A save comes before files that have waited since the start, and before writes.
+    /// The next file for a worker of its own. Unless somebody waits for it, a file in a long queue is left to a batch.
     fn next(&self, now: Instant, may_ask: bool) -> Option<Name> {
-        let is_free = |origin: &&Name| !self.workers.have(origin);
+        let is_left = || self.workers.have_batch() && self.is_crowded(now, may_ask);
+        let urgent = self.urgent.iter().find(|origin| !self.workers.have(origin));
+        urgent.or_else(|| self.waiting(now, may_ask).next().filter(|_| !is_left())).cloned()
+    }
+
+    fn is_crowded(&self, now: Instant, may_ask: bool) -> bool {
+        self.waiting(now, may_ask).nth(MIN_BATCH - 1).is_some()
+    }
+
+    /// The files with work for now, some of them repeatedly. A save comes before files that have waited since the start,
+    /// and before writes.
+    fn waiting(&self, now: Instant, may_ask: bool) -> impl Iterator<Item = &Name> {
         // The file that was saved last comes first. The others may have waited since the start.
-        let asking = || self.due.due(now).rev().chain(self.retries.due(now)).find(is_free).filter(|_| may_ask);
-        let others = || self.errands.keys().find(is_free);
-        let is_writable = |origin: &&Name| is_free(origin) && self.due.get(origin).is_none();
-        let writes = || self.outdated.due(now).find(is_writable).filter(|_| !self.held.directory_is_lost());
-        self.urgent.iter().find(is_free).or_else(asking).or_else(others).or_else(writes).cloned()
+        let asking = may_ask.then(|| self.due.due(now).rev().chain(self.retries.due(now)));
+        let writes = (!self.held.directory_is_lost()).then(|| self.outdated.due(now));
+        let writes = writes.into_iter().flatten().filter(|origin| self.due.get(origin).is_none());
+        let all = asking.into_iter().flatten().chain(self.errands.keys()).chain(writes);
+        all.filter(|origin| !self.workers.have(origin) && !self.urgent.contains(*origin))
     }
 
     /// Everything that can be done for a file now.
@@ -91,6 +111,18 @@ impl ZoneFiles {
     }
 
     pub(super) fn lend(&mut self, origin: Name, lane: Lane, errands: Errands) {
+        let work = self.take_out(origin, lane, errands);
+        self.workers.start(lane, work);
+    }
+
+    pub(super) fn lend_batch(&mut self, files: Vec<(Errands, Name)>) {
+        let files = files.into_iter().map(|(errands, origin)| self.take_out(origin, Lane::Small, errands)).collect();
+        self.workers.start_batch(Arc::clone(&self.around), files);
+    }
+
+    /// Separates the state of a file for a worker.
+    fn take_out(&mut self, origin: Name, lane: Lane, errands: Errands) -> FileWork {
+        let text_before_write = self.known_text(&origin).filter(|_| errands.are_only_writes());
         let shared = self.entries.shared(&origin);
         let (link, with) = (self.entries.link(&origin).cloned(), self.entries.sharing(&origin));
         let (around, mut copy, entry) = (Arc::clone(&self.around), self.copy.lend(&origin), self.entries.lend(&origin));
@@ -99,17 +131,21 @@ impl ZoneFiles {
             let shared = (!with.is_empty()).then(|| SharedFile { with, is_link: link.is_some() });
             outcome.is_shown = copy.share(&origin, shared);
         }
-        self.workers.start(lane, |effort| FileWork {
+        let effort = lane.effort();
+        FileWork {
             origin,
             around,
             copy,
             entry,
             shared,
             link,
+            text_before_write,
             effort,
+            may_stage: false,
+            staged: None,
             errands,
             outcome,
-        });
+        }
     }
 
     pub(super) fn put_back(&mut self, origin: &Name, copy: WorkingCopy, entry: Option<TrackedFile>) {

@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use smallvec::SmallVec;
+
 use super::entry::TrackedFile;
 use super::link::LinkTarget;
 use super::read::SourceFile;
@@ -15,7 +17,7 @@ use crate::zone::Name;
 /// The known files by zone. Workers borrow them one by one.
 #[derive(Debug, Default)]
 pub(super) struct Entries {
-    entries: BTreeMap<Name, Slot>,
+    entries: BTreeMap<Name, Box<Slot>>,
     places: Places,
     /// The zones whose files are links, by the files that these lead to.
     links: HashMap<LinkTarget, BTreeSet<Name>>,
@@ -27,17 +29,17 @@ struct Slot {
     /// `None` while a worker has it.
     file: Option<TrackedFile>,
     /// Its paths in [`Places`].
-    places: Vec<PathBuf>,
+    places: Box<[PathBuf]>,
     /// The path that it has got while a worker had it, and how its text arrived there.
     moved: Option<(PathBuf, Arrival)>,
     /// The file that it leads to, if it is a link.
     link: Option<LinkTarget>,
 }
 
-/// The zones with texts at each path: those of [`TrackedFile::places`] of each entry.
+/// The zones with texts at each path, sorted: those of [`TrackedFile::places`] of each entry.
 #[derive(Debug, Default)]
 struct Places {
-    origins: HashMap<PathBuf, BTreeSet<Name>>,
+    origins: HashMap<PathBuf, SmallVec<[Name; 1]>>,
     /// The number of such paths in each directory.
     directories: BTreeMap<PathBuf, usize>,
 }
@@ -53,6 +55,11 @@ impl Entries {
         let slot = self.entries.get(origin)?;
         // While a worker has it, the path of the main file is the last one.
         slot.file.as_ref().map(|file| &file.path).or(slot.places.last()).map(PathBuf::as_path)
+    }
+
+    /// Whether a zone's file is at this path, and has not moved while a worker had it.
+    pub(super) fn stays_at(&self, origin: &Name, path: &Path) -> bool {
+        self.path(origin) == Some(path) && self.entries.get(origin).is_some_and(|slot| slot.moved.is_none())
     }
 
     /// Whether a zone has a file.
@@ -217,10 +224,12 @@ impl Places {
         // Most paths belong to one zone, and only once.
         match self.origins.entry(path.to_owned()) {
             hash_map::Entry::Occupied(mut there) => {
-                there.get_mut().insert(origin.clone());
+                if let Err(at) = there.get().binary_search(origin) {
+                    there.get_mut().insert(at, origin.clone());
+                }
             }
             hash_map::Entry::Vacant(free) => {
-                free.insert(BTreeSet::from([origin.clone()]));
+                free.insert([origin.clone()].into());
                 if let Some(directory) = path.parent() {
                     *self.directories.entry(directory.to_owned()).or_default() += 1;
                 }
@@ -230,7 +239,9 @@ impl Places {
 
     fn remove(&mut self, origin: &Name, path: &Path) {
         let Some(origins) = self.origins.get_mut(path) else { return };
-        origins.remove(origin);
+        if let Ok(at) = origins.binary_search(origin) {
+            origins.remove(at);
+        }
         if !origins.is_empty() {
             return;
         }

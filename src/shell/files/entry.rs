@@ -33,6 +33,13 @@ pub(super) struct TrackedFile {
     pub caught: Vec<Caught>,
 }
 
+/// The texts of a file, and their hash when they were accepted or written.
+#[derive(Clone, Debug)]
+pub(super) struct KnownText {
+    pub sources: Arc<[SourceFile]>,
+    pub hash: Hash,
+}
+
 impl TrackedFile {
     pub(super) fn new(path: PathBuf, arrival: Arrival) -> TrackedFile {
         TrackedFile {
@@ -47,9 +54,9 @@ impl TrackedFile {
         }
     }
 
-    /// The paths where the file has a text, in the system's form. A path can appear twice.
+    /// The paths where the file has a text, in the system's form, with its own path last. A path can appear twice.
     pub(super) fn places(&self) -> impl Iterator<Item = &Path> {
-        let texts = self.sources.iter().flat_map(|source| &source.places);
+        let texts = self.sources.iter().flat_map(|source| &source.places).filter(|place| **place != self.path);
         texts.chain([&self.path]).map(PathBuf::as_path)
     }
 

@@ -12,8 +12,8 @@ const HEAD: u64 = 16 << 10;
 /// The beginning of a file, in UTF-8 and with line ends however it was saved. `None` if it is no file, or cannot be read.
 pub(super) fn head(path: &Path) -> Option<Vec<u8>> {
     // Opening a pipe would wait for a writer.
-    fs::metadata(path).ok().filter(Metadata::is_file)?;
-    let mut head = Vec::new();
+    let length = fs::metadata(path).ok().filter(Metadata::is_file)?.len();
+    let mut head = Vec::with_capacity(length.min(HEAD) as usize + 1);
     File::open(path).ok()?.take(HEAD).read_to_end(&mut head).ok()?;
     Some(legible(&head).into_owned())
 }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use tokio::time::sleep_until;
 
+use super::batch::{MAX_BATCH, MIN_BATCH};
 use super::directory::ZoneFiles;
 use super::work::{Errands, FileWork};
 use super::workers::Lane;
@@ -22,16 +23,11 @@ impl ZoneFiles {
             self.entries.origins().filter(|origin| unlikely(origin).is_none()).cloned().collect();
         let (mut large, mut offer, began) = (VecDeque::new(), Vec::new(), Instant::now());
         loop {
-            for (lane, waiting) in [(Lane::Small, &mut small), (Lane::Large, &mut large)] {
-                while self.workers.is_free(lane, Instant::now())
-                    && let Some(origin) = waiting.pop_front()
-                {
-                    self.lend(origin, lane, Errands { offer: true, ..Errands::default() });
-                }
-            }
+            self.lend_offers(&mut small, &mut large);
             let now = Instant::now();
             let is_done = large.is_empty() && self.workers.are_idle();
-            let is_time_up = now >= began + SLOW_TIME && !self.workers.are_busy(Lane::Small, now);
+            let is_time_up =
+                now >= began + SLOW_TIME && !self.workers.are_busy(Lane::Small, now) && !self.workers.have_batch();
             if small.is_empty() && (is_done || is_time_up) {
                 return offer;
             }
@@ -41,15 +37,35 @@ impl ZoneFiles {
                 work = self.workers.next() => work,
                 () = sleep_until(next.unwrap_or(now).into()), if next.is_some() => continue,
             };
-            let FileWork { origin, copy, entry, errands, .. } = work;
-            if !errands.is_empty() {
-                large.push_back(origin.clone());
+            let mut finished = Some(work);
+            while let Some(FileWork { origin, copy, entry, errands, .. }) = finished {
+                if !errands.is_empty() {
+                    large.push_back(origin.clone());
+                }
+                self.put_back(&origin, copy, entry);
+                let reading = self.entries.get(&origin).and_then(|entry| entry.reading.as_ref());
+                if let Some(Ok(file)) = reading.map(|reading| &reading.parsed) {
+                    self.copy.offer(file.zone(), file.marker());
+                    offer.push(file.zone().clone());
+                }
+                finished = self.workers.try_next();
             }
-            self.put_back(&origin, copy, entry);
-            let reading = self.entries.get(&origin).and_then(|entry| entry.reading.as_ref());
-            if let Some(Ok(file)) = reading.map(|reading| &reading.parsed) {
-                self.copy.offer(file.zone(), file.marker());
-                offer.push(file.zone().clone());
+        }
+    }
+
+    /// Gives files to all free workers.
+    fn lend_offers(&mut self, small: &mut VecDeque<Name>, large: &mut VecDeque<Name>) {
+        let errands = || Errands { offer: true, ..Errands::default() };
+        self.workers.relieve_batches(Instant::now());
+        while self.workers.is_free_for_batch() && small.len() >= MIN_BATCH {
+            self.lend_batch(small.drain(..small.len().min(MAX_BATCH)).map(|origin| (errands(), origin)).collect());
+        }
+        let is_left = self.workers.have_batch() && small.len() >= MIN_BATCH;
+        for (lane, waiting) in [(Lane::Small, small), (Lane::Large, large)].into_iter().skip(usize::from(is_left)) {
+            while self.workers.is_free(lane, Instant::now())
+                && let Some(origin) = waiting.pop_front()
+            {
+                self.lend(origin, lane, errands());
             }
         }
     }

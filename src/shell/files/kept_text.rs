@@ -105,6 +105,13 @@ impl KeptText {
         Ok(head.map(|head| KeptText { head, packed: Packed::There(file, 4 + length) }))
     }
 
+    /// Reads the form of [`KeptText::to_bytes`] from memory. `None` if it is no such text.
+    pub(super) fn from_bytes(bytes: &[u8]) -> Option<KeptText> {
+        let (length, rest) = bytes.split_first_chunk()?;
+        let (head, packed) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
+        Some(KeptText { head: codec::decode_own(checked(head)?).ok()?, packed: Packed::Here(packed.to_vec()) })
+    }
+
     /// The hash of the whole text.
     pub(super) fn hash(&self) -> Hash {
         self.head.hash

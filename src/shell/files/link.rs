@@ -1,5 +1,6 @@
 //! Zone files that are links, so that several zones can have one text.
 
+use std::borrow::Cow;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -24,6 +25,12 @@ impl LinkTarget {
             _ => None,
         }
     }
+}
+
+/// The target of a symbolic link, or else the path itself. Unlike [`fs::canonicalize`], it takes one system call for other
+/// files.
+pub(super) fn followed(path: &Path) -> Cow<'_, Path> {
+    path.is_symlink().then(|| path.canonicalize().ok()).flatten().map_or(Cow::Borrowed(path), Cow::Owned)
 }
 
 #[cfg(test)]

@@ -9,6 +9,8 @@ use std::time::{Duration, SystemTime};
 use rustix::process::{Pid, test_kill_process};
 use rustix::system::uname;
 
+use super::link::followed;
+
 /// The position of the process number in the lock files of vim and nano, four bytes in little-endian order.
 const PROCESS: std::ops::Range<usize> = 24..28;
 
@@ -20,8 +22,7 @@ const OLD: Duration = Duration::from_secs(24 * 3600);
 
 /// The lock file of an editor that has this file open and is still running.
 pub(super) fn held_on(path: &Path) -> Option<PathBuf> {
-    let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    locks(&path).into_iter().find(|lock| is_alive(lock))
+    locks(&followed(path)).into_iter().find(|lock| is_alive(lock))
 }
 
 /// The file to which a lock file belongs, if this is the path of one.
@@ -92,7 +93,7 @@ mod tests {
         let mut process = Command::new("cat").stdin(Stdio::piped()).spawn().expect("cat");
         let lock = directory.path().join(".#example.zone");
         symlink(format!("person@{machine}.{}:1700000000", process.id()), &lock).expect("a link");
-        assert_eq!(held_on(&path), fs::canonicalize(directory.path()).ok().map(|path| path.join(".#example.zone")));
+        assert_eq!(held_on(&path), Some(lock));
         process.kill().expect("a child can be killed");
         process.wait().expect("a child can be waited for");
         assert_eq!(held_on(&path), None, "it was left behind");

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::directory::{MOVING, QUIET, UNSEEN};
 use super::effort::TooLong;
 use super::link::LinkTarget;
-use super::read::{Earlier, FileStamp, Reading, SourceFile, Unread, read, still};
+use super::read::{Earlier, FileStamp, Reading, SourceFile, Unread, read, still, unchanged};
 use super::work::FileWork;
 use crate::account;
 use crate::working_copy::{Arrival, DirectoryKind, FileEvent, SavedText, Text, marker_of};
@@ -163,7 +163,7 @@ impl FileWork {
             .and_then(|entry| entry.reading.take_if(|reading| reading.is_within(&self.effort) || earlier.is_some()));
         if let Some(mut reading) = known
             && reading.sources.first().is_some_and(|main| main.path == path)
-            && let Some(sources) = still(&reading.sources, reading.hash)
+            && let Some(sources) = unchanged(&reading.sources).or_else(|| still(&reading.sources, reading.hash))
         {
             reading.sources = sources;
             return Ok(*reading);

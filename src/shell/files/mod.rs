@@ -10,7 +10,9 @@
 //! - Which files are zone files: `origin` and `scan`.
 //! - How they are written: `write_back`.
 
+mod batch;
 mod cache;
+mod cache_log;
 mod caught;
 mod checksum;
 mod copies;
@@ -38,7 +40,9 @@ mod rewrite;
 mod run;
 mod scan;
 mod schedule;
+mod settle;
 mod short_name;
+mod staged_write;
 mod survey;
 mod to_node;
 mod watcher;

@@ -28,7 +28,7 @@ impl OldTexts {
     /// A note for each file that the node knew.
     pub fn notes(&self) -> io::Result<Vec<FileNote>> {
         let cache = Cache::open(self.old.clone())?;
-        Ok(cache.origins()?.iter().map(|origin| note(&cache, origin)).collect())
+        Ok(cache.origins().iter().map(|origin| note(&cache, origin)).collect())
     }
 
     /// Moves the texts to the cache. To be called when the notes are stored.

@@ -119,7 +119,7 @@ impl SourceFile {
             .and_then(|directory| directory.canonicalize().ok())
             .zip(path.file_name())
             .map_or_else(|| path.clone(), |(directory, name)| directory.join(name));
-        let target = path.canonicalize().ok().filter(|target| *target != own);
+        let target = path.is_symlink().then(|| path.canonicalize().ok()).flatten();
         SourceFile { name, places: std::iter::once(own).chain(target).collect(), path, signature }
     }
 }
@@ -347,6 +347,12 @@ pub(super) fn still(sources: &[SourceFile], hash: Hash) -> Option<Arc<[SourceFil
         now.push(SourceFile::new(source.name.clone(), source.path.clone(), Some(signature)));
     }
     (*hasher.finalize().as_bytes() == hash).then(|| now.into())
+}
+
+/// The same files, if their attributes prove that they have not changed since they were read.
+pub(super) fn unchanged(sources: &Arc<[SourceFile]>) -> Option<Arc<[SourceFile]>> {
+    let is_same = |source: &SourceFile| source.signature.is_some() && !source.may_have_changed();
+    sources.iter().all(is_same).then(|| Arc::clone(sources))
 }
 
 fn hash_included(hasher: &mut blake3::Hasher, name: &str) {

@@ -11,13 +11,14 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::directory::{QUIET, UNSEEN, ZoneFiles};
+use super::settle::Settlings;
 use super::to_node::{NodeGone, Requests};
 use super::watcher::{Hint, Watcher};
 use super::work::Errands;
 use crate::pace::pause_after;
 use crate::ports::{CommandRequest, DecisionRequest, FilesHandle, FirstText, SettleRequest, VersionRequest};
-use crate::working_copy::{FileEvent, HoldReason};
-use crate::zone::{Name, ZoneSet};
+use crate::working_copy::FileEvent;
+use crate::zone::ZoneSet;
 
 /// The time between scans of all files. They find changes without a notification, as on network file systems.
 const RESCAN: Duration = Duration::from_secs(3);
@@ -28,17 +29,8 @@ const PUBLISHED_PERIOD: Duration = Duration::from_millis(100);
 /// After this time people are told that a file is still being read.
 const TOLD_AFTER: Duration = Duration::from_secs(10);
 
-/// After this time, a directory counts as one that does not answer.
-const SILENT_AFTER: Duration = Duration::from_secs(1);
-
 /// The most decisions that wait.
 const DECISIONS: usize = 16;
-
-/// A request to settle a file, and when it came.
-struct Settling {
-    request: SettleRequest,
-    since: Instant,
-}
 
 /// The inputs of the task.
 struct TaskInputs {
@@ -47,8 +39,7 @@ struct TaskInputs {
     decisions: mpsc::Receiver<DecisionRequest>,
     settle: mpsc::Receiver<SettleRequest>,
     texts: mpsc::Receiver<FirstText>,
-    /// Requests to settle a file. A request is dropped when its client stops waiting.
-    settling: Vec<Settling>,
+    settlings: Settlings,
     watcher: Watcher,
     next_rescan: Instant,
     /// When to look at newly published zones, if there are any.
@@ -84,7 +75,7 @@ impl ZoneFiles {
                 decisions,
                 settle,
                 texts,
-                settling: Vec::new(),
+                settlings: Settlings::default(),
                 watcher: Watcher::start(),
                 next_rescan: now,
                 next_published: None,
@@ -138,7 +129,8 @@ impl ZoneFiles {
                 let errands = Errands { look: true, decision: Some(decision), ..Errands::default() };
                 self.add_errands(&origin, errands, true);
             }
-            Some(request) = inputs.settle.recv() => self.settle(request, &mut inputs.settling),
+            Some(request) = inputs.settle.recv() => self.settle(request, &mut inputs.settlings),
+            comparison = inputs.settlings.next() => self.compared(comparison, &mut inputs.settlings),
             Some((origin, text, done)) = inputs.texts.recv() => {
                 self.begin_with(origin, text);
                 // The client may have stopped waiting.
@@ -198,45 +190,6 @@ impl ZoneFiles {
         }
         self.dispatch(now, inputs.requests.has_room());
         self.start_surveys(&inputs.watcher.directories);
-        self.answer_settled(&mut inputs.settling);
-    }
-
-    /// Looks whether anything was saved without a notification, for somebody who waits until a file is settled.
-    fn settle(&mut self, request: SettleRequest, settling: &mut Vec<Settling>) {
-        self.surveys.want(&self.around.directory, QUIET);
-        if self.entries.contain(&request.zone) {
-            self.add_errands(&request.zone, Errands { check: true, ..Errands::default() }, true);
-        }
-        settling.push(Settling { request, since: Instant::now() });
-    }
-
-    /// Answers the requests to settle files without a waiting save.
-    fn answer_settled(&self, settling: &mut Vec<Settling>) {
-        // A directory that does not answer holds up only the zones that have a file there.
-        let is_silent = self.surveys.slow(SILENT_AFTER).any(|(directory, _)| *directory == self.around.directory);
-        let is_open = |Settling { request, since }: &Settling| {
-            let is_scanned = self.scanned_at.is_some_and(|scanned| scanned >= *since);
-            self.is_pending(&request.zone) || !is_scanned && (!is_silent || self.entries.contain(&request.zone))
-        };
-        for Settling { request, .. } in settling.extract_if(.., |one| one.request.reply.is_closed() || !is_open(one)) {
-            // If a zone cannot be written into its file, or differs from a declared one, no save is missing.
-            let is_kept_out = self
-                .copy
-                .held(&request.zone)
-                .is_some_and(|hold| !matches!(hold.cause, HoldReason::Unwritable | HoldReason::Drift));
-            // The client may have stopped waiting.
-            let _ = request
-                .reply
-                .send(self.held.get(&request.zone).filter(|_| is_kept_out).or(self.held.directory()).cloned());
-        }
-    }
-
-    /// Whether a save of this zone's file may be waiting.
-    fn is_pending(&self, zone: &Name) -> bool {
-        self.due.get(zone).is_some()
-            || self.workers.have(zone)
-            || self.errands.contains_key(zone)
-            || self.large.get(zone).is_some_and(|errands| errands.look)
-            || self.copy.is_busy(zone)
+        self.answer_settled(&mut inputs.settlings);
     }
 }

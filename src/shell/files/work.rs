@@ -13,9 +13,10 @@ use std::time::{Duration, Instant};
 
 use super::cache::Cache;
 use super::effort::{Effort, TooLong};
-use super::entry::TrackedFile;
+use super::entry::{KnownText, TrackedFile};
 use super::link::LinkTarget;
 use super::read::Includable;
+use super::staged_write::StagedWrite;
 use super::{origin, rewrite};
 use crate::master::Marker;
 use crate::metrics::Metrics;
@@ -97,7 +98,12 @@ pub(super) struct FileWork {
     pub shared: BTreeSet<String>,
     /// The file that the zone's file leads to, if it is a link.
     pub link: Option<LinkTarget>,
+    /// The accepted text, if the errands read no other.
+    pub text_before_write: Option<KnownText>,
     pub effort: Effort,
+    /// Whether the worker syncs staged writes.
+    pub may_stage: bool,
+    pub staged: Option<Box<StagedWrite>>,
     /// What remains to be done. If it is not empty in the end, it takes too long for this worker.
     pub errands: Errands,
     pub outcome: FollowUps,
@@ -109,6 +115,13 @@ impl Errands {
         events.is_empty()
             && decision.is_none()
             && ![offer, check, look, restore, write].into_iter().any(|wanted| *wanted)
+    }
+
+    /// Whether they cannot make the node accept a text.
+    pub(super) fn are_only_writes(&self) -> bool {
+        let Errands { events, offer, look, decision, restore, check: _, write: _, first_text: _ } = self;
+        let is_publication = |event: &FileEvent| matches!(event, FileEvent::Served { .. });
+        events.iter().all(is_publication) && decision.is_none() && !(offer | look | restore)
     }
 
     /// Adds errands that came later.
@@ -130,7 +143,14 @@ impl FileWork {
         self.read_notes();
         // The cluster needs what was read for it.
         let is_offer = self.errands.offer;
-        while let Some(Ok(())) = self.next() {}
+        self.do_errands();
+        // In a batch, an accepted text gets its marker at once. Thousands of parsed files would otherwise wait for that.
+        let FollowUps { is_awaited, is_outdated, look_at, .. } = self.outcome;
+        let is_quiet = look_at.is_none() && self.errands.is_empty() && !self.effort.is_outdated();
+        if self.may_stage && self.staged.is_none() && is_awaited && is_outdated && is_quiet {
+            self.errands.write = true;
+            self.do_errands();
+        }
         self.outcome.is_outdated &= self.copy.to_write(&self.origin).is_some();
         let is_asked = self.copy.is_busy(&self.origin) || !self.errands.is_empty();
         let is_needed = is_offer || is_asked || self.outcome.is_outdated;
@@ -138,6 +158,10 @@ impl FileWork {
             entry.reading = None;
         }
         self
+    }
+
+    fn do_errands(&mut self) {
+        while let Some(Ok(())) = self.next() {}
     }
 
     /// Does the first errand. `None` if there is none.

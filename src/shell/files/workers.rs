@@ -1,13 +1,16 @@
 //! The workers, each with the file of one zone. There are some for small files and some for large ones, so that a small
-//! file never waits for a large one.
+//! file never waits for a large one. When many files wait, a worker takes a whole [`Batch`].
 
-use std::collections::BTreeMap;
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
+use super::batch::Batch;
 use super::effort::Effort;
-use super::work::FileWork;
+use super::entry::KnownText;
+use super::work::{FileWork, Surroundings};
 use crate::zone::Name;
 
 /// For which files a worker is.
@@ -22,25 +25,42 @@ pub(super) enum Lane {
 /// The most workers in all, including those that wait for a file system that does not answer.
 const MOST: usize = 64;
 
+/// The most batches at once. One can be read while the other waits for the disk.
+const BATCHES: usize = 2;
+
+/// After this time, another worker takes over the rest of a batch.
+const BATCH_PATIENCE: Duration = Duration::from_millis(500);
+
 /// How long to wait for workers in the end.
 const END_TIME: Duration = Duration::from_secs(2);
 
-/// A worker and its file.
+/// A file that a worker has.
 #[derive(Debug)]
-struct BusyWorker {
-    lane: Lane,
+struct BusyFile {
     since: Instant,
     effort: Effort,
+    text_before_write: Option<KnownText>,
 }
 
 /// All workers.
 #[derive(Debug, Default)]
 pub(super) struct Workers {
-    running: JoinSet<FileWork>,
-    busy: BTreeMap<Name, BusyWorker>,
+    running: JoinSet<Vec<FileWork>>,
+    /// Files that workers have returned, and that were not taken yet.
+    finished: VecDeque<FileWork>,
+    busy: HashMap<Name, BusyFile>,
+    /// The workers with a single file, and when they began.
+    singles: HashMap<Name, (Lane, Instant)>,
+    /// The batches in progress, and when their last workers began.
+    batches: Vec<(Arc<Batch>, Instant)>,
 }
 
 impl Lane {
+    /// The limits for a piece of work in it.
+    pub(super) fn effort(self) -> Effort {
+        if self == Lane::Small { Effort::small() } else { Effort::default() }
+    }
+
     /// How many workers it has.
     fn size(self) -> usize {
         match self {
@@ -64,9 +84,24 @@ impl Workers {
         self.busy.contains_key(origin)
     }
 
+    /// The accepted text of a file that a worker has only to write to it.
+    pub(super) fn text_before_write(&self, origin: &Name) -> Option<&KnownText> {
+        self.busy.get(origin)?.text_before_write.as_ref()
+    }
+
     /// Whether another worker may start.
     pub(super) fn is_free(&self, lane: Lane, now: Instant) -> bool {
-        self.busy.len() < MOST && self.counted(lane, now).count() < lane.size()
+        self.running.len() < MOST && self.counted(lane, now).count() < lane.size()
+    }
+
+    /// Whether another batch may start. Batches on a slow disk leave most workers to other files.
+    pub(super) fn is_free_for_batch(&self) -> bool {
+        self.running.len() < MOST / 4 && self.batches.len() < BATCHES
+    }
+
+    /// Whether a batch is in progress that has not taken long yet.
+    pub(super) fn have_batch(&self) -> bool {
+        !self.batches.is_empty()
     }
 
     /// Whether no worker has a file.
@@ -83,20 +118,45 @@ impl Workers {
     pub(super) fn next_free(&self, now: Instant) -> Option<Instant> {
         let ends = [Lane::Small, Lane::Large]
             .map(|lane| self.counted(lane, now).map(move |since| since + lane.patience()).min());
-        ends.into_iter().flatten().min()
+        ends.into_iter().flatten().chain(self.batches.iter().map(|(_, since)| *since + BATCH_PATIENCE)).min()
     }
 
     fn counted(&self, lane: Lane, now: Instant) -> impl Iterator<Item = Instant> {
-        let of_lane = self.busy.values().filter(move |worker| worker.lane == lane);
-        of_lane.map(|worker| worker.since).filter(move |since| now.saturating_duration_since(*since) < lane.patience())
+        let of_lane = self.singles.values().filter(move |(its, _)| *its == lane).map(|(_, since)| *since);
+        of_lane.filter(move |since| now.saturating_duration_since(*since) < lane.patience())
     }
 
-    /// Starts a worker.
-    pub(super) fn start(&mut self, lane: Lane, work: impl FnOnce(Effort) -> FileWork) {
-        let effort = if lane == Lane::Small { Effort::small() } else { Effort::default() };
-        let work = work(effort.clone());
-        self.busy.insert(work.origin.clone(), BusyWorker { lane, since: Instant::now(), effort });
-        self.running.spawn_blocking(move || work.run());
+    /// Starts a worker for one file.
+    pub(super) fn start(&mut self, lane: Lane, work: FileWork) {
+        self.note_busy(&work);
+        self.singles.insert(work.origin.clone(), (lane, Instant::now()));
+        self.running.spawn_blocking(move || vec![work.run()]);
+    }
+
+    /// Starts a worker for many small files.
+    pub(super) fn start_batch(&mut self, around: Arc<Surroundings>, files: VecDeque<FileWork>) {
+        files.iter().for_each(|work| self.note_busy(work));
+        self.run_batch(Arc::new(Batch::new(around, files)));
+    }
+
+    /// Starts another worker for the rest of each batch that takes long.
+    pub(super) fn relieve_batches(&mut self, now: Instant) {
+        let late: Vec<_> = self.batches.extract_if(.., |(_, since)| now >= *since + BATCH_PATIENCE).collect();
+        for (batch, _) in late {
+            if !batch.is_empty() && self.running.len() < MOST {
+                self.run_batch(batch);
+            }
+        }
+    }
+
+    fn run_batch(&mut self, batch: Arc<Batch>) {
+        self.batches.push((Arc::clone(&batch), Instant::now()));
+        self.running.spawn_blocking(move || batch.run());
+    }
+
+    fn note_busy(&mut self, work: &FileWork) {
+        let (since, effort, text_before_write) = (Instant::now(), work.effort.clone(), work.text_before_write.clone());
+        self.busy.insert(work.origin.clone(), BusyFile { since, effort, text_before_write });
     }
 
     /// Waits until all workers have finished, except those that take too long.
@@ -108,22 +168,34 @@ impl Workers {
 
     /// Waits until a worker has finished, or for ever if there is none.
     pub(super) async fn next(&mut self) -> FileWork {
-        match self.running.join_next().await {
-            Some(done) => self.done(done),
-            None => std::future::pending().await,
+        loop {
+            if let Some(work) = self.try_next() {
+                return work;
+            }
+            match self.running.join_next().await {
+                Some(done) => self.done(done),
+                None => std::future::pending().await,
+            }
         }
     }
 
-    /// A worker that has finished, if there is one already.
+    /// A file whose worker has finished, if there is one already.
     pub(super) fn try_next(&mut self) -> Option<FileWork> {
-        self.running.try_join_next().map(|done| self.done(done))
+        while self.finished.is_empty() {
+            let done = self.running.try_join_next()?;
+            self.done(done);
+        }
+        let work = self.finished.pop_front()?;
+        self.busy.remove(&work.origin);
+        self.singles.remove(&work.origin);
+        Some(work)
     }
 
-    fn done(&mut self, done: Result<FileWork, tokio::task::JoinError>) -> FileWork {
+    fn done(&mut self, done: Result<Vec<FileWork>, tokio::task::JoinError>) {
         // A worker is never cancelled. If it panicked, so does this task, which stops the daemon.
-        let work = done.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
-        self.busy.remove(&work.origin);
-        work
+        self.finished = done.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic())).into();
+        // Only workers share a batch with this list.
+        self.batches.retain(|(batch, _)| Arc::strong_count(batch) > 1);
     }
 
     /// Records that the file of a zone has changed. A worker that is reading it gives up.

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{CWD, OFlags, RenameFlags};
 use rustix::io::Errno;
 
+use super::link::followed;
 use super::short_name::beside;
 
 /// The longest addition to the name of a file that is written, besides the dot at its beginning.
@@ -40,7 +41,7 @@ fn replace_with(path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
 }
 
 /// Writes the directory of a file to disk, so that renamed files survive a power cut.
-fn sync_directory_of(path: &Path) -> io::Result<()> {
+pub(super) fn sync_directory_of(path: &Path) -> io::Result<()> {
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     #[cfg(test)]
     tests::SYNCED.with_borrow_mut(|synced| synced.push(directory.to_owned()));
@@ -55,29 +56,42 @@ fn sync_directory_of(path: &Path) -> io::Result<()> {
 /// that. A check before a plain rename would lose a save between the two. [`swapped_out`] finds the file that a crash
 /// leaves under the other name, and [`caught`] the saves that came in between.
 pub(super) fn exchange(path: &Path, old: Option<&[u8]>, new: &[u8]) -> io::Result<bool> {
-    let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    let (unfinished, beside) = (temporary(&path), swapping(&path));
-    let filled = fill(&unfinished, &path, new, true).and_then(|()| fs::rename(&unfinished, &beside));
-    if let Err(error) = filled {
-        let _ = fs::remove_file(&unfinished);
-        return Err(error);
+    let path = followed(path);
+    prepare(&path, new, true)?;
+    let is_placed = place(&path, old, new)?;
+    if is_placed {
+        sync_directory_of(&path)?;
     }
+    Ok(is_placed)
+}
+
+/// The first step of an [`exchange`] of a file that is no link: writes the new text beside it.
+pub(super) fn prepare(path: &Path, new: &[u8], sync: bool) -> io::Result<()> {
+    fill(&temporary(path), path, new, sync).inspect_err(|_| discard(path))
+}
+
+/// Removes a text that was prepared.
+pub(super) fn discard(path: &Path) {
+    // If it stays, the next write replaces it.
+    let _ = fs::remove_file(temporary(path));
+}
+
+/// The second step of an [`exchange`], once the new text is on disk. The directory is not synced.
+pub(super) fn place(path: &Path, old: Option<&[u8]>, new: &[u8]) -> io::Result<bool> {
+    let beside = swapping(path);
+    fs::rename(temporary(path), &beside).inspect_err(|_| discard(path))?;
     let result = match old {
-        Some(old) => swap(&beside, &path, old, new),
-        None => rename(&beside, &path, RenameFlags::NOREPLACE),
+        Some(old) => swap(&beside, path, old, new),
+        None => rename(&beside, path, RenameFlags::NOREPLACE),
     };
     let result = match result {
-        Err(error) if is_unsupported(&error) => swap_plainly(&beside, &path, old),
+        Err(error) if is_unsupported(&error) => swap_plainly(&beside, path, old),
         result => result,
     };
     match fs::remove_file(&beside) {
-        Err(error) if result.is_ok() && error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
+        Err(error) if result.is_ok() && error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => result,
     }
-    if matches!(result, Ok(true)) {
-        sync_directory_of(&path)?;
-    }
-    result
 }
 
 /// A complete text that a crash has left beside a file by interrupting an exchange. It is the new one, the old one, or
@@ -114,8 +128,9 @@ pub(super) fn catch(path: &Path) -> bool {
 
 /// The saves that exchanges of this path have caught, in their order.
 pub(super) fn caught(path: &Path) -> Vec<PathBuf> {
-    let Ok(path) = fs::canonicalize(path) else { return Vec::new() };
-    (1..=MAX_CAUGHT).map(|number| kept(&path, number)).filter(|kept| kept.exists()).collect()
+    let path = followed(path);
+    let caught: Vec<_> = (1..=MAX_CAUGHT).map(|number| kept(&path, number)).filter(|kept| kept.exists()).collect();
+    if caught.is_empty() || path.exists() { caught } else { Vec::new() }
 }
 
 /// Exchanges the two files until the one that was swapped out is the older one.
@@ -130,7 +145,7 @@ fn swap(temporary: &Path, path: &Path, old: &[u8], new: &[u8]) -> io::Result<boo
         }
         let swapped_out = fs::read(temporary)?;
         if swapped_out == outgoing {
-            return Ok(incoming == new);
+            return Ok(incoming == new && outgoing == old);
         }
         // A save came in between and is moved back. Whoever has read the new text in the meantime saves a text without it.
         catch(path);

@@ -19,6 +19,7 @@ use crate::working_copy::{Arrival, FileEvent, marker_of};
 use crate::zone::{Name, Zone};
 
 /// New texts of a zone file that were checked to produce the right zone.
+#[derive(Debug)]
 pub(super) struct Composed {
     /// The texts that change.
     pub texts: Texts,
@@ -62,15 +63,22 @@ impl FileWork {
         self.effort.check(&zone)?;
         let began = Instant::now();
         let event = self.write_one(&zone)?;
+        if self.staged.is_none() {
+            self.rest_after(event.as_ref(), began.elapsed());
+        }
+        Ok(event)
+    }
+
+    /// Sets the pause after an attempt to write that took this long.
+    pub(super) fn rest_after(&mut self, event: Option<&FileEvent>, took: Duration) {
         let rest = match event {
             Some(FileEvent::Unwritable(_)) => {
                 self.outcome.is_outdated = true;
                 LATER
             }
-            _ => pause_after(began.elapsed(), Duration::ZERO).min(MAX_REST),
+            _ => pause_after(took, Duration::ZERO).min(MAX_REST),
         };
         self.outcome.rests_until.get_or_insert(Instant::now() + rest);
-        Ok(event)
     }
 
     /// Writes one zone into its file, unless the file must be read first.
@@ -87,7 +95,7 @@ impl FileWork {
                 return Ok(None);
             }
             self.entry_at(&path, Arrival::Written);
-            return Ok(Some(self.write_new(&path, zone)));
+            return Ok(self.write_new(&path, zone));
         };
         let earlier = self.earlier();
         let reading = match self.read(&path, earlier.as_ref()) {
@@ -121,13 +129,20 @@ impl FileWork {
                 tracing::info!(zone = %self.origin, %file, "records of a file that other zones include too are written into \
                     the zone's own file, because they differ now");
             }
-            self.store(&path, zone, composed)
+            self.store_or_stage(&path, zone, composed)
         });
-        Ok(match written {
+        Ok(self.event_of_write(written))
+    }
+
+    /// The event after a write. There is none yet if it is staged.
+    pub(super) fn event_of_write(&mut self, written: io::Result<Option<FileEvent>>) -> Option<FileEvent> {
+        match written {
+            Ok(None) if self.staged.is_some() => None,
+            Ok(None) if self.copy.accepted(&self.origin).is_none() => Some(FileEvent::Missing),
             Ok(None) => self.look_first(),
             Ok(event) => event,
             Err(error) => Some(FileEvent::Unwritable(error.to_string())),
-        })
+        }
     }
 
     /// The file has changed, so it must be read before anything is written. There is always a delay, so that a
@@ -139,41 +154,58 @@ impl FileWork {
     }
 
     /// Creates the file of a zone that came from another node.
-    fn write_new(&mut self, path: &Path, zone: &Arc<Zone>) -> FileEvent {
+    fn write_new(&mut self, path: &Path, zone: &Arc<Zone>) -> Option<FileEvent> {
         let (marker, first_text) = (Some(marker_of(zone)), self.errands.first_text.take());
         let from_text = first_text.and_then(|text| adopted(path, zone, marker, &text));
         let composed = from_text.map_or_else(|| fresh(path, zone, marker), Ok);
-        let written = composed.and_then(|composed| self.store(path, zone, composed));
-        match written {
-            Ok(Some(event)) => event,
-            Ok(None) => FileEvent::Missing,
-            Err(error) => FileEvent::Unwritable(error.to_string()),
+        let written = composed.and_then(|composed| self.store_or_stage(path, zone, composed));
+        self.event_of_write(written)
+    }
+
+    fn store_or_stage(&mut self, path: &Path, zone: &Arc<Zone>, composed: Composed) -> io::Result<Option<FileEvent>> {
+        match self.can_stage(path, &composed) {
+            true => self.stage(path, zone, composed).map(|()| None),
+            false => self.store(path, zone, composed),
         }
     }
 
     /// Writes the texts of a zone, with the main file and its marker last. `None` if the file was saved by somebody
     /// else at this moment.
     pub(super) fn store(&mut self, path: &Path, zone: &Arc<Zone>, composed: Composed) -> io::Result<Option<FileEvent>> {
-        let around = Arc::clone(&self.around);
         let Composed { texts, before, reading, .. } = composed;
-        let Ok(file) = &reading.parsed else { return Ok(None) };
         if let Some(directory) = path.parent().filter(|_| self.origin.has_view())
             && let Err(error) = std::fs::create_dir(directory)
             && !directory.is_dir()
         {
             return Err(error);
         }
-        around.cache.put_rewrites(&self.origin, &rewrites(&reading.sources, &before, &texts))?;
-        let written = write_texts(&reading, &before, &texts);
-        self.find_caught(reading.sources.iter().map(|source| &*source.path));
-        if !written? {
-            return Ok(None);
+        let rewrites = rewrites(&reading.sources, &before, &texts);
+        self.around.cache.put_rewrites(&self.origin, &rewrites)?;
+        if !rewrites.is_empty() {
+            self.around.cache.sync()?;
         }
+        let written = write_texts(&reading, &before, &texts);
+        self.stored(path, zone, &reading, written)
+    }
+
+    /// Records the result of a write. `written` is false if somebody else has saved the file.
+    pub(super) fn stored(
+        &mut self,
+        path: &Path,
+        zone: &Arc<Zone>,
+        reading: &Reading,
+        written: io::Result<bool>,
+    ) -> io::Result<Option<FileEvent>> {
+        let around = Arc::clone(&self.around);
+        // A write that succeeds has caught no save.
+        let is_clean = matches!(written, Ok(true)) && self.entry.as_ref().is_none_or(|entry| entry.caught.is_empty());
+        self.find_caught(reading.sources.iter().filter(|_| !is_clean).map(|source| &*source.path));
+        let (true, Ok(file)) = (written?, &reading.parsed) else { return Ok(None) };
         let entry = self.entry_at(path, Arrival::Written);
         entry.sources.clone_from(&reading.sources);
-        entry.keep_said(&reading, file, zone);
-        around.cache.put_text(&self.origin, &reading);
-        around.cache.put_agreed(&self.origin, &reading, file);
+        entry.keep_said(reading, file, zone);
+        around.cache.put_text(&self.origin, reading);
+        around.cache.put_agreed(&self.origin, reading, file);
         self.remark(file);
         around.metrics.files_written.inc();
         tracing::debug!(zone = %self.origin, serial = file.zone().soa().serial, "a zone file was updated");

@@ -12,6 +12,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::kept::Kept;
 use crate::clock::Now;
+use crate::files::cache::Cache;
 use crate::files::{DirectoryOptions, FilesError, ZoneFiles};
 use crate::master::{Marker, ZoneFile};
 use crate::metrics::Metrics;
@@ -242,6 +243,7 @@ pub(super) struct Bench {
     home: Arc<TempDir>,
     world: Arc<Mutex<World>>,
     handle: FilesHandle,
+    pub(super) cache: Cache,
     cancel: CancellationToken,
     _stop: DropGuard,
     task: tokio::task::JoinHandle<()>,
@@ -273,6 +275,7 @@ impl Bench {
         let stored = world.lock().expect("no panic").published.borrow().clone();
         let opened = open(&zones, &cache, !saved.facts.initialised, &saved.file_notes, &stored).await;
         let (files, _) = opened.expect("usable directories");
+        let cache = files.around.cache.clone();
         let (commands, mut asked) = mpsc::channel::<CommandRequest>(8);
         let zones = world.lock().expect("no panic").published.subscribe();
         let stop = CancellationToken::new();
@@ -303,7 +306,16 @@ impl Bench {
                 }
             }
         });
-        Bench { home, world, handle, cancel: stop.clone(), _stop: stop.drop_guard(), task: tokio::spawn(task), node }
+        Bench {
+            home,
+            world,
+            handle,
+            cache,
+            cancel: stop.clone(),
+            _stop: stop.drop_guard(),
+            task: tokio::spawn(task),
+            node,
+        }
     }
 
     /// Stops the task of the zone files, calls `between`, and starts the task again.

@@ -5,7 +5,6 @@ use std::fs::{self, File, FileTimes};
 use std::time::{Duration, SystemTime};
 
 use super::bench::{Bench, EXAMPLE, name, parse};
-use crate::files::cache::Cache;
 use crate::node::CommandError;
 use crate::working_copy::Decision;
 use crate::zone::Change;
@@ -113,7 +112,7 @@ async fn a_file_that_vanishes_while_the_node_is_down_is_missed_whoever_wrote_it(
     let bench = Bench::new().await;
     bench.world().insert(parse("example.", EXAMPLE));
     bench.settled("example.zone", "example.").await;
-    let cache = Cache::open(bench.zones().with_file_name("data/texts")).expect("a directory");
+    let cache = &bench.cache;
     bench.until("it is noted that they agree", |_| cache.agreed(&name("example.")).is_some()).await;
     let bench = bench.restart(|bench| fs::remove_file(bench.path("example.zone")).expect("it was there")).await;
     bench.until("the file is missed", |bench| bench.holds("example.", "the file is missing")).await;

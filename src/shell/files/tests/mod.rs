@@ -7,6 +7,7 @@ mod held;
 mod kept;
 mod links;
 mod long_names;
+mod many;
 mod saves;
 mod settling;
 mod slow;

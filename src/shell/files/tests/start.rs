@@ -3,7 +3,6 @@
 use std::fs;
 
 use super::bench::{Bench, EXAMPLE, name, open, parse};
-use crate::files::cache::Cache;
 use crate::files::rewrite::Rewrite;
 use crate::master::ZoneFile;
 use crate::working_copy::Decision;
@@ -88,7 +87,7 @@ async fn a_file_that_agreed_with_its_zone_is_known_again_after_a_restart() {
     let marker =
         ZoneFile::parse("z", text.as_bytes(), &name("example."), &mut |_| Err(String::new())).expect("a zone").marker();
     let origin = name("example.");
-    let cache = Cache::open(bench.zones().with_file_name("data/texts")).expect("a directory");
+    let cache = &bench.cache;
     bench
         .until("it is noted that they agree", |_| cache.agreed(&origin).is_some_and(|agreed| agreed.marker() == marker))
         .await;
@@ -157,7 +156,7 @@ async fn neither_side_of_an_interrupted_write_back_is_a_save() {
 fn interrupted(bench: &Bench, [old, new]: [&str; 2], aside: &str) {
     let hash = |text: &str| *blake3::hash(text.as_bytes()).as_bytes();
     let rewrite = Rewrite { path: bench.path("example.zone"), old: hash(old), old_text: None, new: hash(new) };
-    let cache = Cache::open(bench.zones().with_file_name("data/texts")).expect("a directory");
+    let cache = &bench.cache;
     cache.put_rewrites(&name("example."), &[rewrite]).expect("room");
     bench.write(".example.zone.grapevine-swap", aside);
 }
@@ -200,7 +199,7 @@ fn crashed(bench: &Bench, halves: &Halves, now: [&str; 2], aside: [Option<&str>;
         old_text: Some(old[at].clone().into_bytes()),
         new: *blake3::hash(new[at].as_bytes()).as_bytes(),
     };
-    let cache = Cache::open(bench.zones().with_file_name("data/texts")).expect("a directory");
+    let cache = &bench.cache;
     cache.put_rewrites(&name("example."), &[rewrite(0), rewrite(1)]).expect("room");
     for (at, swap) in ["parts/.hosts.grapevine-swap", ".example.zone.grapevine-swap"].into_iter().enumerate() {
         fs::write(&paths[at], now[at]).expect("a file");

@@ -1,0 +1,147 @@
+//! Requests to settle a file: they are answered when every save that was complete before is applied or held.
+//!
+//! Usually nothing was saved, and the file's hash proves that at once. Otherwise the request waits until no work on the file
+//! is left, which includes timers and write-backs.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::task::JoinSet;
+
+use super::directory::{QUIET, ZoneFiles};
+use super::entry::KnownText;
+use super::read::still;
+use super::work::Errands;
+use crate::ports::SettleRequest;
+use crate::working_copy::HoldReason;
+use crate::zone::Name;
+
+/// After this time, a directory counts as one that does not answer.
+const SILENT_AFTER: Duration = Duration::from_secs(1);
+
+/// The most comparisons at once. Each takes a thread, which a file system may block.
+const MAX_COMPARISONS: usize = 8;
+
+/// A request that waits.
+struct Settling {
+    request: SettleRequest,
+    since: Instant,
+    file: Finding,
+}
+
+/// What is known about the file of a request.
+#[derive(Clone, PartialEq)]
+enum Finding {
+    /// It is being compared with the accepted text.
+    Comparing,
+    /// It had the accepted text after the request came, at this path.
+    Unchanged(PathBuf),
+    /// It may have been saved.
+    Unknown,
+}
+
+/// The result of a comparison for the request that came at its start.
+pub(super) struct Comparison {
+    zone: Name,
+    began: Instant,
+    file: Finding,
+}
+
+/// All requests that wait. A request is dropped when its client stops waiting.
+#[derive(Default)]
+pub(super) struct Settlings {
+    waiting: Vec<Settling>,
+    comparisons: JoinSet<Comparison>,
+}
+
+impl Settlings {
+    /// Waits for the result of a comparison, or for ever if there is none.
+    pub(super) async fn next(&mut self) -> Comparison {
+        let Some(done) = self.comparisons.join_next().await else { return std::future::pending().await };
+        // It is never cancelled. If it panicked, so does this task, which stops the daemon.
+        done.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
+    }
+}
+
+impl ZoneFiles {
+    /// Looks whether anything was saved without a notification.
+    pub(super) fn settle(&mut self, request: SettleRequest, settlings: &mut Settlings) {
+        self.surveys.want(&self.around.directory, QUIET);
+        let (zone, began) = (request.zone.clone(), Instant::now());
+        let file = match self.known_text(&zone).filter(|_| settlings.comparisons.len() < MAX_COMPARISONS) {
+            Some(KnownText { sources, hash }) => {
+                settlings.comparisons.spawn_blocking(move || {
+                    let unchanged = still(&sources, hash).map(|now| Finding::Unchanged(now[0].path.clone()));
+                    Comparison { zone, began, file: unchanged.unwrap_or(Finding::Unknown) }
+                });
+                Finding::Comparing
+            }
+            None => {
+                self.check(&zone);
+                Finding::Unknown
+            }
+        };
+        settlings.waiting.push(Settling { request, since: began, file });
+    }
+
+    /// Takes the result of a comparison.
+    pub(super) fn compared(&mut self, Comparison { zone, began, file }: Comparison, settlings: &mut Settlings) {
+        if file == Finding::Unknown {
+            self.check(&zone);
+        }
+        let is_meant = |one: &&mut Settling| one.request.zone == zone && one.since == began;
+        settlings.waiting.iter_mut().filter(is_meant).for_each(|one| one.file = file.clone());
+    }
+
+    /// The text of a zone's file, if the zone has all of it and no other text is being handled.
+    pub(super) fn known_text(&self, zone: &Name) -> Option<KnownText> {
+        let Some(entry) = self.entries.get(zone) else { return self.workers.text_before_write(zone).cloned() };
+        let is_plain = entry.caught.is_empty() && self.copy.held(zone).is_none() && !self.copy.is_busy(zone);
+        // Work that was given up may have left events.
+        let is_plain = is_plain && !self.large.contains_key(zone);
+        Some(KnownText { sources: Arc::clone(&entry.sources), hash: self.copy.dealt_with(zone).filter(|_| is_plain)? })
+    }
+
+    fn check(&mut self, zone: &Name) {
+        if self.entries.contain(zone) {
+            self.add_errands(zone, Errands { check: true, ..Errands::default() }, true);
+        }
+    }
+
+    /// Answers the requests without a waiting save.
+    pub(super) fn answer_settled(&self, settlings: &mut Settlings) {
+        // A directory that does not answer holds up only the zones that have a file there.
+        let is_silent = self.surveys.slow(SILENT_AFTER).any(|(directory, _)| *directory == self.around.directory);
+        let is_open = |Settling { request: SettleRequest { zone, .. }, since, file }: &Settling| {
+            let is_scanned = self.scanned_at.is_some_and(|scanned| scanned >= *since);
+            let may_be_saved = match file {
+                Finding::Comparing => true,
+                Finding::Unchanged(path) if self.entries.stays_at(zone, path) => false,
+                _ => self.is_pending(zone),
+            };
+            may_be_saved || !is_scanned && (!is_silent || self.entries.contain(zone))
+        };
+        let settled = settlings.waiting.extract_if(.., |one| one.request.reply.is_closed() || !is_open(one));
+        for Settling { request, .. } in settled {
+            // If a zone cannot be written into its file, or differs from a declared one, no save is missing.
+            let is_kept_out = self
+                .copy
+                .held(&request.zone)
+                .is_some_and(|hold| !matches!(hold.cause, HoldReason::Unwritable | HoldReason::Drift));
+            // The client may have stopped waiting.
+            let _ = request
+                .reply
+                .send(self.held.get(&request.zone).filter(|_| is_kept_out).or(self.held.directory()).cloned());
+        }
+    }
+
+    /// Whether a save of this zone's file may be waiting.
+    fn is_pending(&self, zone: &Name) -> bool {
+        self.due.get(zone).is_some()
+            || self.workers.have(zone)
+            || self.errands.contains_key(zone)
+            || self.large.get(zone).is_some_and(|errands| errands.look)
+            || self.copy.is_busy(zone)
+    }
+}
