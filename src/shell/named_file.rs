@@ -55,6 +55,7 @@ fn collect(file: &File, from: impl Read, most: u64) -> io::Result<Vec<u8>> {
     let most = if is_device { most.min(DEVICE_BYTES) } else { most };
     let mut bytes = Vec::new();
     if metadata.len() <= most {
+        bytes.reserve_exact(metadata.len() as usize);
         from.take(most + 1).read_to_end(&mut bytes)?;
         if bytes.len() as u64 <= most {
             return Ok(bytes);

@@ -221,6 +221,10 @@ impl HistoryEntry {
         match (before, after) {
             // Going back before a creation needs no records.
             (None, Some(after)) => added = after.unpacked_count() as u64 - 1,
+            // A list is derived data, so its old versions are not kept.
+            (Some(before), Some(after)) if after.has_name_set() => {
+                (removed, added) = (before.rules_missing_in(after) as u64, after.rules_missing_in(before) as u64);
+            }
             (Some(before), after) => {
                 recorder.zones(Some(before), after);
                 (removed, added) = (recorder.removed, recorder.added);

@@ -20,7 +20,7 @@ impl Replica {
     pub fn serving(&self, origin: &Name) -> Option<&ZoneReplica> {
         self.catalog()
             .of(origin)
-            .filter_map(|member| Some((member.generation, self.zones.get(&member.incarnation)?)))
+            .filter_map(|member| Some((member.generation, self.listed_zone(member.incarnation)?)))
             .max_by(|(a, one), (b, other)| a.cmp(b).then_with(|| precedence(one.state(), other.state())))
             .map(|(_, zone)| zone)
     }
@@ -143,7 +143,7 @@ impl Replica {
 
     /// The incarnation with the highest serial among those of a name that are here, except one.
     fn highest_other(&self, origin: &Name, but: Option<IncarnationId>) -> Option<&ZoneReplica> {
-        let listed = self.catalog().of(origin).filter_map(|member| self.zones.get(&member.incarnation));
+        let listed = self.catalog().of(origin).filter_map(|member| self.listed_zone(member.incarnation));
         let retired = self.retired.values().filter(|zone| zone.state().zone() == origin);
         let others = listed.chain(retired).filter(|zone| Some(zone.state().incarnation()) != but);
         others.max_by_key(|zone| zone.state().serial())

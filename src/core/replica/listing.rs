@@ -77,7 +77,7 @@ impl Replica {
         for incarnation in listed_again {
             if let Some(zone) = self.retired.remove(&incarnation) {
                 // If it was fetched again meanwhile, that copy stays. Members send the edits that it lacks.
-                self.zones.entry(incarnation).or_insert(zone);
+                self.zones.entry(incarnation).or_insert_with(|| Box::new(zone));
                 self.reprint(incarnation);
             }
         }
@@ -86,9 +86,10 @@ impl Replica {
             if self.staged.contains_key(&incarnation) {
                 self.overtaken.insert(incarnation);
             }
-            let edited = self.zones.get(&incarnation).filter(|zone| zone.state().version().total() > 1);
+            let edited =
+                self.zones.get(&incarnation).map(Box::as_ref).filter(|zone| zone.state().version().total() > 1);
             self.delisted.extend(edited.cloned());
-            self.retired.extend(self.zones.remove(&incarnation).map(|zone| (incarnation, zone)));
+            self.retired.extend(self.zones.remove(&incarnation).map(|zone| (incarnation, *zone)));
             self.reprint(incarnation);
         }
         self.serve_all()

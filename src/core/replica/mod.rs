@@ -3,7 +3,8 @@
 //! The module is pure: it uses no sockets, files, clocks or randomness. `docs/internals/replication.md` has the invariants.
 //!
 //! Where to change what:
-//! - Conflicts between concurrent edits: `statements`; for zones that are signed elsewhere, `whole`.
+//! - Conflicts between concurrent edits: `statements`; for zones that are signed elsewhere, `whole`; for large
+//!   blocklists, `list_versions`.
 //! - The additions and removals of a deployment: `declare` and `marks`.
 //! - Configuration changes in the history: `decided`.
 //! - Aliases in a cluster with members of earlier releases: `legacy_aliases` and `spared_addresses`.
@@ -28,6 +29,7 @@ mod id;
 mod incarnations;
 mod inspect;
 mod legacy_aliases;
+mod list_versions;
 mod listing;
 mod log;
 mod marks;

@@ -161,10 +161,10 @@ impl Replica {
     }
 
     fn incarnation(&self, id: IncarnationId) -> Option<&ZoneReplica> {
-        self.zones.get(&id).or_else(|| self.retired.get(&id))
+        self.listed_zone(id).or_else(|| self.retired.get(&id))
     }
 
     fn incarnation_mut(&mut self, id: IncarnationId) -> Option<&mut ZoneReplica> {
-        self.zones.get_mut(&id).or_else(|| self.retired.get_mut(&id))
+        self.zones.get_mut(&id).map(Box::as_mut).or_else(|| self.retired.get_mut(&id))
     }
 }

@@ -28,7 +28,8 @@ pub struct Replica {
     pub(super) listed: Catalog,
     /// The version of the catalog that `listed` is the content of.
     pub(super) listed_from: Arc<Zone>,
-    pub(super) zones: BTreeMap<IncarnationId, ZoneReplica>,
+    /// Boxed, because the nodes of a tree are up to half empty.
+    pub(super) zones: BTreeMap<IncarnationId, Box<ZoneReplica>>,
     /// The incarnations that were added since the catalog changed last. It may list them already, or never.
     pub(super) adopted: BTreeSet<IncarnationId>,
     /// Incarnations that are not listed any more. They are kept until their serials are safe.
@@ -157,7 +158,7 @@ impl Replica {
                     if incarnation == catalog_id {
                         catalog = replica;
                     } else {
-                        zones.insert(incarnation, replica);
+                        zones.insert(incarnation, Box::new(replica));
                     }
                 }
                 Err(error) if incarnation == catalog_id => {
@@ -166,7 +167,7 @@ impl Replica {
                 Err(error) => drop(unreadable.insert(incarnation, error)),
             }
         }
-        let times = zones.values().chain([&catalog]).map(|zone| zone.state().newest_hlc());
+        let times = zones.values().map(Box::as_ref).chain([&catalog]).map(|zone| zone.state().newest_hlc());
         let hlc = times.filter(|hlc| hlc.wall_ms() < MAX_SANE_WALL_MS).max().unwrap_or_default();
         let (listed, listed_from) = (Catalog::read(catalog.state()), catalog.snapshot().clone());
         alarms.extend(unreadable.iter().filter_map(|(incarnation, error)| {
@@ -241,7 +242,12 @@ impl Replica {
 
     /// An incarnation, or the catalog.
     pub fn get(&self, incarnation: IncarnationId) -> Option<&ZoneReplica> {
-        if incarnation == self.catalog_id { Some(&self.catalog) } else { self.zones.get(&incarnation) }
+        if incarnation == self.catalog_id { Some(&self.catalog) } else { self.listed_zone(incarnation) }
+    }
+
+    /// An incarnation that is not retired.
+    pub(super) fn listed_zone(&self, incarnation: IncarnationId) -> Option<&ZoneReplica> {
+        self.zones.get(&incarnation).map(Box::as_ref)
     }
 
     /// The zones that this node has stored but cannot read, until a member sends them or they are deleted.
@@ -251,7 +257,7 @@ impl Replica {
     }
 
     /// Whether this incarnation was deleted, although a node that did not know it has listed it again.
-    fn was_deleted(&self, incarnation: IncarnationId) -> bool {
+    pub(super) fn was_deleted(&self, incarnation: IncarnationId) -> bool {
         let catalog = self.catalog();
         catalog
             .get(incarnation)
@@ -261,13 +267,17 @@ impl Replica {
     /// Adds a new incarnation, unless it is here already.
     pub(super) fn adopt(&mut self, zone: ZoneReplica) {
         let incarnation = zone.state().incarnation();
-        self.zones.entry(incarnation).or_insert(zone);
+        self.zones.entry(incarnation).or_insert_with(|| Box::new(zone));
         self.adopted.insert(incarnation);
         self.reprint(incarnation);
     }
 
     pub(super) fn get_mut(&mut self, incarnation: IncarnationId) -> Option<&mut ZoneReplica> {
-        if incarnation == self.catalog_id { Some(&mut self.catalog) } else { self.zones.get_mut(&incarnation) }
+        if incarnation == self.catalog_id {
+            Some(&mut self.catalog)
+        } else {
+            self.zones.get_mut(&incarnation).map(Box::as_mut)
+        }
     }
 
     /// Whether the incarnation is the catalog or listed in it.
@@ -278,7 +288,7 @@ impl Replica {
     /// The versions of all zones, the catalog first.
     pub fn summaries(&self) -> Vec<Summary> {
         std::iter::once(&self.catalog)
-            .chain(self.zones.values())
+            .chain(self.zones.values().map(Box::as_ref))
             .map(|zone| Summary {
                 incarnation: zone.state().incarnation(),
                 version: zone.state().version().clone(),
@@ -349,12 +359,13 @@ impl Replica {
                 changed.writes.push(zone.checkpoint(in_flight));
             }
             None => {
-                changed.revived = self.was_deleted(incarnation) || self.was_replaced(state);
+                changed.revived =
+                    self.was_deleted(incarnation) || self.was_replaced(state) || self.may_be_replaced_list(state);
                 let mut zone = ZoneReplica::new(state.clone(), false);
                 // A failing disk may have stored an unacknowledged edit without the state that it is based on.
                 changed.writes.push(Write::Forget { zone: state.zone().clone(), incarnation });
                 changed.writes.push(zone.checkpoint_as(chunks, in_flight));
-                self.zones.insert(incarnation, zone);
+                self.zones.insert(incarnation, Box::new(zone));
             }
         }
         self.after_change(incarnation, &mut changed);

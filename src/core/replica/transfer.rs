@@ -322,7 +322,7 @@ mod tests {
         let (again, alarms) = Replica::load(StoredState { zones, ..StoredState::default() });
         assert_eq!(alarms, Vec::<String>::new());
         assert_eq!(
-            again.zones.get(&incarnation).or(again.retired.get(&incarnation)).map(|zone| zone.state()),
+            again.listed_zone(incarnation).or(again.retired.get(&incarnation)).map(|zone| zone.state()),
             Some(state)
         );
     }

@@ -212,14 +212,14 @@ impl Replica {
     }
 
     /// The highest known serial of a name.
-    fn last_serial(&self, origin: &Name) -> Option<u64> {
+    pub(super) fn last_serial(&self, origin: &Name) -> Option<u64> {
         let current = self.current(origin).map(|zone| zone.state().serial());
         let served = self.served.get(origin).map(|zone| zone.serial());
         let deleted = self.catalog().stub(origin).map(|stub| stub.serial);
         current.max(served).max(deleted)
     }
 
-    fn next_generation(&self, origin: &Name) -> u64 {
+    pub(super) fn next_generation(&self, origin: &Name) -> u64 {
         let listed = self.catalog().of(origin).map(|member| member.generation).max();
         listed.unwrap_or_else(|| self.catalog().stub(origin).map_or(1, |stub| stub.generation + 1))
     }
@@ -242,15 +242,16 @@ impl Replica {
         self.listed_where(origin, |zone| self.is_whole_version(zone) && zone.state().incarnation() != best)
     }
 
-    fn listed_where(&self, origin: &Name, so: impl Fn(&ZoneReplica) -> bool) -> Vec<ListedZone> {
-        let is_meant = |member: &&ListedZone| self.zones.get(&member.incarnation).is_some_and(&so);
+    pub(super) fn listed_where(&self, origin: &Name, so: impl Fn(&ZoneReplica) -> bool) -> Vec<ListedZone> {
+        let is_meant = |member: &&ListedZone| self.listed_zone(member.incarnation).is_some_and(&so);
         self.catalog().of(origin).filter(is_meant).cloned().collect()
     }
 
     /// Requests an edit if the catalog lists versions that lost, or if a repeated request has brought records back.
     pub(super) fn note_contested(&mut self, origin: &Name) {
         let zone = || origin.clone();
-        let outdated = (!self.outdated(origin).is_empty()).then(|| Wanted::DropOutdated { zone: zone() });
+        let is_outdated = !self.outdated(origin).is_empty() || self.is_contested_list(origin);
+        let outdated = is_outdated.then(|| Wanted::DropOutdated { zone: zone() });
         let returned = (!self.withdrawal(origin).is_empty()).then(|| Wanted::Withdraw { zone: zone() });
         if outdated.is_some() || returned.is_some() {
             self.contested.insert(zone());

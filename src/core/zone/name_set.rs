@@ -17,8 +17,8 @@ use std::borrow::Cow;
 use super::name_entry::BlockWriter;
 use super::set_head::SetHead;
 use super::{
-    Block, Labels, Name, NameEntry, NameHash, RecordType, WILDCARD, Zone, ZoneNodes, is_wire_at_or_below, label_at,
-    wire_name_len,
+    Block, Labels, Name, NameEntry, NameHash, RecordType, Rrset, WILDCARD, Zone, ZoneNodes, is_wire_at_or_below,
+    label_at, wire_name_len,
 };
 
 /// The rdata of the CNAME record that a packed rule stands for: NXDOMAIN in RPZ.
@@ -179,12 +179,29 @@ impl Zone {
         Name::from_valid_wire(&[SET_LABEL, self.origin().as_wire()].concat())
     }
 
-    /// The number of packed rules for whose owners another version has no rule.
+    /// The number of records and packed rules for whose owners another version has no rule.
+    pub fn rules_missing_in(&self, other: &Zone) -> usize {
+        let missing = self.plain_entries().filter(|entry| other.lacks_rule(entry.owner()));
+        missing.flat_map(NameEntry::rrsets).map(Rrset::count).sum::<usize>() + self.packed_rules_missing_in(other)
+    }
+
+    /// The same for the packed rules alone.
     pub fn packed_rules_missing_in(&self, other: &Zone) -> usize {
-        let is_same = |shard: &&Block| other.get(shard.owner()).is_some_and(|it| it.serves_same(shard.entry()));
-        let names = self.set_shards().filter(|shard| !is_same(shard)).flat_map(Zone::packed_names);
-        let owners = names.flat_map(|name| self.packed_owners(name));
-        owners.filter(|owner| other.lacks_records(owner) && !other.is_packed(owner)).count()
+        let missing = |shard: &Block| {
+            let theirs = Vec::from_iter(other.block(shard.owner()).into_iter().flat_map(Zone::packed_names));
+            // Both versions of a shard have their names in the same order. Only the others need a lookup.
+            let mut rest = &theirs[..];
+            let is_changed = |name: &PackedName<'_>| {
+                rest.iter().position(|it| it == name).map(|at| rest = &rest[at + 1..]).is_none()
+            };
+            let owners = Zone::packed_names(shard).filter(is_changed).flat_map(|name| self.packed_owners(name));
+            owners.filter(|owner| other.lacks_rule(owner)).count()
+        };
+        self.set_shards().map(missing).sum()
+    }
+
+    fn lacks_rule(&self, owner: &[u8]) -> bool {
+        self.lacks_records(owner) && !self.is_packed(owner)
     }
 
     fn lacks_records(&self, owner: &[u8]) -> bool {

@@ -3,7 +3,7 @@
 
 use super::Edits;
 use super::queue::{QueuedEdit, QueuedMode};
-use crate::blocking::{BlockingChange, BlockingDraft, POLICY_ZONE};
+use crate::blocking::{Blocking, BlockingChange, BlockingDraft, POLICY_ZONE};
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{CommandError, Edit, Ticket};
@@ -12,10 +12,15 @@ use crate::replica::EditSource;
 impl Edits {
     /// A draft that begins with the present blocking configuration.
     pub(super) fn blocking_draft(&mut self, state: &mut NodeState) -> BlockingDraft {
+        self.blocking(state);
+        BlockingDraft::new(&self.decided, state.tables().clone(), state.served(), state.out.now().wall_ms)
+    }
+
+    /// Reads the present blocking configuration.
+    pub(super) fn blocking(&mut self, state: &mut NodeState) -> &Blocking {
         let tables = state.tables().clone();
         let policy_zone = state.replica.serving(&POLICY_ZONE.parse().expect("a name"));
-        self.decided.read(policy_zone.map(|zone| zone.snapshot()), &tables);
-        BlockingDraft::new(&self.decided, tables, state.served(), state.out.now().wall_ms)
+        self.decided.read(policy_zone.map(|zone| zone.snapshot()), &tables)
     }
 
     /// The edit of a change that writes no rows. `None` if the change is refused, and its command answered. The zone has no edit under way.

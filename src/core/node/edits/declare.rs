@@ -7,7 +7,7 @@ use super::{Edits, applied, refusal};
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
-use crate::replica::{ActorId, Declaration, Declared, Stated};
+use crate::replica::{ActorId, Declaration, Declared, Staged, Stated};
 use crate::zone::{Change, Name, RecordType, Zone, catalog_name, is_cut_short, records_lost};
 
 impl Edits {
@@ -75,6 +75,27 @@ impl NodeState {
     pub(super) fn may_create(&self, content: &Zone) -> Result<(), CommandError> {
         self.replica.may_create(content).map_err(|error| refusal(error, content.origin()))?;
         self.refuses_new_zone(content).or_else(|| self.refuses_new_overlay(content)).map_or(Ok(()), Err)
+    }
+
+    /// Whether a declaration replaces a packed list with a new incarnation, instead of editing it.
+    pub(super) fn replaces_list(&self, declare: &Declare) -> bool {
+        let Declare { content, prune, dry_run, wait, compared_with, expect, .. } = declare;
+        let is_plain = *prune && !dry_run && wait.is_none() && compared_with.is_none() && expect.is_none();
+        is_plain && self.replica.is_new_list_version(content)
+    }
+
+    /// Stages such a declaration.
+    pub(super) fn stage_list(&mut self, declare: &Declare) -> Result<Staged, CommandError> {
+        let Declare { content, may_shrink, source, .. } = declare;
+        if let Some(served) = self.replica.serving(content.origin()).map(|zone| zone.snapshot()) {
+            let (lost, records) = (served.rules_missing_in(content), served.written_count());
+            if is_cut_short(lost, records) && !may_shrink {
+                return Err(CommandError::Shrinks { lost, records });
+            }
+        }
+        self.refuses_new_zone(content).map_or(Ok(()), Err)?;
+        let (actor, source, now) = (self.actor(), self.signed(source), self.out.now().wall_ms);
+        self.replica.stage_list_version(content, &source, actor, now).map_err(|error| refusal(error, content.origin()))
     }
 
     /// What a declaration states, if its client waits for members.

@@ -198,6 +198,10 @@ impl Edits {
                     self.expect_creation(ticket, wait);
                     sorted.creations.insert(zone, Creation { ticket, content, source });
                 }
+                Some(declare) if state.replaces_list(&declare) => {
+                    sorted.blocked.insert(zone);
+                    sorted.catalog = Some((ticket, Command::Declare(declare)));
+                }
                 Some(declare) => {
                     sorted.blocked.insert(zone);
                     sorted.declarations.push((ticket, declare));
@@ -245,7 +249,9 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
                 && (!state.replica.is_catalog_staged() || !state.is_new_overlay(zone))
         }
         Command::Declare(declare) if !state.is_new(zone) || declare.dry_run => {
-            !is_edited && !is_created && is_zone_free
+            // A new version of a packed list may be an edit of the catalog.
+            let may_list = !declare.content.has_name_set() || is_catalog_free && sorted.creations.is_empty();
+            !is_edited && !is_created && is_zone_free && may_list
         }
         Command::Create { .. } | Command::Declare(_) => {
             sorted.creations.len() < MAX_GROUP && !is_created && !is_edited && is_catalog_free

@@ -111,6 +111,10 @@ impl Edits {
                     Err(error) => return self.done(state, ticket, Err(error)),
                 }
             }
+            Command::Declare(declare) => match state.stage_list(declare) {
+                Ok(staged) => Ok(staged),
+                Err(error) => return self.done(state, ticket, Err(error)),
+            },
             Command::Configure(configure) => {
                 let source = state.signed(&configure.source);
                 state.replica.stage_entries(configure.edit.changes(), &source, actor, now)
@@ -140,6 +144,11 @@ impl Edits {
                 let source = state.signed(source);
                 state.replica.stage_unmirror(zone, &source, actor, now)
             }
+            Command::DropOutdated { zone } if state.replica.is_contested_list(zone) => {
+                let is_subscribed = self.blocking(state).lists.iter().any(|list| list.zone == *zone);
+                let source = state.signed(&EditSource::new(EditOrigin::System));
+                state.replica.stage_settle_list(zone, is_subscribed, &source, actor, now)
+            }
             Command::DropOutdated { zone } => {
                 if let Some(staged) = state.stage_drop_outdated(zone) {
                     self.persist(state, Vec::new(), staged);
@@ -155,7 +164,6 @@ impl Edits {
             | Command::Withdraw { .. }
             | Command::Forget { .. }
             | Command::NewCluster
-            | Command::Declare(_)
             | Command::FromFile { .. }
             | Command::Note(_) => return,
         };

@@ -7,6 +7,7 @@ mod inquiries;
 #[path = "../../../../tests/sim/kept.rs"]
 pub(crate) mod kept;
 mod large;
+mod lists;
 mod returning;
 mod statements;
 mod whole;

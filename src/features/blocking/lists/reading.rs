@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use ureq::http::HeaderValue;
 
 use super::convert::{ConvertError, ConvertedList, convert};
@@ -72,6 +72,19 @@ impl Default for ReadingLimits {
     }
 }
 
+impl ReadingLimits {
+    /// Waits until a text may be converted. It is compressed in the meantime.
+    async fn conversion_of(&self, text: Vec<u8>) -> Result<(Vec<u8>, SemaphorePermit<'_>), RefreshError> {
+        if let Ok(permit) = self.conversions.try_acquire() {
+            return Ok((text, permit));
+        }
+        let compressed = tokio::task::spawn_blocking(move || lz4_flex::compress_prepend_size(&text)).await?;
+        let permit = self.conversions.acquire().await.map_err(|_| RefreshError::Stopping)?;
+        let restore = move || lz4_flex::decompress_size_prepended(&compressed).expect("it was just compressed");
+        Ok((tokio::task::spawn_blocking(restore).await?, permit))
+    }
+}
+
 /// The inputs for reading a list.
 pub(super) struct ListReading {
     pub(super) list: Blocklist,
@@ -117,7 +130,7 @@ impl ListReading {
         let found = tokio::task::spawn_blocking(get).await??;
         drop(download_permit);
         let Some(Downloaded { text, tag }) = found else { return Ok(ReadList::Same) };
-        let _permit = limits.conversions.acquire().await.map_err(|_| RefreshError::Stopping)?;
+        let (text, _permit) = limits.conversion_of(text).await?;
         let (zone, purpose, source) = (origin.clone(), list.purpose, list.source.clone());
         let converted =
             move || Ok::<_, RefreshError>(convert(&zone, selected(&source, text)?, purpose, &disabling, may_pack)?);

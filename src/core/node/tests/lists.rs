@@ -1,0 +1,136 @@
+//! Refreshes of a packed blocklist: as edits, as new incarnations, and concurrently with each other or with a deletion.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use super::world::{World, a, content, name};
+use crate::node::{Applied, Command, CommandError, Declare, Edit, Event, Severity, Ticket};
+use crate::replica::{EditOrigin, EditSource, IncarnationId};
+use crate::zone::{Change, NameSetBuilder, Zone};
+
+const LIST: &str = "ads.list.";
+/// A list of this many names has more bytes than an edit of it may have.
+const NAMES: usize = 2500;
+
+fn list(numbers: Range<usize>) -> Zone {
+    let mut set = NameSetBuilder::default();
+    for number in numbers {
+        set.add(format!("\x3f{number:063}\x3f{number:063}").as_bytes(), true, false);
+    }
+    set.finish(&content(LIST).into(), 300)
+}
+
+fn refresh(numbers: Range<usize>) -> Command {
+    let (content, source) = (Box::new(list(numbers)), EditSource::new(EditOrigin::System));
+    let (may_shrink, dry_run, wait, compared_with, expect) = (false, false, None, None, None);
+    Command::Declare(Declare { content, prune: true, may_shrink, dry_run, wait, compared_with, expect, source })
+}
+
+fn edit(host: &str) -> Command {
+    let changes = vec![Change::AddDefault(a(&format!("{host}.{LIST}"), 1))];
+    Command::Edit(Edit { zone: name(LIST), changes, serial: None, source: EditSource::new(EditOrigin::Api) })
+}
+
+impl World {
+    fn run(&mut self, at: usize, command: Command) -> Result<Applied, CommandError> {
+        self.tickets += 1;
+        let ticket = Ticket(self.tickets);
+        self.tell(at, Event::Command { ticket, command });
+        self.run_until(|world| world.done.contains_key(&ticket));
+        self.done.remove(&ticket).expect("an answer")
+    }
+
+    fn with_list(count: usize) -> World {
+        let mut world = World::new(count);
+        world.run(0, refresh(0..NAMES)).expect("a new zone");
+        world.converge();
+        world
+    }
+
+    fn converge(&mut self) {
+        self.cut = false;
+        let is_settled = |world: &World| world.nodes.iter().all(|node| !node.replica().is_unsettled());
+        self.run_until(|world| world.is_equal() && is_settled(world));
+        self.exchange();
+    }
+
+    fn list(&self, at: usize) -> Option<Arc<Zone>> {
+        self.published[&at].get(&name(LIST)).cloned()
+    }
+
+    fn incarnations(&self, at: usize) -> Vec<IncarnationId> {
+        self.nodes[at].replica().catalog().of(&name(LIST)).map(|listed| listed.incarnation).collect()
+    }
+}
+
+#[test]
+fn a_small_refresh_is_an_edit_and_a_large_one_leaves_nothing_of_the_old_version() {
+    let mut world = World::with_list(2);
+    let first = world.incarnations(0);
+    assert!(!world.run(1, refresh(0..NAMES)).expect("the same list").changed);
+    assert!(world.run(1, refresh(1..NAMES + 1)).expect("a small change").changed);
+    world.converge();
+    assert_eq!(world.incarnations(0), first);
+    let serial = world.list(0).expect("the list").serial();
+    assert!(world.run(1, refresh(300..NAMES + 300)).expect("a large change").changed);
+    world.converge();
+    for at in 0..2 {
+        let (served, stored) = (world.list(at).expect("the list"), world.disks[at].read());
+        assert!(served.has_same_content(&list(300..NAMES + 300)) && served.serial() == serial + 1);
+        assert!(stored.zones.iter().all(|zone| zone.incarnation != first[0]));
+    }
+    let refused = world.run(0, refresh(NAMES..2 * NAMES));
+    assert!(matches!(refused, Err(CommandError::Shrinks { lost, .. }) if lost == NAMES - 300), "{refused:?}");
+    world.run(0, edit("own")).expect("the list is no whole zone");
+}
+
+#[test]
+fn a_refresh_does_not_bring_back_a_list_that_was_deleted_meanwhile() {
+    let mut world = World::with_list(2);
+    world.cut = true;
+    world.run(0, Command::Delete { zone: name(LIST), source: EditSource::new(EditOrigin::Api) }).expect("a deletion");
+    world.run(1, refresh(300..NAMES + 300)).expect("a refresh");
+    world.converge();
+    assert!((0..2).all(|at| world.list(at).is_none() && world.incarnations(at).is_empty()));
+}
+
+#[test]
+fn concurrent_refreshes_and_edits_end_in_one_version_that_somebody_read() {
+    for seed in 0..12 {
+        let (mut world, mut random) = (World::with_list(3), StdRng::seed_from_u64(seed));
+        let (mut serials, mut starts) = ([0; 3], vec![0]);
+        for step in 0..10 {
+            let at = random.random_range(0..3);
+            match random.random_range(0..6) {
+                0 => world.cut = !world.cut,
+                1 => world.restart(at, world.disks[at].clone()),
+                2 => drop(world.run(at, edit(&format!("own{step}")))),
+                _ => {
+                    starts.push(200 * random.random_range(0..4));
+                    drop(world.run(at, refresh(starts[starts.len() - 1]..starts[starts.len() - 1] + NAMES)));
+                }
+            }
+            world.cut |= step == 0;
+            world.pass(random.random_range(0..3) * 700);
+            for (at, serial) in serials.iter_mut().enumerate() {
+                let now = world.list(at).expect("the list is always served").serial();
+                assert!(now >= std::mem::replace(serial, now), "seed {seed}, step {step}");
+            }
+        }
+        world.converge();
+        let served = world.list(0).expect("the list");
+        let is_read = |start: &usize| {
+            let read = list(*start..start + NAMES);
+            served.packed_rules_missing_in(&read) + read.packed_rules_missing_in(&served) == 0
+        };
+        assert!(starts.iter().any(is_read), "seed {seed}");
+        assert!(
+            (0..3).all(|at| world.list(at).as_ref() == Some(&served) && world.incarnations(at).len() == 1),
+            "seed {seed}"
+        );
+        assert_eq!(world.reports.iter().find(|(_, severity, _)| *severity == Severity::Error), None, "seed {seed}");
+    }
+}

@@ -1,0 +1,97 @@
+//! New versions of a packed blocklist as new incarnations.
+//!
+//! A refresh that changes one name in a hundred rewrites half of the shards of a name set. As a batch, with the old and the
+//! new shards, that is as large as the whole set, and stays in the log and the journal. An incarnation is stored and
+//! transferred in chunks, and leaves nothing of the one before. Unlike a whole zone, it can still be edited.
+
+use super::replica::{check_content, check_receivable};
+use super::state::ZoneState;
+use super::{
+    ActorId, Catalog, EditMode, EditRequest, EditSource, ListedZone, Replica, StageError, Staged, ZoneReplica,
+    signing_plans,
+};
+use crate::zone::{Name, NameEntry, Zone};
+
+/// The most bytes of changed names, old and new, in a refresh that is an edit.
+const MAX_EDIT_BYTES: usize = 256 << 10;
+
+impl Replica {
+    /// Whether this version of a list differs too much from the served one for an edit.
+    pub fn is_new_list_version(&self, content: &Zone) -> bool {
+        let served = self.serving(content.origin()).map(ZoneReplica::snapshot);
+        // The plan of a zone that is about to be signed must stay.
+        let served = served.filter(|served| content.has_name_set() && signing_plans(served).is_empty());
+        let size = |name: Option<NameEntry<'_>>| name.map_or(0, |name| name.block().as_bytes().len());
+        served.is_some_and(|served| {
+            let mut bytes = 0;
+            served.differing(content).any(|(old, new)| {
+                bytes += size(old) + size(new);
+                bytes > MAX_EDIT_BYTES
+            })
+        })
+    }
+
+    /// Stages an incarnation with this content. It replaces the served one and all other packed ones that are here.
+    pub fn stage_list_version(
+        &mut self,
+        content: &Zone,
+        source: &EditSource,
+        actor: ActorId,
+        wall_ms: u64,
+    ) -> Result<Staged, StageError> {
+        check_content(content)?;
+        check_receivable(content)?;
+        let origin = content.origin();
+        let serving = self.serving(origin).ok_or(StageError::NoSuchZone)?.state().incarnation();
+        let after_deletion = self.catalog().stub(origin).map_or(0, |stub| stub.generation + 1);
+        let generation = self.next_generation(origin).max(after_deletion);
+        let state = ZoneState::genesis(content, generation, self.last_serial(origin).unwrap_or_default() + 1);
+        let listed = ListedZone { origin: origin.clone(), generation, incarnation: state.incarnation() };
+        let goes = |zone: &ZoneReplica| zone.snapshot().has_name_set() || zone.state().incarnation() == serving;
+        let mut changes = Catalog::list(&listed);
+        changes.push(Catalog::list_as_deployed(&listed));
+        changes.extend(self.listed_where(origin, goes).iter().flat_map(|member| self.catalog().remove(member)));
+        let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source };
+        let mut staged = self.stage_catalog(&request, actor, wall_ms)?;
+        let mut zone = ZoneReplica::new(state, false);
+        staged.writes.push(zone.checkpoint(None));
+        staged.created.push(zone);
+        Ok(staged)
+    }
+
+    /// Whether a refresh of this list was concurrent with another one, or with the list's deletion.
+    pub fn is_contested_list(&self, origin: &Name) -> bool {
+        self.serving(origin).is_some_and(|best| {
+            let is_packed = |zone: &ZoneReplica| zone.snapshot().has_name_set();
+            is_packed(best)
+                && (self.was_deleted(best.state().incarnation())
+                    || signing_plans(best.snapshot()).is_empty() && self.listed_where(origin, is_packed).len() > 1)
+        })
+    }
+
+    /// Settles a contested list: the deletion wins unless the list is still subscribed, and otherwise the served version.
+    ///
+    /// That version is listed anew. If the others were only removed, two nodes that disagree could remove all of them.
+    pub fn stage_settle_list(
+        &mut self,
+        origin: &Name,
+        is_subscribed: bool,
+        source: &EditSource,
+        actor: ActorId,
+        wall_ms: u64,
+    ) -> Result<Staged, StageError> {
+        let best = self.serving(origin).ok_or(StageError::NoSuchZone)?;
+        if !is_subscribed && self.was_deleted(best.state().incarnation()) {
+            return self.stage_delete(origin, source, actor, wall_ms);
+        }
+        let content = Zone::clone(best.snapshot());
+        let source = EditSource { note: "concurrent refreshes settled".to_owned(), ..source.clone() };
+        self.stage_list_version(&content, &source, actor, wall_ms)
+    }
+
+    /// Whether a state that arrives may be a version of a list that was replaced here. The usual one is newer and unedited.
+    pub(super) fn may_be_replaced_list(&self, state: &ZoneState) -> bool {
+        let current = self.current(state.zone()).filter(|zone| zone.snapshot().has_name_set());
+        current.is_some_and(|zone| state.version().total() > 1 || state.serial() < zone.state().serial())
+    }
+}
