@@ -26,6 +26,7 @@ use std::time::Duration;
 use anyhow::Context;
 
 use self::bind::Daemon;
+use self::huge_pages::HugePages;
 use self::log::LogLevel;
 use crate::address_holder::AddressPermission;
 use crate::config::{Config, Overrides};
@@ -36,20 +37,23 @@ pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
     // Before there is any other thread.
     let permission = AddressPermission::take();
     serve::give_back_memory_at_once();
-    let huge_pages = huge_pages::start();
+    let huge_pages = HugePages::start(&config);
     let (log, _last_lines) = LogLevel::start(&config.log)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .thread_name("grapevine")
         .build()
         .context("the runtime does not start")?;
-    if let Some(task) = huge_pages {
-        runtime.spawn(task);
-    }
     let streams = serve::stream_threads().context("the threads for streams do not start")?;
     let threads = streams.handle().clone();
-    let result = runtime
-        .block_on(async { Daemon::bind(config, &overrides, threads).await?.run(overrides, log, permission).await });
+    let directories = [&config.zones].into_iter().chain(&config.declared).cloned().collect();
+    let result = runtime.block_on(async {
+        let daemon = Daemon::bind(config, &overrides, threads).await?;
+        if let Some(huge_pages) = huge_pages {
+            tokio::spawn(huge_pages.follow(directories, daemon.parts.get()));
+        }
+        daemon.run(overrides, log, permission).await
+    });
     // Tasks that are still running have exceeded their time.
     streams.shutdown_timeout(Duration::from_secs(1));
     runtime.shutdown_timeout(Duration::from_secs(1));

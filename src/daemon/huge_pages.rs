@@ -1,45 +1,117 @@
-//! Uses transparent huge pages only while the node has much data.
+//! Uses transparent huge pages only for large zones.
 //!
-//! They speed up lookups in large zones. But the allocator touches a few bytes in many of them, so a small node would
-//! take several times the memory that it needs.
+//! They speed up loading and lookups. But the allocator touches a few bytes in many of them, so a small node would take
+//! several times the memory that it needs.
 
-use std::time::{Duration, Instant};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
 
 use rustix::thread::{disable_transparent_huge_pages, transparent_huge_pages_are_disabled};
+use tokio::time::sleep;
 
-/// Huge pages are enabled above the first size of the heap, and disabled below the second.
-const ENABLE_ABOVE: usize = 128 << 20;
-const DISABLE_BELOW: usize = 96 << 20;
-/// At startup a lower limit applies, and the heap is measured often: without huge pages, a large zone loads 15 % more slowly.
-const STARTUP: Duration = Duration::from_secs(5);
-const STARTUP_LIMIT: usize = 24 << 20;
-const MIN_PAUSE: Duration = Duration::from_millis(20);
-const MAX_PAUSE: Duration = Duration::from_secs(3);
+use crate::config::Config;
+use crate::ports::Published;
+use crate::store::Store;
 
-/// Disables huge pages, and returns the task that adapts them to the heap. If they are disabled already, or the heap
-/// cannot be measured, nothing changes.
-pub(super) fn start() -> Option<impl Future<Output = ()>> {
-    if transparent_huge_pages_are_disabled().ok()? || heap_size().is_none() {
-        return None;
-    }
-    disable_transparent_huge_pages(true).ok()?;
-    let (started, mut is_enabled) = (Instant::now(), false);
-    Some(async move {
-        loop {
-            tokio::time::sleep((started.elapsed() / 20).clamp(MIN_PAUSE, MAX_PAUSE)).await;
-            let limit = if is_enabled { DISABLE_BELOW } else { ENABLE_ABOVE };
-            let limit = if started.elapsed() < STARTUP { STARTUP_LIMIT } else { limit };
-            let is_wanted = heap_size().map_or(is_enabled, |size| size > limit);
-            if is_wanted != is_enabled && disable_transparent_huge_pages(!is_wanted).is_ok() {
-                is_enabled = is_wanted;
-            }
+/// Huge pages are enabled for zones with this many records in all. A packed list has few.
+const MIN_RECORDS: usize = 400_000;
+/// At startup, a zone file or a store of this size promises that many.
+const MIN_FILE_BYTES: u64 = 8 << 20;
+const MIN_STORE_BYTES: u64 = 32 << 20;
+/// The most zone files whose size is checked.
+const MAX_FILES: usize = 64;
+/// With less memory than this, huge pages stay disabled.
+const MIN_MEMORY: u64 = 1 << 30;
+/// The time between two counts of the records.
+const PERIOD: Duration = Duration::from_secs(5);
+
+/// Permission to switch huge pages on and off.
+pub(super) struct HugePages(());
+
+impl HugePages {
+    /// Disables huge pages, unless the store is large. `None` if they must stay disabled.
+    pub(super) fn start(config: &Config) -> Option<HugePages> {
+        if transparent_huge_pages_are_disabled().ok()? {
+            return None;
         }
-    })
+        let pages = HugePages(());
+        let has_room = memory_limit(|path| fs::read_to_string(path).ok()).is_none_or(|limit| limit >= MIN_MEMORY);
+        pages.set(has_room && size_of_file(&Store::path_in(&config.data)) >= MIN_STORE_BYTES);
+        has_room.then_some(pages)
+    }
+
+    /// Enables them if these directories have a large zone file, and then follows the size of the zones.
+    pub(super) async fn follow(self, directories: Vec<PathBuf>, zones: Arc<Published>) {
+        // A directory may not answer.
+        let search = tokio::task::spawn_blocking(move || directories.iter().any(|path| has_large_file(path)));
+        if let Ok(Ok(true)) = tokio::time::timeout(PERIOD, search).await {
+            self.set(true);
+        }
+        loop {
+            sleep(PERIOD).await;
+            self.set(zones.load().iter().map(|zone| zone.record_count()).sum::<usize>() >= MIN_RECORDS);
+        }
+    }
+
+    fn set(&self, is_enabled: bool) {
+        // A refusal only costs memory or speed.
+        let _ = disable_transparent_huge_pages(!is_enabled);
+    }
 }
 
-/// The resident memory without mapped files, in bytes.
-fn heap_size() -> Option<usize> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let size = status.lines().find_map(|line| line.strip_prefix("RssAnon:"))?;
-    size.trim().strip_suffix(" kB")?.parse::<usize>().ok().map(|kib| kib << 10)
+fn has_large_file(directory: &Path) -> bool {
+    let files = fs::read_dir(directory).into_iter().flatten().flatten();
+    files.take(MAX_FILES).any(|file| size_of_file(&file.path()) >= MIN_FILE_BYTES)
+}
+
+fn size_of_file(path: &Path) -> u64 {
+    path.metadata().map_or(0, |file| file.len())
+}
+
+/// The lowest of the machine's memory and the limits of this process's control groups, in bytes.
+fn memory_limit(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
+    let mut limits = Vec::from_iter(read(Path::new("/proc/meminfo")).and_then(|text| size_in(&text, "MemTotal:")));
+    for line in read(Path::new("/proc/self/cgroup")).unwrap_or_default().lines() {
+        let (root, file, group) = match line.split_once(":/") {
+            Some(("0:", group)) => ("/sys/fs/cgroup", "memory.max", group),
+            Some((kind, group)) if kind.ends_with(":memory") => {
+                ("/sys/fs/cgroup/memory", "memory.limit_in_bytes", group)
+            }
+            _ => continue,
+        };
+        let limit = |group| read(&Path::new(root).join(group).join(file))?.trim().parse::<u64>().ok();
+        limits.extend(Path::new(group).ancestors().filter_map(limit));
+    }
+    limits.into_iter().min()
+}
+
+/// The size in a line such as `MemTotal: 948016 kB`, in bytes.
+fn size_in(text: &str, label: &str) -> Option<u64> {
+    let size = text.lines().find_map(|line| line.strip_prefix(label))?;
+    size.trim().strip_suffix(" kB")?.parse::<u64>().ok().map(|kib| kib << 10)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lowest_limit_counts() {
+        let limit = |groups: &str, file: &str, value: &str| {
+            let files = [("/proc/meminfo", "MemTotal:  4096 kB\n"), ("/proc/self/cgroup", groups), (file, value)];
+            memory_limit(|path| {
+                files.iter().find(|(name, _)| path == Path::new(name)).map(|(_, text)| (*text).to_owned())
+            })
+        };
+        let service = "0::/system.slice/grapevine.service\n";
+        assert_eq!(limit(service, "/sys/fs/cgroup/system.slice/grapevine.service/memory.max", "max\n"), Some(4 << 20));
+        assert_eq!(limit(service, "/sys/fs/cgroup/system.slice/memory.max", "1000\n"), Some(1000));
+        assert_eq!(limit("0::/\n", "/sys/fs/cgroup/memory.max", "2000\n"), Some(2000));
+        assert_eq!(
+            limit("5:cpu:/a\n4:memory:/docker/b\n", "/sys/fs/cgroup/memory/memory.limit_in_bytes", "3000\n"),
+            Some(3000)
+        );
+    }
 }
