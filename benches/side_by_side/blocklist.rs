@@ -44,6 +44,13 @@ pub(crate) fn write(path: &Path, domains: u32) -> io::Result<()> {
     out.flush()
 }
 
+/// Writes the list in another format, with one line for each domain.
+pub(crate) fn write_lines(path: &Path, domains: u32, line: impl Fn(String) -> String) -> io::Result<()> {
+    let mut out = BufWriter::new(File::create(path)?);
+    (0..domains).try_for_each(|number| writeln!(out, "{}", line(domain(number))))?;
+    out.flush()
+}
+
 /// Queries for blocked names, half of them below a domain of the list. The last one is for the last domain.
 pub(crate) fn queries(domains: u32, count: u32) -> Queries {
     let mut numbers = Numbers(u64::from(domains));

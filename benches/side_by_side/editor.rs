@@ -45,9 +45,11 @@ impl Target {
     /// The target for edits of a server's records. `None` if it accepts no edits of single records.
     pub(crate) fn of(server: &Server) -> Option<Target> {
         match server.kind {
-            Kind::Grapevine | Kind::Keeping => Some(Target::Control(server.directory().join("control"))),
+            Kind::Grapevine | Kind::Keeping | Kind::Declared => {
+                Some(Target::Control(server.directory().join("control")))
+            }
             Kind::Knot => Some(Target::Update(server.address)),
-            Kind::Echo | Kind::Nsd | Kind::Bind | Kind::Unbound | Kind::Dnsmasq | Kind::Kresd => None,
+            Kind::Echo | Kind::Hickory | Kind::Nsd | Kind::Bind | Kind::Unbound | Kind::Dnsmasq | Kind::Kresd => None,
         }
     }
 
@@ -65,7 +67,8 @@ impl Target {
     }
 }
 
-fn open(path: &Path) -> io::Result<BufReader<UnixStream>> {
+/// Connects to a control socket.
+pub(crate) fn open(path: &Path) -> io::Result<BufReader<UnixStream>> {
     let stream = UnixStream::connect(path)?;
     stream.set_read_timeout(Some(PATIENCE))?;
     Ok(BufReader::new(stream))
@@ -75,10 +78,7 @@ impl Connection {
     /// Makes `address` the only address of a name in a zone. Returns when the server reports that it is done.
     pub(crate) fn replace(&mut self, origin: &str, name: &str, address: Ipv4Addr) -> io::Result<()> {
         match self {
-            Connection::Control(stream) => {
-                let body = format!(r#"{{"verb":"replace","lines":"{name} 60 A {address}"}}"#);
-                post(stream, &format!("/v1/zones/{origin}./records"), &body)
-            }
+            Connection::Control(stream) => replace_waiting(stream, origin, name, address, "local"),
             Connection::Update(socket) => {
                 let (query, began, mut response) = (update(origin, name, address), Instant::now(), [0; 512]);
                 let length = loop {
@@ -95,6 +95,18 @@ impl Connection {
             }
         }
     }
+}
+
+/// Like [`Connection::replace`] on a control socket. `wait` names the members to wait for.
+pub(crate) fn replace_waiting(
+    stream: &mut BufReader<UnixStream>,
+    origin: &str,
+    name: &str,
+    address: Ipv4Addr,
+    wait: &str,
+) -> io::Result<()> {
+    let body = format!(r#"{{"verb":"replace","lines":"{name} 60 A {address}","wait":"{wait}"}}"#);
+    post(stream, &format!("/v1/zones/{origin}./records"), &body)
 }
 
 /// Sends a request and reads the whole answer, which must report success.

@@ -14,6 +14,7 @@ mod answers;
 mod blocklist;
 mod echo;
 mod editor;
+mod hickory;
 mod load;
 mod parts;
 mod plot;
@@ -21,6 +22,7 @@ mod process;
 mod report;
 mod samples;
 mod servers;
+mod summary;
 #[expect(dead_code, reason = "Grapevine's own system calls, of which not all are needed here")]
 #[path = "../../src/shell/serve/sys.rs"]
 mod sys;
@@ -89,6 +91,14 @@ enum Part {
     Load,
     /// The same of a small zone
     Start,
+    /// The first start with 10,000 zones: time, memory and disk space
+    ManyZones,
+    /// The same with 100,000 zones
+    MostZones,
+    /// The same for a subscribed blocklist, beside dnsmasq
+    List,
+    /// The time that `--wait all` takes with 9 and 20 nodes
+    Waits,
     /// One edit of a large zone
     LargeEdits,
     /// Open connections with pipelined queries
@@ -133,6 +143,14 @@ enum Part {
         /// The port
         port: u16,
     },
+    /// Run hickory-server's own authority
+    #[command(hide = true)]
+    Hickory {
+        /// The port
+        port: u16,
+        /// The list of its zones
+        config: PathBuf,
+    },
 }
 
 fn main() -> io::Result<()> {
@@ -145,6 +163,11 @@ fn main() -> io::Result<()> {
         Part::Write { directory } => parts::write(&directory),
         Part::Ask { server, rate, group } => parts::ask(&args.options, server, rate, group),
         Part::Echo { port } => echo::serve((Ipv4Addr::LOCALHOST, port).into()),
+        Part::Hickory { port, config } => hickory::serve((Ipv4Addr::LOCALHOST, port).into(), &config),
+        Part::ManyZones => parts::many_zones(&args.options),
+        Part::MostZones => parts::most_zones(&args.options),
+        Part::List => parts::list(&args.options),
+        Part::Waits => parts::waits(&args.options),
         Part::Generator => parts::generator(&args.options),
         Part::Calls => parts::calls(&args.options),
         Part::Answers => parts::answers(&args.options),

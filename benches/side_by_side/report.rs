@@ -6,18 +6,22 @@ use std::path::Path;
 
 use crate::samples::{Samples, Spread};
 use crate::servers::Kind;
+use crate::summary;
 
 /// The section of one part.
 pub(crate) struct Report {
     part: &'static str,
+    title: String,
     text: String,
+    /// Its rows of the summary table.
+    summary: Vec<String>,
     goals: Vec<[String; 4]>,
 }
 
 impl Report {
     /// An empty section.
     pub(crate) fn new(part: &'static str, title: &str) -> Report {
-        Report { part, text: format!("## {title}\n"), goals: Vec::new() }
+        Report { part, title: title.to_owned(), text: format!("## {title}\n"), summary: Vec::new(), goals: Vec::new() }
     }
 
     /// Adds a paragraph.
@@ -40,6 +44,20 @@ impl Report {
     pub(crate) fn ratio_goal(&mut self, what: &str, samples: &Samples, key: &'static str, peer: Kind, bound: Bound) {
         let Some(ratio) = samples.ratio(key, Kind::Grapevine, peer) else { return };
         self.goal(&format!("{what}, to {peer}"), &bound.to_string(), &spread(ratio, 2), bound.holds(ratio.median));
+    }
+
+    /// Adds a goal for Grapevine's own value.
+    pub(crate) fn own_goal(&mut self, samples: &Samples, key: &'static str, bound: Bound) {
+        let Some(value) = samples.spread(key, Kind::Grapevine) else { return };
+        self.goal(key, &bound.to_string(), &spread(value, 0), bound.holds(value.median));
+    }
+
+    /// Adds a row to the summary: Grapevine's cost as a ratio to the lowest among these peers. A higher cost is bold.
+    pub(crate) fn summarise(&mut self, what: &str, samples: &Samples, key: &'static str, peers: &[Kind]) {
+        let ratios = peers.iter().filter_map(|&peer| Some((peer, samples.ratio(key, Kind::Grapevine, peer)?.median)));
+        let Some((peer, ratio)) = ratios.max_by(|a, b| a.1.total_cmp(&b.1)) else { return };
+        let mark = if ratio > 1.0 { "**" } else { "" };
+        self.summary.push(format!("{} {what} | {peer} | {mark}{ratio:.2}{mark} |", summary::row_start(&self.title)));
     }
 
     /// Prints the section with the hardware, how busy the machine is, and the goals. If there is a file, the section
@@ -67,7 +85,7 @@ impl Report {
             }
             None => format!("{old}\n{section}"),
         };
-        std::fs::write(file, new)
+        std::fs::write(file, summary::replace_rows(&new, &self.title, &self.summary))
     }
 }
 

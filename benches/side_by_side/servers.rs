@@ -32,6 +32,10 @@ pub(crate) enum Kind {
     Grapevine,
     /// The same while it keeps all queries, on disk too.
     Keeping,
+    /// The same with a declared directory, whose files it does not write.
+    Declared,
+    /// hickory-server's own authority.
+    Hickory,
     /// NSD 4.
     Nsd,
     /// Knot DNS 3.
@@ -52,6 +56,8 @@ impl fmt::Display for Kind {
             Kind::Echo => "echo",
             Kind::Grapevine => "Grapevine",
             Kind::Keeping => "with the query log",
+            Kind::Declared => "with `--declared`",
+            Kind::Hickory => "hickory-server",
             Kind::Nsd => "NSD",
             Kind::Knot => "Knot",
             Kind::Bind => "BIND",
@@ -71,6 +77,8 @@ pub(crate) enum Source<'a> {
     Primary(SocketAddr, &'a str),
     /// Another server, to which a resolver forwards all questions, and a policy zone: its origin and its path.
     Upstream(SocketAddr, Option<(&'a str, &'a Path)>),
+    /// Another server, to which a resolver forwards all questions, and a blocklist as options of dnsmasq.
+    Blocking(SocketAddr, &'a Path),
     /// The servers of a root zone: a directory with their names and addresses, and with the keys.
     Root(&'a Path),
 }
@@ -162,7 +170,10 @@ impl<'a> Setup<'a> {
         };
         let arguments = match self.kind {
             Kind::Echo => vec![own_path()?, "echo".to_owned(), self.port.to_string()],
-            Kind::Grapevine | Kind::Keeping => self.grapevine()?,
+            Kind::Grapevine | Kind::Keeping | Kind::Declared => self.grapevine()?,
+            Kind::Hickory => {
+                vec![own_path()?, "hickory".to_owned(), self.port.to_string(), config.display().to_string()]
+            }
             Kind::Nsd => with_config("nsd", &["-d", "-c"]),
             Kind::Knot => with_config("knotd", &["-c"]),
             Kind::Bind => with_config("named", &["-f", "-4", "-n", "1", "-c"]),
@@ -171,7 +182,8 @@ impl<'a> Setup<'a> {
             Kind::Kresd => with_config("kresd", &["-n", "-c"]),
         };
         match self.kind {
-            Kind::Echo | Kind::Grapevine | Kind::Keeping => {}
+            Kind::Echo | Kind::Grapevine | Kind::Keeping | Kind::Declared => {}
+            Kind::Hickory => fs::write(&config, self.hickory())?,
             Kind::Nsd => fs::write(&config, self.nsd())?,
             Kind::Knot => fs::write(&config, self.knot())?,
             Kind::Bind => fs::write(&config, self.bind())?,
@@ -195,8 +207,10 @@ impl<'a> Setup<'a> {
             }
         }
         let mut settings = "[dns]\nminimal-responses = true\n".to_owned();
-        if let Source::Upstream(upstream, policy) = self.source {
+        if let Source::Upstream(upstream, _) | Source::Blocking(upstream, _) = self.source {
             let _ = writeln!(settings, "[resolver]\nupstreams = [\"{upstream}\"]");
+        }
+        if let Source::Upstream(_, policy) = self.source {
             let decided = zones.join("rpz.zone");
             if !decided.exists() {
                 fs::write(decided, devices())?;
@@ -225,7 +239,7 @@ impl<'a> Setup<'a> {
         for (flag, value) in [
             ("--config", config.display().to_string()),
             ("--name", format!("node{}", self.port)),
-            ("--zones", path("zones")),
+            ("--zones", path(if self.kind == Kind::Declared { "edited" } else { "zones" })),
             ("--data", path("data")),
             ("--control", path("control")),
             ("--dns", self.address().to_string()),
@@ -235,10 +249,18 @@ impl<'a> Setup<'a> {
         ] {
             arguments.extend([flag.to_owned(), value]);
         }
+        if self.kind == Kind::Declared {
+            arguments.extend(["--declared".to_owned(), path("zones")]);
+        }
         if let Some(member) = self.join {
             arguments.extend(["--join".to_owned(), member.to_string()]);
         }
         Ok(arguments)
+    }
+
+    fn hickory(&self) -> String {
+        let Source::Files(files) = self.source else { return String::new() };
+        files.iter().map(|(origin, path)| format!("{origin} {}\n", path.display())).collect()
     }
 
     fn nsd(&self) -> String {
@@ -265,7 +287,7 @@ remote-control:\n control-enable: yes\n control-interface: \"{directory}/control
                     }
                 }
             }
-            Source::Upstream(..) | Source::Root(_) => {}
+            Source::Upstream(..) | Source::Blocking(..) | Source::Root(_) => {}
             Source::Primary(from, origin) => {
                 let (ip, port) = (from.ip(), from.port());
                 let _ = write!(
@@ -313,7 +335,7 @@ remote-control:\n control-enable: yes\n control-interface: \"{directory}/control
                     }
                 }
             }
-            Source::Upstream(..) | Source::Root(_) => {}
+            Source::Upstream(..) | Source::Blocking(..) | Source::Root(_) => {}
             Source::Primary(_, origin) => {
                 let _ = write!(text, "  - domain: {origin}\n    master: primary\n    zonefile-load: none\n");
             }
@@ -339,7 +361,9 @@ remote-control:\n control-enable: yes\n control-interface: \"{directory}/control
     /// The address of the upstream as a resolver's configuration has it.
     fn upstream(&self, separator: char) -> String {
         match self.source {
-            Source::Upstream(upstream, _) => format!("{}{separator}{}", upstream.ip(), upstream.port()),
+            Source::Upstream(upstream, _) | Source::Blocking(upstream, _) => {
+                format!("{}{separator}{}", upstream.ip(), upstream.port())
+            }
             _ => String::new(),
         }
     }
@@ -375,9 +399,13 @@ remote-control:\n control-enable: yes\n control-interface: \"{directory}/control
 
     fn dnsmasq(&self) -> String {
         let (port, upstream) = (self.port, self.upstream('#'));
+        let list = match self.source {
+            Source::Blocking(_, path) => format!("conf-file={}\n", path.display()),
+            _ => String::new(),
+        };
         format!(
             "port={port}\nlisten-address=127.0.0.1\nbind-interfaces\nno-resolv\nno-hosts\nuser=root\npid-file\nserver={upstream}
-cache-size=10000\ndns-forward-max=10000\n"
+cache-size=10000\ndns-forward-max=10000\n{list}"
         )
     }
 
@@ -398,14 +426,15 @@ impl Server {
 
     /// Signs a zone, if the server does not do that by itself.
     pub(crate) fn sign(&self, origin: &str) -> io::Result<()> {
-        if self.kind != Kind::Grapevine {
-            return Ok(());
-        }
+        if self.kind == Kind::Grapevine { self.command(&["dnssec", "sign", origin]) } else { Ok(()) }
+    }
+
+    /// Runs a command of Grapevine against this node.
+    pub(crate) fn command(&self, arguments: &[&str]) -> io::Result<()> {
         let control = self.directory.join("control");
-        let signed =
-            Command::new(grapevine_path()).args(["dnssec", "sign", origin, "--control"]).arg(control).output()?;
-        let problem = || io::Error::other(String::from_utf8_lossy(&signed.stderr).into_owned());
-        if signed.status.success() { Ok(()) } else { Err(problem()) }
+        let output = Command::new(grapevine_path()).args(arguments).arg("--control").arg(control).output()?;
+        let problem = || io::Error::other(String::from_utf8_lossy(&output.stderr).into_owned());
+        if output.status.success() { Ok(()) } else { Err(problem()) }
     }
 
     /// Waits until the server answers a query with NOERROR. Returns the time since its start, or `None` if it does not
@@ -522,7 +551,8 @@ fn find(program: &str) -> String {
 pub(crate) fn version(kind: Kind) -> String {
     let (program, flag) = match kind {
         Kind::Echo => return "recvmmsg/sendmmsg".to_owned(),
-        Kind::Grapevine | Kind::Keeping => (grapevine_path(), "--version"),
+        Kind::Hickory => return hickory_server::version().to_owned(),
+        Kind::Grapevine | Kind::Keeping | Kind::Declared => (grapevine_path(), "--version"),
         Kind::Nsd => (find("nsd"), "-v"),
         Kind::Knot => (find("knotd"), "-V"),
         Kind::Bind => (find("named"), "-v"),

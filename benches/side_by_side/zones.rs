@@ -31,6 +31,15 @@ pub(crate) struct Model {
     pub(crate) names: u32,
 }
 
+/// The form of a zone file.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Layout {
+    /// Whether the names are sorted, as in a dump of a zone.
+    pub(crate) is_sorted: bool,
+    /// Whether the records have the class column.
+    pub(crate) has_class: bool,
+}
+
 /// Queries in wire form, one after another.
 pub(crate) struct Queries {
     bytes: Vec<u8>,
@@ -70,28 +79,37 @@ impl Model {
 
     /// Writes every zone to `<origin>.zone` and returns origins and paths.
     pub(crate) fn write(self, directory: &Path) -> io::Result<Vec<(String, PathBuf)>> {
+        self.write_as(directory, Layout { is_sorted: false, has_class: true })
+    }
+
+    /// The same in this layout.
+    pub(crate) fn write_as(self, directory: &Path, layout: Layout) -> io::Result<Vec<(String, PathBuf)>> {
         std::fs::create_dir_all(directory)?;
         let write_one = |zone| {
             let origin = self.origin(zone);
             let path = directory.join(format!("{origin}.zone"));
-            self.write_zone(&origin, &mut BufWriter::new(File::create(&path)?))?;
+            self.write_zone(&origin, layout, &mut BufWriter::new(File::create(&path)?))?;
             Ok((origin, path))
         };
         (0..self.zones).map(write_one).collect()
     }
 
-    fn write_zone(self, origin: &str, out: &mut impl Write) -> io::Result<()> {
+    fn write_zone(self, origin: &str, layout: Layout, out: &mut impl Write) -> io::Result<()> {
         write!(out, "$ORIGIN {origin}.\n$TTL 3600\n@ IN SOA ns1 hostmaster 1 7200 1800 1209600 300\n")?;
         write!(out, "@ IN NS ns1\n@ IN NS ns2\nns1 IN A 192.0.2.1\nns2 IN A 192.0.2.2\n")?;
         for wildcard in 0..WILDCARDS {
             writeln!(out, "*.w{wildcard} IN A 192.0.2.{}", 10 + wildcard)?;
         }
-        for i in 0..self.names {
+        let (mut numbers, class) = (Vec::from_iter(0..self.names), if layout.has_class { " IN" } else { "" });
+        if layout.is_sorted {
+            numbers.sort_unstable_by_key(|i| scatter(*i));
+        }
+        for i in numbers {
             let [_, b, c, d] = i.to_be_bytes();
             match rtype_of(i) {
-                None => writeln!(out, "{} IN CNAME {}", label(i), label(self.target(i)))?,
-                Some(TYPE_A) => writeln!(out, "{} IN A 10.{b}.{c}.{d}", label(i))?,
-                Some(_) => writeln!(out, "{} IN AAAA 2001:db8::{b:x}:{c:x}:{d:x}", label(i))?,
+                None => writeln!(out, "{}{class} CNAME {}", label(i), label(self.target(i)))?,
+                Some(TYPE_A) => writeln!(out, "{}{class} A 10.{b}.{c}.{d}", label(i))?,
+                Some(_) => writeln!(out, "{}{class} AAAA 2001:db8::{b:x}:{c:x}:{d:x}", label(i))?,
             }
         }
         out.flush()

@@ -32,12 +32,12 @@ pub(crate) fn generator(options: &Options) -> io::Result<()> {
 /// A small zone.
 pub(crate) fn answers(options: &Options) -> io::Result<()> {
     let at = [SATURATION, MODERATE, HIGH];
-    let kinds = [Kind::Echo, Kind::Grapevine, Kind::Nsd, Kind::Knot, Kind::Bind];
+    let kinds = [Kind::Echo, Kind::Grapevine, Kind::Nsd, Kind::Knot, Kind::Bind, Kind::Hickory];
     let samples = compare(options, SMALL, &kinds, &at, Asks::Plain, None)?;
     let mut report = Report::new("answers", "Authoritative queries, 1,000 names");
     report.say(&versions(&kinds));
     table(&mut report, &samples, &kinds, &at);
-    ratios(&mut report, &samples, &at);
+    ratios_to(&mut report, &samples, &kinds[2..], &at);
     small_goals(&mut report, &samples, &at, "");
     if let Some(user) = samples.spread(SATURATION.user, Kind::Grapevine) {
         let bound = Bound::AtMost(0.10);
@@ -215,4 +215,7 @@ pub(super) fn ratios_to(report: &mut Report, samples: &Samples, peers: &[Kind], 
     };
     let head: Vec<&str> = head.iter().map(String::as_str).collect();
     report.table(&head, &peers.iter().map(row).collect::<Vec<_>>());
+    if let Some(at) = at.first() {
+        report.summarise(&format!("CPU time per answer, {}", at.title), samples, at.total, peers);
+    }
 }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use super::answering::versions;
 use crate::Options;
 use crate::answers::rest;
-use crate::editor::{Stream, Target};
+use crate::editor::{self, Stream, Target};
 use crate::report::{Bound, Report, cell};
 use crate::samples::{Samples, Spread};
 use crate::servers::{Kind, Server, Setup, Source, gossip_address};
@@ -38,6 +38,7 @@ const EDITS: usize = 100;
 /// The same for Knot and NSD, which take about a second for each.
 const SLOW_EDITS: usize = 10;
 const SUSTAINED: u32 = 1000;
+const BETWEEN_WAITS: Duration = Duration::from_millis(300);
 
 /// The time until several servers answer with an edit.
 pub(crate) fn propagation(options: &Options) -> io::Result<()> {
@@ -81,6 +82,31 @@ pub(crate) fn propagation(options: &Options) -> io::Result<()> {
         }
     }
     report.table(&["nodes", "server", "edits", "answered by all after, ms", "99th percentile, ms"], &rows);
+    report.finish(options.into.as_deref())
+}
+
+/// The time that an edit takes if its client waits for all members.
+pub(crate) fn waits(options: &Options) -> io::Result<()> {
+    let mut report = Report::new("waits", "Waiting for all members");
+    report.say("Each edit is made on another node, 0.3 s after the one before. All nodes run on this machine.");
+    let mut rows = Vec::new();
+    for size in [9, 20] {
+        let scratch = tempfile::Builder::new().prefix("grapevine-bench-").tempdir()?;
+        let cluster = Cluster::start(Kind::Grapevine, size, options.port, scratch.path())?;
+        let mut took = [Vec::new(), Vec::new()];
+        for round in 0..options.rounds as u8 {
+            for (took, wait) in took.iter_mut().zip(["local", "all"]) {
+                took.extend(cluster.time_waits(round, wait)?);
+            }
+        }
+        let [answered, confirmed] = took.map(Spread::of);
+        rows.push(vec![size.to_string(), cell(answered, 1), cell(confirmed, 1)]);
+        if let Some(ratio) = confirmed.zip(answered).map(|(confirmed, answered)| confirmed.median / answered.median) {
+            let what = format!("`--wait all` with {size} nodes, to the time until all answer");
+            report.goal(&what, "≤ 2", &format!("{ratio:.2}"), ratio <= 2.0);
+        }
+    }
+    report.table(&["nodes", "without a wait, answered by all after, ms", "with `--wait all`, ms"], &rows);
     report.finish(options.into.as_deref())
 }
 
@@ -136,6 +162,22 @@ impl Cluster {
                 _ => edit_once(first, &origin, &label, address)?,
             }
             self.await_everywhere(&format!("{label}.{origin}"), address, began)?;
+            took.push(began.elapsed().as_secs_f64() * 1000.0);
+        }
+        Ok(took)
+    }
+
+    /// Makes one edit on each node. Returns the milliseconds until each was confirmed by all nodes, or else answered by all.
+    fn time_waits(&self, round: u8, wait: &str) -> io::Result<Vec<f64>> {
+        let (origin, mut took) = (MODEL.origin(0), Vec::new());
+        for (number, server) in (0..).zip(&self.servers) {
+            std::thread::sleep(BETWEEN_WAITS);
+            let mut stream = editor::open(&server.directory().join("control"))?;
+            let (address, began) = (Ipv4Addr::new(10, 204, round, number), Instant::now());
+            editor::replace_waiting(&mut stream, &origin, wait, address, wait)?;
+            if wait != "all" {
+                self.await_everywhere(&format!("{wait}.{origin}"), address, began)?;
+            }
             took.push(began.elapsed().as_secs_f64() * 1000.0);
         }
         Ok(took)
@@ -256,6 +298,7 @@ pub(crate) fn bootstrap(options: &Options) -> io::Result<()> {
         vec![kind.to_string(), cell(SECONDS, 2), cell(BYTES, 0), cell(TAKER, 0)]
     };
     report.table(&["servers", SECONDS, BYTES, TAKER], &[row(Kind::Grapevine), row(Kind::Knot)]);
+    report.summarise("time", &samples, SECONDS, &[Kind::Knot]);
     report.ratio_goal("seconds", &samples, SECONDS, Kind::Knot, Bound::AtMost(1.0));
     report.finish(options.into.as_deref())
 }

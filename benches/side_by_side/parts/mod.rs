@@ -3,6 +3,7 @@
 mod answering;
 mod calls;
 mod editing;
+mod footprint;
 mod keeping;
 mod loading;
 mod membership;
@@ -11,7 +12,8 @@ mod streaming;
 
 pub(crate) use answering::{answers, ask, edits, generator, large, nsid, signed, write, zones};
 pub(crate) use calls::calls;
-pub(crate) use editing::{bootstrap, propagation};
+pub(crate) use editing::{bootstrap, propagation, waits};
+pub(crate) use footprint::{list, many_zones, most_zones};
 pub(crate) use keeping::queries;
 pub(crate) use loading::{large_edits, load, start};
 pub(crate) use membership::{membership, scrapes};

@@ -35,7 +35,7 @@ const ALONE: usize = 300;
 const LATENCY: &str = "added latency of a single query, ms";
 
 /// The length of a blocklist, and the number of different queries for its names.
-const DOMAINS: u32 = 1_000_000;
+pub(super) const DOMAINS: u32 = 1_000_000;
 const BLOCKED_QUERIES: u32 = 1 << 18;
 const BLOCKERS: [Kind; 2] = [Kind::Grapevine, Kind::Unbound];
 const LOADED: &str = "from the file to the first blocked answer, s";
@@ -181,7 +181,7 @@ pub(crate) fn blocklist(options: &Options) -> io::Result<()> {
 }
 
 /// Whether a response says that there is no such name.
-fn is_blocked(response: &[u8]) -> bool {
+pub(super) fn is_blocked(response: &[u8]) -> bool {
     response.get(3).is_some_and(|flags| flags & 0x0f == 3)
 }
 
@@ -218,7 +218,7 @@ fn start_resolvers(
 }
 
 /// The server that knows the names.
-fn start_upstream(options: &Options, scratch: &Path) -> io::Result<Server> {
+pub(super) fn start_upstream(options: &Options, scratch: &Path) -> io::Result<Server> {
     let files = MODEL.write(&scratch.join("zones"))?;
     let setup = Setup::of_files(Kind::Nsd, scratch.join("upstream"), options.port + UPSTREAM_PORT, &files);
     let mut server = setup.start()?;
