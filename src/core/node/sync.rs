@@ -79,6 +79,12 @@ impl Synchronisation {
         self.is_synced
     }
 
+    /// The number of states that are kept for peers.
+    #[cfg(test)]
+    pub(super) fn kept_states(&self) -> usize {
+        self.transfers.len()
+    }
+
     /// When a member was last heard, by the monotonic clock.
     pub(super) fn last_contact(&self) -> Duration {
         self.last_contact
@@ -162,6 +168,8 @@ impl Synchronisation {
     /// Compares zones with a random member, and announces this node's version.
     pub(super) fn on_anti_entropy_timer(&mut self, state: &mut NodeState) {
         state.save_peers();
+        self.transfers.expire(&state.replica, state.out.now().mono);
+        self.partials.expire(&state.replica);
         for peer in state.membership.roster().sample(&mut state.rng, 1) {
             self.ask(state, peer);
         }

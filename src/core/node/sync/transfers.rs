@@ -1,13 +1,17 @@
 //! Whole zone states on their way between nodes, in chunks, for a node that is too far behind to be sent single edits.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use crate::node::wire::Pulled;
-use crate::replica::{Digest, IncarnationId, StateChunks, StateDecoder, StateError, ZoneReplica};
+use crate::replica::{Digest, IncarnationId, Replica, StateChunks, StateDecoder, StateError, ZoneReplica};
 
 /// The most states kept for peers. They share their unchanged parts with the present state. A peer whose state is not
 /// kept any more begins anew.
 const MAX_TRANSFERS: usize = 16;
+
+/// How long a state is kept after the last request for it. Once the zone has changed, it takes memory of its own.
+const KEEP_UNUSED: Duration = Duration::from_secs(120);
 
 /// The number of recent serials whose versions are sent along with a zone.
 pub(super) const POINTS_WITH_ZONE: usize = 256;
@@ -65,6 +69,11 @@ impl Partials {
         self.0.push((incarnation, partial));
     }
 
+    /// Drops the chunks of incarnations that are not wanted any more.
+    pub(super) fn expire(&mut self, replica: &Replica) {
+        self.0.retain(|(incarnation, _)| replica.wants(*incarnation));
+    }
+
     /// Whether chunks of an incarnation's state are kept.
     pub(super) fn has(&self, incarnation: IncarnationId) -> bool {
         self.0.iter().any(|(kept, _)| *kept == incarnation)
@@ -79,7 +88,15 @@ impl Partials {
 
 /// The states that peers are fetching, the one used last at the end.
 #[derive(Debug, Default)]
-pub(super) struct Transfers(VecDeque<(Digest, StateChunks)>);
+pub(super) struct Transfers(VecDeque<Transfer>);
+
+#[derive(Debug)]
+struct Transfer {
+    id: Digest,
+    state: StateChunks,
+    /// Since when it is known to be unused, by the monotonic clock.
+    unused_since: Option<Duration>,
+}
 
 impl Transfers {
     /// Sends the first chunk of a zone's present state. A state with more chunks is kept until the peer has them.
@@ -104,7 +121,7 @@ impl Transfers {
             if self.0.len() == MAX_TRANSFERS {
                 self.0.pop_front();
             }
-            self.0.push_back((id, state));
+            self.0.push_back(Transfer { id, state, unused_since: None });
         }
         pulled
     }
@@ -114,10 +131,24 @@ impl Transfers {
         self.touch(id)?.get(index)
     }
 
+    /// Drops the states that nobody fetches, and those of incarnations that are gone. To be called regularly.
+    pub(super) fn expire(&mut self, replica: &Replica, now: Duration) {
+        self.0.retain_mut(|kept| {
+            let is_here = replica.get(kept.state.state().incarnation()).is_some();
+            is_here && now < *kept.unused_since.get_or_insert(now) + KEEP_UNUSED
+        });
+    }
+
+    /// The number of states that are kept.
+    #[cfg(test)]
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
     fn touch(&mut self, id: Digest) -> Option<&StateChunks> {
-        let at = self.0.iter().position(|(kept, _)| *kept == id)?;
+        let at = self.0.iter().position(|kept| kept.id == id)?;
         let kept = self.0.remove(at)?;
-        self.0.push_back(kept);
-        self.0.back().map(|(_, state)| state)
+        self.0.push_back(Transfer { unused_since: None, ..kept });
+        self.0.back().map(|kept| &kept.state)
     }
 }

@@ -134,3 +134,15 @@ fn concurrent_refreshes_and_edits_end_in_one_version_that_somebody_read() {
         assert_eq!(world.reports.iter().find(|(_, severity, _)| *severity == Severity::Error), None, "seed {seed}");
     }
 }
+
+#[test]
+fn the_states_that_peers_have_fetched_are_not_kept_for_ever() {
+    let mut world = World::with_list(2);
+    for start in [0, 300, 600] {
+        world.run(0, refresh(start..start + 2 * NAMES)).expect("a list of several chunks");
+        world.converge();
+        assert_eq!(world.nodes[0].sync.kept_states(), 1);
+    }
+    world.pass(125_000);
+    assert_eq!(world.nodes[0].sync.kept_states(), 0);
+}
