@@ -154,7 +154,7 @@ pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send 
 
 /// The differences between two versions as lines.
 pub(crate) fn difference(old: &Zone, new: &Zone) -> Vec<String> {
-    delta_lines(old.origin(), &old.unpacked().delta(&new.unpacked()), usize::MAX).0
+    delta_lines(old.origin(), &old.unpacked_beside(new).delta(&new.unpacked_beside(old)), usize::MAX).0
 }
 
 /// The first lines of an entry of the history, and their total number.

@@ -40,7 +40,19 @@ pub fn legible(text: &[u8]) -> Cow<'_, [u8]> {
 
 /// The text of a file in which only comments have non-ASCII characters, so that their encoding does not matter.
 pub fn text_of(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(&legible(bytes)).trim_start_matches('\u{feff}').to_owned()
+    into_text(bytes.to_vec())
+}
+
+/// The same without a copy, if the bytes are UTF-8 already.
+pub fn into_text(bytes: Vec<u8>) -> String {
+    let converted = match legible(&bytes) {
+        Cow::Owned(converted) => Some(converted),
+        Cow::Borrowed(_) => None,
+    };
+    let text = String::from_utf8(converted.unwrap_or(bytes));
+    let mut text = text.unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
+    text.drain(..text.len() - text.trim_start_matches('\u{feff}').len());
+    text
 }
 
 /// The magic numbers of compressed files and archives, with their names.

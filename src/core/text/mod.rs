@@ -6,7 +6,7 @@ mod plural;
 mod shell_words;
 mod span;
 
-pub use encoding::{has_only_returns, is_utf16, legible, packed_with, text_of};
+pub use encoding::{has_only_returns, into_text, is_utf16, legible, packed_with, text_of};
 pub use pasted_name::{QueryNameError, asked_name, expression_within, name_within};
 pub use shell_words::shell_word;
 pub use span::span;

@@ -17,8 +17,8 @@ use std::borrow::Cow;
 use super::name_entry::BlockWriter;
 use super::set_head::SetHead;
 use super::{
-    Block, Labels, Name, NameEntry, NameHash, RecordType, Rrset, WILDCARD, Zone, ZoneNodes, is_wire_at_or_below,
-    label_at, wire_name_len,
+    Block, Labels, Name, NameEntry, NameHash, Rdata, RecordType, Rrset, RrsetBuf, WILDCARD, Zone, ZoneNodes,
+    is_wire_at_or_below, label_at, wire_name_len,
 };
 
 /// The rdata of the CNAME record that a packed rule stands for: NXDOMAIN in RPZ.
@@ -269,6 +269,24 @@ impl Zone {
     /// The zone with a record for each packed rule. It can take ten times the memory.
     pub fn unpacked(&self) -> Zone {
         self.rebuilt(self.unpacked_blocks().map(Cow::into_owned))
+    }
+
+    /// Like [`Zone::unpacked`], for a comparison with another version. It lacks most of the rules that both have.
+    pub fn unpacked_beside(&self, other: &Zone) -> Zone {
+        let levels = |zone: &Zone| zone.set_head.map(|head| (head.levels, head.ttl));
+        if levels(self).is_none_or(|(levels, _)| levels.count_ones() > 1) || levels(self) != levels(other) {
+            return self.unpacked();
+        }
+        let is_same = |shard: &&Block| other.get(shard.owner()).is_some_and(|it| it.serves_same(shard.entry()));
+        let packed = self.set_shards().filter(|shard| !is_same(shard)).flat_map(|shard| self.unpack_shard(shard));
+        let mut zone = self.rebuilt(self.plain_entries().map(|entry| entry.block().clone()).chain(packed));
+        for replaced in other.plain_entries().filter(|it| it.rrsets().len() > 0 && self.is_packed(it.owner())) {
+            zone.set(
+                &replaced.name(),
+                vec![RrsetBuf::new(RecordType::CNAME, self.packed_ttl(), [&Rdata::new(NO_NAME)])],
+            );
+        }
+        zone
     }
 
     /// The zone without its packed rules.

@@ -1,11 +1,13 @@
 //! Compares name sets with the records that they stand for.
 
+use std::collections::BTreeSet;
+
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::codec::golden::Golden;
-use crate::zone::{Rdata, RrsetBuf, Soa};
+use crate::zone::Soa;
 
 fn name(text: &str) -> Name {
     text.parse().expect("a name")
@@ -47,6 +49,25 @@ fn a_set_stands_for_exactly_its_records() {
         assert_eq!((packed.written_count(), packed.without_name_set()), (plain.record_count(), empty()));
         assert!(packed.record_count() <= 3 + count / 16);
     }
+}
+
+#[test]
+fn versions_are_compared_without_unpacking_their_common_rules() {
+    let with_record = |mut zone: Zone, owner: &str| {
+        zone.set(&name(owner), vec![RrsetBuf::new(RecordType::A, 60, [&Rdata::new([192, 0, 2, 1].as_slice())])]);
+        zone
+    };
+    let versions = [(3000, 1), (2990, 1), (3000, 2), (100, 1)].map(|(count, seed)| both(count, seed).1);
+    let edited = ["n7.example.ads.list.", "*.n7.example.ads.list."].map(|it| with_record(versions[0].clone(), it));
+    let all = Vec::from_iter(versions.into_iter().chain(edited).chain([both(3000, 1).0]));
+    let lines = |old: Zone, new: Zone| BTreeSet::from_iter(old.diff(&new).iter().map(|change| format!("{change:?}")));
+    for (old, new) in all.iter().flat_map(|old| all.iter().map(move |new| (old, new))) {
+        assert_eq!(lines(old.unpacked_beside(new), new.unpacked_beside(old)), lines(old.unpacked(), new.unpacked()));
+        let (whole, other) = (old.unpacked(), new.unpacked());
+        let is_missing = |entry: &NameEntry<'_>| entry.rrsets().len() > 0 && other.lacks_records(entry.owner());
+        assert_eq!(old.rules_missing_in(new), whole.iter().filter(is_missing).count());
+    }
+    assert!(all[0].unpacked_beside(&all[1]).record_count() < 500);
 }
 
 #[test]

@@ -14,7 +14,7 @@ use super::read::read;
 use super::rules::{Covers, ListAction, NameRule, Rules};
 use super::unpack::{UnpackError, unpacked};
 use crate::blocking::{ListPurpose, answers_owner, disabled_owner, expression_owner, expression_strings};
-use crate::text::legible;
+use crate::text::into_text;
 use crate::zone::{NO_NAME, Name, NameError, NameSetBuilder, Rdata, RecordType, Soa, Zone, ZoneBuilder};
 
 /// The no-break space, common in web pages.
@@ -79,7 +79,7 @@ pub(super) fn convert(
     may_pack: bool,
 ) -> Result<ConvertedList, ConvertError> {
     let whole = decoded(bytes)?;
-    let text = whole.trim_start_matches('\u{feff}');
+    let text = whole.as_str();
     let allows = purpose == ListPurpose::Allow;
     if let Some(form) = policy_zone::form_of(text) {
         let list =
@@ -113,10 +113,11 @@ pub(super) fn convert(
 
 /// The text of a download. The usual one is not copied.
 fn decoded(bytes: Vec<u8>) -> Result<String, UnpackError> {
-    let owned = |changed: Cow<'_, [u8]>| matches!(changed, Cow::Owned(_)).then(|| changed.into_owned());
-    let bytes = owned(unpacked(&bytes)?).unwrap_or(bytes);
-    let bytes = owned(legible(&bytes)).unwrap_or(bytes);
-    let text = String::from_utf8(bytes).unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
+    let unpacked = match unpacked(&bytes)? {
+        Cow::Owned(unpacked) => Some(unpacked),
+        Cow::Borrowed(_) => None,
+    };
+    let text = into_text(unpacked.unwrap_or(bytes));
     // Users copy lines from web pages.
     Ok(if text.contains(NO_BREAK_SPACE) { text.replace(NO_BREAK_SPACE, " ") } else { text })
 }
