@@ -15,7 +15,7 @@ use crate::zones::Model;
 use crate::{Options, blocklist};
 
 const PATIENCE: Duration = Duration::from_secs(900);
-/// A server is idle if it takes less than a tenth of a core for this time. It is longer than any timer of its startup.
+/// A server is idle if it takes less than a tenth of a core, and replaces no zone file, for this time. It is longer than any timer of its startup.
 const QUIET: Duration = Duration::from_secs(4);
 
 const FIRST: &str = "first answer, s";
@@ -137,10 +137,11 @@ fn measure<'a>(
 /// Waits until a server is idle, and returns its CPU time until then.
 fn await_idle(server: &Server) -> io::Result<f64> {
     let deadline = Instant::now() + PATIENCE;
+    let last_write = || server.directory().join("zones").metadata().and_then(|zones| zones.modified()).ok();
     while Instant::now() < deadline {
-        let before = server.group.cpu()?.total_s();
+        let (before, written) = (server.group.cpu()?.total_s(), last_write());
         std::thread::sleep(QUIET);
-        if server.group.cpu()?.total_s() - before < QUIET.as_secs_f64() / 10.0 {
+        if server.group.cpu()?.total_s() - before < QUIET.as_secs_f64() / 10.0 && last_write() == written {
             return Ok(before);
         }
     }

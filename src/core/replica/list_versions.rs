@@ -16,9 +16,14 @@ use crate::zone::{Name, NameEntry, Zone};
 const MAX_EDIT_BYTES: usize = 256 << 10;
 
 impl Replica {
-    /// Whether this version of a list differs too much from the served one for an edit.
+    /// Whether this version of a list differs too much from the served one for an edit, or has no base for an edit: the
+    /// last version is listed but has not arrived, and may be lost with its node.
     pub fn is_new_list_version(&self, content: &Zone) -> bool {
-        let served = self.serving(content.origin()).map(ZoneReplica::snapshot);
+        let origin = content.origin();
+        if self.serving(origin).is_none() && self.catalog().of(origin).next().is_some() {
+            return content.has_name_set() || self.current(origin).is_some_and(|zone| zone.snapshot().has_name_set());
+        }
+        let served = self.serving(origin).map(ZoneReplica::snapshot);
         // The plan of a zone that is about to be signed must stay.
         let served = served.filter(|served| content.has_name_set() && signing_plans(served).is_empty());
         let size = |name: Option<NameEntry<'_>>| name.map_or(0, |name| name.block().as_bytes().len());
@@ -31,7 +36,7 @@ impl Replica {
         })
     }
 
-    /// Stages an incarnation with this content. It replaces the served one and all other packed ones that are here.
+    /// Stages an incarnation with this content. It replaces the served one, all other packed ones, and those that are not here.
     pub fn stage_list_version(
         &mut self,
         content: &Zone,
@@ -42,15 +47,21 @@ impl Replica {
         check_content(content)?;
         check_receivable(content)?;
         let origin = content.origin();
-        let serving = self.serving(origin).ok_or(StageError::NoSuchZone)?.state().incarnation();
+        let serving = self.serving(origin).map(|zone| zone.state().incarnation());
         let after_deletion = self.catalog().stub(origin).map_or(0, |stub| stub.generation + 1);
         let generation = self.next_generation(origin).max(after_deletion);
-        let state = ZoneState::genesis(content, generation, self.last_serial(origin).unwrap_or_default() + 1);
+        // A version that has not arrived may have the next serial and this content, and so the same ID.
+        let serials = self.last_serial(origin).unwrap_or_default() + 1..;
+        let mut states = serials.map(|serial| ZoneState::genesis(content, generation, serial));
+        let state = states.find(|state| !self.catalog().contains(state.incarnation())).ok_or(StageError::Busy)?;
         let listed = ListedZone { origin: origin.clone(), generation, incarnation: state.incarnation() };
-        let goes = |zone: &ZoneReplica| zone.snapshot().has_name_set() || zone.state().incarnation() == serving;
+        let goes = |member: &&ListedZone| {
+            let is_packed = self.listed_zone(member.incarnation).is_none_or(|zone| zone.snapshot().has_name_set());
+            is_packed || Some(member.incarnation) == serving
+        };
         let mut changes = Catalog::list(&listed);
         changes.push(Catalog::list_as_deployed(&listed));
-        changes.extend(self.listed_where(origin, goes).iter().flat_map(|member| self.catalog().remove(member)));
+        changes.extend(self.catalog().of(origin).filter(goes).flat_map(|member| self.catalog().remove(member)));
         let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source };
         let mut staged = self.stage_catalog(&request, actor, wall_ms)?;
         let mut zone = ZoneReplica::new(state, false);

@@ -165,7 +165,8 @@ impl Cache {
             [] => self.remove(origin, Part::Rewrites),
             [one] if one.old_text.is_none() => self.put(origin, Part::Rewrites, &value()),
             // This record can revert files. Damage to the log must neither hide it nor bring it back.
-            _ => write::replace(&self.new_file(origin, Part::Rewrites)?, &value()),
+            _ => write::replace(&self.new_file(origin, Part::Rewrites)?, &value())
+                .and_then(|()| write::sync_directory_of(&self.directory(origin))),
         }
     }
 

@@ -11,7 +11,7 @@ use super::entry::TrackedFile;
 use super::survey::TextsOfZones;
 use super::to_node::Requests;
 use super::watcher::WatchedDirectories;
-use super::work::{Errands, FileWork, FollowUps};
+use super::work::{Errands, FileWork, FollowUps, Progress};
 use super::workers::Lane;
 use crate::replica::FileNote;
 use crate::working_copy::{DirectoryKind, FileEvent, SharedFile, WorkingCopy};
@@ -142,7 +142,7 @@ impl ZoneFiles {
             text_before_write,
             effort,
             may_stage: false,
-            staged: None,
+            progress: Progress::Untouched,
             errands,
             outcome,
         }
@@ -155,7 +155,7 @@ impl ZoneFiles {
 
     /// Takes a file back from its worker, and does what follows.
     pub(super) fn take_back(&mut self, work: FileWork, requests: &mut Requests) {
-        let FileWork { origin, copy, entry, mut errands, outcome, link, .. } = work;
+        let FileWork { origin, copy, entry, mut errands, outcome, link, progress, .. } = work;
         // The cluster has the other zones by now. This one follows as soon as the file is read.
         errands.offer = false;
         let link = link.filter(|_| entry.is_some());
@@ -166,7 +166,9 @@ impl ZoneFiles {
         self.put_back(&origin, copy, entry);
         self.link(&origin, link);
         let now = Instant::now();
-        if !errands.is_empty() {
+        if matches!(progress, Progress::Untouched) {
+            self.put_off(&origin, errands, now);
+        } else if !errands.is_empty() {
             self.large.entry(origin.clone()).or_default().add(errands);
             self.large_since.set_if_none(&origin, now);
         }
@@ -201,6 +203,22 @@ impl ZoneFiles {
         }
         if outcome.is_outdated {
             self.outdated.set(&origin, self.pace.next_write(&origin, now));
+        }
+    }
+
+    /// Schedules errands again that a batch has not begun.
+    fn put_off(&mut self, origin: &Name, mut errands: Errands, now: Instant) {
+        if std::mem::take(&mut errands.look) {
+            // It goes behind the saves that have come since.
+            self.due.set_if_none(origin, self.around.started);
+        }
+        if std::mem::take(&mut errands.write) {
+            self.outdated.set_if_none(origin, now);
+        }
+        self.first_texts.extend(errands.first_text.take().map(|text| (origin.clone(), text)));
+        errands.add(self.errands.remove(origin).unwrap_or_default());
+        if !errands.is_empty() {
+            self.errands.insert(origin.clone(), errands);
         }
     }
 

@@ -7,7 +7,7 @@ use tokio::time::sleep_until;
 
 use super::batch::{MAX_BATCH, MIN_BATCH};
 use super::directory::ZoneFiles;
-use super::work::{Errands, FileWork};
+use super::work::{Errands, FileWork, Progress};
 use super::workers::Lane;
 use crate::working_copy::unlikely;
 use crate::zone::{Name, Zone};
@@ -26,8 +26,7 @@ impl ZoneFiles {
             self.lend_offers(&mut small, &mut large);
             let now = Instant::now();
             let is_done = large.is_empty() && self.workers.are_idle();
-            let is_time_up =
-                now >= began + SLOW_TIME && !self.workers.are_busy(Lane::Small, now) && !self.workers.have_batch();
+            let is_time_up = now >= began + SLOW_TIME && !self.workers.are_busy(now);
             if small.is_empty() && (is_done || is_time_up) {
                 return offer;
             }
@@ -38,8 +37,10 @@ impl ZoneFiles {
                 () = sleep_until(next.unwrap_or(now).into()), if next.is_some() => continue,
             };
             let mut finished = Some(work);
-            while let Some(FileWork { origin, copy, entry, errands, .. }) = finished {
-                if !errands.is_empty() {
+            while let Some(FileWork { origin, copy, entry, errands, progress, .. }) = finished {
+                if matches!(progress, Progress::Untouched) {
+                    small.push_back(origin.clone());
+                } else if !errands.is_empty() {
                     large.push_back(origin.clone());
                 }
                 self.put_back(&origin, copy, entry);

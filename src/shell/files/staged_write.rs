@@ -1,4 +1,4 @@
-//! A write-back in three steps, so that a [`super::batch`] can sync many files together between them.
+//! A write-back in three steps, so that the files of a [`super::batch`] can share the syncs between them.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::rewrite::rewrites;
-use super::work::FileWork;
+use super::work::{FileWork, Progress};
 use super::write;
 use super::write_back::Composed;
 use crate::zone::Zone;
@@ -22,25 +22,30 @@ pub(super) struct StagedWrite {
 }
 
 impl FileWork {
-    /// Whether the write can be staged: it has one text, which is on the file system of the directory.
+    /// Whether the write can be staged: it has one text, which is in the directory.
     pub(super) fn can_stage(&self, path: &Path, composed: &Composed) -> bool {
         let is_single = composed.reading.sources.len() == 1 && composed.texts.len() == 1;
         self.may_stage && is_single && path.parent() == Some(&self.around.directory) && !path.is_symlink()
     }
 
-    /// Records the write, and puts the new text beside the file. Neither is synced.
+    pub(super) fn is_staged(&self) -> bool {
+        matches!(self.progress, Progress::Staged(_))
+    }
+
+    /// Records the write, and puts the new text beside the file. The record is not synced.
     pub(super) fn stage(&mut self, path: &Path, zone: &Arc<Zone>, composed: Composed) -> io::Result<()> {
         let Composed { texts, before, reading, .. } = &composed;
         self.around.cache.put_rewrites(&self.origin, &rewrites(&reading.sources, before, texts))?;
-        write::prepare(path, &reading.text, false).inspect_err(|_| self.find_caught([path].into_iter()))?;
+        write::prepare(path, &reading.text).inspect_err(|_| self.find_caught([path].into_iter()))?;
         let (path, zone) = (path.to_owned(), Arc::clone(zone));
-        self.staged = Some(Box::new(StagedWrite { path, zone, composed, is_placed: Ok(false) }));
+        self.progress = Progress::Staged(Box::new(StagedWrite { path, zone, composed, is_placed: Ok(false) }));
         Ok(())
     }
 
-    /// Replaces the file, if the new text is on disk and nobody has touched the file since it was read.
+    /// Replaces the file, if the record is on disk and nobody has touched the file since it was read.
     pub(super) fn place_staged(&mut self, synced: &io::Result<()>) {
-        let Some(StagedWrite { path, composed, is_placed, .. }) = self.staged.as_deref_mut() else { return };
+        let Progress::Staged(staged) = &mut self.progress else { return };
+        let StagedWrite { path, composed, is_placed, .. } = &mut **staged;
         if synced.is_err() || self.effort.is_outdated() {
             write::discard(path);
             *is_placed = copied(synced).map(|()| false);
@@ -52,7 +57,7 @@ impl FileWork {
 
     /// Ends the write after the directory was synced.
     pub(super) fn end_staged(mut self, synced: &io::Result<()>) -> FileWork {
-        let Some(staged) = self.staged.take() else { return self };
+        let Progress::Staged(staged) = std::mem::replace(&mut self.progress, Progress::Begun) else { return self };
         let StagedWrite { path, zone, composed, is_placed } = *staged;
         let written = is_placed.and_then(|is_placed| copied(synced).map(|()| is_placed));
         let result = self.stored(&path, &zone, &composed.reading, written);

@@ -85,6 +85,17 @@ pub(super) struct FollowUps {
     pub is_gone: bool,
 }
 
+/// How far a worker has come with a file.
+#[derive(Debug)]
+pub(super) enum Progress {
+    /// It has not touched the file.
+    Untouched,
+    /// It has done the errands that it can do.
+    Begun,
+    /// A write waits for the rest of its batch.
+    Staged(Box<StagedWrite>),
+}
+
 /// The file of one zone in the hands of a worker.
 #[derive(Debug)]
 pub(super) struct FileWork {
@@ -103,7 +114,7 @@ pub(super) struct FileWork {
     pub effort: Effort,
     /// Whether the worker syncs staged writes.
     pub may_stage: bool,
-    pub staged: Option<Box<StagedWrite>>,
+    pub progress: Progress,
     /// What remains to be done. If it is not empty in the end, it takes too long for this worker.
     pub errands: Errands,
     pub outcome: FollowUps,
@@ -140,6 +151,7 @@ impl Errands {
 impl FileWork {
     /// Does the errands, or as many of them as this worker can.
     pub(super) fn run(mut self) -> FileWork {
+        self.progress = Progress::Begun;
         self.read_notes();
         // The cluster needs what was read for it.
         let is_offer = self.errands.offer;
@@ -147,7 +159,7 @@ impl FileWork {
         // In a batch, an accepted text gets its marker at once. Thousands of parsed files would otherwise wait for that.
         let FollowUps { is_awaited, is_outdated, look_at, .. } = self.outcome;
         let is_quiet = look_at.is_none() && self.errands.is_empty() && !self.effort.is_outdated();
-        if self.may_stage && self.staged.is_none() && is_awaited && is_outdated && is_quiet {
+        if self.may_stage && !self.is_staged() && is_awaited && is_outdated && is_quiet {
             self.errands.write = true;
             self.do_errands();
         }

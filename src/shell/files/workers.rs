@@ -28,9 +28,6 @@ const MOST: usize = 64;
 /// The most batches at once. One can be read while the other waits for the disk.
 const BATCHES: usize = 2;
 
-/// After this time, another worker takes over the rest of a batch.
-const BATCH_PATIENCE: Duration = Duration::from_millis(500);
-
 /// How long to wait for workers in the end.
 const END_TIME: Duration = Duration::from_secs(2);
 
@@ -51,8 +48,8 @@ pub(super) struct Workers {
     busy: HashMap<Name, BusyFile>,
     /// The workers with a single file, and when they began.
     singles: HashMap<Name, (Lane, Instant)>,
-    /// The batches in progress, and when their last workers began.
-    batches: Vec<(Arc<Batch>, Instant)>,
+    /// The batches that are making progress.
+    batches: Vec<Arc<Batch>>,
 }
 
 impl Lane {
@@ -94,12 +91,12 @@ impl Workers {
         self.running.len() < MOST && self.counted(lane, now).count() < lane.size()
     }
 
-    /// Whether another batch may start. Batches on a slow disk leave most workers to other files.
+    /// Whether another batch may start. Batches on a slow disk leave some workers to other files.
     pub(super) fn is_free_for_batch(&self) -> bool {
-        self.running.len() < MOST / 4 && self.batches.len() < BATCHES
+        self.running.len() < MOST - Lane::Small.size() - Lane::Large.size() && self.batches.len() < BATCHES
     }
 
-    /// Whether a batch is in progress that has not taken long yet.
+    /// Whether a batch is making progress.
     pub(super) fn have_batch(&self) -> bool {
         !self.batches.is_empty()
     }
@@ -109,16 +106,16 @@ impl Workers {
         self.busy.is_empty()
     }
 
-    /// Whether there are workers that have not taken long yet.
-    pub(super) fn are_busy(&self, lane: Lane, now: Instant) -> bool {
-        self.counted(lane, now).next().is_some()
+    /// Whether there are workers for small files that have not taken long yet, or files that they have returned.
+    pub(super) fn are_busy(&self, now: Instant) -> bool {
+        self.counted(Lane::Small, now).next().is_some() || self.have_batch() || !self.finished.is_empty()
     }
 
     /// When to look for a free worker again, even if none has finished.
     pub(super) fn next_free(&self, now: Instant) -> Option<Instant> {
         let ends = [Lane::Small, Lane::Large]
             .map(|lane| self.counted(lane, now).map(move |since| since + lane.patience()).min());
-        ends.into_iter().flatten().chain(self.batches.iter().map(|(_, since)| *since + BATCH_PATIENCE)).min()
+        ends.into_iter().flatten().chain(self.batches.iter().map(|batch| stalls_at(batch))).min()
     }
 
     fn counted(&self, lane: Lane, now: Instant) -> impl Iterator<Item = Instant> {
@@ -136,22 +133,19 @@ impl Workers {
     /// Starts a worker for many small files.
     pub(super) fn start_batch(&mut self, around: Arc<Surroundings>, files: VecDeque<FileWork>) {
         files.iter().for_each(|work| self.note_busy(work));
-        self.run_batch(Arc::new(Batch::new(around, files)));
+        let batch = Arc::new(Batch::new(around, files));
+        self.batches.push(Arc::clone(&batch));
+        self.running.spawn_blocking(move || batch.run());
     }
 
-    /// Starts another worker for the rest of each batch that takes long.
+    /// Takes the other files from each batch that one file holds up.
     pub(super) fn relieve_batches(&mut self, now: Instant) {
-        let late: Vec<_> = self.batches.extract_if(.., |(_, since)| now >= *since + BATCH_PATIENCE).collect();
-        for (batch, _) in late {
-            if !batch.is_empty() && self.running.len() < MOST {
-                self.run_batch(batch);
+        for batch in self.batches.extract_if(.., |batch| now >= stalls_at(batch)) {
+            self.finished.extend(batch.take_rest());
+            if batch.has_staged() {
+                self.running.spawn_blocking(move || batch.commit());
             }
         }
-    }
-
-    fn run_batch(&mut self, batch: Arc<Batch>) {
-        self.batches.push((Arc::clone(&batch), Instant::now()));
-        self.running.spawn_blocking(move || batch.run());
     }
 
     fn note_busy(&mut self, work: &FileWork) {
@@ -193,9 +187,9 @@ impl Workers {
 
     fn done(&mut self, done: Result<Vec<FileWork>, tokio::task::JoinError>) {
         // A worker is never cancelled. If it panicked, so does this task, which stops the daemon.
-        self.finished = done.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic())).into();
+        self.finished.extend(done.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic())));
         // Only workers share a batch with this list.
-        self.batches.retain(|(batch, _)| Arc::strong_count(batch) > 1);
+        self.batches.retain(|batch| Arc::strong_count(batch) > 1);
     }
 
     /// Records that the file of a zone has changed. A worker that is reading it gives up.
@@ -210,4 +204,9 @@ impl Workers {
         let slow = self.busy.iter().filter(move |(_, worker)| worker.since.elapsed() >= after);
         slow.map(|(origin, worker)| (origin, worker.since))
     }
+}
+
+/// When a batch counts as held up, unless it advances.
+fn stalls_at(batch: &Batch) -> Instant {
+    batch.advanced() + Lane::Small.patience()
 }

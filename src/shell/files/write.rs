@@ -57,7 +57,7 @@ pub(super) fn sync_directory_of(path: &Path) -> io::Result<()> {
 /// leaves under the other name, and [`caught`] the saves that came in between.
 pub(super) fn exchange(path: &Path, old: Option<&[u8]>, new: &[u8]) -> io::Result<bool> {
     let path = followed(path);
-    prepare(&path, new, true)?;
+    prepare(&path, new)?;
     let is_placed = place(&path, old, new)?;
     if is_placed {
         sync_directory_of(&path)?;
@@ -66,8 +66,10 @@ pub(super) fn exchange(path: &Path, old: Option<&[u8]>, new: &[u8]) -> io::Resul
 }
 
 /// The first step of an [`exchange`] of a file that is no link: writes the new text beside it.
-pub(super) fn prepare(path: &Path, new: &[u8], sync: bool) -> io::Result<()> {
-    fill(&temporary(path), path, new, sync).inspect_err(|_| discard(path))
+pub(super) fn prepare(path: &Path, new: &[u8]) -> io::Result<()> {
+    #[cfg(test)]
+    tests::wait_if_blocked(path);
+    fill(&temporary(path), path, new, true).inspect_err(|_| discard(path))
 }
 
 /// Removes a text that was prepared.
@@ -76,7 +78,7 @@ pub(super) fn discard(path: &Path) {
     let _ = fs::remove_file(temporary(path));
 }
 
-/// The second step of an [`exchange`], once the new text is on disk. The directory is not synced.
+/// The second step of an [`exchange`]. The directory is not synced.
 pub(super) fn place(path: &Path, old: Option<&[u8]>, new: &[u8]) -> io::Result<bool> {
     let beside = swapping(path);
     fs::rename(temporary(path), &beside).inspect_err(|_| discard(path))?;
@@ -281,6 +283,17 @@ pub(super) mod tests {
 
     /// Lines that somebody appends to a file just before the next exchanges of it, one each time.
     pub(in crate::files) static IN_BETWEEN: Mutex<Vec<(PathBuf, String)>> = Mutex::new(Vec::new());
+
+    /// A lock, and the files that cannot be written while a test holds it.
+    pub(in crate::files) static BLOCKED: (tokio::sync::RwLock<()>, Mutex<Vec<PathBuf>>) =
+        (tokio::sync::RwLock::const_new(()), Mutex::new(Vec::new()));
+
+    pub(super) fn wait_if_blocked(path: &Path) {
+        let is_blocked = BLOCKED.1.lock().expect("no panic").iter().any(|file| file == path);
+        if is_blocked {
+            drop(BLOCKED.0.blocking_read());
+        }
+    }
 
     pub(super) fn save_in_between(path: &Path) {
         let mut lines = IN_BETWEEN.lock().expect("no panic");

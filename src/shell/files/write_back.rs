@@ -63,7 +63,7 @@ impl FileWork {
         self.effort.check(&zone)?;
         let began = Instant::now();
         let event = self.write_one(&zone)?;
-        if self.staged.is_none() {
+        if !self.is_staged() {
             self.rest_after(event.as_ref(), began.elapsed());
         }
         Ok(event)
@@ -137,7 +137,7 @@ impl FileWork {
     /// The event after a write. There is none yet if it is staged.
     pub(super) fn event_of_write(&mut self, written: io::Result<Option<FileEvent>>) -> Option<FileEvent> {
         match written {
-            Ok(None) if self.staged.is_some() => None,
+            Ok(None) if self.is_staged() => None,
             Ok(None) if self.copy.accepted(&self.origin).is_none() => Some(FileEvent::Missing),
             Ok(None) => self.look_first(),
             Ok(event) => event,

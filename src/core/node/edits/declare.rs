@@ -7,7 +7,7 @@ use super::{Edits, applied, refusal};
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
-use crate::replica::{ActorId, Declaration, Declared, Staged, Stated};
+use crate::replica::{ActorId, Declaration, Declared, EditOrigin, Staged, Stated};
 use crate::zone::{Change, Name, RecordType, Zone, catalog_name, is_cut_short, records_lost};
 
 impl Edits {
@@ -81,13 +81,13 @@ impl NodeState {
     pub(super) fn replaces_list(&self, declare: &Declare) -> bool {
         let Declare { content, prune, dry_run, wait, compared_with, expect, .. } = declare;
         let is_plain = *prune && !dry_run && wait.is_none() && compared_with.is_none() && expect.is_none();
-        is_plain && self.replica.is_new_list_version(content)
+        is_plain && declare.source.origin == EditOrigin::System && self.replica.is_new_list_version(content)
     }
 
     /// Stages such a declaration.
     pub(super) fn stage_list(&mut self, declare: &Declare) -> Result<Staged, CommandError> {
         let Declare { content, may_shrink, source, .. } = declare;
-        if let Some(served) = self.replica.serving(content.origin()).map(|zone| zone.snapshot()) {
+        if let Some(served) = self.replica.current(content.origin()).map(|zone| zone.snapshot()) {
             let (lost, records) = (served.rules_missing_in(content), served.written_count());
             if is_cut_short(lost, records) && !may_shrink {
                 return Err(CommandError::Shrinks { lost, records });

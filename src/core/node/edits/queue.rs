@@ -250,7 +250,8 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
         }
         Command::Declare(declare) if !state.is_new(zone) || declare.dry_run => {
             // A new version of a packed list may be an edit of the catalog.
-            let may_list = !declare.content.has_name_set() || is_catalog_free && sorted.creations.is_empty();
+            let is_edit = !declare.content.has_name_set() && state.replica.serving(zone).is_some();
+            let may_list = is_edit || declare.dry_run || is_catalog_free && sorted.creations.is_empty();
             !is_edited && !is_created && is_zone_free && may_list
         }
         Command::Create { .. } | Command::Declare(_) => {

@@ -18,6 +18,11 @@ impl NodeState {
             Command::Edit(edit) | Command::Direct(DirectEdit { edit, .. }) => {
                 self.refuses_edit(edit.zone.clone(), &edit.changes)
             }
+            Command::Declare(declare)
+                if self.replica.serving(&command.zone()).is_none() && self.replaces_list(declare) =>
+            {
+                None
+            }
             Command::Declare(_) | Command::Decide(Decide { change: ClusterChange::Blocking(_), .. }) => {
                 self.refuses_edit(command.zone(), &[])
             }

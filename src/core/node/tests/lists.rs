@@ -146,3 +146,18 @@ fn the_states_that_peers_have_fetched_are_not_kept_for_ever() {
     world.pass(125_000);
     assert_eq!(world.nodes[0].sync.kept_states(), 0);
 }
+
+#[test]
+fn the_next_refresh_replaces_a_version_that_was_lost_with_its_node() {
+    for start in [0, 300] {
+        let mut world = World::with_list(2);
+        world.chunks_left = 0;
+        world.run(0, refresh(300..2 * NAMES)).expect("a version of several chunks");
+        world.run_until(|world| world.incarnations(1) == world.incarnations(0));
+        (world.cut, world.chunks_left) = (true, usize::MAX);
+        world.run(1, refresh(start..2 * NAMES)).expect("a refresh without the lost version");
+        world.exchange();
+        assert!(world.list(1).is_some_and(|served| served.has_same_content(&list(start..2 * NAMES))));
+        assert!(world.incarnations(1).len() == 1 && !world.nodes[1].replica().is_unsettled());
+    }
+}

@@ -4,7 +4,7 @@ use std::fs;
 
 use super::bench::{Bench, EXAMPLE, name, parse};
 use crate::files::batch::{MAX_BATCH, MIN_BATCH};
-use crate::files::write::tests::IN_BETWEEN;
+use crate::files::write::tests::{BLOCKED, IN_BETWEEN};
 
 const ZONES: usize = MAX_BATCH + 2 * MIN_BATCH;
 
@@ -52,4 +52,20 @@ async fn zones_of_other_nodes_get_their_files_and_are_known_after_a_restart() {
     let bench = bench.restart(|bench| fs::remove_file(bench.path("z7.zone")).expect("it was there")).await;
     bench.until("the file is missed", |bench| bench.holds("z7.", "the file is missing")).await;
     assert_eq!((bench.held().len(), bench.world().commands.len()), (1, 0));
+}
+
+#[tokio::test]
+async fn files_that_block_their_workers_hold_up_no_other_in_their_batch() {
+    let bench = Bench::new().await;
+    let blocked = Vec::from_iter((0..ZONES).step_by(50).map(|number| bench.path(&format!("z{number}.zone"))));
+    let guard = BLOCKED.0.write().await;
+    BLOCKED.1.lock().expect("no panic").extend(blocked);
+    let bench =
+        bench.restart(|bench| (0..ZONES).for_each(|number| bench.write(&format!("z{number}.zone"), EXAMPLE))).await;
+    for number in (0..ZONES).filter(|number| !number.is_multiple_of(50)) {
+        bench.settled(&format!("z{number}.zone"), &format!("z{number}.")).await;
+    }
+    assert!(!bench.read("z0.zone").contains("; grapevine:"));
+    drop(guard);
+    all_settled(&bench).await;
 }
