@@ -149,14 +149,18 @@ pub(super) struct SnapshotChange {
 
 impl SnapshotChange {
     pub(super) fn new(cause: Cause, before: &Zone, after: &Zone, recorder: DeltaRecorder) -> SnapshotChange {
+        let (removed, added) = match before.has_same_name_set(after) {
+            true => (recorder.removed, recorder.added),
+            false => changed_rules(before, after),
+        };
         SnapshotChange {
             cause,
             from: before.version(),
             before: before.serial(),
             after: after.serial(),
             version: after.version(),
-            removed: recorder.removed,
-            added: recorder.added,
+            removed,
+            added,
             delta: recorder.finish(before.soa(), after.soa()),
         }
     }
@@ -222,9 +226,7 @@ impl HistoryEntry {
             // Going back before a creation needs no records.
             (None, Some(after)) => added = after.unpacked_count() as u64 - 1,
             // A list is derived data, so its old versions are not kept.
-            (Some(before), Some(after)) if after.has_name_set() => {
-                (removed, added) = (before.rules_missing_in(after) as u64, after.rules_missing_in(before) as u64);
-            }
+            (Some(before), Some(after)) if after.has_name_set() => (removed, added) = changed_rules(before, after),
             (Some(before), after) => {
                 recorder.zones(Some(before), after);
                 (removed, added) = (recorder.removed, recorder.added);
@@ -245,6 +247,11 @@ impl HistoryEntry {
             delta,
         }
     }
+}
+
+/// The numbers of removed and of added rules of a list, with the packed rules instead of the records of the name set.
+fn changed_rules(before: &Zone, after: &Zone) -> (u64, u64) {
+    (before.rules_missing_in(after) as u64, after.rules_missing_in(before) as u64)
 }
 
 /// Why the history cannot show a version.

@@ -197,7 +197,22 @@ impl Zone {
             let owners = Zone::packed_names(shard).filter(is_changed).flat_map(|name| self.packed_owners(name));
             owners.filter(|owner| other.lacks_rule(owner)).count()
         };
-        self.set_shards().map(missing).sum()
+        self.shards_unlike(other).map(missing).sum()
+    }
+
+    /// Whether another version has the same packed rules, or both have none.
+    pub fn has_same_name_set(&self, other: &Zone) -> bool {
+        self.shards_unlike(other).chain(other.shards_unlike(self)).next().is_none()
+    }
+
+    /// The shards that another version lacks in this form.
+    fn shards_unlike<'z>(&'z self, other: &'z Zone) -> impl Iterator<Item = &'z Block> {
+        let differing = self.has_name_set().then(|| self.differing(other)).into_iter().flatten();
+        differing.filter_map(|(own, _)| Some(own?.block())).filter(|block| self.is_shard(block))
+    }
+
+    fn is_shard(&self, block: &Block) -> bool {
+        self.is_in_set(block.owner()) && !block.owner().starts_with(SET_LABEL)
     }
 
     fn lacks_rule(&self, owner: &[u8]) -> bool {
@@ -220,7 +235,7 @@ impl Zone {
     /// The blocks of the set's shards.
     pub fn set_shards(&self) -> impl Iterator<Item = &Block> {
         let all = self.has_name_set().then(|| self.blocks()).into_iter().flatten();
-        all.filter(|block| self.is_in_set(block.owner()) && !block.owner().starts_with(SET_LABEL))
+        all.filter(|block| self.is_shard(block))
     }
 
     /// The names in a shard.
@@ -277,8 +292,7 @@ impl Zone {
         if levels(self).is_none_or(|(levels, _)| levels.count_ones() > 1) || levels(self) != levels(other) {
             return self.unpacked();
         }
-        let is_same = |shard: &&Block| other.get(shard.owner()).is_some_and(|it| it.serves_same(shard.entry()));
-        let packed = self.set_shards().filter(|shard| !is_same(shard)).flat_map(|shard| self.unpack_shard(shard));
+        let packed = self.shards_unlike(other).flat_map(|shard| self.unpack_shard(shard));
         let mut zone = self.rebuilt(self.plain_entries().map(|entry| entry.block().clone()).chain(packed));
         for replaced in other.plain_entries().filter(|it| it.rrsets().len() > 0 && self.is_packed(it.owner())) {
             zone.set(

@@ -21,7 +21,7 @@ use crate::blocking::{
 use crate::cluster::{blocking, source_of};
 use crate::features::access::read;
 use crate::features::explain::reason;
-use crate::features::zones::{Edited, answer, apply_saves, parse_wait, report, who};
+use crate::features::zones::{Edited, Saves, answer, parse_wait, report, who};
 use crate::inquiry::RESOLVER_RULES;
 
 use super::messages::result_message;
@@ -465,7 +465,7 @@ impl BlockingFeature {
             ..source_of(caller)
         };
         leftover.iter().try_for_each(|zone| self.guard.check_leftover(caller, zone))?;
-        let held = apply_saves(&self.zones, &zone, wait).await?;
+        let saves = Saves::apply(&self.zones, [zone.clone()], wait).await?;
         let command = || Command::Decide(Decide { change: change.clone().into(), wait, source: source.clone() });
         let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
         let applied = match self.guard.submit(caller, command(), patience).await? {
@@ -485,7 +485,8 @@ impl BlockingFeature {
             }
         }
         let message = result_message(applied);
-        let mut edited = Edited { held, message, ..report(&zone, applied, false) };
+        let mut edited = Edited { message, ..report(&zone, applied, false) };
+        saves.report(&self.zones, std::slice::from_mut(&mut edited)).await?;
         if change.has_rows() {
             edited.spread = self.zones.spread_of_zone(zone.clone(), &source, wait).await;
         }

@@ -17,7 +17,7 @@ use crate::features::blocking::{FilterRequest, GroupRequest, ListRequest, NamesR
 use crate::features::devices::NameDevice;
 use crate::features::settings::ChangeSetting;
 use crate::features::views::ViewRequest;
-use crate::features::zones::{Edited, RecordVerb, RecordsRequest, parse_wait, parse_zone, refusal, report, who};
+use crate::features::zones::{Edited, RecordVerb, RecordsRequest, Saves, parse_wait, parse_zone, refusal, report, who};
 use crate::settings::ClusterSetting;
 
 use super::state::{Ctx, HistoryFeature};
@@ -380,6 +380,9 @@ impl HistoryFeature {
             self.blocking.make_policy_zones(&missing, &source).await?;
         }
         let deleted: BTreeSet<Name> = together.parts.iter().filter_map(deleted).collect();
+        let edited = together.parts.iter().filter(|part| matches!(part, Part::Records { .. } | Part::Declare(_)));
+        let edited = Vec::from_iter(edited.map(Part::zone));
+        let saves = Saves::apply(&self.zones, edited, wait.filter(|_| !dry_run)).await?;
         let made = self.guard.submit(caller, Command::Together(together), Duration::ZERO).await?.map_err(refusal)?;
         drop(settings_guard);
         let detail = made.detail.as_deref().cloned().unwrap_or_default();
@@ -388,7 +391,8 @@ impl HistoryFeature {
             let wait = wait.filter(|_| !deleted.contains(&zone) && zone != catalog_name());
             self.confirmed(zone, applied, dry_run, wait, &source)
         });
-        let zones = join_all(zones).await;
+        let mut zones = join_all(zones).await;
+        saves.report(&self.zones, &mut zones).await?;
         let id = set_of(&source);
         let set = id.filter(|_| !dry_run && (made.changed || detail.repeated)).map(str::to_owned);
         if made.changed && !dry_run {

@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
 use super::nesting;
-use super::records::{Edited, answer, apply_saves, parse_wait, report, who};
+use super::records::{Edited, answer, parse_wait, report, who};
+use super::saves::Saves;
 use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, parse_origin};
@@ -110,7 +111,7 @@ pub(crate) async fn declare(
     } else {
         Command::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with: None, expect, source })
     };
-    let held = apply_saves(&shared, &origin, wait.filter(|_| !dry_run)).await?;
+    let saves = Saves::apply(&shared, [origin.clone()], wait.filter(|_| !dry_run)).await?;
     let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
     let applied = shared.deploy(&caller, command, patience).await?.map_err(refusal)?;
     // A client that does not wait may have many zones to deploy.
@@ -123,7 +124,8 @@ pub(crate) async fn declare(
         .chain(readable)
         .chain(unused)
         .collect();
-    let mut edited = Edited { held, warnings, ..report(&origin, &applied, dry_run) };
+    let mut edited = Edited { warnings, ..report(&origin, &applied, dry_run) };
+    saves.report(&shared, std::slice::from_mut(&mut edited)).await?;
     edited.changes = preview.filter(|_| edited.created).unwrap_or(edited.changes);
     if edited.changed && !edited.dry_run {
         tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "zone deployed");

@@ -14,6 +14,7 @@ pub(crate) mod nesting;
 mod notices;
 pub(crate) mod record_pages;
 pub(crate) mod records;
+mod saves;
 mod state;
 mod text_edit;
 mod text_search;
@@ -23,7 +24,7 @@ pub(crate) use adopt::take_over;
 pub use adopt::{AdoptZone, Adopted};
 pub(crate) use commands::files::{ZoneFileArgs, include, origin_by_name, read};
 pub(crate) use commands::record::{
-    compose, exit_of, in_zone, level, outcome, person, print_edit, render_changes, unsettled,
+    compose, exit_of, in_zone, level, outcome, person, print_edit, render_changes, saves_note, unsettled,
 };
 pub(crate) use commands::wait::parse_timeout;
 pub use decide::decision_request;
@@ -33,7 +34,8 @@ pub(crate) use handlers::ZONES;
 pub use handlers::{DELETE_ZONE, ZONE};
 pub use record_pages::RecordsPage;
 pub use records::{Edited, RecordVerb, RecordsRequest};
-pub(crate) use records::{answer, apply_saves, parse_wait, report, who};
+pub(crate) use records::{answer, parse_wait, report, who};
+pub(crate) use saves::Saves;
 pub(crate) use state::ZonesFeature;
 pub(crate) use text_search::TextSearch;
 pub use wait::Condition;

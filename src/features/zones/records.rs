@@ -9,6 +9,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
+use super::saves::Saves;
 use super::state::{Ctx, ZonesFeature};
 use super::wait::MAX_WAIT;
 use crate::admin::api_request::{ApiRequest, post_body};
@@ -17,7 +18,6 @@ use crate::cluster::{ContestedEdit, escaped_request_id, source_of};
 use crate::dnssec::{SigningPlan, Unserved};
 use crate::master::{EditLines, Verb, doubts, rdata_to_text, record_to_text};
 use crate::node::{Applied, Command, CommandError, Detail, DirectEdit, Edit, Spread, Wait, WaitFor};
-use crate::ports::Stopped;
 use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms, MAX_SOURCE_TEXT};
 use crate::working_copy::HeldOn;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone, catalog_name, served_serial};
@@ -109,6 +109,10 @@ pub struct Edited {
     pub spread: Option<Spread>,
     /// A saved file of the zone that is held. Only checked if the client waited for all members.
     pub held: Option<HeldOn>,
+    /// The members that did not confirm in time that they have applied all saves of the zone's file. Only checked if the client
+    /// waited for all members.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsettled: Vec<String>,
     /// Concurrent edits that set the same RRsets to other values. Only checked if the client waited for members.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub contested: Vec<ContestedEdit>,
@@ -130,7 +134,7 @@ impl Edited {
 
     /// Whether everything that the client waited for has happened.
     pub fn is_complete(&self) -> bool {
-        self.held.is_none() && self.spread.is_none_or(|spread| spread.reached)
+        self.held.is_none() && self.unsettled.is_empty() && self.spread.is_none_or(|spread| spread.reached)
     }
 
     /// Whether a concurrent edit set a different value.
@@ -176,7 +180,7 @@ pub(super) async fn submit(shared: &ZonesFeature, caller: &Caller, mut direct: D
             .filter(|it| origin.has_view() && !matches!(it, Change::Add(_) | Change::AddDefault(_)))
             .cloned(),
     );
-    let held = apply_saves(shared, &origin, wait.filter(|_| !dry_run)).await?;
+    let saves = Saves::apply(shared, [origin.clone()], wait.filter(|_| !dry_run)).await?;
     let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
     let applied = shared.guard.submit(caller, Command::Direct(direct), patience).await?;
     let applied = applied.map_err(|error| match error {
@@ -187,7 +191,8 @@ pub(super) async fn submit(shared: &ZonesFeature, caller: &Caller, mut direct: D
     let inherited = shared.views.still_inherited(&origin, &removals).filter(|_| !applied.changed);
     let warnings =
         shared.doubts(&origin, &applied, dry_run).into_iter().chain(readable).chain(inherited).chain(aliases).collect();
-    let edited = Edited { held, warnings, ..report(&origin, &applied, dry_run) };
+    let mut edited = Edited { warnings, ..report(&origin, &applied, dry_run) };
+    saves.report(shared, std::slice::from_mut(&mut edited)).await?;
     if edited.changed && !edited.dry_run {
         tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "records were edited");
     }
@@ -259,19 +264,6 @@ fn unserved(plan: &SigningPlan, zone: &Zone, record: &Record) -> Option<String> 
 
 pub(crate) fn answer(edited: Edited) -> (StatusCode, Json<Edited>) {
     (if edited.is_complete() { StatusCode::OK } else { StatusCode::ACCEPTED }, Json(edited))
-}
-
-/// Applies saves of the zone's file first if the client waits for all members, because such a wait covers them too.
-/// Returns a file that is held.
-pub(crate) async fn apply_saves(
-    shared: &ZonesFeature,
-    zone: &Name,
-    wait: Option<Wait>,
-) -> Result<Option<HeldOn>, ApiError> {
-    let Some(Wait { level: WaitFor::All, timeout }) = wait else { return Ok(None) };
-    let mut silent = Vec::new();
-    let settled = tokio::time::timeout(timeout / 2, shared.settle_everywhere(zone, &mut silent)).await;
-    settled.unwrap_or(Ok(None)).map_err(|Stopped| ApiError::stopping())
 }
 
 /// The `timeout` of a request is not a duration.
@@ -373,6 +365,7 @@ pub(crate) fn report(origin: &Name, applied: &Applied, dry_run: bool) -> Edited 
         message: String::new(),
         spread: detail.spread,
         held: None,
+        unsettled: Vec::new(),
         contested: detail.rivals.iter().map(ContestedEdit::from).collect(),
         overtaken: detail.is_overtaken,
     }

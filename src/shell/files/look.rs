@@ -6,11 +6,12 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::directory::{MOVING, QUIET, UNSEEN};
-use super::effort::TooLong;
+use super::effort::{LARGE, TooLong};
 use super::link::LinkTarget;
 use super::read::{Earlier, FileStamp, Reading, SourceFile, Unread, read, still, unchanged};
 use super::work::FileWork;
 use crate::account;
+use crate::master::ZoneFile;
 use crate::working_copy::{Arrival, DirectoryKind, FileEvent, SavedText, Text, marker_of};
 use crate::zone::{Zone, serial_gt};
 
@@ -78,7 +79,13 @@ impl FileWork {
     pub(super) fn read_offer(&mut self) -> Result<(), TooLong> {
         match self.read(&self.path(), None) {
             Err(Unread::TooLong) => return Err(TooLong),
-            Ok(reading) => self.entry_at(&self.path(), Arrival::Found).reading = Some(Box::new(reading)),
+            Ok(reading) => {
+                // A large text would delay the first answer.
+                if self.around.kind == DirectoryKind::Edited && reading.text.len() < LARGE {
+                    self.around.cache.put_text(&self.origin, &reading);
+                }
+                self.entry_at(&self.path(), Arrival::Found).reading = Some(Box::new(reading));
+            }
             Err(Unread::Moving) => tracing::info!(
                 zone = %self.origin, file = %self.path().display(),
                 "a zone file is still being written, and is read when that has ended"
@@ -87,6 +94,15 @@ impl FileWork {
             Err(_) => {}
         }
         Ok(())
+    }
+
+    /// Restores the offer of a file that the node's last run has read, but not yet marked. A save since then is an edit of it.
+    pub(super) fn remember_offer(&mut self) {
+        let Some(text) = self.around.cache.text(&self.origin).and_then(|kept| kept.text()) else { return };
+        let mut include = |_: &str| Err("it has one text".to_owned());
+        if let Ok(file) = ZoneFile::parse(&self.path().to_string_lossy(), &text, &self.origin, &mut include) {
+            self.copy.offer(file.zone(), file.marker());
+        }
     }
 
     /// Plans to read the file if it may have changed.

@@ -188,6 +188,7 @@ impl ZoneFiles {
                 .keep(|path| path == directory || self.entries.use_directory(path) || self.view_at(path).is_some());
             inputs.next_rescan = now + pause_after(self.scan_took, RESCAN);
         }
+        self.hurry_settling(now, &inputs.settlings);
         self.dispatch(now, inputs.requests.has_room());
         self.start_surveys(&inputs.watcher.directories);
         self.answer_settled(&mut inputs.settlings);

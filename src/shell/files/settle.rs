@@ -109,6 +109,15 @@ impl ZoneFiles {
         }
     }
 
+    /// Lets the files that somebody waits for pass the queue.
+    pub(super) fn hurry_settling(&mut self, now: Instant, settlings: &Settlings) {
+        for Settling { request: SettleRequest { zone, .. }, .. } in &settlings.waiting {
+            if self.due.get(zone).is_some_and(|at| at <= now) || self.errands.contains_key(zone) {
+                self.urgent.insert(zone.clone());
+            }
+        }
+    }
+
     /// Answers the requests without a waiting save.
     pub(super) fn answer_settled(&self, settlings: &mut Settlings) {
         // A directory that does not answer holds up only the zones that have a file there.

@@ -236,6 +236,9 @@ impl FileWork {
         } else if let Some(agreed) = cache.agreed(origin).filter(|agreed| agreed.is_of(&entry.path)) {
             self.copy.remember(origin, agreed.hash, agreed.marker());
         }
+        if self.copy.accepted(&self.origin).is_none() && !self.errands.offer {
+            self.remember_offer();
+        }
     }
 
     /// The path of the file, or where it will be created.

@@ -220,8 +220,8 @@ pub(super) fn copy_aside(path: &Path, text: &[u8], suffix: &str) -> io::Result<P
     let aside = free_name(path, suffix, text)?;
     if !aside.exists() {
         let mut file = File::create_new(&aside)?;
-        file.write_all(text)?;
-        file.sync_all()?;
+        // A part of the text would pass for a copy.
+        file.write_all(text).and_then(|()| file.sync_all()).inspect_err(|_| drop(fs::remove_file(&aside)))?;
         sync_directory_of(&aside)?;
     }
     Ok(aside)

@@ -1,10 +1,13 @@
 //! Seeing and deciding on one node about the zone files of another, and waits that cover saves on any node.
 
+use std::io::Write;
+use std::time::Duration;
+
 use hickory_server::proto::rr::RecordType;
 
 use crate::support::client::lookup;
 use crate::support::cluster::Cluster;
-use crate::support::harness::{Node, ORIGIN, ZONE, said, until, wait_for, word};
+use crate::support::harness::{Node, ORIGIN, ZONE, said, text, until, wait_for, word};
 
 /// Waits for convergence on a node. Returns the exit code and the output.
 fn converge(node: &Node, origin: &str) -> (Option<i32>, String) {
@@ -84,6 +87,31 @@ fn a_command_that_waits_for_all_members_covers_saves_and_tells_of_a_held_one() {
     assert_eq!(output.status.code(), Some(5), "{}", said(&output));
     assert!(said(&output).contains("is held on node2") && said(&output).contains("error"), "{}", said(&output));
     assert_eq!(addresses(second, "last", ORIGIN), ["10.7.0.1"], "the edit itself is made");
+    let file = cluster.scene.path("deployed");
+    std::fs::write(&file, format!("{ZONE}deployed A 10.7.0.3\n")).expect("it is ours");
+    let output = first.ctl(&["apply", ORIGIN, text(&file), "--together", "--wait", "all"]);
+    assert!(output.status.code() == Some(5) && said(&output).contains("is held on node2"), "{}", said(&output));
+}
+
+#[test]
+fn a_wait_for_all_members_tells_of_a_save_that_is_not_complete_in_time() {
+    let cluster = Cluster::start(2);
+    let [first, second] = &cluster.nodes[..] else { panic!("two nodes") };
+    cluster.await_files(ORIGIN);
+    let mut file = std::fs::File::options().append(true).open(second.file(ORIGIN)).expect("it is there");
+    file.write_all(b"; first\n").expect("room");
+    let output = std::thread::scope(|scope| {
+        let command = scope.spawn(|| {
+            first.ctl(&["record", "add", ORIGIN, "new", "A", "10.7.0.1", "--wait", "all", "--timeout", "3s"])
+        });
+        while !command.is_finished() {
+            file.write_all(b"; more\n").expect("room");
+            std::thread::sleep(Duration::from_millis(5));
+        }
+        command.join().expect("no panic")
+    });
+    assert_eq!(output.status.code(), Some(5), "{}", said(&output));
+    assert!(said(&output).contains("may still be waiting on node2"), "{}", said(&output));
 }
 
 #[test]

@@ -63,7 +63,10 @@ fn a_packed_list_is_replicated_refreshed_shown_and_transferred() {
 
     write_list(&file, 100..20_000);
     until("the new list", || is_blocked(other, "n19999.example") && !is_blocked(other, "n99.example"));
-    assert!(!command(other, "zone log ads.list").contains("TYPE"));
+    write_list(&file, 100..20_005);
+    until("five more domains", || is_blocked(other, "n20004.example"));
+    let log = command(other, "zone log ads.list");
+    assert!(!log.contains("TYPE") && log.contains("(-0 +10)"), "{log}");
     write_list(&file, 10_000..30_000);
     until("the refusal", || command(other, "blocklist list").contains("blocklist refresh ads"));
     cluster.nodes[1].kill();

@@ -2,7 +2,7 @@
 
 use crate::cli::{CommandFailure, Exit, print};
 use crate::features::history::change_set::ChangedSet;
-use crate::features::zones::{exit_of, outcome, render_changes};
+use crate::features::zones::{exit_of, outcome, render_changes, saves_note};
 
 /// Prints what has happened to each zone, and how all of it is undone.
 pub(crate) fn show(changed: &ChangedSet) -> Result<Exit, CommandFailure> {
@@ -11,6 +11,7 @@ pub(crate) fn show(changed: &ChangedSet) -> Result<Exit, CommandFailure> {
         let told = if edited.message.is_empty() { format!("{}\n", outcome(edited)) } else { edited.message.clone() };
         print(&format!("{}{}{told}", render_changes(edited), stays.collect::<String>()))?;
         edited.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+        saves_note(edited).iter().for_each(|note| eprintln!("{}: {note}", edited.origin));
     }
     changed.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
     match &changed.set {

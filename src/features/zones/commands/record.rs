@@ -311,13 +311,24 @@ another node stored the whole zone with other content at the same time, and one 
     text + "\n`grapevine conflict list` shows how to settle it, and `grapevine zone log` what is served now"
 }
 
+/// Explains why a save of the zone's file may be missing in the zone, if so.
+pub(crate) fn saves_note(Edited { origin, held, unsettled, .. }: &Edited) -> Option<String> {
+    let late = || {
+        let members = unsettled.join(", ");
+        format!(
+            "a save of its file may still be waiting on {members}; `grapevine zone wait {origin} --converged` waits for it"
+        )
+    };
+    held.as_ref().map(|held| save_is_held(origin, held)).or_else(|| (!unsettled.is_empty()).then(late))
+}
+
 /// Explains why a wait timed out.
 fn incomplete(edited: &Edited, waited: Duration) -> String {
     let Edited { origin, serial, .. } = edited;
     if edited.spread.is_none_or(|spread| spread.reached)
-        && let Some(held) = &edited.held
+        && let Some(note) = saves_note(edited)
     {
-        return format!("{}, but {}", outcome(edited), save_is_held(origin, held));
+        return format!("{}, but {note}", outcome(edited));
     }
     let spread = edited.spread.map(|spread| spread.to_string()).unwrap_or_default();
     let waited = humantime::format_duration(waited);

@@ -38,6 +38,22 @@ async fn a_file_that_was_imported_is_marked() {
 }
 
 #[tokio::test]
+async fn a_save_counts_if_the_node_has_stopped_between_the_import_and_the_marker() {
+    let bench = Bench::with_files(&[("example.zone", EXAMPLE), ("other.zone", EXAMPLE)]).await;
+    let import = |bench: &Bench| {
+        let other = parse("other.", &format!("{EXAMPLE}theirs A 192.0.2.50\n"));
+        bench.world().join(vec![parse("example.", EXAMPLE), other]);
+        bench.sed("example.zone", "192.0.2.10", "192.0.2.20");
+    };
+    let bench = bench.restart(import).await;
+    bench.until("the save arrives", |bench| bench.world().serial("example.") == 101).await;
+    bench.settled("example.zone", "example.").await;
+    bench.settled("other.zone", "other.").await;
+    assert!(!bench.path("example.zone.orig").exists());
+    assert_eq!(bench.read("other.zone.orig"), EXAMPLE, "the cluster has another zone of this name");
+}
+
+#[tokio::test]
 async fn a_save_before_the_import_is_seen_counts() {
     let bench = Bench::with_files(&[("example.zone", EXAMPLE)]).await;
     bench.decide("other.", Decision::Approve).await.expect_err("the files are at work, and none is held");
