@@ -4,7 +4,7 @@
 //! format (RFC 1035 §5), and the node carries out the edits.
 //!
 //! One file never delays another. The task in `run` only decides who works on what. Everything that can take long is
-//! done by workers, each with the state of one zone, see `work`.
+//! done by workers, each with the state of one zone, see `work`. When many files wait, a worker takes a `batch`.
 //!
 //! Where to change what:
 //! - Which files are zone files: `origin` and `scan`.

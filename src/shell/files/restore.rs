@@ -7,9 +7,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::effort::{Effort, TooLong};
-use super::rewrite::Texts;
+use super::rewrite::{Composed, Texts};
 use super::work::FileWork;
-use super::write_back::{Composed, compose, fresh};
+use super::write_back::{compose, fresh};
 use super::{read, write};
 use crate::working_copy::{FileEvent, marker_of};
 use crate::zone::Zone;

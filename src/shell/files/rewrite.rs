@@ -14,11 +14,24 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::checksum::Hash;
-use super::read::SourceFile;
+use super::read::{Reading, SourceFile};
 use super::write;
 
 /// Texts by the names of their files.
 pub(super) type Texts = BTreeMap<String, Arc<[u8]>>;
+
+/// New texts of a zone file that were checked to produce the right zone.
+#[derive(Debug)]
+pub(super) struct Composed {
+    /// The texts that change.
+    pub texts: Texts,
+    /// The present texts. A file that is missing here does not exist.
+    pub before: Texts,
+    /// The file with the new texts.
+    pub reading: Reading,
+    /// Whether nothing remains of the earlier text, not even comments.
+    pub anew: bool,
+}
 
 /// One text that will be written.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

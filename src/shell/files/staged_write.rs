@@ -1,25 +1,14 @@
 //! A write-back in three steps, so that the files of a [`super::batch`] can share the syncs between them.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::rewrite::rewrites;
-use super::work::{FileWork, Progress};
+use super::rewrite::{Composed, rewrites};
+use super::work::{FileWork, Progress, StagedWrite};
 use super::write;
-use super::write_back::Composed;
 use crate::zone::Zone;
-
-/// A new text that is beside its file.
-#[derive(Debug)]
-pub(super) struct StagedWrite {
-    path: PathBuf,
-    zone: Arc<Zone>,
-    composed: Composed,
-    /// Whether the text has replaced the file.
-    is_placed: io::Result<bool>,
-}
 
 impl FileWork {
     /// Whether the write can be staged: it has one text, which is in the directory.

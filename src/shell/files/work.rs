@@ -16,13 +16,13 @@ use super::effort::{Effort, TooLong};
 use super::entry::{KnownText, TrackedFile};
 use super::link::LinkTarget;
 use super::read::Includable;
-use super::staged_write::StagedWrite;
+use super::rewrite::Composed;
 use super::{origin, rewrite};
 use crate::master::Marker;
 use crate::metrics::Metrics;
 use crate::node::Command;
 use crate::working_copy::{Arrival, Decision, DirectoryKind, FileEvent, WorkingCopy};
-use crate::zone::Name;
+use crate::zone::{Name, Zone};
 
 /// What the files of a directory have in common.
 #[derive(Clone, Debug)]
@@ -83,6 +83,16 @@ pub(super) struct FollowUps {
     pub directory_error: Option<io::Error>,
     /// Whether the zone was deleted, and its file moved away.
     pub is_gone: bool,
+}
+
+/// A new text that is beside its file.
+#[derive(Debug)]
+pub(super) struct StagedWrite {
+    pub path: PathBuf,
+    pub zone: Arc<Zone>,
+    pub composed: Composed,
+    /// Whether the text has replaced the file.
+    pub is_placed: io::Result<bool>,
 }
 
 /// How far a worker has come with a file.

@@ -10,26 +10,13 @@ use std::time::{Duration, Instant};
 use super::directory::{QUIET, ZoneFiles};
 use super::effort::{Effort, TooLong};
 use super::read::{Earlier, Includable, Reading, Unread, assemble};
-use super::rewrite::{Texts, rewrites};
+use super::rewrite::{Composed, Texts, rewrites};
 use super::work::FileWork;
 use super::{lock, write};
 use crate::master::{Marker, ZoneFile, render};
 use crate::pace::pause_after;
 use crate::working_copy::{Arrival, FileEvent, marker_of};
 use crate::zone::{Name, Zone};
-
-/// New texts of a zone file that were checked to produce the right zone.
-#[derive(Debug)]
-pub(super) struct Composed {
-    /// The texts that change.
-    pub texts: Texts,
-    /// The present texts. A file that is missing here does not exist.
-    pub before: Texts,
-    /// The file with the new texts.
-    pub reading: Reading,
-    /// Whether nothing remains of the earlier text, not even comments.
-    pub anew: bool,
-}
 
 /// How soon to repeat the write of a file that could not be written or is open in an editor.
 const LATER: Duration = Duration::from_secs(1);
