@@ -17,23 +17,27 @@ const MAX_EDIT_BYTES: usize = 256 << 10;
 
 impl Replica {
     /// Whether this version of a list differs too much from the served one for an edit, or has no base for an edit: the
-    /// last version is listed but has not arrived, and may be lost with its node.
-    pub fn is_new_list_version(&self, content: &Zone) -> bool {
+    /// last version is listed but has not arrived, and may be lost with its node. A node that has no version at all cannot
+    /// check the new one, so it needs `is_approved`.
+    pub fn is_new_list_version(&self, content: &Zone, is_approved: bool) -> bool {
         let origin = content.origin();
-        if self.serving(origin).is_none() && self.catalog().of(origin).next().is_some() {
-            return content.has_name_set() || self.current(origin).is_some_and(|zone| zone.snapshot().has_name_set());
-        }
-        let served = self.serving(origin).map(ZoneReplica::snapshot);
+        let Some(served) = self.current(origin).map(ZoneReplica::snapshot) else {
+            return is_approved && content.has_name_set() && self.catalog().of(origin).next().is_some();
+        };
         // The plan of a zone that is about to be signed must stay.
-        let served = served.filter(|served| content.has_name_set() && signing_plans(served).is_empty());
+        if !signing_plans(served).is_empty() {
+            return false;
+        }
+        if self.serving(origin).is_none() {
+            return content.has_name_set() || served.has_name_set();
+        }
         let size = |name: Option<NameEntry<'_>>| name.map_or(0, |name| name.block().as_bytes().len());
-        served.is_some_and(|served| {
-            let mut bytes = 0;
-            served.differing(content).any(|(old, new)| {
+        let mut bytes = 0;
+        content.has_name_set()
+            && served.differing(content).any(|(old, new)| {
                 bytes += size(old) + size(new);
                 bytes > MAX_EDIT_BYTES
             })
-        })
     }
 
     /// Stages an incarnation with this content. It replaces the served one, all other packed ones, and those that are not here.
@@ -70,11 +74,13 @@ impl Replica {
         Ok(staged)
     }
 
-    /// Whether a refresh of this list was concurrent with another one, or with the list's deletion.
+    /// Whether a refresh of this list was concurrent with another one, or with the list's deletion. While a version is
+    /// missing, nothing is known: it may be the newest.
     pub fn is_contested_list(&self, origin: &Name) -> bool {
         self.serving(origin).is_some_and(|best| {
             let is_packed = |zone: &ZoneReplica| zone.snapshot().has_name_set();
             is_packed(best)
+                && self.catalog().of(origin).all(|member| self.listed_zone(member.incarnation).is_some())
                 && (self.was_deleted(best.state().incarnation())
                     || signing_plans(best.snapshot()).is_empty() && self.listed_where(origin, is_packed).len() > 1)
         })

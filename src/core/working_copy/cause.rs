@@ -118,6 +118,14 @@ impl Hold {
         Hold::new(HoldReason::Restored, Some(hash), reason)
     }
 
+    pub(super) fn unmarked(origin: &Name, hash: TextHash) -> Hold {
+        let reason = format!(
+            "the file was saved before it had a marker, and the zone has other changes; to deploy it anyway: \
+             `grapevine zone approve {origin}`, to update the file: `grapevine zone reject {origin}`"
+        );
+        Hold::new(HoldReason::Restored, Some(hash), reason)
+    }
+
     pub(super) fn deleted(origin: &Name, hash: TextHash) -> Hold {
         let reason = format!(
             "the file was made from a zone that has been deleted since; to create the zone again: \

@@ -302,7 +302,8 @@ impl WorkingCopy {
             return self.accept(&saved, None, None);
         }
         // Without its notes, as after a move to another directory, a file of this node still names the version it was made from.
-        let is_from_before = text.marker.is_some() && self.stored.contains_key(&origin);
+        let was_stored = self.stored.contains_key(&origin);
+        let is_from_before = text.marker.is_some() && was_stored;
         let file = self.file(&origin);
         if file.is_half_written && saved.arrival == Arrival::Found && !may_shrink {
             return self.hold(&origin, Hold::half_written(&origin, text.hash), Some(saved));
@@ -312,6 +313,7 @@ impl WorkingCopy {
             // were saved after the file was offered.
             // The offer counts until a text is accepted: the node may refuse this one for now.
             let offered = file.offered.clone();
+            let is_saved_since = offered.as_ref().is_some_and(|(zone, _)| !zone.has_same_content(&text.zone));
             // An author whose text has another marker started from another text.
             let offered = offered.filter(|(zone, marker)| *marker == text.marker && zone.has_same_content(&served));
             let is_made_from_served = text.marker == Some(marker_of(&served));
@@ -327,6 +329,9 @@ impl WorkingCopy {
                 file.accepted = Some(Accepted { hash: text.hash, marker: None });
                 file.declared = Some(text.clone());
                 return self.compare_shared(&origin);
+            }
+            if saved.arrival == Arrival::Found && was_stored && is_saved_since {
+                return self.hold(&origin, Hold::unmarked(&origin, text.hash), Some(saved));
             }
             if saved.arrival == Arrival::Found {
                 file.state = FileState::Replaced { saved };

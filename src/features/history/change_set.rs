@@ -382,7 +382,10 @@ impl HistoryFeature {
         let deleted: BTreeSet<Name> = together.parts.iter().filter_map(deleted).collect();
         let edited = together.parts.iter().filter(|part| matches!(part, Part::Records { .. } | Part::Declare(_)));
         let edited = Vec::from_iter(edited.map(Part::zone));
-        let saves = Saves::apply(&self.zones, edited, wait.filter(|_| !dry_run)).await?;
+        let saves = match settings_guard {
+            Some(_) => Saves::postponed(edited, wait.filter(|_| !dry_run)),
+            None => Saves::apply(&self.zones, edited, wait.filter(|_| !dry_run)).await?,
+        };
         let made = self.guard.submit(caller, Command::Together(together), Duration::ZERO).await?.map_err(refusal)?;
         drop(settings_guard);
         let detail = made.detail.as_deref().cloned().unwrap_or_default();

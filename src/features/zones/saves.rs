@@ -22,7 +22,8 @@ const MIN_RETRY: Duration = Duration::from_millis(250);
 /// The saves of the zones of an edit.
 #[derive(Default)]
 pub(crate) struct Saves {
-    zones: BTreeMap<Name, ZoneSaves>,
+    /// `None` if a save may still be waiting.
+    zones: BTreeMap<Name, Option<ZoneSaves>>,
     /// When the client's timeout ends.
     deadline: Option<Instant>,
 }
@@ -44,17 +45,25 @@ impl Saves {
         let Some(Wait { level: WaitFor::All, timeout }) = wait else { return Ok(Saves::default()) };
         let now = Instant::now();
         let zones = settle(shared, zones.into_iter().collect(), now + timeout / 2).await?;
+        let zones =
+            zones.into_iter().map(|(zone, saves)| (zone, saves.unsettled.is_empty().then_some(saves))).collect();
         Ok(Saves { zones, deadline: Some(now + timeout) })
+    }
+
+    /// Like [`Saves::apply`] for an edit that must not wait, because it holds a lock. Its saves are applied after it.
+    pub(crate) fn postponed(zones: impl IntoIterator<Item = Name>, wait: Option<Wait>) -> Saves {
+        let Some(Wait { level: WaitFor::All, timeout }) = wait else { return Saves::default() };
+        Saves { zones: zones.into_iter().map(|zone| (zone, None)).collect(), deadline: Some(Instant::now() + timeout) }
     }
 
     /// Adds the state of the saves to the results of the edit. Those that were not applied in time get the rest of it.
     pub(crate) async fn report(mut self, shared: &ZonesFeature, results: &mut [Edited]) -> Result<(), ApiError> {
         let Some(deadline) = self.deadline else { return Ok(()) };
-        let late = self.zones.iter().filter(|(_, saves)| !saves.unsettled.is_empty()).map(|(zone, _)| zone.clone());
+        let late = self.zones.iter().filter(|(_, saves)| saves.is_none()).map(|(zone, _)| zone.clone());
         let again = settle(shared, late.collect(), deadline.max(Instant::now() + MIN_RETRY)).await?;
-        self.zones.extend(again);
+        self.zones.extend(again.into_iter().map(|(zone, saves)| (zone, Some(saves))));
         for edited in results {
-            let ZoneSaves { held, unsettled } = self.zones.remove(&edited.origin).unwrap_or_default();
+            let ZoneSaves { held, unsettled } = self.zones.remove(&edited.origin).flatten().unwrap_or_default();
             (edited.held, edited.unsettled) = (held, unsettled);
         }
         Ok(())

@@ -31,7 +31,8 @@ impl ZoneFiles {
                 return offer;
             }
             // A worker that takes long makes room for another.
-            let next = self.workers.next_free(now).into_iter().chain([began + SLOW_TIME]).filter(|at| *at > now).min();
+            let next =
+                self.workers.next_free(now).into_iter().chain(Some(began + SLOW_TIME).filter(|at| *at > now)).min();
             let work = tokio::select! {
                 work = self.workers.next() => work,
                 () = sleep_until(next.unwrap_or(now).into()), if next.is_some() => continue,

@@ -67,6 +67,8 @@ fn a_packed_list_is_replicated_refreshed_shown_and_transferred() {
     until("five more domains", || is_blocked(other, "n20004.example"));
     let log = command(other, "zone log ads.list");
     assert!(!log.contains("TYPE") && log.contains("(-0 +10)"), "{log}");
+    let serial = other.zone("ads.list").expect("the zone")["serial"].to_string();
+    assert!(said(&other.ctl(&["zone", "undo", "ads.list", &serial])).contains("changed the packed rules"));
     write_list(&file, 10_000..30_000);
     until("the refusal", || command(other, "blocklist list").contains("blocklist refresh ads"));
     cluster.nodes[1].kill();

@@ -81,7 +81,9 @@ impl NodeState {
     pub(super) fn replaces_list(&self, declare: &Declare) -> bool {
         let Declare { content, prune, dry_run, wait, compared_with, expect, .. } = declare;
         let is_plain = *prune && !dry_run && wait.is_none() && compared_with.is_none() && expect.is_none();
-        is_plain && declare.source.origin == EditOrigin::System && self.replica.is_new_list_version(content)
+        is_plain
+            && declare.source.origin == EditOrigin::System
+            && self.replica.is_new_list_version(content, declare.may_shrink)
     }
 
     /// Stages such a declaration.

@@ -239,7 +239,10 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
     let is_created = sorted.creations.contains_key(zone);
     let is_catalog_free =
         !state.replica.is_catalog_staged() && sorted.catalog.is_none() && !sorted.blocked.contains(&catalog_name());
-    let is_zone_free = !state.replica.is_staged(zone);
+    // The catalog's edit may replace a packed list, and a later edit belongs to the new version.
+    let is_packed = || state.replica.serving(zone).is_some_and(|served| served.snapshot().has_name_set());
+    let may_be_replaced = state.replica.is_catalog_staged() && is_packed();
+    let is_zone_free = !state.replica.is_staged(zone) && !may_be_replaced;
     match command {
         Command::Direct(direct) if is_edited && state.updates_inherited(direct) => false,
         Command::Edit(edit) | Command::Direct(DirectEdit { edit, .. }) => {

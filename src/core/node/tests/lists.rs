@@ -9,7 +9,7 @@ use rand::{RngExt, SeedableRng};
 use super::world::{World, a, content, name};
 use crate::node::{Applied, Command, CommandError, Declare, Edit, Event, Severity, Ticket};
 use crate::replica::{EditOrigin, EditSource, IncarnationId};
-use crate::zone::{Change, NameSetBuilder, Zone};
+use crate::zone::{Change, NameSetBuilder, Record, RecordKey, Zone};
 
 const LIST: &str = "ads.list.";
 /// A list of this many names has more bytes than an edit of it may have.
@@ -30,7 +30,8 @@ fn refresh(numbers: Range<usize>) -> Command {
 }
 
 fn edit(host: &str) -> Command {
-    let changes = vec![Change::AddDefault(a(&format!("{host}.{LIST}"), 1))];
+    let RecordKey { owner, rtype, rdata } = a(&format!("{host}.{LIST}"), 1);
+    let changes = vec![Change::Add(Record { owner, rtype, ttl: 60, rdata })];
     Command::Edit(Edit { zone: name(LIST), changes, serial: None, source: EditSource::new(EditOrigin::Api) })
 }
 
@@ -84,7 +85,7 @@ fn a_small_refresh_is_an_edit_and_a_large_one_leaves_nothing_of_the_old_version(
     }
     let refused = world.run(0, refresh(NAMES..2 * NAMES));
     assert!(matches!(refused, Err(CommandError::Shrinks { lost, .. }) if lost == NAMES - 300), "{refused:?}");
-    world.run(0, edit("own")).expect("the list is no whole zone");
+    assert!(world.run(0, edit("own")).expect("the list is no whole zone").changed);
 }
 
 #[test]
@@ -99,7 +100,7 @@ fn a_refresh_does_not_bring_back_a_list_that_was_deleted_meanwhile() {
 
 #[test]
 fn concurrent_refreshes_and_edits_end_in_one_version_that_somebody_read() {
-    for seed in 0..12 {
+    for seed in 0..24 {
         let (mut world, mut random) = (World::with_list(3), StdRng::seed_from_u64(seed));
         let (mut serials, mut starts) = ([0; 3], vec![0]);
         for step in 0..10 {
@@ -160,4 +161,44 @@ fn the_next_refresh_replaces_a_version_that_was_lost_with_its_node() {
         assert!(world.list(1).is_some_and(|served| served.has_same_content(&list(start..2 * NAMES))));
         assert!(world.incarnations(1).len() == 1 && !world.nodes[1].replica().is_unsettled());
     }
+}
+
+#[test]
+fn a_version_in_transfer_is_not_dropped_when_an_older_one_is_settled() {
+    for creator in 0..2 {
+        let mut world = World::with_list(2);
+        world.cut = true;
+        world.run(1 - creator, refresh(300..NAMES + 300)).expect("a refresh");
+        let source = EditSource::new(EditOrigin::Api);
+        world.run(creator, Command::Delete { zone: name(LIST), source }).expect("a deletion");
+        world.run(creator, refresh(NAMES..3 * NAMES)).expect("another list of several chunks");
+        (world.cut, world.chunks_left) = (false, 0);
+        world.pass(5_000);
+        world.chunks_left = usize::MAX;
+        world.converge();
+        assert!((0..2).all(|at| world.list(at).is_some_and(|served| served.has_same_content(&list(NAMES..3 * NAMES)))));
+    }
+}
+
+#[test]
+fn an_edit_waits_for_the_refresh_before_it() {
+    let mut world = World::with_list(1);
+    world.hung.insert(0, Vec::new());
+    for (ticket, command) in [(Ticket(100), refresh(300..NAMES + 300)), (Ticket(101), edit("own"))] {
+        world.tell(0, Event::Command { ticket, command });
+    }
+    world.release_disk(0);
+    world.converge();
+    let served = world.list(0).expect("the list");
+    assert!(served.has(&a(&format!("own.{LIST}"), 1)));
+    assert!(served.has_same_name_set(&list(300..NAMES + 300)));
+}
+
+#[test]
+fn a_node_without_the_list_does_not_replace_it_unasked() {
+    let mut world = World::new(2);
+    world.chunks_left = 0;
+    world.run(0, refresh(0..2 * NAMES)).expect("a list of several chunks");
+    world.run_until(|world| world.incarnations(1) == world.incarnations(0));
+    assert!(world.run(1, refresh(0..NAMES / 2)).is_err());
 }

@@ -5,6 +5,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
 
+use super::change::refused;
 use super::zone_undo::ZoneUndo;
 use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::{blocking, by, id_of, versions};
@@ -61,6 +62,11 @@ impl HistoryFeature {
         caller: &Caller,
     ) -> Result<(Vec<Change>, Vec<String>), ApiError> {
         let zone = &before.origin().clone();
+        if !before.has_same_name_set(&after) {
+            return Err(refused(format!(
+                "that edit changed the packed rules of {zone}; `grapevine allow` and `grapevine block` overrule single names"
+            )));
+        }
         let zones = self.cluster.zones.load().zones().clone();
         let now =
             without_alias_addresses(&zones, zones.get(zone).ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?);

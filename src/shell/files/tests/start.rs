@@ -54,6 +54,20 @@ async fn a_save_counts_if_the_node_has_stopped_between_the_import_and_the_marker
 }
 
 #[tokio::test]
+async fn such_a_save_is_held_if_the_zone_has_other_changes() {
+    let bench = Bench::with_files(&[("example.zone", EXAMPLE)]).await;
+    let import = |bench: &Bench| {
+        bench.world().join(vec![parse("example.", EXAMPLE)]);
+        bench.world().edit("example.", |zone| *zone = parse("example.", &format!("{EXAMPLE}remote A 192.0.2.50\n")));
+        bench.sed("example.zone", "; people\n", "; people\nsaved A 192.0.2.51\n");
+    };
+    let bench = bench.restart(import).await;
+    bench.until("the file is held", |bench| bench.holds("example.", "before it had a marker")).await;
+    bench.decide("example.", Decision::Approve).await.expect("it is deployed");
+    assert!(bench.world().has("example.", "saved.example.") && bench.world().has("example.", "remote.example."));
+}
+
+#[tokio::test]
 async fn a_save_before_the_import_is_seen_counts() {
     let bench = Bench::with_files(&[("example.zone", EXAMPLE)]).await;
     bench.decide("other.", Decision::Approve).await.expect_err("the files are at work, and none is held");
