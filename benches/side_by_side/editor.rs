@@ -45,9 +45,7 @@ impl Target {
     /// The target for edits of a server's records. `None` if it accepts no edits of single records.
     pub(crate) fn of(server: &Server) -> Option<Target> {
         match server.kind {
-            Kind::Grapevine | Kind::Keeping | Kind::Declared => {
-                Some(Target::Control(server.directory().join("control")))
-            }
+            Kind::Grapevine | Kind::Keeping => Some(Target::Control(server.directory().join("control"))),
             Kind::Knot => Some(Target::Update(server.address)),
             Kind::Echo | Kind::Hickory | Kind::Nsd | Kind::Bind | Kind::Unbound | Kind::Dnsmasq | Kind::Kresd => None,
         }

@@ -32,8 +32,6 @@ pub(crate) enum Kind {
     Grapevine,
     /// The same while it keeps all queries, on disk too.
     Keeping,
-    /// The same with a declared directory, whose files it does not write.
-    Declared,
     /// hickory-server's own authority.
     Hickory,
     /// NSD 4.
@@ -56,7 +54,6 @@ impl fmt::Display for Kind {
             Kind::Echo => "echo",
             Kind::Grapevine => "Grapevine",
             Kind::Keeping => "with the query log",
-            Kind::Declared => "with `--declared`",
             Kind::Hickory => "hickory-server",
             Kind::Nsd => "NSD",
             Kind::Knot => "Knot",
@@ -170,7 +167,7 @@ impl<'a> Setup<'a> {
         };
         let arguments = match self.kind {
             Kind::Echo => vec![own_path()?, "echo".to_owned(), self.port.to_string()],
-            Kind::Grapevine | Kind::Keeping | Kind::Declared => self.grapevine()?,
+            Kind::Grapevine | Kind::Keeping => self.grapevine()?,
             Kind::Hickory => {
                 vec![own_path()?, "hickory".to_owned(), self.port.to_string(), config.display().to_string()]
             }
@@ -182,7 +179,7 @@ impl<'a> Setup<'a> {
             Kind::Kresd => with_config("kresd", &["-n", "-c"]),
         };
         match self.kind {
-            Kind::Echo | Kind::Grapevine | Kind::Keeping | Kind::Declared => {}
+            Kind::Echo | Kind::Grapevine | Kind::Keeping => {}
             Kind::Hickory => fs::write(&config, self.hickory())?,
             Kind::Nsd => fs::write(&config, self.nsd())?,
             Kind::Knot => fs::write(&config, self.knot())?,
@@ -239,7 +236,7 @@ impl<'a> Setup<'a> {
         for (flag, value) in [
             ("--config", config.display().to_string()),
             ("--name", format!("node{}", self.port)),
-            ("--zones", path(if self.kind == Kind::Declared { "edited" } else { "zones" })),
+            ("--zones", path("zones")),
             ("--data", path("data")),
             ("--control", path("control")),
             ("--dns", self.address().to_string()),
@@ -248,9 +245,6 @@ impl<'a> Setup<'a> {
             ("--log-level", "warn".to_owned()),
         ] {
             arguments.extend([flag.to_owned(), value]);
-        }
-        if self.kind == Kind::Declared {
-            arguments.extend(["--declared".to_owned(), path("zones")]);
         }
         if let Some(member) = self.join {
             arguments.extend(["--join".to_owned(), member.to_string()]);
@@ -552,7 +546,7 @@ pub(crate) fn version(kind: Kind) -> String {
     let (program, flag) = match kind {
         Kind::Echo => return "recvmmsg/sendmmsg".to_owned(),
         Kind::Hickory => return hickory_server::version().to_owned(),
-        Kind::Grapevine | Kind::Keeping | Kind::Declared => (grapevine_path(), "--version"),
+        Kind::Grapevine | Kind::Keeping => (grapevine_path(), "--version"),
         Kind::Nsd => (find("nsd"), "-v"),
         Kind::Knot => (find("knotd"), "-V"),
         Kind::Bind => (find("named"), "-v"),

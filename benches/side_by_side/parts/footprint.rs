@@ -15,7 +15,7 @@ use crate::zones::Model;
 use crate::{Options, blocklist};
 
 const PATIENCE: Duration = Duration::from_secs(900);
-/// A server is idle if it takes less than a tenth of a core, and replaces no zone file, for this time. It is longer than any timer of its startup.
+/// A server is idle if it takes less than a fifth of a core, and replaces no zone file, for this time. It is longer than any timer of its startup.
 const QUIET: Duration = Duration::from_secs(4);
 
 const FIRST: &str = "first answer, s";
@@ -39,14 +39,14 @@ pub(crate) fn most_zones(options: &Options) -> io::Result<()> {
 }
 
 fn zones(options: &Options, mut report: Report, zones: u32, memory_mb: f64) -> io::Result<()> {
-    const KINDS: [Kind; 4] = [Kind::Grapevine, Kind::Declared, Kind::Nsd, Kind::Knot];
+    const KINDS: [Kind; 3] = [Kind::Grapevine, Kind::Nsd, Kind::Knot];
     let (model, scratch) = (Model { zones, names: 10 }, tempfile::Builder::new().prefix("grapevine-bench-").tempdir()?);
     let files = model.write(&scratch.path().join("zones"))?;
     let setup = |kind| Setup::of_files(kind, scratch.path().join("server"), options.port, &files);
     let samples = measure(options, &KINDS, setup, |server, _| server.await_answer(&model.last_query(), PATIENCE))?;
-    report.say(&versions(&[Kind::Grapevine, Kind::Nsd, Kind::Knot]));
+    report.say(&versions(&KINDS));
     report.say(
-        "Each zone has 25 records. Grapevine stores each one and writes a marker into its file, except in a declared directory. NSD and \
+        "Each zone has 25 records. Grapevine stores each one and writes a marker into its file. NSD and \
          Knot only read the files. The disk space does not include the zone files.",
     );
     table(&mut report, &samples, &KINDS, &[Kind::Nsd, Kind::Knot]);
@@ -141,7 +141,7 @@ fn await_idle(server: &Server) -> io::Result<f64> {
     while Instant::now() < deadline {
         let (before, written) = (server.group.cpu()?.total_s(), last_write());
         std::thread::sleep(QUIET);
-        if server.group.cpu()?.total_s() - before < QUIET.as_secs_f64() / 10.0 && last_write() == written {
+        if server.group.cpu()?.total_s() - before < QUIET.as_secs_f64() / 5.0 && last_write() == written {
             return Ok(before);
         }
     }
