@@ -1,9 +1,9 @@
 //! A cache of the texts of zone files. It saves work: only the changes of a large file are parsed, a file that has not
 //! changed since the last run is not read, and a rejected text can be replaced by the one before it, with its comments.
 //!
-//! The cache is in the data directory. Its small parts are in one [`CacheLog`]. Only a large text, and the record of a write
-//! of several texts, are files in a directory of their zone. If any part is lost, no edit is lost. A part that cannot be read
-//! is reported and removed.
+//! The cache is in the data directory. Its small parts are in one [`CacheLog`]. Only a large text, the record of a write of
+//! several texts, and the state of a blocklist are files in a directory of their zone. If any part is lost, no edit is lost. A
+//! part that cannot be read is reported and removed.
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
@@ -20,6 +20,7 @@ use super::read::{Reading, SourceFile};
 use super::rewrite::Rewrite;
 use super::short_name::is_short;
 use super::{origin, write};
+use crate::blocking::list_of;
 use crate::codec::{self, DecodeError};
 use crate::master::{Marker, ZoneFile};
 use crate::zone::Name;
@@ -87,7 +88,7 @@ impl Cache {
         for origin in &origins {
             for part in [Part::Text, Part::Agreed, Part::Warnings] {
                 let path = self.path(origin, part);
-                if path.metadata().is_ok_and(|file| file.len() <= MAX_VALUE as u64)
+                if path.metadata().is_ok_and(|file| is_for_log(origin, part, file.len()))
                     && let Ok(value) = fs::read(path)
                 {
                     self.contents().log.put(origin, part, &value)?;
@@ -256,7 +257,7 @@ impl Cache {
 
     /// Replaces a part, in the log if it fits.
     fn put(&self, origin: &Name, part: Part, value: &[u8]) -> io::Result<()> {
-        if value.len() <= MAX_VALUE {
+        if is_for_log(origin, part, value.len() as u64) {
             self.contents().log.put(origin, part, value)?;
             return self.remove_file(origin, part);
         }
@@ -307,6 +308,12 @@ impl Cache {
     fn contents(&self) -> MutexGuard<'_, Contents> {
         self.contents.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Whether a part of this length is kept in the log. The agreed state of a blocklist is not: after a downgrade, release
+/// `135870b` must find it, or it takes the file, which lacks the packed rules, for a save that removes them.
+fn is_for_log(origin: &Name, part: Part, length: u64) -> bool {
+    length <= MAX_VALUE as u64 && (part != Part::Agreed || list_of(origin).is_none())
 }
 
 /// The name of a part in the directory of its zone.

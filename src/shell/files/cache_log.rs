@@ -27,7 +27,7 @@ const MIN_COMPACTED: u64 = 256 << 10;
 /// The size of a record's length field.
 const LENGTH: usize = 4;
 
-/// What the cache has about a zone. The numbers are stored.
+/// A kind of cache entry for a zone. The discriminants are a stored format.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Part {
     /// The last text of its file.

@@ -109,7 +109,7 @@ impl ZoneFiles {
         }
     }
 
-    /// Lets the files that somebody waits for pass the queue.
+    /// Gives priority to the files with a waiting request.
     pub(super) fn hurry_settling(&mut self, now: Instant, settlings: &Settlings) {
         for Settling { request: SettleRequest { zone, .. }, .. } in &settlings.waiting {
             if self.due.get(zone).is_some_and(|at| at <= now) || self.errands.contains_key(zone) {
