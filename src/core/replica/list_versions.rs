@@ -67,11 +67,7 @@ impl Replica {
         changes.push(Catalog::list_as_deployed(&listed));
         changes.extend(self.catalog().of(origin).filter(goes).flat_map(|member| self.catalog().remove(member)));
         let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source };
-        let mut staged = self.stage_catalog(&request, actor, wall_ms)?;
-        let mut zone = ZoneReplica::new(state, false);
-        staged.writes.push(zone.checkpoint(None));
-        staged.created.push(zone);
-        Ok(staged)
+        self.stage_incarnation(state, &request, actor, wall_ms)
     }
 
     /// Whether a refresh of this list was concurrent with another one, or with the list's deletion. While a version is

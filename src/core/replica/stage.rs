@@ -10,6 +10,7 @@ use std::sync::Arc;
 use super::notes::change_notes;
 use super::replica::{check_content, check_receivable};
 use super::scratch::Scratch;
+use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
 use super::{
     ActorId, Batch, Changed, EditError, EditMode, EditRequest, EditSource, EditTerms, IncarnationId, Replica, Write,
@@ -223,6 +224,21 @@ impl Replica {
         let mut group = self.stage(self.catalog_id(), std::slice::from_ref(request), actor, wall_ms)?;
         group.outcomes.pop().expect("one outcome for one edit")?;
         Ok(group.staged.unwrap_or_default())
+    }
+
+    /// Stages a new incarnation with its checkpoint, and the edit of the catalog that lists it.
+    pub(super) fn stage_incarnation(
+        &mut self,
+        state: ZoneState,
+        listing: &EditRequest<'_>,
+        actor: ActorId,
+        wall_ms: u64,
+    ) -> Result<Staged, StageError> {
+        let mut staged = self.stage_catalog(listing, actor, wall_ms)?;
+        let mut zone = ZoneReplica::new(state, false);
+        staged.writes.push(zone.checkpoint(None));
+        staged.created.push(zone);
+        Ok(staged)
     }
 
     /// Stages edits of one incarnation.

@@ -123,10 +123,7 @@ impl Replica {
         };
         let source = EditSource { note, ..source.clone() };
         let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source: &source };
-        let mut staged = self.stage_catalog(&request, actor, wall_ms)?;
-        let mut zone = ZoneReplica::new(state, false);
-        staged.writes.push(zone.checkpoint(None));
-        staged.created.push(zone);
+        let staged = self.stage_incarnation(state, &request, actor, wall_ms)?;
         Ok(Replacement { staged: Some(staged), same_serial })
     }
 

@@ -5,11 +5,11 @@
 //! others can be taken from it.
 
 use std::collections::VecDeque;
-use std::fs::File;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::work::{FileWork, Progress, Surroundings};
+use super::write;
 
 /// The most files in a batch.
 pub(super) const MAX_BATCH: usize = 128;
@@ -79,7 +79,7 @@ impl Batch {
         }
         let synced = self.around.cache.sync();
         staged.iter_mut().for_each(|work| work.place_staged(&synced));
-        let synced = File::open(&self.around.directory).and_then(|directory| directory.sync_all());
+        let synced = write::sync_directory(&self.around.directory);
         staged.into_iter().map(|work| work.end_staged(&synced)).collect()
     }
 

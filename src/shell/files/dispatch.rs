@@ -66,7 +66,7 @@ impl ZoneFiles {
         asking.into_iter().chain([self.outdated.after(now), self.workers.next_free(now)]).flatten().min()
     }
 
-    /// The next file for a worker of its own. Unless somebody waits for it, a file in a long queue is left to a batch.
+    /// The next file for a single worker. In a long queue, only urgent files get one; the others are left to a batch.
     fn next(&self, now: Instant, may_ask: bool) -> Option<Name> {
         let is_left = || self.workers.have_batch() && self.is_crowded(now, may_ask);
         let urgent = self.urgent.iter().find(|origin| !self.workers.have(origin));

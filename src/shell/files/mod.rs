@@ -44,6 +44,7 @@ mod settle;
 mod short_name;
 mod staged_write;
 mod survey;
+mod tasks;
 mod to_node;
 mod watcher;
 mod work;

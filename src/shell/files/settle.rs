@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use super::directory::{QUIET, ZoneFiles};
 use super::entry::KnownText;
 use super::read::still;
+use super::tasks::next_result;
 use super::work::Errands;
 use crate::ports::SettleRequest;
 use crate::working_copy::HoldReason;
@@ -30,7 +31,7 @@ struct Settling {
     file: Finding,
 }
 
-/// What is known about the file of a request.
+/// The state of a request's file.
 #[derive(Clone, PartialEq)]
 enum Finding {
     /// It is being compared with the accepted text.
@@ -58,9 +59,7 @@ pub(super) struct Settlings {
 impl Settlings {
     /// Waits for the result of a comparison, or for ever if there is none.
     pub(super) async fn next(&mut self) -> Comparison {
-        let Some(done) = self.comparisons.join_next().await else { return std::future::pending().await };
-        // It is never cancelled. If it panicked, so does this task, which stops the daemon.
-        done.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
+        next_result(&mut self.comparisons).await
     }
 }
 

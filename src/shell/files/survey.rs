@@ -16,6 +16,7 @@ use super::link::LinkTarget;
 use super::origin::file_name;
 use super::read::SourceFile;
 use super::scan::{self, KnownZones, Listing};
+use super::tasks::next_result;
 use super::watcher::{FileChange, WatchedDirectories};
 use crate::zone::{Name, ViewName};
 
@@ -176,9 +177,7 @@ impl Surveys {
 
     /// Waits for a result, or for ever if nothing is being looked at.
     pub(super) async fn next(&mut self) -> FoundIn {
-        let Some(done) = self.running.join_next().await else { return std::future::pending().await };
-        // It is never cancelled. If it panicked, so does this task, which stops the daemon.
-        match done.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic())) {
+        match next_result(&mut self.running).await {
             FoundIn::Directory(survey) => {
                 self.busy.remove(&survey.directory);
                 FoundIn::Directory(survey)

@@ -10,6 +10,7 @@ use tokio::task::JoinSet;
 use super::batch::Batch;
 use super::effort::Effort;
 use super::entry::KnownText;
+use super::tasks::{next_result, result_of};
 use super::work::{FileWork, Surroundings};
 use crate::zone::Name;
 
@@ -166,17 +167,15 @@ impl Workers {
             if let Some(work) = self.try_next() {
                 return work;
             }
-            match self.running.join_next().await {
-                Some(done) => self.done(done),
-                None => std::future::pending().await,
-            }
+            let done = next_result(&mut self.running).await;
+            self.done(done);
         }
     }
 
     /// A file whose worker has finished, if there is one already.
     pub(super) fn try_next(&mut self) -> Option<FileWork> {
         while self.finished.is_empty() {
-            let done = self.running.try_join_next()?;
+            let done = result_of(self.running.try_join_next()?);
             self.done(done);
         }
         let work = self.finished.pop_front()?;
@@ -185,9 +184,8 @@ impl Workers {
         Some(work)
     }
 
-    fn done(&mut self, done: Result<Vec<FileWork>, tokio::task::JoinError>) {
-        // A worker is never cancelled. If it panicked, so does this task, which stops the daemon.
-        self.finished.extend(done.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic())));
+    fn done(&mut self, done: Vec<FileWork>) {
+        self.finished.extend(done);
         // Only workers share a batch with this list.
         self.batches.retain(|batch| Arc::strong_count(batch) > 1);
     }

@@ -43,6 +43,11 @@ fn replace_with(path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
 /// Writes the directory of a file to disk, so that renamed files survive a power cut.
 pub(super) fn sync_directory_of(path: &Path) -> io::Result<()> {
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    sync_directory(directory)
+}
+
+/// Waits until the entries of a directory are on disk.
+pub(super) fn sync_directory(directory: &Path) -> io::Result<()> {
     #[cfg(test)]
     tests::SYNCED.with_borrow_mut(|synced| synced.push(directory.to_owned()));
     File::open(directory)?.sync_all()

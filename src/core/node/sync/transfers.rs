@@ -94,7 +94,7 @@ pub(super) struct Transfers(VecDeque<Transfer>);
 struct Transfer {
     id: Digest,
     state: StateChunks,
-    /// Since when it is known to be unused, by the monotonic clock.
+    /// The monotonic time at which it was first seen unused.
     unused_since: Option<Duration>,
 }
 

@@ -99,7 +99,7 @@ fn a_refresh_does_not_bring_back_a_list_that_was_deleted_meanwhile() {
 }
 
 #[test]
-fn concurrent_refreshes_and_edits_end_in_one_version_that_somebody_read() {
+fn concurrent_refreshes_and_edits_converge_on_a_downloaded_version() {
     for seed in 0..24 {
         let (mut world, mut random) = (World::with_list(3), StdRng::seed_from_u64(seed));
         let (mut serials, mut starts) = ([0; 3], vec![0]);
