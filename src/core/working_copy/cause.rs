@@ -120,7 +120,7 @@ impl Hold {
 
     pub(super) fn unmarked(origin: &Name, hash: TextHash) -> Hold {
         let reason = format!(
-            "the file was saved before it had a marker, and the zone has other changes; to deploy it anyway: \
+            "the file was saved before it had a marker, and the zone may have newer changes; to deploy it anyway: \
              `grapevine zone approve {origin}`, to update the file: `grapevine zone reject {origin}`"
         );
         Hold::new(HoldReason::Restored, Some(hash), reason)
@@ -188,6 +188,13 @@ impl Hold {
     pub(super) fn unreadable(error: &str) -> Hold {
         let reason = format!("the file cannot be read: {error}; the zone does not change");
         Hold::new(HoldReason::Unreadable, None, reason)
+    }
+
+    pub(super) fn disk_full(error: &str) -> Hold {
+        let reason = format!(
+            "the zone has changed, but its file cannot be written: {error}; free space on its disk, and the node tries again"
+        );
+        Hold::new(HoldReason::Unwritable, None, reason)
     }
 
     pub(super) fn unwritable(error: &str) -> Hold {

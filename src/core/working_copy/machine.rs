@@ -54,6 +54,8 @@ pub enum FileEvent {
     Unreadable(String),
     /// The zone cannot be written into the file.
     Unwritable(String),
+    /// The same, because its disk is full.
+    DiskFull(String),
     /// The node has carried out or refused the command of [`FileEffect::Ask`].
     Answered(Result<Applied, CommandError>),
     /// The result of [`FileEffect::Find`] for this marker.
@@ -222,6 +224,7 @@ impl WorkingCopy {
             FileEvent::Missing => self.missing(origin, now),
             FileEvent::Unreadable(error) => self.hold(origin, Hold::unreadable(&error), None),
             FileEvent::Unwritable(error) => self.hold(origin, Hold::unwritable(&error), None),
+            FileEvent::DiskFull(error) => self.hold(origin, Hold::disk_full(&error), None),
             FileEvent::Answered(result) => self.answered(origin, result),
             FileEvent::Found(marker, result) => self.found(origin, marker, result),
             FileEvent::Written { hash, zone } => self.written(origin, hash, &zone),
@@ -313,7 +316,8 @@ impl WorkingCopy {
             // were saved after the file was offered.
             // The offer counts until a text is accepted: the node may refuse this one for now.
             let offered = file.offered.clone();
-            let is_saved_since = offered.as_ref().is_some_and(|(zone, _)| !zone.has_same_content(&text.zone));
+            // The offer of a large file, or of one with includes, does not outlast a restart.
+            let may_be_saved_since = offered.as_ref().is_none_or(|(zone, _)| !zone.has_same_content(&text.zone));
             // An author whose text has another marker started from another text.
             let offered = offered.filter(|(zone, marker)| *marker == text.marker && zone.has_same_content(&served));
             let is_made_from_served = text.marker == Some(marker_of(&served));
@@ -330,7 +334,7 @@ impl WorkingCopy {
                 file.declared = Some(text.clone());
                 return self.compare_shared(&origin);
             }
-            if saved.arrival == Arrival::Found && was_stored && is_saved_since {
+            if saved.arrival == Arrival::Found && was_stored && may_be_saved_since {
                 return self.hold(&origin, Hold::unmarked(&origin, text.hash), Some(saved));
             }
             if saved.arrival == Arrival::Found {

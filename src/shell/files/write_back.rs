@@ -59,7 +59,7 @@ impl FileWork {
     /// Sets the pause after an attempt to write that took this long.
     pub(super) fn rest_after(&mut self, event: Option<&FileEvent>, took: Duration) {
         let rest = match event {
-            Some(FileEvent::Unwritable(_)) => {
+            Some(FileEvent::Unwritable(_) | FileEvent::DiskFull(_)) => {
                 self.outcome.is_outdated = true;
                 LATER
             }
@@ -128,6 +128,9 @@ impl FileWork {
             Ok(None) if self.copy.accepted(&self.origin).is_none() => Some(FileEvent::Missing),
             Ok(None) => self.look_first(),
             Ok(event) => event,
+            Err(error) if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {
+                Some(FileEvent::DiskFull(error.to_string()))
+            }
             Err(error) => Some(FileEvent::Unwritable(error.to_string())),
         }
     }
@@ -175,7 +178,7 @@ impl FileWork {
         self.stored(path, zone, &reading, written)
     }
 
-    /// Records the result of a write. `written` is false if somebody else has saved the file.
+    /// Records the result of a write. `written` is false if the file was saved meanwhile.
     pub(super) fn stored(
         &mut self,
         path: &Path,

@@ -39,3 +39,24 @@ fn a_zone_that_does_not_fit_on_the_disk_delays_no_other_and_comes_when_there_is_
     until("the problem to be over", || small.status()["problems"].as_array().is_some_and(Vec::is_empty));
     drop(small);
 }
+
+#[test]
+fn a_full_zone_directory_is_reported_with_its_remedy_and_its_file_is_written_later() {
+    let scene = Scene::new();
+    let mut node = scene.node("node");
+    let zones = text(&node.zones).to_owned();
+    let Some(_disk) = SmallDisk::of_size(&zones, 1) else {
+        return eprintln!("not shown: only the superuser may mount a small disk");
+    };
+    node.save(ORIGIN, ZONE);
+    node.start();
+    let file = || std::fs::read_to_string(format!("{zones}/{ORIGIN}.zone")).unwrap_or_default();
+    until("the file to be marked", || file().contains("; grapevine:"));
+    let filler = format!("{zones}/.filler");
+    assert!(std::fs::write(&filler, vec![0; 2 << 20]).is_err());
+    node.told(&["record", "add", ORIGIN, "late", "A", "192.0.2.9"]);
+    until("the remedy to be shown", || node.status().to_string().contains("free space on its disk"));
+    std::fs::remove_file(filler).expect("it was created");
+    until("the file to have the edit", || file().contains("late"));
+    drop(node);
+}

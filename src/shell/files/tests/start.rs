@@ -68,6 +68,20 @@ async fn such_a_save_is_held_if_the_zone_has_other_changes() {
 }
 
 #[tokio::test]
+async fn such_a_save_is_held_if_the_file_has_includes() {
+    let main = format!("{EXAMPLE}$INCLUDE hosts.inc\n");
+    let bench = Bench::with_files(&[("example.zone", &main), ("hosts.inc", "old A 192.0.2.50\n")]).await;
+    let import = |bench: &Bench| {
+        bench.world().join(vec![parse("example.", &format!("{EXAMPLE}old A 192.0.2.50\n"))]);
+        bench.sed("hosts.inc", "old", "saved");
+    };
+    let bench = bench.restart(import).await;
+    bench.until("the file is held", |bench| bench.holds("example.", "before it had a marker")).await;
+    bench.decide("example.", Decision::Approve).await.expect("it is deployed");
+    assert!(bench.world().has("example.", "saved.example."));
+}
+
+#[tokio::test]
 async fn a_save_before_the_import_is_seen_counts() {
     let bench = Bench::with_files(&[("example.zone", EXAMPLE)]).await;
     bench.decide("other.", Decision::Approve).await.expect_err("the files are at work, and none is held");
