@@ -91,6 +91,10 @@ impl Cache {
                 if path.metadata().is_ok_and(|file| is_for_log(origin, part, file.len()))
                     && let Ok(value) = fs::read(path)
                 {
+                    if part == Part::Agreed {
+                        // A state without a file of warnings has none. Those in the log are from before a downgrade.
+                        self.contents().log.remove(origin, Part::Warnings)?;
+                    }
                     self.contents().log.put(origin, part, &value)?;
                     moved.push((origin, part));
                 }
@@ -411,6 +415,9 @@ mod tests {
                 assert!(!own.exists());
             }
         }
+        fs::create_dir(&own).expect("a directory");
+        fs::write(own.join("agreed"), b"a state without warnings").expect("a file");
+        assert!(Cache::open(root.to_owned()).expect("a cache").warnings(&origin).is_empty());
     }
 
     #[test]
