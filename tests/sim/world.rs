@@ -166,6 +166,7 @@ impl World {
         let stored = self.machines[index].node.as_ref().map(Node::served).unwrap_or_default();
         self.start_desk(index, &notes, &stored, is_new);
         self.note(|| format!("start {index}"));
+        self.handle(index, Event::FilesPreview(files.clone()));
         self.handle(index, Event::Files(files));
     }
 

@@ -117,14 +117,21 @@ impl Bootstrap {
 }
 
 impl NodeState {
-    /// Serves the zone files provisionally. Returns whether this node starts a cluster from them at once.
+    /// Serves the zone files, unless the node has zones already.
+    pub(super) fn serve_provisionally(&mut self, files: &[Zone]) {
+        if !self.bootstrap.is_done && self.bootstrap.provisional.is_empty() {
+            self.bootstrap.provisional = Arc::new(ZoneSet::new(files.iter().map(|zone| Arc::new(zone.as_written()))));
+            self.publish();
+        }
+    }
+
+    /// Serves the zone files and keeps them for their import. Returns whether this node starts a cluster from them at once.
     pub(super) fn serve_files(&mut self, files: Vec<Zone>) -> bool {
         if self.bootstrap.is_done {
             return false;
         }
-        self.bootstrap.provisional = Arc::new(ZoneSet::new(files.iter().map(|zone| Arc::new(zone.as_written()))));
+        self.serve_provisionally(&files);
         self.bootstrap.files = Some(files);
-        self.publish();
         if let Some(problem) = self.bootstrap.problem() {
             self.out.report(Severity::Warn, problem);
         }

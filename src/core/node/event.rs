@@ -120,6 +120,9 @@ pub enum Event {
         /// Its result.
         result: SearchResult,
     },
+    /// The same zones as in the [`Event::Files`] that follows. They are only served, so that the first answer does not wait for
+    /// the checks and digests of their import.
+    FilesPreview(Vec<Zone>),
     /// The zone files were read for the first time. The node starts a cluster with them, or offers them to its cluster.
     Files(Vec<Zone>),
     /// The names of the seeds were resolved again. These are their gossip addresses.

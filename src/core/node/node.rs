@@ -168,6 +168,7 @@ impl Node {
                 self.versions.find(state, ticket, zone, VersionName { serial, hash: version });
             }
             Event::VersionRead { id, result } => self.versions.on_read(state, id, result),
+            Event::FilesPreview(files) => state.serve_provisionally(&files),
             Event::Files(files) => self.on_files(files),
             Event::Seeds(seeds) => {
                 state.with_membership(|membership, now, out| membership.set_seeds(seeds, now, out));

@@ -278,6 +278,11 @@ impl Ord for Name {
 
 /// The canonical order (RFC 4034 §6.1) of two valid, lower-cased wire-form names.
 pub fn canonical_cmp(a: &[u8], b: &[u8]) -> Ordering {
+    // Most names in one collection are siblings.
+    let ((one, parent), (other, other_parent)) = (split_label(a), split_label(b));
+    if parent == other_parent {
+        return one.iter().cmp(other);
+    }
     let (mine, theirs) = (depth(a), depth(b));
     let ancestor = |name, levels| (0..levels).fold(name, |name, _| split_label(name).1);
     let (mut a, mut b) = (ancestor(a, mine.saturating_sub(theirs)), ancestor(b, theirs.saturating_sub(mine)));

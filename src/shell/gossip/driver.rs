@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures_util::FutureExt;
+use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::task::JoinSet;
+use tokio::task::{JoinSet, block_in_place};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
@@ -234,6 +235,7 @@ pub struct Driver<C> {
 /// The event that ended a wait.
 enum Wake {
     Event(Event),
+    Files(Vec<Zone>),
     Inbound(InboundRequest),
     Command(CommandRequest),
     Question(InspectionRequest),
@@ -363,6 +365,7 @@ impl<C: Core> Driver<C> {
             };
             match wake {
                 Wake::Event(event) => self.feed(event)?,
+                Wake::Files(files) => self.take_files(files)?,
                 Wake::Inbound(request) => self.take_request(request)?,
                 Wake::Command((command, outcome)) => {
                     let ticket = Ticket(self.next_id());
@@ -491,7 +494,7 @@ impl<C: Core> Driver<C> {
             event = self.inquiries.next() => Wake::Event(event),
             Some(request) = self.versions.recv(), if self.lookups.len() < MAX_LOOKUPS => Wake::Version(request),
             Some(reply) = self.status_handle.recv() => Wake::NodeStatus(reply),
-            Some(files) = self.files.recv() => Wake::Event(Event::Files(files)),
+            Some(files) = self.files.recv() => Wake::Files(files),
             Some(report) = self.reports.recv() => Wake::Event(Event::Report(Box::new(report))),
             Some(seeds) = self.seeds.recv() => Wake::Event(Event::Seeds(seeds)),
             Some(ended) = self.services.join_next() => {
@@ -503,6 +506,15 @@ impl<C: Core> Driver<C> {
     fn next_id(&mut self) -> u64 {
         self.last_id += 1;
         self.last_id
+    }
+
+    /// Serves the zone files, and then imports them. The tasks that start the DNS server do not wait behind the import.
+    fn take_files(&mut self, files: Vec<Zone>) -> Result<(), DriverError> {
+        self.feed(Event::FilesPreview(files.clone()))?;
+        match Handle::current().runtime_flavor() {
+            RuntimeFlavor::CurrentThread => self.feed(Event::Files(files)),
+            _ => block_in_place(|| self.feed(Event::Files(files))),
+        }
     }
 
     fn take_request(&mut self, request: InboundRequest) -> Result<(), DriverError> {

@@ -159,6 +159,17 @@ fn a_state_under_the_incarnation_of_another_zone_is_not_taken() {
 }
 
 #[test]
+fn a_preview_of_the_files_is_served_before_anything_is_imported() {
+    let (mut node, zone) = (fresh(false), name("corp.example."));
+    let files = vec![content("corp.example.").into()];
+    let effects = handle(&mut node, Event::FilesPreview(files.clone()));
+    assert!(effects.iter().any(|effect| matches!(effect, Effect::Publish(zones) if zones.get(&zone).is_some())));
+    assert!(node.state.replica.catalog().of(&zone).next().is_none());
+    handle(&mut node, Event::Files(files));
+    assert!(node.state.replica.serving(&zone).is_some());
+}
+
+#[test]
 fn files_are_served_while_their_import_is_stored_and_shown_as_provisional() {
     let (mut node, zone) = (fresh(false), name("corp.example."));
     let mut effects = node.handle(Event::Files(vec![content("corp.example.").into()]), at(1));

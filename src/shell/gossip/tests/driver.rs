@@ -186,9 +186,9 @@ async fn published_zones_are_swapped_in_and_announced() {
 async fn the_status_follows_events() {
     let running = Running::start(|_| Vec::new()).await;
     running.ports.files.send(Vec::new()).await.unwrap();
-    timeout(DEADLINE, running.ports.status_handle.wait_for(|node_status| node_status.name == "2"))
+    timeout(DEADLINE, running.ports.status_handle.wait_for(|node_status| node_status.name == "3"))
         .await
-        .expect("both events in view");
+        .expect("the first event and both events of the files");
 }
 
 #[tokio::test]
@@ -197,7 +197,8 @@ async fn a_view_that_is_asked_for_holds_all_that_has_happened() {
     let seen = || running.events.lock().unwrap().len();
     eventually("the first event", || seen() == 1).await;
     // More often than the buffer is copied.
-    for count in 2..100 {
+    // The files are two events.
+    for count in (3..200).step_by(2) {
         running.ports.files.send(Vec::new()).await.unwrap();
         while seen() < count {
             tokio::task::yield_now().await;
