@@ -7,7 +7,7 @@ use super::hours::{Hours, Schedule};
 use super::name_pattern::PatternAction;
 use super::policy_zones::special_label;
 use super::zone_rules::TIMED;
-use crate::zone::{Name, NameEntry, RecordType, WILDCARD, Zone};
+use crate::zone::{Labels, Name, NameEntry, RecordType, WILDCARD, Zone};
 
 const BLOCKED: &str = "nothing: it is blocked";
 const REAL_ANSWER: &str = "the real answer";
@@ -60,6 +60,24 @@ impl RuleEffect {
             _ => RuleEffect::Replaced,
         }
     }
+}
+
+/// The number of names and regular expressions for which a list's zone has rules. A name and its wildcard count once.
+pub fn rule_count(zone: &Zone) -> usize {
+    let has_records = |owner: &[u8]| zone.get(owner).is_some_and(|entry| entry.rrsets().len() > 0);
+    let is_counted = |entry: &NameEntry<'_>| {
+        let (owner, end) = (entry.owner(), entry.owner().len() - zone.origin().as_wire().len());
+        let mut labels = Labels::NONE;
+        labels.read_before(owner, end);
+        let is_name = labels.rev().next().is_some_and(|last| !owner[last + 1..end].starts_with(b"rpz-"));
+        let is_counted_elsewhere = || match owner.strip_prefix(WILDCARD) {
+            Some(name) => has_records(name) || zone.is_packed(name),
+            None => zone.is_packed(&[WILDCARD, owner].concat()),
+        };
+        is_name && entry.rrsets().len() > 0 && !is_counted_elsewhere()
+    };
+    let packed = zone.set_shards().flat_map(Zone::packed_names).count();
+    packed + zone.plain_entries().filter(is_counted).count() + read_expressions(zone).len()
 }
 
 /// All names in a policy zone in their order, and then all regular expressions.

@@ -72,7 +72,7 @@ pub use generated_zone::{is_generated, new_policy_zone};
 pub use group_member::{EXEMPT, GroupMember, InvalidShortName, check_short_name, is_short_name};
 pub use hours::{Hours, HoursError, LocalMinute, Schedule};
 pub use list_state::{ListState, without_quote};
-pub use listed_names::{ListedName, RuleEffect, listed_names};
+pub use listed_names::{ListedName, RuleEffect, listed_names, rule_count};
 pub use name_pattern::{NamePattern, PatternAction};
 pub use policy_zones::{
     POLICY_ZONE, group_of, group_origin, is_list_record, list_of, list_origin, policy_zone, special_label,

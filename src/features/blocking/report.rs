@@ -12,7 +12,8 @@ use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::{
-    Blocking, GroupMember, Hours, ListPurpose, ListedName, Schedule, device_rules, filter_of, listed_names, policy_zone,
+    Blocking, GroupMember, Hours, ListPurpose, ListedName, Schedule, device_rules, filter_of, listed_names,
+    policy_zone, rule_count,
 };
 use crate::cluster::versions;
 
@@ -165,8 +166,7 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<Blockin
             name: list.name.clone(),
             source: list.shown_source(),
             allow: list.purpose == ListPurpose::Allow,
-            // Most lists have two records for each rule.
-            rules: state.and_then(|state| state.rules).or_else(|| records(&list.zone)),
+            rules: state.and_then(|state| state.rules).or_else(|| zones.get(&list.zone).map(|zone| rule_count(zone))),
             read: state.and_then(|state| state.read.clone()),
             groups: list.groups.clone(),
             hours: list.hours.map(|hours| hours.to_string()),

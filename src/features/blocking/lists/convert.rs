@@ -92,10 +92,8 @@ pub(super) fn convert(
     if allows {
         list.allow_all();
     }
-    let key = |rule: &NameRule| (rule.name(&list.text), rule.action, rule.covers);
-    list.names.sort_unstable_by(|a, b| key(a).cmp(&key(b)));
-    list.names.dedup_by(|a, b| key(a) == key(b));
-    let names = list.names.chunk_by(|a, b| a.name(&list.text) == b.name(&list.text)).count();
+    list.group_by_name();
+    let names = list.names.chunk_by(|a, b| a.has_name_of(b, &list.text)).count();
     let exceptions = list.names.iter().filter(|rule| rule.action.is_exception()).count();
     let exceptions = match exceptions {
         _ if allows => ", all of them allowed".to_owned(),
@@ -122,7 +120,7 @@ fn decoded(bytes: Vec<u8>) -> Result<String, UnpackError> {
     Ok(if text.contains(NO_BREAK_SPACE) { text.replace(NO_BREAK_SPACE, " ") } else { text })
 }
 
-/// The zone for the sorted rules of a list.
+/// The zone for the rules of a list, which are grouped by name.
 fn zone_of(origin: &Name, mut list: Rules, is_packed: bool) -> Zone {
     if list.are_ranked {
         drop_outranked(&mut list.names, &list.text);
@@ -135,7 +133,7 @@ fn zone_of(origin: &Name, mut list: Rules, is_packed: bool) -> Zone {
     }
     builder.add(origin.as_wire(), RecordType::NS, TTL, LOCALHOST);
     let (mut owner, root) = (Vec::new(), Name::root());
-    for rules in list.names.chunk_by(|a, b| a.name(&list.text) == b.name(&list.text)) {
+    for rules in list.names.chunk_by(|a, b| a.has_name_of(b, &list.text)) {
         let (name, mut packed) = (rules[0].name(&list.text), [false; 2]);
         let is_redirected = rules.iter().any(|rule| rule.covers == Covers::Redirected);
         for wildcard in [false, true] {
@@ -236,7 +234,7 @@ pub(super) fn txt(strings: &[&str]) -> Vec<u8> {
 fn drop_outranked(rules: &mut Vec<NameRule>, text: &str) {
     let is_above = |rule: &&NameRule| rule.covers != Covers::Name && rule.action != ListAction::Block;
     let mut strong: HashMap<&str, ListAction> = HashMap::new();
-    // They are sorted, so the first rule for a name counts most.
+    // The first rule for a name is its strongest.
     for rule in rules.iter().filter(is_above) {
         strong.entry(rule.name(text)).or_insert(rule.action);
     }
@@ -281,6 +279,18 @@ mod tests {
         let zone =
             "$TTL 60\n@ SOA localhost. root.localhost. 5 1h 1h 1h 1h\n NS localhost.\nads.example.net CNAME *.\n";
         assert_eq!(converted(zone).len(), 1);
+    }
+
+    #[test]
+    fn the_zone_of_a_list_tells_the_number_of_its_rules() {
+        let special = "@@||good.example^\n||bad.example^$important\n|one.example^\n/^ads[0-9]+/\n||x.example^$badfilter\n\
+                       @@|n1.example^\n";
+        for (names, may_pack) in [(3, true), (MIN_PACKED, true), (MIN_PACKED, false)] {
+            let text = String::from_iter((0..names).map(|name| format!("||n{name}.example^\n"))) + special;
+            let origin = "ads.list.".parse().expect("a name");
+            let list = convert(&origin, text.into_bytes(), ListPurpose::Block, &[], may_pack).expect("a zone");
+            assert_eq!([list.rules, crate::blocking::rule_count(&list.zone)], [names + 4; 2], "{names} {may_pack}");
+        }
     }
 
     #[test]

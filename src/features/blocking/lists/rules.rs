@@ -1,11 +1,13 @@
 //! The rules of a blocklist, independent of its format.
 
+use std::hash::{BuildHasher, BuildHasherDefault};
 use std::net::IpAddr;
 
 use super::disabled::DisabledRules;
 use super::omitted::{LineResult, OmittedLines};
 use super::usable_name::usable;
 use crate::blocking::{MAX_EXPRESSIONS, NamePattern, PatternAction, check_expression, expression_of};
+use crate::zone::NameHasher;
 
 /// The action for a listed name. If rules for a name conflict, the first in this order wins. Those before `Allow` also
 /// override exceptions in other lists.
@@ -88,6 +90,8 @@ pub(super) struct NameRule {
     /// The position and the length of its name in [`Rules::text`].
     start: u32,
     length: u8,
+    /// The hash of its name. Comparing the names themselves would miss the processor's cache each time.
+    hash: u32,
     pub(super) action: ListAction,
     pub(super) covers: Covers,
 }
@@ -96,6 +100,11 @@ impl NameRule {
     /// Its name, from the text of its rules.
     pub(super) fn name<'t>(&self, text: &'t str) -> &'t str {
         &text[self.start as usize..][..usize::from(self.length)]
+    }
+
+    /// Whether another rule is for the same name.
+    pub(super) fn has_name_of(&self, other: &NameRule, text: &str) -> bool {
+        self.hash == other.hash && self.name(text) == other.name(text)
     }
 }
 
@@ -140,9 +149,17 @@ impl Rules {
     /// Adds a rule for a name.
     pub(super) fn add(&mut self, word: &str, covers: Covers, action: ListAction) -> LineResult {
         let name = usable(word)?;
-        self.names.push(NameRule { start: self.text.len() as u32, length: name.len() as u8, action, covers });
+        let hash = (BuildHasherDefault::<NameHasher>::new().hash_one(&name) >> 32) as u32;
+        self.names.push(NameRule { start: self.text.len() as u32, length: name.len() as u8, hash, action, covers });
         self.text.push_str(&name);
         Ok(())
+    }
+
+    /// Makes the rules for each name adjacent, with the strongest first, and removes duplicates.
+    pub(super) fn group_by_name(&mut self) {
+        let key = |rule: &NameRule| (rule.name(&self.text), rule.action, rule.covers);
+        self.names.sort_unstable_by(|a, b| a.hash.cmp(&b.hash).then_with(|| key(a).cmp(&key(b))));
+        self.names.dedup_by(|a, b| a.hash == b.hash && key(a) == key(b));
     }
 
     /// Adds a rule for a domain, whose name may contain `*`.
