@@ -172,7 +172,12 @@ impl<J: Job> Runner<J> {
                 (Some(_), Some((is_capable, _))) if member.report.is_none() => *is_capable,
                 (Some(capability), _) => {
                     let is_capable = self.cluster.has_capability(member, capability).await;
-                    self.capable.insert(member.gossip, (is_capable, Instant::now()));
+                    // A member whose report disappears may have been downgraded, so a report is not remembered.
+                    if member.report.is_none() {
+                        self.capable.insert(member.gossip, (is_capable, Instant::now()));
+                    } else {
+                        self.capable.remove(&member.gossip);
+                    }
                     is_capable
                 }
             };

@@ -4,6 +4,7 @@ use std::sync::{Arc, PoisonError};
 
 use super::change::{self, ChangeOptions};
 use super::lists::inherited_files::InheritedFiles;
+use super::lists::packing::UnpackJob;
 use super::lists::refresh::{ApproveFilesJob, ListJob};
 use super::state::BlockingFeature;
 use super::{commands, filters, list_states, report};
@@ -80,6 +81,7 @@ impl Feature for BlockingFeature {
         self.reconfigure(config);
         let InheritedFiles(inherited) = parts.take();
         tasks.spawn_job(ApproveFilesJob { cluster: self.cluster.clone(), inherited: inherited.clone() });
+        tasks.spawn_job(UnpackJob { cluster: self.cluster.clone() });
         tasks.spawn_job(ListJob::new(
             self.cluster.clone(),
             self.sealer.clone(),

@@ -225,6 +225,22 @@ fn a_large_list_is_packed_only_while_all_members_can_apply_it() {
 }
 
 #[test]
+fn a_large_list_is_unpacked_for_an_earlier_release_that_owns_it() {
+    let mut cluster = Cluster::start_program(2, PROGRAM, &["--upstream", &free_address().to_string()]);
+    let file = cluster.scene.path("ads");
+    write_list(&file, 0..11_000);
+    cluster.nodes[1].told(&["blocklist", "add", "ads", text(&file)]);
+    until("the packed list", || cluster.nodes.iter().all(is_packed));
+    let owner = &mut cluster.nodes[1];
+    owner.terminate();
+    owner.wrapper = vec![previous()];
+    owner.start();
+    until("the rules as records", || is_blocked(owner, "n7.example"));
+    write_list(&file, 0..11_001);
+    until("the next refresh", || cluster.nodes.iter().all(|node| is_blocked(node, "n11000.example")));
+}
+
+#[test]
 fn the_history_shows_only_the_changed_field_of_a_migrated_list() {
     let mut cluster = Cluster::start_program(1, &previous(), &["--upstream", &free_address().to_string()]);
     let file = cluster.scene.path("ads");

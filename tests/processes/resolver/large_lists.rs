@@ -82,3 +82,39 @@ fn a_packed_list_is_replicated_refreshed_shown_and_transferred() {
     assert!(is_blocked(other, "n5009.example"));
     assert!(cluster.nodes.iter().all(|node| node.status()["held"] == serde_json::json!([])));
 }
+
+#[test]
+fn a_disabled_list_is_unpacked_when_its_zone_is_signed() {
+    let cluster = Cluster::start_each(1, |_| vec!["--upstream".to_owned(), free_address().to_string()]);
+    let (node, file) = (&cluster.nodes[0], cluster.scene.path("ads.txt"));
+    write_list(&file, 0..10_000);
+    node.told(&["blocklist", "add", "ads", text(&file)]);
+    until("the list", || is_packed(node));
+    command(node, "blocklist disable ads");
+    command(node, "dnssec sign ads.list");
+    until("a signed rule", || dig(node.dns, &["+dnssec", "n7.example.ads.list", "CNAME"]).contains("RRSIG"));
+    assert!(command(node, "blocklist list").contains(" 10001 "), "each rule has two records");
+}
+
+#[test]
+fn a_manual_refresh_accepts_a_shrunk_list_only_once_and_has_no_undo() {
+    let mut cluster = Cluster::start_each(1, |_| vec!["--upstream".to_owned(), free_address().to_string()]);
+    let file = cluster.scene.path("ads.txt");
+    let node = &mut cluster.nodes[0];
+    write_list(&file, 0..1000);
+    node.told(&["blocklist", "add", "ads", text(&file)]);
+    until("the list", || is_blocked(node, "n999.example"));
+    let is_refused = |node: &Node| command(node, "blocklist list").contains("blocklist refresh ads");
+    write_list(&file, 0..200);
+    until("the refusal", || is_refused(node));
+    command(node, "blocklist refresh ads");
+    until("the shorter list", || !node.read_file("ads.list").contains("n999.") && !is_refused(node));
+    assert!(said(&node.ctl(&["undo"])).contains("cannot be undone"));
+
+    write_list(&file, 0..2);
+    until("the next refusal", || is_refused(node));
+    node.terminate();
+    node.start();
+    until("the refusal after a restart", || is_refused(node));
+    assert!(is_blocked(node, "n199.example"));
+}

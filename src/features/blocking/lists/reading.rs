@@ -3,7 +3,6 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 use ureq::http::HeaderValue;
@@ -21,8 +20,6 @@ use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::{SecretFiles, file_id};
 use crate::zone::Zone;
 
-/// How long after a manual refresh a list may be much shorter than before.
-const WANTED_FOR: Duration = Duration::from_secs(600);
 /// The maximum number of concurrent downloads.
 const MAX_DOWNLOADS: usize = 16;
 
@@ -97,6 +94,8 @@ pub(super) struct ListReading {
     pub(super) disabling: Arc<[String]>,
     /// Whether the list may have a name set.
     pub(super) may_pack: bool,
+    /// Whether it may be much shorter than before.
+    pub(super) may_shrink: bool,
     pub(super) cluster: Cluster,
     pub(super) limits: ReadingLimits,
 }
@@ -112,7 +111,7 @@ pub(super) enum ReadList {
 impl ListReading {
     /// Reads the list. On an error it stays unchanged.
     pub(super) async fn run(self) -> Result<ReadList, RefreshError> {
-        let ListReading { list, file, secrets, tag, disabling, may_pack, cluster, limits } = self;
+        let ListReading { list, file, secrets, tag, disabling, may_pack, may_shrink, cluster, limits } = self;
 
         let origin = list.zone.clone();
         if list.is_sealed() {
@@ -138,7 +137,7 @@ impl ListReading {
         let ConvertedList { zone: content, rules, read, .. } = converted??;
         let records = content.written_count();
         let note = format!("{}: {}", list.shown_source(), without_quote(&read));
-        let applied = declare(&cluster, &list, content, note).await?;
+        let applied = declare(&cluster, &list, content, may_shrink, note).await?;
         if applied.changed {
             tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
         }
@@ -146,20 +145,18 @@ impl ListReading {
     }
 }
 
-/// Replaces the name set of a list with records, without its source.
-pub(super) async fn unpack(cluster: &Cluster, list: &Blocklist) -> Result<(), RefreshError> {
-    let Some(zone) = cluster.zones.load().get(&list.zone).filter(|zone| zone.has_name_set()).cloned() else {
-        return Ok(());
-    };
-    let content = tokio::task::spawn_blocking(move || zone.unpacked()).await?;
-    declare(cluster, list, content, "unpacked for an earlier release, or for signing".to_owned()).await.map(drop)
-}
-
-async fn declare(cluster: &Cluster, list: &Blocklist, content: Zone, note: String) -> Result<Applied, RefreshError> {
+/// Deploys the content of a list's zone.
+pub(super) async fn declare(
+    cluster: &Cluster,
+    list: &Blocklist,
+    content: Zone,
+    may_shrink: bool,
+    note: String,
+) -> Result<Applied, RefreshError> {
     let declare = Declare {
         content: Box::new(content),
         prune: true,
-        may_shrink: was_just_wanted(&list.wanted),
+        may_shrink,
         dry_run: false,
         wait: None,
         compared_with: None,
@@ -178,33 +175,11 @@ fn read_file(path: &Path, secrets: &SecretFiles) -> io::Result<Vec<u8>> {
     read_opened(&file, MAX_BYTES)
 }
 
-/// Whether a user just requested a refresh. Tolerates some clock skew.
-fn was_just_wanted(wanted: &str) -> bool {
-    let Ok(wanted) = humantime::parse_rfc3339(wanted) else { return false };
-    let now = SystemTime::now();
-    let difference = now.duration_since(wanted).unwrap_or_else(|ahead| ahead.duration());
-    difference < WANTED_FOR
-}
-
 fn permission_advice(error: &io::Error) -> &'static str {
     match error.kind() {
         io::ErrorKind::PermissionDenied => {
             "; the node's user must be able to read it: the service of the package reads no home directories, but /etc/grapevine"
         }
         _ => "",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_list_may_shrink_only_while_a_person_wants_it() {
-        let at = |moment: SystemTime| humantime::format_rfc3339_seconds(moment).to_string();
-        let now = SystemTime::now();
-        assert!(was_just_wanted(&at(now)) && was_just_wanted(&at(now + Duration::from_secs(60))));
-        assert!(!was_just_wanted(&at(now - 2 * WANTED_FOR)) && !was_just_wanted(&at(now + 2 * WANTED_FOR)));
-        assert!(!was_just_wanted(""));
     }
 }

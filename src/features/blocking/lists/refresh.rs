@@ -9,16 +9,17 @@ use std::time::{Duration, SystemTime};
 use tokio::sync::watch;
 use ureq::http::HeaderValue;
 
-use super::reading::{ListReading, ReadList, ReadingLimits, RefreshError, unpack};
+use super::packing::{RECHECK_AFTER, is_packed, may_pack};
+use super::reading::{ListReading, ReadList, ReadingLimits, RefreshError};
+use super::requests::RefreshRequests;
 use crate::blocking::{Blocklist, ListFile, ListState, file_of, without_quote};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::encryption::KeySealer;
-use crate::inquiry::NAME_SETS;
 use crate::jobs::{Backoff, Limits};
 use crate::node::{Command, Decide};
-use crate::replica::{EditOrigin, EditSource, signing_plans};
+use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::SecretFiles;
 use crate::tables::RowChange;
 use crate::wall_clock::wall_ms;
@@ -43,6 +44,7 @@ pub(crate) struct ListJob {
     inherited: BTreeSet<String>,
     /// The rules of lists for all clients that disable other rules.
     disabling: Mutex<Arc<[String]>>,
+    requests: Mutex<RefreshRequests>,
     limits: ReadingLimits,
     states: watch::Sender<Vec<ListState>>,
 }
@@ -57,6 +59,8 @@ pub(crate) struct RefreshState {
     /// The list's format and a summary of skipped lines.
     read: Option<String>,
     rules: Option<usize>,
+    /// Whether the next download may be much shorter than the list. It is `None` before the first run.
+    may_shrink: Option<bool>,
     /// Why the last attempt failed.
     problem: Option<String>,
 }
@@ -82,7 +86,8 @@ impl ListJob {
         states: watch::Sender<Vec<ListState>>,
     ) -> ListJob {
         let (disabling, limits) = Default::default();
-        ListJob { cluster, sealer, secrets, inherited, disabling, limits, states }
+        let requests = Mutex::new(RefreshRequests::new(&cluster.zones.load().state().blocking().lists));
+        ListJob { cluster, sealer, secrets, inherited, disabling, requests, limits, states }
     }
 
     fn input_of(&self, list: &Blocklist, zones: &ClusterSnapshot) -> ListInput {
@@ -92,9 +97,7 @@ impl ListJob {
         let lacks_approval = file.is_some() && !is_approved();
         let modified = file.filter(|_| !lacks_approval).and_then(|file| std::fs::metadata(file).ok()?.modified().ok());
         let disabling = Arc::clone(&self.disabling.lock().unwrap_or_else(PoisonError::into_inner));
-        let is_signed = zones.get(&list.zone).is_some_and(|zone| !signing_plans(zone).is_empty());
-        let may_pack = !is_signed && self.cluster.status_handle.last().member_lacking(NAME_SETS).is_none();
-        ListInput { disabling, modified, lacks_approval, may_pack }
+        ListInput { disabling, modified, lacks_approval, may_pack: may_pack(&self.cluster, list, zones) }
     }
 }
 
@@ -114,6 +117,7 @@ impl Job for ListJob {
         if disabling[..] != known[..] {
             *known = disabling.into();
         }
+        self.requests.lock().unwrap_or_else(PoisonError::into_inner).observe(&zones.state().blocking().lists);
         let decrypted = |list: &Blocklist| {
             // A URL that cannot be decrypted stays as it is, and the list's state says so.
             let source = self.sealer.open_url(&list.source).unwrap_or_else(|| list.source.clone());
@@ -159,8 +163,11 @@ impl Job for ListJob {
             state.tag = None;
         }
         state.input = input;
-        if !state.input.may_pack {
-            unpack(&self.cluster, list).await?;
+        let is_requested = || self.requests.lock().unwrap_or_else(PoisonError::into_inner).is_requested(list);
+        let may_shrink = *state.may_shrink.get_or_insert_with(is_requested);
+        // A concurrent unpacking would bring back the rules that this refresh removes.
+        if !state.input.may_pack && is_packed(list, &self.cluster.zones.load()) {
+            return Ok(RECHECK_AFTER);
         }
         let reading = ListReading {
             list: list.clone(),
@@ -169,10 +176,12 @@ impl Job for ListJob {
             tag: state.tag.clone(),
             disabling: Arc::clone(&state.input.disabling),
             may_pack: state.input.may_pack,
+            may_shrink,
             cluster: self.cluster.clone(),
             limits: self.limits.clone(),
         };
         let result = reading.run().await;
+        state.may_shrink = Some(false);
         state.problem = result.as_ref().err().map(ToString::to_string);
         let read = result.inspect_err(|error| {
             let message = error.to_string();

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::change::refused;
 use super::plan::Planner;
 use crate::admin::ApiError;
+use crate::blocking::ListRefresh;
 use crate::cluster_state::EntryChange;
 use crate::node::Part;
 use crate::replica::{Cause, EditOrigin, HistoryEntry};
@@ -22,6 +23,12 @@ impl Planner<'_> {
             return Err(refused("key rotations, forgotten members and dropped incarnations cannot be undone"));
         }
         let reversals = rows.inverse(&tables).map_err(refused)?;
+        if !reversals.is_empty() && reversals.iter().all(|reversal| reversal.rows::<ListRefresh>().is_some()) {
+            return Err(refused(
+                "a refresh of blocklists cannot be undone; `grapevine allow` overrules a rule, and `grapevine blocklist disable` \
+                 a whole list",
+            ));
+        }
         let secondaries = self.restored_secondaries(&reversals)?;
         self.settings(&rows.added(&tables)).await?;
         for (present, _) in reversals.iter().filter_map(Reversal::rows::<CatalogZone>) {
