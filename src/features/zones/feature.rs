@@ -68,6 +68,11 @@ impl Feature for ZonesFeature {
         on.now(|zones, ListHeldFiles| reported(&zones.files));
         on.now(|zones, ServedZone(zone)| served(&zones.cluster.zones, &zone));
         on.later(|zones, SettleFile(zone)| async move {
+            // A joining node stores edits without serving them. The member asks again.
+            let status = &zones.cluster.status_handle;
+            if !status.last().initialised && !status.now().await.initialised {
+                return None;
+            }
             let held = zones.files.settle(&zone).await.ok()?.map(cut);
             // A `status` on any node after this answer must show the held file.
             if held.is_some() {

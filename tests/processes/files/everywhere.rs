@@ -7,7 +7,7 @@ use hickory_server::proto::rr::RecordType;
 
 use crate::support::client::lookup;
 use crate::support::cluster::Cluster;
-use crate::support::harness::{Node, ORIGIN, ZONE, said, text, until, wait_for, word};
+use crate::support::harness::{Node, ORIGIN, Scene, ZONE, said, text, until, wait_for, word};
 
 /// Waits for convergence on a node. Returns the exit code and the output.
 fn converge(node: &Node, origin: &str) -> (Option<i32>, String) {
@@ -112,6 +112,21 @@ fn a_wait_for_all_members_tells_of_a_save_that_is_not_complete_in_time() {
     });
     assert_eq!(output.status.code(), Some(5), "{}", said(&output));
     assert!(said(&output).contains("may still be waiting on node2"), "{}", said(&output));
+}
+
+#[test]
+fn a_wait_for_all_members_includes_the_first_sync_of_a_joining_one() {
+    let scene = Scene::new();
+    let mut first = scene.node("first");
+    for origin in (0..500).map(|number| format!("zone{number}.test")) {
+        first.save(&origin, &ZONE.replace(ORIGIN, &origin));
+    }
+    first.start();
+    let mut joining = scene.node("joining").joining(&first);
+    joining.launch();
+    until("the new member", || first.sees_alive(2));
+    first.told(&["record", "add", "zone1.test", "new", "A", "10.7.0.1", "--wait", "all", "--timeout", "120s"]);
+    assert_eq!(addresses(&joining, "new", "zone1.test"), ["10.7.0.1"]);
 }
 
 #[test]

@@ -332,8 +332,12 @@ fn incomplete(edited: &Edited, waited: Duration) -> String {
     }
     let spread = edited.spread.map(|spread| spread.to_string()).unwrap_or_default();
     let waited = humantime::format_duration(waited);
+    let silent = match &edited.unsettled[..] {
+        [] => String::new(),
+        members => format!(" (no answer from {})", members.join(", ")),
+    };
     format!(
-        "{origin}: serial {serial} is stored here, seen on {spread} after {waited}; the others get it as soon as they \
+        "{origin}: serial {serial} is stored here, seen on {spread} after {waited}{silent}; the others get it as soon as they \
          can, so there is no need to repeat the edit"
     )
 }
