@@ -56,26 +56,27 @@ impl Group {
 
     /// Proportional set size of all processes of the group in MB. Shared pages count once.
     pub(crate) fn pss_mb(self) -> io::Result<f64> {
-        let mut kilobytes = 0.0;
-        for (pid, _) in self.members()? {
-            let Ok(text) = fs::read_to_string(format!("/proc/{pid}/smaps_rollup")) else { continue };
-            let line = text.lines().find_map(|line| line.strip_prefix("Pss:"));
-            let number = line.and_then(|rest| rest.split_whitespace().next()).and_then(|text| text.parse::<f64>().ok());
-            kilobytes += number.unwrap_or(0.0);
-        }
-        Ok(kilobytes / 1000.0 * 1.024)
+        Ok(self.sizes_mb("smaps_rollup", "Pss:")?.iter().sum())
+    }
+
+    /// The same without the pages of files, such as the program, which the kernel can reclaim without swap.
+    pub(crate) fn anonymous_mb(self) -> io::Result<f64> {
+        Ok(self.pss_mb()? - self.sizes_mb("smaps_rollup", "Pss_File:")?.iter().sum::<f64>())
     }
 
     /// The highest memory of any process of the group, in MB (VmHWM).
     pub(crate) fn peak_mb(self) -> io::Result<f64> {
-        let mut kilobytes: f64 = 0.0;
-        for (pid, _) in self.members()? {
-            let Ok(text) = fs::read_to_string(format!("/proc/{pid}/status")) else { continue };
-            let line = text.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-            let number = line.and_then(|rest| rest.split_whitespace().next()).and_then(|text| text.parse::<f64>().ok());
-            kilobytes = kilobytes.max(number.unwrap_or(0.0));
-        }
-        Ok(kilobytes / 1000.0 * 1.024)
+        Ok(self.sizes_mb("status", "VmHWM:")?.into_iter().fold(0.0, f64::max))
+    }
+
+    /// A size from a file in /proc, for each process.
+    fn sizes_mb(self, file: &str, field: &str) -> io::Result<Vec<f64>> {
+        let size = |(pid, _): (u32, Vec<String>)| {
+            let text = fs::read_to_string(format!("/proc/{pid}/{file}")).ok()?;
+            let kibibytes = text.lines().find_map(|line| line.strip_prefix(field))?.split_whitespace().next()?;
+            Some(kibibytes.parse::<f64>().ok()? * 1.024e-3)
+        };
+        Ok(self.members()?.into_iter().filter_map(size).collect())
     }
 
     /// Each process with the fields of its stat file from the third on.

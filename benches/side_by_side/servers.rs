@@ -544,7 +544,7 @@ fn find(program: &str) -> String {
 /// The version that a server reports.
 pub(crate) fn version(kind: Kind) -> String {
     let (program, flag) = match kind {
-        Kind::Echo => return "recvmmsg/sendmmsg".to_owned(),
+        Kind::Echo => return "(recvmmsg and sendmmsg)".to_owned(),
         Kind::Hickory => return hickory_server::version().to_owned(),
         Kind::Grapevine | Kind::Keeping => (grapevine_path(), "--version"),
         Kind::Nsd => (find("nsd"), "-v"),
@@ -556,8 +556,9 @@ pub(crate) fn version(kind: Kind) -> String {
     };
     let Ok(output) = Command::new(program).arg(flag).output() else { return "missing".to_owned() };
     let text = [output.stdout, output.stderr].concat();
-    // BIND ends with `<id:…>`, which Markdown would read as a link.
-    String::from_utf8_lossy(&text).split(['\n', '<']).next().unwrap_or_default().trim().to_owned()
+    let text = String::from_utf8_lossy(&text);
+    let number = text.split_whitespace().find(|word| word.starts_with(|first: char| first.is_ascii_digit()));
+    number.and_then(|number| number.split('-').next()).unwrap_or("of an unknown version").to_owned()
 }
 
 /// The devices and groups of a large house, as Grapevine keeps them. The generator is in the first group.

@@ -112,7 +112,7 @@ pub(crate) fn edits(options: &Options) -> io::Result<()> {
          included.",
     );
     table(&mut report, &samples, &kinds, &[SATURATION]);
-    ratios(&mut report, &samples, &[SATURATION]);
+    ratios_to(&mut report, &samples, &kinds[1..], &[SATURATION]);
     let row = |kind: Kind| vec![kind.to_string(), cell(samples.spread("edits", kind), 0)];
     report.table(&["server", "edits/s acknowledged"], &[row(Kind::Grapevine), row(Kind::Knot)]);
     small_goals(&mut report, &samples, &[SATURATION], " while edits arrive");
@@ -168,7 +168,7 @@ pub(super) fn compare(
 }
 
 pub(super) fn versions(kinds: &[Kind]) -> String {
-    kinds.iter().map(|&kind| format!("{kind}: {}", version(kind))).collect::<Vec<_>>().join("; ") + "."
+    format!("Versions: {}.", Vec::from_iter(kinds.iter().map(|&kind| format!("{kind} {}", version(kind)))).join(", "))
 }
 
 /// The measurements, one line for each server.

@@ -21,24 +21,27 @@ const QUIET: Duration = Duration::from_secs(4);
 const FIRST: &str = "first answer, s";
 const CPU: &str = "CPU time until idle, s";
 const MEMORY: &str = "memory (PSS), MB";
+pub(super) const ANONYMOUS: &str = "of that anonymous, MB";
 const PEAK: &str = "peak memory, MB";
 const DISK: &str = "disk, MB";
 const FILES: &str = "files";
 const RESTART: &str = "first answer after a restart, s";
 /// The columns, with their decimal places.
-const COLUMNS: [(&str, usize); 7] = [(FIRST, 2), (CPU, 1), (MEMORY, 0), (PEAK, 0), (DISK, 0), (FILES, 0), (RESTART, 2)];
+const COLUMNS: [(&str, usize); 8] =
+    [(FIRST, 2), (CPU, 1), (MEMORY, 0), (ANONYMOUS, 0), (PEAK, 0), (DISK, 0), (FILES, 0), (RESTART, 2)];
 
 /// The first start with 10,000 zones.
 pub(crate) fn many_zones(options: &Options) -> io::Result<()> {
-    zones(options, Report::new("many-zones", "First start with 10,000 zones"), 10_000, 80.0)
+    zones(options, Report::new("many-zones", "First start with 10,000 zones"), 10_000, 2.4)
 }
 
 /// The same with ten times as many.
 pub(crate) fn most_zones(options: &Options) -> io::Result<()> {
-    zones(options, Report::new("most-zones", "First start with 100,000 zones"), 100_000, 285.0)
+    zones(options, Report::new("most-zones", "First start with 100,000 zones"), 100_000, 1.0)
 }
 
-fn zones(options: &Options, mut report: Report, zones: u32, memory_mb: f64) -> io::Result<()> {
+/// `memory` is the goal for the memory as a ratio to Knot's.
+fn zones(options: &Options, mut report: Report, zones: u32, memory: f64) -> io::Result<()> {
     const KINDS: [Kind; 3] = [Kind::Grapevine, Kind::Nsd, Kind::Knot];
     let (model, scratch) = (Model { zones, names: 10 }, tempfile::Builder::new().prefix("grapevine-bench-").tempdir()?);
     let files = model.write(&scratch.path().join("zones"))?;
@@ -52,7 +55,7 @@ fn zones(options: &Options, mut report: Report, zones: u32, memory_mb: f64) -> i
     table(&mut report, &samples, &KINDS, &[Kind::Nsd, Kind::Knot]);
     report.ratio_goal(FIRST, &samples, FIRST, Kind::Nsd, Bound::AtMost(1.0));
     report.ratio_goal(CPU, &samples, CPU, Kind::Nsd, Bound::AtMost(5.0));
-    report.own_goal(&samples, MEMORY, Bound::AtMost(memory_mb));
+    report.ratio_goal(MEMORY, &samples, MEMORY, Kind::Knot, Bound::AtMost(memory));
     report.finish(options.into.as_deref())
 }
 
@@ -123,9 +126,10 @@ fn measure<'a>(
             };
             let (server, first) = start(true)?;
             let (cpu, memory, peak) = (await_idle(&server)?, server.group.pss_mb()?, server.group.peak_mb()?);
+            let anonymous = server.group.anonymous_mb()?;
             let (bytes, files) = usage(&setup.directory, &setup.directory.join("zones"))?;
             drop(server);
-            let values = [first, cpu, memory, peak, bytes as f64 / 1e6, files as f64, start(false)?.1];
+            let values = [first, cpu, memory, anonymous, peak, bytes as f64 / 1e6, files as f64, start(false)?.1];
             eprintln!("{kind:<10} {values:.2?}");
             COLUMNS.into_iter().zip(values).for_each(|((key, _), value)| samples.add(key, kind, value));
             fs::remove_dir_all(&setup.directory)?;

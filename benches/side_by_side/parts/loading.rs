@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use super::answering::versions;
+use super::footprint::ANONYMOUS;
 use crate::Options;
 use crate::answers::rest;
 use crate::editor::Target;
@@ -103,10 +104,10 @@ pub(crate) fn start(options: &Options) -> io::Result<()> {
 fn table(report: &mut Report, samples: &Samples, digits: usize) {
     let row = |kind: Kind| {
         let cells = [COLD, RESTART].map(|key| cell(samples.spread(key, kind), digits));
-        let memory = [MEMORY, MEMORY_AGAIN].map(|key| cell(samples.spread(key, kind), 0));
+        let memory = [MEMORY, ANONYMOUS, MEMORY_AGAIN].map(|key| cell(samples.spread(key, kind), 0));
         [kind.to_string()].into_iter().chain(cells).chain(memory).collect()
     };
-    report.table(&["server", COLD, RESTART, MEMORY, MEMORY_AGAIN], &KINDS.map(row));
+    report.table(&["server", COLD, RESTART, MEMORY, ANONYMOUS, MEMORY_AGAIN], &KINDS.map(row));
     report.summarise(MEMORY, samples, MEMORY, &KINDS[1..]);
 }
 
@@ -137,6 +138,9 @@ fn start_all(options: &Options, model: Model, rounds: u32) -> io::Result<Samples
                 );
                 samples.add(seconds, kind, took[time]);
                 samples.add(memory, kind, held);
+                if memory == MEMORY {
+                    samples.add(ANONYMOUS, kind, server.group.anonymous_mb()?);
+                }
             }
             samples.add("restart to cold", kind, took[1] / took[0]);
             fs::remove_dir_all(directory)?;

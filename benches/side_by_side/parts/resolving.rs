@@ -166,6 +166,7 @@ pub(crate) fn blocklist(options: &Options) -> io::Result<()> {
     comparison(options, &BLOCKERS, &AT).take_turns(&servers, &queries, &mut samples)?;
 
     let mut report = Report::new("blocklist", &format!("A blocklist of {DOMAINS} domains"));
+    report.say(&versions(&BLOCKERS));
     report.say(
         "An RPZ file with two records for each domain. Half of the queries are for names below a domain. \
                 Grapevine knows 10,000 devices in 50 groups.",

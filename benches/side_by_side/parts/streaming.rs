@@ -62,6 +62,7 @@ pub(crate) fn tcp(options: &Options) -> io::Result<()> {
     report.say(&format!("{CONNECTIONS} connections with {WINDOW} queries in flight on each, 1,000 names."));
     let row = |kind| vec![format!("{kind}"), cell(samples.spread(RATE, kind), 0), cell(samples.spread(CPU, kind), 2)];
     report.table(&["server", RATE, CPU], &KINDS.map(row));
+    report.summarise("CPU time per answer", &samples, CPU, &KINDS[1..]);
     for peer in [Kind::Knot, Kind::Nsd] {
         report.ratio_goal(PER_CPU, &samples, PER_CPU, peer, Bound::AtLeast(1.0));
     }
