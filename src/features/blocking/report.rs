@@ -1,6 +1,8 @@
 //! Reports on the blocking configuration.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
@@ -8,11 +10,11 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use super::messages::{pauses_message, with_remedy};
-use super::state::Ctx;
+use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::{
-    Blocking, GroupMember, Hours, ListPurpose, ListedName, Schedule, device_rules, filter_of, listed_names,
+    Blocking, GroupMember, Hours, ListPurpose, ListState, ListedName, Schedule, device_rules, filter_of, listed_names,
     policy_zone, rule_count,
 };
 use crate::cluster::versions;
@@ -138,9 +140,10 @@ fn yes() -> bool {
 pub(crate) const BLOCKING: ApiRequest<(), BlockingReport> =
     get("/v1/blocking", "The blocking configuration: blocklists, groups and pauses");
 
-pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<BlockingReport> {
+pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<BlockingReport>, ApiError> {
     let node_status = shared.cluster.node_status().await;
     let states = shared.list_states(&node_status, caller.sees_secrets()).await;
+    let counts = missing_counts(&shared, &states).await?;
     let zones = shared.cluster.zones.load();
     let blocking = zones.state().blocking();
     // The SOA and the NS record are no rules.
@@ -166,7 +169,7 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<Blockin
             name: list.name.clone(),
             source: list.shown_source(),
             allow: list.purpose == ListPurpose::Allow,
-            rules: state.and_then(|state| state.rules).or_else(|| zones.get(&list.zone).map(|zone| rule_count(zone))),
+            rules: state.and_then(|state| state.rules).or_else(|| counts.get(&list.name).copied()),
             read: state.and_then(|state| state.read.clone()),
             groups: list.groups.clone(),
             hours: list.hours.map(|hours| hours.to_string()),
@@ -187,14 +190,23 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Json<Blockin
         schedule: rule.hours.map(Hours::to_schedule),
     }));
     device_rules.sort();
-    Json(BlockingReport {
+    Ok(Json(BlockingReport {
         device_rules,
         pauses: pauses_message(blocking.active_pauses(now_s)),
         active_pauses: Some(PauseReport::all(blocking, now_s)),
         groups: groups.collect(),
         lists: lists.collect(),
         ignored: zones.state().ignored().into_iter().map(with_remedy).collect(),
-    })
+    }))
+}
+
+/// The number of rules of each list that no node has read since its start. Counting a large one takes a while.
+async fn missing_counts(shared: &BlockingFeature, states: &[ListState]) -> Result<BTreeMap<String, usize>, ApiError> {
+    let zones = Arc::clone(&shared.cluster.zones.load());
+    let is_counted = |name: &str| states.iter().any(|state| state.name == name && state.rules.is_some());
+    let lists = zones.state().blocking().lists.iter().filter(|list| !is_counted(&list.name));
+    let lists = Vec::from_iter(lists.filter_map(|list| Some((list.name.clone(), Arc::clone(zones.get(&list.zone)?)))));
+    versions::blocking(move || lists.into_iter().map(|(name, zone)| (name, rule_count(&zone))).collect()).await
 }
 
 fn network_of(client: &GroupMember) -> Option<IpNet> {
