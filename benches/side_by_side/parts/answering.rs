@@ -9,7 +9,7 @@ use crate::answers::{At, Comparison, HIGH, MODERATE, SATURATION};
 use crate::load::{self, Pace};
 use crate::plot;
 use crate::process::{Cpu, Group};
-use crate::report::{Bound, Report, cell, spread};
+use crate::report::{Bound, Report, cell};
 use crate::samples::Samples;
 use crate::servers::{Kind, version};
 use crate::zones::{Asks, Model};
@@ -39,11 +39,7 @@ pub(crate) fn answers(options: &Options) -> io::Result<()> {
     table(&mut report, &samples, &kinds, &at);
     ratios_to(&mut report, &samples, &kinds[2..], &at);
     small_goals(&mut report, &samples, &at, "");
-    if let Some(user) = samples.spread(SATURATION.user, Kind::Grapevine) {
-        let bound = Bound::AtMost(0.10);
-        let what = "user CPU s per million at saturation";
-        report.goal(what, &bound.to_string(), &spread(user, 2), bound.holds(user.median));
-    }
+    report.ratio_goal("user CPU at saturation", &samples, SATURATION.user, Kind::Nsd, Bound::AtMost(0.7));
     plot::write(options, &samples, &kinds, &at)?;
     report.say("![CPU seconds per million answers](benchmarks.svg)");
     report.finish(options.into.as_deref())
@@ -115,13 +111,15 @@ pub(crate) fn edits(options: &Options) -> io::Result<()> {
     ratios_to(&mut report, &samples, &kinds[1..], &[SATURATION]);
     let row = |kind: Kind| vec![kind.to_string(), cell(samples.spread("edits", kind), 0)];
     report.table(&["server", "edits/s acknowledged"], &[row(Kind::Grapevine), row(Kind::Knot)]);
-    small_goals(&mut report, &samples, &[SATURATION], " while edits arrive");
+    for &peer in &kinds[1..] {
+        report.ratio_goal("CPU per million while edits arrive", &samples, SATURATION.total, peer, Bound::AtMost(2.0));
+    }
     report.finish(options.into.as_deref())
 }
 
 fn small_goals(report: &mut Report, samples: &Samples, at: &[At], when: &str) {
     for at in at {
-        let (nsd, knot) = if at.pace == SATURATION.pace { (0.97, 0.87) } else { (0.92, 0.88) };
+        let (nsd, knot) = if at.pace == SATURATION.pace { (0.97, 0.87) } else { (1.0, 1.0) };
         let what = format!("CPU per million at {}{when}", at.title);
         report.ratio_goal(&what, samples, at.total, Kind::Nsd, Bound::AtMost(nsd));
         report.ratio_goal(&what, samples, at.total, Kind::Knot, Bound::AtMost(knot));

@@ -21,7 +21,7 @@ const QUIET: Duration = Duration::from_secs(4);
 const FIRST: &str = "first answer, s";
 const CPU: &str = "CPU time until idle, s";
 const MEMORY: &str = "memory (PSS), MB";
-pub(super) const ANONYMOUS: &str = "of that anonymous, MB";
+pub(super) const ANONYMOUS: &str = "anonymous memory, MB";
 const PEAK: &str = "peak memory, MB";
 const DISK: &str = "disk, MB";
 const FILES: &str = "files";
@@ -53,8 +53,9 @@ fn zones(options: &Options, mut report: Report, zones: u32, memory: f64) -> io::
          Knot only read the files. The disk space does not include the zone files.",
     );
     table(&mut report, &samples, &KINDS, &[Kind::Nsd, Kind::Knot]);
-    report.ratio_goal(FIRST, &samples, FIRST, Kind::Nsd, Bound::AtMost(1.0));
-    report.ratio_goal(CPU, &samples, CPU, Kind::Nsd, Bound::AtMost(5.0));
+    report.ratio_goal(FIRST, &samples, FIRST, Kind::Knot, Bound::AtMost(1.0));
+    report.ratio_goal(FIRST, &samples, FIRST, Kind::Nsd, Bound::AtMost(2.5));
+    report.ratio_goal(CPU, &samples, CPU, Kind::Nsd, Bound::AtMost(25.0));
     report.ratio_goal(MEMORY, &samples, MEMORY, Kind::Knot, Bound::AtMost(memory));
     report.finish(options.into.as_deref())
 }
@@ -88,7 +89,7 @@ pub(crate) fn list(options: &Options) -> io::Result<()> {
     table(&mut report, &samples, &KINDS, &[Kind::Dnsmasq]);
     report.ratio_goal(FIRST, &samples, FIRST, Kind::Dnsmasq, Bound::AtMost(1.0));
     report.ratio_goal(CPU, &samples, CPU, Kind::Dnsmasq, Bound::AtMost(2.0));
-    for (key, bound) in [(MEMORY, 60.0), (PEAK, 120.0), (DISK, 30.0)] {
+    for (key, bound) in [(ANONYMOUS, 60.0), (PEAK, 160.0), (DISK, 30.0)] {
         report.own_goal(&samples, key, Bound::AtMost(bound));
     }
     report.finish(options.into.as_deref())

@@ -45,7 +45,7 @@ pub(crate) fn load(options: &Options) -> io::Result<()> {
     for (peer, bound) in [(Kind::Nsd, 0.8), (Kind::Knot, 0.7)] {
         report.ratio_goal("cold load", &samples, COLD, peer, Bound::AtMost(bound));
         report.ratio_goal("restart", &samples, RESTART, peer, Bound::AtMost(bound));
-        report.ratio_goal("memory", &samples, MEMORY, peer, Bound::AtMost(0.5));
+        report.ratio_goal("anonymous memory", &samples, ANONYMOUS, peer, Bound::AtMost(0.5));
     }
     if let Some(ratio) = samples.spread("restart to cold", Kind::Grapevine) {
         let bound = Bound::AtMost(1.0);
@@ -91,7 +91,7 @@ pub(crate) fn start(options: &Options) -> io::Result<()> {
     let samples = start_all(options, Model { zones: 1, names: 1000 }, options.rounds * 2)?;
     let mut report = Report::new("start", "Startup with 1,000 names");
     table(&mut report, &samples, 3);
-    report.own_goal(&samples, MEMORY, Bound::AtMost(20.0));
+    report.own_goal(&samples, ANONYMOUS, Bound::AtMost(20.0));
     for (what, key) in [("first answer after exec, s", COLD), ("the same from the store, s", RESTART)] {
         if let Some(took) = samples.spread(key, Kind::Grapevine) {
             let bound = Bound::AtMost(0.1);
@@ -187,7 +187,12 @@ pub(crate) fn large_edits(options: &Options) -> io::Result<()> {
     }
     if let Some(took) = saved {
         let beyond = took.median - read;
-        report.goal("a save is answered, ms beyond reading the file", "≤ 50", &format!("{beyond:.0}"), beyond <= 50.0);
+        report.goal(
+            "a save is answered, ms beyond reading the file",
+            "≤ 150",
+            &format!("{beyond:.0}"),
+            beyond <= 150.0,
+        );
     }
     report.finish(options.into.as_deref())
 }

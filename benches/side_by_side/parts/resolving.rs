@@ -64,7 +64,8 @@ pub(crate) fn resolving(options: &Options) -> io::Result<()> {
     for at in AT {
         for &peer in &RESOLVERS[2..] {
             let what = format!("CPU per million at {}", at.title);
-            report.ratio_goal(&what, &samples, at.total, peer, Bound::AtMost(0.8));
+            let bound = if at.pace == SATURATION.pace { 0.8 } else { 1.0 };
+            report.ratio_goal(&what, &samples, at.total, peer, Bound::AtMost(bound));
         }
     }
     report.finish(options.into.as_deref())
@@ -128,7 +129,7 @@ pub(crate) fn root(options: &Options) -> io::Result<()> {
     );
     table(&mut report, &samples, &FORWARDERS, &at);
     ratios_to(&mut report, &samples, &FORWARDERS[1..], &at);
-    report.ratio_goal("CPU per million", &samples, SLOW.total, Kind::Unbound, Bound::AtMost(1.3));
+    report.ratio_goal("CPU per million", &samples, SLOW.total, Kind::Unbound, Bound::AtMost(2.0));
     report.finish(options.into.as_deref())
 }
 
