@@ -7,7 +7,7 @@ use super::hours::{Hours, Schedule};
 use super::name_pattern::PatternAction;
 use super::policy_zones::special_label;
 use super::zone_rules::TIMED;
-use crate::zone::{Labels, Name, NameEntry, RecordType, WILDCARD, Zone};
+use crate::zone::{Name, NameEntry, RecordType, WILDCARD, Zone};
 
 const BLOCKED: &str = "nothing: it is blocked";
 const REAL_ANSWER: &str = "the real answer";
@@ -66,10 +66,8 @@ impl RuleEffect {
 pub fn rule_count(zone: &Zone) -> usize {
     let has_records = |owner: &[u8]| zone.get(owner).is_some_and(|entry| entry.rrsets().len() > 0);
     let is_counted = |entry: &NameEntry<'_>| {
-        let (owner, end) = (entry.owner(), entry.owner().len() - zone.origin().as_wire().len());
-        let mut labels = Labels::NONE;
-        labels.read_before(owner, end);
-        let is_name = labels.rev().next().is_some_and(|last| !owner[last + 1..end].starts_with(b"rpz-"));
+        let owner = entry.owner();
+        let is_name = owner != zone.origin().as_wire() && special_label(owner, zone.origin()).is_none();
         let is_counted_elsewhere = || match owner.strip_prefix(WILDCARD) {
             Some(name) => has_records(name) || zone.is_packed(name),
             None => zone.is_packed(&[WILDCARD, owner].concat()),

@@ -94,7 +94,7 @@ pub(super) struct ListReading {
     pub(super) disabling: Arc<[String]>,
     /// Whether the list may have a name set.
     pub(super) may_pack: bool,
-    /// Whether it may be much shorter than before.
+    /// Whether the check for a truncated list is skipped.
     pub(super) may_shrink: bool,
     pub(super) cluster: Cluster,
     pub(super) limits: ReadingLimits,

@@ -59,7 +59,7 @@ pub(crate) struct RefreshState {
     /// The list's format and a summary of skipped lines.
     read: Option<String>,
     rules: Option<usize>,
-    /// Whether the next download may be much shorter than the list. It is `None` before the first run.
+    /// Whether the next download skips the check for a truncated list. It is `None` before the first run.
     may_shrink: Option<bool>,
     /// Why the last attempt failed.
     problem: Option<String>,
