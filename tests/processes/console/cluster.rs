@@ -151,10 +151,12 @@ fn a_virtual_ip_is_added_handed_over_and_takes_the_console_along() {
     until("the cluster", || nodes.iter().all(|node| node.sees_alive(2)));
     add_person(&nodes[0], "ops", "admin");
     net.enter(2);
+    // During a handover, both nodes have the address for a moment.
     let holder = || {
+        let index = net.holder(VIRTUAL_IP)?;
         let identity =
             dig(format!("{VIRTUAL_IP}:53").parse().expect("an address"), &["+short", "CH", "TXT", "id.server"]);
-        nodes.iter().position(|node| identity.contains(&node.name))
+        identity.contains(&nodes[index].name).then_some(index)
     };
     let browser = Browser::start(false);
     browser.resize(1280, 900);
@@ -167,7 +169,6 @@ fn a_virtual_ip_is_added_handed_over_and_takes_the_console_along() {
     browser.click("#add-dns-service");
     browser.fill("#value", &format!("{VIRTUAL_IP}{ENTER}"));
     accept(&browser);
-    let first = wait_for("a holder", || holder().ok_or("none"));
 
     for (view, remedy) in
         [("cluster", "[aria-label^='Take some again']"), ("now", "main .note button >> Take some again")]
@@ -178,7 +179,9 @@ fn a_virtual_ip_is_added_handed_over_and_takes_the_console_along() {
         until("the other holder", || holder() == Some(1 - before));
         visit(&browser, view, "Take some again");
         browser.click(remedy);
-        until("the end of the drain", || !nodes[first].told(&["status"]).contains("drained"));
+        until("the end of the drain", || !nodes[before].told(&["status"]).contains("drained"));
+        // Until then, the next round would find this node's button.
+        browser.await_no_text("main", "Take some again");
     }
 
     browser.open(&format!("https://{VIRTUAL_IP}:8053/"));

@@ -112,10 +112,7 @@ fn a_session_at_a_service_address_survives_the_death_of_its_node() {
     assert!(client(&["http://10.98.0.1:8053/v1/status"]).contains("\"cluster\""));
     let trusting = ["--cacert", text(&authority), "-b", text(&jar), "-c", text(&jar)];
     until("the login", || client(&[&trusting[..], &["-d", &body, at]].concat()).contains("\"who\":\"ops\""));
-    let holds = |index: &usize| {
-        said(&run("ip", &["-n", &net.spaces[*index], "-o", "addr", "show", "dev", "eth"])).contains("10.98.0.53/")
-    };
-    let holder = wait_for("the holder", || (0..2).find(holds).ok_or("none"));
+    let holder = wait_for("the holder", || net.holder("10.98.0.53").ok_or("none"));
     nodes[holder].kill();
     // The address moves, and session and certificate are those of before.
     ip(&["-n", &net.spaces[2], "neigh", "flush", "all"]);

@@ -14,16 +14,6 @@ const V6: &str = "fd98::53";
 /// The time after which a machine that has given up an address is not named any more.
 const GONE: Duration = Duration::from_secs(40);
 
-/// The node that holds an address, if exactly one does.
-fn holder(net: &Net, address: &str) -> Option<usize> {
-    let has = |index: &usize| {
-        let found = run("ip", &["-n", &net.spaces[*index], "-o", "addr", "show", "dev", "eth"]);
-        said(&found).contains(&format!(" {address}/"))
-    };
-    let holders: Vec<usize> = (0..NODES).filter(has).collect();
-    if let [only] = holders[..] { Some(only) } else { None }
-}
-
 fn cluster(scene: &Scene, net: &Net) -> Vec<Node> {
     let mut nodes: Vec<Node> = Vec::new();
     for index in 0..NODES {
@@ -41,7 +31,7 @@ fn cluster(scene: &Scene, net: &Net) -> Vec<Node> {
 }
 
 fn await_one_holder(net: &Net, address: &str) -> usize {
-    wait_for("one holder", || holder(net, address).ok_or("none, or several"))
+    wait_for("one holder", || net.holder(address).ok_or("none, or several"))
 }
 
 #[test]
@@ -68,7 +58,7 @@ fn clients_of_a_service_address_get_answers_whichever_machine_is_lost() {
     // A machine dies.
     let client = Client::start(&net.spaces[NODES], V4.parse().expect("an address"));
     nodes[first].kill();
-    let second = wait_for("another holder", || holder(&net, V4).filter(|now| *now != first).ok_or("none"));
+    let second = wait_for("another holder", || net.holder(V4).filter(|now| *now != first).ok_or("none"));
     let noticed = client.end();
     assert!(noticed.longest_gap < Duration::from_secs(5), "{noticed:?}");
     nodes[first].start();
@@ -76,11 +66,11 @@ fn clients_of_a_service_address_get_answers_whichever_machine_is_lost() {
     // One is stopped for an upgrade, and another one is drained: nobody notices.
     let clients = [V4, V6].map(|address| Client::start(&net.spaces[NODES], address.parse().expect("an address")));
     nodes[second].terminate();
-    let third = wait_for("another holder", || holder(&net, V4).filter(|now| *now != second).ok_or("none"));
+    let third = wait_for("another holder", || net.holder(V4).filter(|now| *now != second).ok_or("none"));
     nodes[second].start();
     until("the members", || nodes.iter().all(|node| node.sees_alive(NODES)));
     nodes[third].told(&["drain"]);
-    wait_for("another holder", || holder(&net, V4).filter(|now| *now != third).ok_or("none"));
+    wait_for("another holder", || net.holder(V4).filter(|now| *now != third).ok_or("none"));
     until("the reason", || nodes[second].told(&["service", "list"]).contains("it was drained"));
     nodes[third].told(&["drain", "--end"]);
     for noticed in clients.map(Client::end) {
@@ -318,7 +308,7 @@ fn a_node_that_has_failed_at_a_virtual_ip_is_tested_there_before_it_counts_as_he
     let first = await_one_holder(&net, V4);
     let chain = "add table inet t; add chain inet t c { type filter hook input priority 0; }";
     shell(first, &format!("nft '{chain}; add rule inet t c ip daddr {V4} udp dport 53 drop'"));
-    wait_for("another holder", || holder(&net, V4).filter(|now| *now != first).ok_or("none"));
+    wait_for("another holder", || net.holder(V4).filter(|now| *now != first).ok_or("none"));
     let is_unfit = || nodes[first].told(&["service", "list"]).contains("does not answer its own queries");
     std::thread::sleep(Duration::from_secs(3));
     assert!(is_unfit(), "it counts as healthy without a test");

@@ -180,10 +180,17 @@ impl Browser {
 }
 
 impl Drop for Browser {
-    /// Appends the calls that created the operated controls to the record, if one is wanted.
+    /// Prints the browser's errors if the test has failed. Otherwise, appends the calls that created the operated controls to the
+    /// record, if one is wanted.
     fn drop(&mut self) {
-        let Some(path) = operated_calls_file().filter(|_| !std::thread::panicking()) else { return };
-        let log = self.call("se/log", &json!({ "type": "browser" }));
+        let log = try_call(&format!("{}/se/log", self.session), &json!({ "type": "browser" }));
+        if std::thread::panicking() {
+            let entries = log.iter().filter_map(Value::as_array).flatten();
+            let errors = entries.filter(|entry| entry["level"] == "SEVERE").map(|entry| word(&entry["message"]));
+            return eprintln!("-- errors in the browser:\n{}", Vec::from_iter(errors).join("\n"));
+        }
+        let Some(path) = operated_calls_file() else { return };
+        let log = log.expect("the browser's log");
         let messages = log.as_array().expect("a list").iter().map(|entry| word(&entry["message"]));
         let calls =
             String::from_iter(messages.filter_map(|it| Some(it.split_once("operated ")?.1.replace(' ', "\n") + "\n")));
@@ -203,7 +210,7 @@ fn call(url: &str, body: &Value) -> Value {
 
 fn try_call(url: &str, body: &Value) -> Result<Value, String> {
     let answer = ureq::post(url).config().http_status_as_error(false).build().content_type("application/json");
-    let answer = answer.send(body.to_string()).expect("the driver answers").into_body();
+    let answer = answer.send(body.to_string()).map_err(|problem| problem.to_string())?.into_body();
     let answer: Value =
         serde_json::from_str(&answer.into_with_config().limit(64 << 20).read_to_string().expect("text")).expect("JSON");
     match answer["value"].get("error") {

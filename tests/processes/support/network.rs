@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
-use crate::support::harness::{Node, PROGRAM, run, said};
+use crate::support::harness::{Node, PROGRAM, run, said, until};
 
 /// The namespaces, which are removed when this is dropped.
 pub(crate) struct Net {
@@ -66,8 +66,24 @@ impl Net {
         node.wrapper = ["ip", "netns", "exec", &self.spaces[index], PROGRAM].map(str::to_owned).to_vec();
     }
 
-    /// Moves this thread, and the programs that it starts, to a machine.
+    /// The machine that has this address, if exactly one does.
+    pub(crate) fn holder(&self, address: &str) -> Option<usize> {
+        let has = |index: &usize| {
+            let found = run("ip", &["-n", &self.spaces[*index], "-o", "addr", "show", "dev", "eth"]);
+            said(&found).contains(&format!(" {address}/"))
+        };
+        let holders = Vec::from_iter((0..self.spaces.len()).filter(has));
+        if let [only] = holders[..] { Some(only) } else { None }
+    }
+
+    /// Moves this thread, and the programs that it starts, to a machine. It first waits for duplicate address detection there,
+    /// because Chromium aborts its requests whenever an address appears.
     pub(crate) fn enter(&self, index: usize) {
+        until("the link-local addresses", || {
+            let ready =
+                run("ip", &["-n", &self.spaces[index], "-o", "-6", "addr", "show", "scope", "link", "-tentative"]);
+            ["eth", "up0", "up1"].iter().all(|interface| said(&ready).contains(&format!(": {interface} ")))
+        });
         let space = File::open(format!("/run/netns/{}", self.spaces[index])).expect("the namespace exists");
         move_into_link_name_space(space.as_fd(), Some(LinkNameSpaceType::Network)).expect("root may do that");
     }
