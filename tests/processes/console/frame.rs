@@ -8,7 +8,7 @@ use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 use crate::zones::views::clients::command;
 
-use super::{answer, cluster_with_pages, logged_in, page_of, visit};
+use super::{answer, cluster_with_pages, is_blocked, logged_in, page_of, visit};
 
 /// Follows a link, and waits for the view's address and a text.
 #[track_caller]
@@ -88,6 +88,35 @@ fn a_refusal_outside_a_form_has_a_dialog() {
     browser.await_text("dialog[open]", "That did not work");
     browser.click("dialog button >> Close");
     assert!(node.told(&["group", "list"]).contains("kids"));
+}
+
+#[test]
+fn undo_does_not_offer_the_previous_change_during_a_save() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    let browser = logged_in(node, "admin", "blocking");
+    let blocked = || ["one.example", "two.example"].map(|name| is_blocked(node, "127.0.0.1", name));
+    browser.fill("#block-name", &format!("one.example{ENTER}"));
+    browser.await_text("#tray", "Undo");
+
+    // The node makes the next change, but its response is delayed.
+    browser.script(
+        "const send = fetch, arrival = new Promise(resolve => window.deliver = resolve);
+        window.fetch = (url, options) => send(url, options).then(it => options.method === 'POST' ? arrival.then(() => it) : it)",
+    );
+    browser.fill("#block-name", &format!("two.example{ENTER}"));
+    until("both rules", || blocked() == [true, true]);
+    assert!(!browser.shows("#tray", "Undo"));
+    browser.script("document.activeElement.blur()");
+    browser.keys("u");
+    browser.script("deliver()");
+    browser.await_text("#tray", "Undo");
+
+    // A refused change leaves the offer as it was.
+    browser.fill("#block-name", &format!("not..a name{ENTER}"));
+    browser.await_text("main", "empty label");
+    browser.click("#tray button >> Undo");
+    until("the undo of the second rule only", || blocked() == [true, false]);
 }
 
 #[test]

@@ -10,6 +10,8 @@ import { words } from "./words.js";
 let undoLast = null;
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let hiding;
+/** Counts the saves, so that only the latest one offers an undo. */
+let saves = 0;
 
 /** Makes the open view load its data again, after a change or an undo. */
 export const reloadView = () => void dispatchEvent(new Event("saved"));
@@ -32,6 +34,20 @@ export function say(said, takeBack = null) {
 
 export const hide = () => renew(byId("tray"));
 
+/** Withdraws the offer to undo the last change, and returns a function that restores it. */
+function withdrawUndo() {
+  const tray = byId("tray");
+  const [takeBack, shown] = [undoLast, [...tray.children]];
+  if (!takeBack) return () => {};
+  undoLast = null;
+  tray.replaceChildren();
+  return () => {
+    if (tray.children.length) return;
+    undoLast = takeBack;
+    tray.replaceChildren(...shown);
+  };
+}
+
 /**
  * Makes a change, says that it is saved, and offers the way back.
  * @template T
@@ -42,6 +58,8 @@ export const hide = () => renew(byId("tray"));
 export async function save(job, describe) {
   let before = Infinity;
   let done;
+  // The change can take effect before its response arrives. Until then, Undo would revert the change before it.
+  const [mine, restoreUndo] = [++saves, withdrawUndo()];
   try {
     done = await act(async isAccepted => {
       before = await get("/v1/changes?limit=1").then(changes => changes[0]?.number ?? -1, () => Infinity);
@@ -49,9 +67,11 @@ export async function save(job, describe) {
     });
   } catch (error) {
     refuse(error);
+  }
+  if (done === undefined) {
+    if (mine === saves) restoreUndo();
     return undefined;
   }
-  if (done === undefined) return undefined;
   const warnings = /** @type {string[]} */ (/** @type {any} */ (done)?.warnings ?? []);
   const said = [describe(done), " ", spread(/** @type {any} */ (done)), warnings.slice(0, 3).map(warning => make("span", { class: "warning" }, advice(words.capital(warning, true))))];
   say(said);
@@ -60,7 +80,7 @@ export async function save(job, describe) {
     // A request that changed nothing must not offer to undo an earlier change.
     const changes = /** @type {import("./types").ZoneChange[]} */ (await get("/v1/changes?limit=10"));
     const own = changes.find(change => change.number > before && change.via !== "system" && (change.who ?? "") === (live.session?.who ?? ""));
-    if (own) say(said, () => undoChange(own));
+    if (own && mine === saves) say(said, () => undoChange(own));
   } catch {
     /* It is saved all the same, and the history has it. */
   }
