@@ -17,6 +17,7 @@ mod remedy;
 pub(crate) mod routes;
 mod scope;
 mod server;
+mod streamed;
 
 pub(crate) use api_request::TIMEOUT;
 pub use api_request::{ApiCall, ApiRequest};
@@ -34,3 +35,4 @@ pub(crate) use server::gate::unescaped;
 pub use server::http::{HttpOptions, bind_http, serve_http};
 pub use server::socket::{ControlSocket, ControlSocketError};
 pub use server::web_certificate::WebCertificates;
+pub(crate) use streamed::{JSON, streamed};

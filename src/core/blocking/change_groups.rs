@@ -61,7 +61,7 @@ impl BlockingDraft {
             said += "it is exempt now, so the rules for all clients do not apply to it\n";
         }
         let zone = group_origin(name).filter(|_| !existed);
-        let rules = zone.and_then(|zone| self.zones.get(&zone)).map_or(0, |zone| listed_names(zone).len());
+        let rules = zone.and_then(|zone| self.zones.get(&zone)).map_or(0, |zone| listed_names(zone).count());
         let mut texts = ChangeTexts::done(format!("group {name}"), said);
         texts.said.extend((rules > 0).then(|| ChangeOutcome::KeptRules(name.to_owned(), rules)));
         Ok(texts)

@@ -58,7 +58,8 @@ fn meaning(decisions: &Decisions) -> impl PartialEq + std::fmt::Debug {
         (group.name.clone(), group.clients.iter().cloned().collect::<BTreeSet<_>>(), group.is_exempt)
     };
     let device = |device: &NamedDevice| (device.name.clone(), device.marks().collect::<BTreeSet<_>>());
-    let mut names: BTreeMap<Name, _> = zones.iter().map(|zone| (zone.origin().clone(), listed_names(zone))).collect();
+    let mut names: BTreeMap<Name, _> =
+        zones.iter().map(|zone| (zone.origin().clone(), Vec::from_iter(listed_names(zone)))).collect();
     names.retain(|zone, names| !names.is_empty() && *zone != catalog_name());
     (
         Vec::from_iter(blocking.groups.iter().map(group)),

@@ -78,10 +78,9 @@ pub fn rule_count(zone: &Zone) -> usize {
     packed + zone.plain_entries().filter(is_counted).count() + read_expressions(zone).len()
 }
 
-/// All names in a policy zone in their order, and then all regular expressions.
-pub fn listed_names(zone: &Zone) -> Vec<ListedName> {
-    let zone = &zone.unpacked();
-    let names = zone.iter().filter(|entry| !entry.owner().starts_with(WILDCARD)).filter_map(|entry| {
+/// All names in a policy zone in alphabetical order, and then all regular expressions. Packed names are described one at a time.
+pub fn listed_names(zone: &Zone) -> impl Iterator<Item = ListedName> {
+    let names = zone.plain_entries().filter(|entry| !entry.owner().starts_with(WILDCARD)).filter_map(|entry| {
         let (name, hours) = name_and_hours(&entry.name(), zone.origin())?;
         Some(ListedName {
             action: describe(entry)?,
@@ -93,12 +92,19 @@ pub fn listed_names(zone: &Zone) -> Vec<ListedName> {
     });
     let mut names: Vec<ListedName> = names.collect();
     names.sort_by(|a, b| (&a.name, &a.hours).cmp(&(&b.name, &b.hours)));
-    names.extend(read_expressions(zone).into_iter().map(|rule| {
+    let packed = zone.sorted_packed_owners().filter(|owner| !owner.starts_with(WILDCARD)).filter_map(|owner| {
+        let (name, _) = name_and_hours(&Name::from_wire(&owner).ok()?, zone.origin())?;
+        Some(ListedName { name, action: BLOCKED.to_owned(), hours: None, effect: RuleEffect::Blocked, schedule: None })
+    });
+    let (mut names, mut packed) = (names.into_iter().peekable(), packed.peekable());
+    let merged = std::iter::from_fn(move || {
+        names.next_if(|plain| packed.peek().is_none_or(|next| plain.name < next.name)).or_else(|| packed.next())
+    });
+    merged.chain(read_expressions(zone).into_iter().map(|rule| {
         let effect = RuleEffect::of_pattern(rule.action);
         let action = if effect == RuleEffect::Allowed { REAL_ANSWER } else { BLOCKED }.to_owned();
         ListedName { name: rule.to_string(), action, hours: None, effect, schedule: None }
-    }));
-    names
+    }))
 }
 
 /// The name that an owner in a policy zone has a rule for, and its schedule. Other owners are about lists and clients.
@@ -143,8 +149,7 @@ mod tests {
         let mut include = |_: &str| Err(String::new());
         let origin = "rpz.".parse().expect("a name");
         let file = ZoneFile::parse("rpz", text.as_bytes(), &origin, &mut include).expect("a zone");
-        let names: Vec<(String, String)> =
-            listed_names(file.zone()).into_iter().map(|it| (it.name, it.action)).collect();
+        let names: Vec<(String, String)> = listed_names(file.zone()).map(|it| (it.name, it.action)).collect();
         let expected = [
             ("ads.example", "nothing: it is blocked"),
             ("good.example", "the real answer"),

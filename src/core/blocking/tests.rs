@@ -220,7 +220,7 @@ fn names_are_blocked_allowed_and_left_to_the_lists_again() {
     assert_eq!(decided.check(&block(Some(ListPurpose::Block))).map(|same| same.0), Ok(Vec::new()));
     let listed = |decided: &Decisions| -> Vec<String> {
         let zones = decided.snapshot();
-        let listed = listed_names(zones.get(&name(POLICY_ZONE)).expect("the zone"));
+        let listed = Vec::from_iter(listed_names(zones.get(&name(POLICY_ZONE)).expect("the zone")));
         listed
             .into_iter()
             .map(|it| format!("{} {}", it.name, it.action.split(' ').next().unwrap_or_default()))
@@ -486,7 +486,7 @@ fn names_and_lists_count_in_some_hours_until_they_are_left_to_the_lists() {
     assert!(decided.refusal(block(&["/^x/"], hours)).contains("only names and lists can have hours"));
     let listed = |decided: &Decisions| -> Vec<Option<String>> {
         let zones = decided.snapshot();
-        listed_names(zones.get(&name(POLICY_ZONE)).expect("the zone")).into_iter().map(|listed| listed.hours).collect()
+        listed_names(zones.get(&name(POLICY_ZONE)).expect("the zone")).map(|listed| listed.hours).collect()
     };
     assert_eq!(listed(&decided), [None, Some("from 20:00 to 07:00 on weekdays".to_owned())]);
     decided.make(names(ForWhom::Everybody, &["games.example"], None));

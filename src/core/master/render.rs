@@ -73,11 +73,8 @@ fn write_zone(zone: &Zone, marker: Option<Marker>, out: &mut String) -> std::fmt
 
 /// The rules of a name set follow the other records. They are not unpacked all at once.
 fn write_packed_rules(zone: &Zone, default_ttl: u32, out: &mut String) -> std::fmt::Result {
-    let mut names = Vec::from_iter(zone.set_shards().flat_map(Zone::packed_names));
-    names.sort_unstable();
-    names.dedup();
     let ttl = if zone.packed_ttl() == default_ttl { String::new() } else { format!(" {}", zone.packed_ttl()) };
-    for owner in names.into_iter().flat_map(|name| zone.packed_owners(name)) {
+    for owner in zone.sorted_packed_owners() {
         write_name(&owner, Some(zone.origin()), out);
         writeln!(out, "{ttl} IN CNAME .")?;
     }

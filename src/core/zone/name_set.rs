@@ -92,7 +92,17 @@ fn flags_in(shard: &[u8], tag: u8, name: &[u8]) -> u8 {
     flags.unwrap_or_default()
 }
 
-impl PackedName<'_> {
+impl<'z> PackedName<'z> {
+    /// The bytes of its labels, with dots between them.
+    fn text(self) -> impl Iterator<Item = u8> + 'z {
+        let mut left = self.0.first().map_or(0, |first| first & !(ITSELF | BELOW));
+        self.0.iter().skip(1).map(move |byte| {
+            let (next, shown) = left.checked_sub(1).map_or((*byte, b'.'), |next| (next, *byte));
+            left = next;
+            shown
+        })
+    }
+
     /// The valid owners of its rules below an origin, in wire form.
     fn owners(self, origin: &Name) -> impl Iterator<Item = Vec<u8>> {
         let (first, rest) = self.0.split_first().map_or((0, &[][..]), |(first, rest)| (*first, rest));
@@ -252,8 +262,28 @@ impl Zone {
     }
 
     /// The owners of a packed name's rules. Other records at an owner replace its rule.
-    pub fn packed_owners(&self, name: PackedName<'_>) -> impl Iterator<Item = Vec<u8>> {
+    fn packed_owners(&self, name: PackedName<'_>) -> impl Iterator<Item = Vec<u8>> {
         name.owners(self.origin()).filter(|owner| self.lacks_records(owner))
+    }
+
+    /// The owners of all packed rules in alphabetical order, except that a wildcard follows its name.
+    pub fn sorted_packed_owners(&self) -> impl Iterator<Item = Vec<u8>> {
+        let mut names = Vec::with_capacity(self.set_shards().flat_map(Zone::packed_names).count());
+        names.extend(self.set_shards().flat_map(Zone::packed_names));
+        names.sort_unstable_by(|a, b| a.text().cmp(b.text()));
+        let mut names = names.into_iter().peekable();
+        let owners_of_next = move || {
+            let name = names.next()?;
+            let mut owners = Vec::from_iter(self.packed_owners(name));
+            // Concurrent refreshes can leave a name in several shards, with different rules.
+            while let Some(same) = names.next_if(|next| next.text().eq(name.text())) {
+                owners.extend(self.packed_owners(same));
+                owners.sort_unstable_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
+                owners.dedup();
+            }
+            Some(owners)
+        };
+        std::iter::from_fn(owners_of_next).flatten()
     }
 
     /// The records that a shard stands for.
@@ -262,12 +292,14 @@ impl Zone {
         let mut owners = Vec::from_iter(Zone::packed_names(shard).flat_map(|name| self.packed_owners(name)));
         owners.sort_unstable();
         owners.dedup();
-        let block = |owner: Vec<u8>| {
-            writer.begin(&owner);
-            writer.records(RecordType::CNAME, self.packed_ttl(), [NO_NAME].into_iter());
-            writer.finish(b"")
-        };
-        owners.into_iter().map(block).collect()
+        owners.iter().map(|owner| self.rule_block(owner, &mut writer)).collect()
+    }
+
+    /// The record that a packed rule stands for.
+    fn rule_block(&self, owner: &[u8], writer: &mut BlockWriter) -> Block {
+        writer.begin(owner);
+        writer.records(RecordType::CNAME, self.packed_ttl(), [NO_NAME].into_iter());
+        writer.finish(b"")
     }
 
     /// The names that are neither in the set nor its records.
@@ -279,6 +311,22 @@ impl Zone {
     pub fn unpacked_blocks(&self) -> impl Iterator<Item = Cow<'_, Block>> {
         let packed = self.set_shards().flat_map(|shard| self.unpack_shard(shard));
         self.plain_entries().map(|entry| Cow::Borrowed(entry.block())).chain(packed.map(Cow::Owned))
+    }
+
+    /// Like [`Zone::unpacked_blocks`]: the other names in canonical order, then the packed rules in alphabetical order.
+    pub fn sorted_unpacked_blocks(&self) -> impl Iterator<Item = Cow<'_, Block>> {
+        let (mut plain, mut writer) = (self.sorted(), BlockWriter::default());
+        plain.retain(|entry| !self.is_in_set(entry.owner()));
+        let packed = self.sorted_packed_owners().map(move |owner| Cow::Owned(self.rule_block(&owner, &mut writer)));
+        plain.into_iter().map(|entry| Cow::Borrowed(entry.block())).chain(packed)
+    }
+
+    /// One name as users see it.
+    pub fn unpacked_block(&self, owner: &[u8]) -> Option<Cow<'_, Block>> {
+        if is_wire_at_or_below(owner, self.origin().as_wire()) && self.is_packed(owner) {
+            return Some(Cow::Owned(self.rule_block(owner, &mut BlockWriter::default())));
+        }
+        self.get(owner).filter(|_| !self.is_in_set(owner)).map(|entry| Cow::Borrowed(entry.block()))
     }
 
     /// The zone with a record for each packed rule. It can take ten times the memory.

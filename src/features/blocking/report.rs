@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
+use axum::response::Response;
 use ipnet::IpNet;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use super::messages::{pauses_message, with_remedy};
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, parse_origin};
+use crate::admin::{ApiError, Caller, JSON, parse_origin, streamed};
 use crate::blocking::{
     Blocking, GroupMember, Hours, ListPurpose, ListState, ListedName, Schedule, device_rules, filter_of, listed_names,
     policy_zone, rule_count,
@@ -217,9 +218,11 @@ pub(crate) const POLICY_NAMES: ApiRequest<(), Vec<ListedName>> =
     get("/v1/zones/{origin}/names", "The names that a policy zone blocks and allows");
 
 /// The names that a policy zone blocks and allows. Without the zone, there are none.
-pub(crate) async fn names(State(shared): Ctx, Path(origin): Path<String>) -> Result<Json<Vec<ListedName>>, ApiError> {
+pub(crate) async fn names(State(shared): Ctx, Path(origin): Path<String>) -> Result<Response, ApiError> {
     let place = shared.place(parse_origin(&origin)?);
     let zone = shared.cluster.zones.load().get(&shared.zone_at(&place)?).cloned();
-    let names = versions::blocking(move || zone.map(|zone| listed_names(&zone)));
-    Ok(Json(names.await?.unwrap_or_default()))
+    streamed(JSON, move |out| {
+        Ok(serde_json::Serializer::new(out).collect_seq(zone.iter().flat_map(|zone| listed_names(zone)))?)
+    })
+    .await
 }

@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use axum::response::Response;
 use serde::Deserialize;
 
 use crate::cluster::{EditIndex, by, change_id, edits_of, set_of};
@@ -10,7 +11,7 @@ use crate::features::alias::alias_comments;
 
 use super::reports::{BlameReport, DiffReport, LogEntry, LogReport, RollbackReport, VersionReport};
 use super::undo::zone_undo::ZoneUndo;
-use crate::admin::{ApiError, Caller, parse_origin};
+use crate::admin::{ApiError, Caller, JSON, parse_origin, streamed};
 use crate::cluster::{blocking, delta_lines, difference, versions};
 use crate::master::{record_to_text, render, view_comment};
 use crate::node::{CommandError, Inspection, InspectionResult};
@@ -148,15 +149,18 @@ pub(crate) async fn show(
     State(shared): Ctx,
     Path(origin): Path<String>,
     Query(query): Query<ShowQuery>,
-) -> Result<Json<VersionReport>, ApiError> {
+) -> Result<Response, ApiError> {
     let origin = parse_origin(&origin)?;
     let signed =
         if origin.has_view() { shared.views.served_zone(&origin) } else { shared.dnssec.signing.signed(&origin) };
     if let Some(signed) = signed.filter(|_| query.signed) {
-        return blocking(move || {
+        return streamed(JSON, move |out| {
             let lines = signed_lines(&signed);
             let text = origin.view().as_ref().map(view_comment).unwrap_or_default() + &lines.concat();
-            Json(VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text })
+            Ok(serde_json::to_writer(
+                out,
+                &VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text },
+            )?)
         })
         .await;
     }
@@ -165,11 +169,14 @@ pub(crate) async fn show(
         None => versions(&shared.cluster, &origin, &[query.at]).await?.remove(0),
     };
     let zones = shared.cluster.zones.load().zones().clone();
-    blocking(move || {
+    streamed(JSON, move |out| {
         let current = zones.get(&origin).filter(|current| current.serial() == zone.serial());
         let comments = current.map(|current| alias_comments(&zones, current)).unwrap_or_default();
-        let text = String::from_utf8_lossy(&render(&zone, None)).into_owned() + &comments;
-        Json(VersionReport { origin, serial: zone.soa().serial, records: zone.written_count(), text })
+        let text = String::from_utf8(render(&zone, None)).map_err(std::io::Error::other)? + &comments;
+        Ok(serde_json::to_writer(
+            out,
+            &VersionReport { origin, serial: zone.soa().serial, records: zone.written_count(), text },
+        )?)
     })
     .await
 }

@@ -1,13 +1,16 @@
 //! Zones in PowerDNS's JSON format.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::fmt;
+use std::io::Write;
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
-use serde::Deserialize;
+use axum::response::Response;
+use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::apex::is_shown;
@@ -17,11 +20,11 @@ use super::forms::{PowerRecord, PowerRrset, refusal};
 use super::rules::TRANSFER_KEYS;
 use super::settings::{KeptSettings, primaries};
 use super::state::{Ctx, PowerDnsFeature};
-use crate::admin::{ApiError, Caller, unescaped};
+use crate::admin::{ApiError, Caller, JSON, streamed, unescaped};
 use crate::cluster_state::ClusterSnapshot;
 use crate::replica::without_alias_addresses;
 use crate::secondary::{MirroredZone, all_mirrored_zones};
-use crate::zone::{Name, Rdata, Zone, ZoneSet};
+use crate::zone::{Block, Name, NameEntry, Rdata, Zone, ZoneSet};
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct ListQuery {
@@ -64,11 +67,8 @@ pub(crate) async fn zone(
     caller: Caller,
     Path(id): Path<String>,
     Query(query): Query<ZoneQuery>,
-) -> Result<Json<Value>, ApiError> {
-    let zone = shared.power_zone(&id)?;
-    let mut described = with_rrsets(&zone, &shared.cluster.zones.load(), &caller, &query);
-    described["dnssec"] = json!(shared.is_signed(zone.origin()));
-    Ok(Json(described))
+) -> Result<Response, ApiError> {
+    shared.zone_response(&id, &caller, query).await
 }
 
 /// The records as text.
@@ -77,19 +77,31 @@ pub(crate) async fn export(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let zone = shared.power_zone(&id)?.unpacked();
-    let mut text = String::new();
-    for node in zone.sorted() {
-        for rrset in node.rrsets() {
-            for rdata in rrset.rdatas().filter(|rdata| is_shown(&zone, node.owner(), rrset.rtype, rdata)) {
-                let data = content_text(rrset.rtype, rdata);
-                text.push_str(&format!("{}\t{}\tIN\t{}\t{data}\n", node.name(), rrset.ttl, rrset.rtype));
+    let text = ZoneText(shared.power_zone(&id)?);
+    if headers.get("accept").and_then(|it| it.to_str().ok()).is_some_and(|it| it.contains(JSON)) {
+        streamed(JSON, move |out| Ok(serde_json::to_writer(out, &BTreeMap::from([("zone", format_args!("{text}"))]))?))
+            .await
+    } else {
+        streamed("text/plain; charset=utf-8", move |out| write!(out, "{text}")).await
+    }
+}
+
+/// Displays one line for each record.
+struct ZoneText(Arc<Zone>);
+
+impl fmt::Display for ZoneText {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for block in self.0.sorted_unpacked_blocks() {
+            let node = block.entry();
+            for rrset in node.rrsets() {
+                for rdata in rrset.rdatas().filter(|rdata| is_shown(&self.0, node.owner(), rrset.rtype, rdata)) {
+                    let data = content_text(rrset.rtype, rdata);
+                    writeln!(out, "{}\t{}\tIN\t{}\t{data}", node.name(), rrset.ttl, rrset.rtype)?;
+                }
             }
         }
+        Ok(())
     }
-    let wants_json =
-        headers.get("accept").and_then(|it| it.to_str().ok()).is_some_and(|it| it.contains("application/json"));
-    Ok(if wants_json { Json(json!({ "zone": text })).into_response() } else { text.into_response() })
 }
 
 /// The secondary zones.
@@ -121,8 +133,8 @@ pub(super) fn id_of(name: &str) -> String {
         .collect()
 }
 
-/// The description of a zone with its records, unless the client does not want them.
-pub(super) fn with_rrsets(zone: &Zone, zones: &ClusterSnapshot, caller: &Caller, wanted: &ZoneQuery) -> Value {
+/// The description of a zone with its settings.
+fn with_settings(zone: &Zone, zones: &ClusterSnapshot, caller: &Caller) -> Value {
     let mut described = describe(zone, zones, &mirrors(zones));
     let kept = KeptSettings::read(zones, zone.origin());
     described["soa_edit"] = json!(kept.soa_edit.unwrap_or_default());
@@ -132,45 +144,81 @@ pub(super) fn with_rrsets(zone: &Zone, zones: &ClusterSnapshot, caller: &Caller,
     described["nsec3param"] = json!("");
     described["nsec3narrow"] = json!(false);
     described["api_rectify"] = json!(kept.api_rectify.unwrap_or_default());
-    if wanted.rrsets != Some(false) {
-        described["rrsets"] = json!(rrsets(zone, &Comments::read(zones, zone.origin()), wanted));
-    }
     described
 }
 
-fn rrsets(zone: &Zone, comments: &Comments, wanted: &ZoneQuery) -> Vec<PowerRrset> {
-    let wanted_name = wanted.rrset_name.as_ref().map(|name| format!("{}.", name.trim_end_matches('.')));
-    let is_name = |name: &str| wanted_name.as_ref().is_none_or(|wanted| wanted.eq_ignore_ascii_case(name));
-    let is_type = |rtype: &str| wanted.rrset_type.as_ref().is_none_or(|wanted| wanted.eq_ignore_ascii_case(rtype));
-    let (mut found, zone) = (Vec::new(), &zone.unpacked());
-    for node in zone.sorted() {
-        let owner = node.name();
-        let name = owner.to_string();
-        if !is_name(&name) {
-            continue;
-        }
+/// The response for one zone.
+#[derive(Serialize)]
+struct WholeZone {
+    #[serde(flatten)]
+    described: Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rrsets: Option<Rrsets>,
+}
+
+/// The RRsets that a client wants. They are serialised one name at a time.
+struct Rrsets {
+    zone: Arc<Zone>,
+    comments: Comments,
+    wanted: ZoneQuery,
+}
+
+impl Serialize for Rrsets {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let of_block = |block: Cow<'_, Block>| self.at(block.entry());
+        let Some(name) = &self.wanted.rrset_name else {
+            return serializer.collect_seq(self.zone.sorted_unpacked_blocks().flat_map(of_block));
+        };
+        let owner = format!("{}.", name.trim_end_matches('.')).parse::<Name>().ok();
+        let block = owner.and_then(|owner| self.zone.unpacked_block(owner.as_wire()));
+        serializer.collect_seq(block.into_iter().flat_map(of_block))
+    }
+}
+
+impl Rrsets {
+    fn at(&self, node: NameEntry<'_>) -> Vec<PowerRrset> {
+        let is_type = |rtype: &str| self.wanted.rrset_type.as_ref().is_none_or(|it| it.eq_ignore_ascii_case(rtype));
+        let (mut found, owner) = (Vec::new(), node.name());
         for rrset in node.rrsets().filter(|rrset| is_type(&rrset.rtype.to_string())) {
-            let shown = rrset.rdatas().filter(|rdata| is_shown(zone, node.owner(), rrset.rtype, rdata));
-            let mut spellings = comments.spellings(&owner, rrset.rtype);
+            let shown = rrset.rdatas().filter(|rdata| is_shown(&self.zone, node.owner(), rrset.rtype, rdata));
+            let mut spellings = self.comments.spellings(&owner, rrset.rtype);
             let contents = shown
                 .map(|rdata| spellings.remove(&Rdata::new(rdata)).unwrap_or_else(|| content_text(rrset.rtype, rdata)));
             let records: Vec<PowerRecord> = contents.map(|content| PowerRecord { content, disabled: false }).collect();
             if !records.is_empty() {
                 found.push(PowerRrset {
-                    name: name.clone(),
+                    name: owner.to_string(),
                     rtype: rrset.rtype.to_string(),
                     ttl: Some(rrset.ttl),
                     records: Some(records),
                     changetype: None,
-                    comments: Some(comments.of(&owner, rrset.rtype)),
+                    comments: Some(self.comments.of(&owner, rrset.rtype)),
                 });
             }
         }
+        found
     }
-    found
 }
 
 impl PowerDnsFeature {
+    /// The description of a zone with its records, unless the client does not want them.
+    pub(super) async fn zone_response(
+        &self,
+        id: &str,
+        caller: &Caller,
+        wanted: ZoneQuery,
+    ) -> Result<Response, ApiError> {
+        let (zone, zones) = (self.power_zone(id)?, Arc::clone(&self.cluster.zones.load()));
+        let mut described = with_settings(&zone, &zones, caller);
+        described["dnssec"] = json!(self.is_signed(zone.origin()));
+        let rrsets = (wanted.rrsets != Some(false)).then(|| Rrsets {
+            comments: Comments::read(&zones, zone.origin()),
+            zone,
+            wanted,
+        });
+        streamed(JSON, move |out| Ok(serde_json::to_writer(out, &WholeZone { described, rrsets })?)).await
+    }
+
     /// A zone by the id that PowerDNS gives it.
     pub(super) fn power_zone(&self, id: &str) -> Result<Arc<Zone>, ApiError> {
         let name = name_of(id);

@@ -7,6 +7,7 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -14,7 +15,7 @@ use super::apex::NO_SERVER_TTL;
 use super::change::{lines_of, owner_of, type_of, whole_name};
 use super::comments::Comments;
 use super::deadline::{Deadline, source};
-use super::describe::{ZoneQuery, id_of, is_id_of, mirrors, with_rrsets};
+use super::describe::{ZoneQuery, id_of, is_id_of, mirrors};
 use super::forms::{PowerRrset, or_default, refusal};
 use super::rules::TRANSFER_KEYS;
 use super::settings::{KeptSettings, PowerSettings};
@@ -56,7 +57,7 @@ pub(crate) async fn create(
     State(shared): Ctx,
     caller: Caller,
     body: Bytes,
-) -> Result<(StatusCode, HeaderMap, Json<Value>), ApiError> {
+) -> Result<(StatusCode, HeaderMap, Response), ApiError> {
     let deadline = Deadline::start();
     let request: NewPowerZone = read(&body)?;
     let not_canonical = || refusal(format!("DNS Name '{}' is not canonical", request.name));
@@ -86,9 +87,8 @@ pub(crate) async fn create(
         .change_rules(rules.unwrap_or_default(), &caller)
         .await
         .map_err(|error| error.after("the zone is created"))?;
-    let zone = shared.power_zone(&id_of(&origin.to_string()))?;
-    let described = with_rrsets(&zone, &shared.cluster.zones.load(), &caller, &ZoneQuery::default());
-    Ok((StatusCode::CREATED, headers, Json(described)))
+    let described = shared.zone_response(&id_of(&origin.to_string()), &caller, ZoneQuery::default()).await?;
+    Ok((StatusCode::CREATED, headers, described))
 }
 
 /// Errors have line numbers if the text is the client's, and otherwise only the record.

@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use crate::resolver::large_lists::{is_packed, write_list};
 use crate::support::browser::ENTER;
 use crate::support::client::dig;
 use crate::support::harness::*;
@@ -119,6 +120,19 @@ fn records_are_changed_deleted_and_discarded_in_the_table() {
     undo(&browser, "both records", || {
         has_ttl("xn--grn-ioa.example.test", "88") && answer(node, "xn--bcher-kva.example.test") == "192.0.2.8"
     });
+}
+
+#[test]
+fn the_text_editor_refuses_a_zone_that_would_freeze_the_page() {
+    let cluster = cluster_with_pages(1);
+    let (node, file) = (&cluster.nodes[0], cluster.scene.path("ads.txt"));
+    write_list(&file, 0..50_000);
+    node.told(&["blocklist", "add", "ads", text(&file)]);
+    until("the list", || is_packed(node));
+    let browser = logged_in(node, "admin", "zones/ads.list.");
+    browser.await_text("h1", "100,004");
+    browser.click("main button >> Edit as text");
+    browser.await_text("dialog[open]", "too large for the text editor");
 }
 
 #[test]

@@ -3,6 +3,9 @@
 use std::ops::Range;
 use std::path::Path;
 
+use serde_json::Value;
+
+use crate::operation::http::{curl, with_http};
 use crate::support::client::dig;
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
@@ -81,6 +84,67 @@ fn a_packed_list_is_replicated_refreshed_shown_and_transferred() {
     until("the small list", || !is_blocked(other, "n100.example") && other.read_file("ads.list").contains("n5009"));
     assert!(is_blocked(other, "n5009.example"));
     assert!(cluster.nodes.iter().all(|node| node.status()["held"] == serde_json::json!([])));
+}
+
+/// The growth of a node's peak memory during a job, in MB.
+fn memory_growth(node: &Node, job: impl FnOnce()) -> u64 {
+    let file = |name: &str| format!("/proc/{}/{name}", node.id());
+    let peak_kb = || -> u64 {
+        let status = std::fs::read_to_string(file("status")).expect("it runs");
+        let line = status.lines().find(|line| line.starts_with("VmHWM:")).expect("a line");
+        line.split_whitespace().nth(1).and_then(|it| it.parse().ok()).expect("a number")
+    };
+    std::fs::write(file("clear_refs"), "5").expect("the peak can be reset");
+    let before = peak_kb();
+    job();
+    peak_kb().saturating_sub(before) / 1000
+}
+
+/// external-dns reads every zone that the PowerDNS API lists.
+#[test]
+fn the_apis_send_all_rules_of_a_packed_list_with_little_memory() {
+    const NAMES: usize = 50_000;
+    let scene = Scene::new();
+    let ((node, at), file) = (with_http(&scene, "one"), scene.path("ads.txt"));
+    let mut node = node.flag("--upstream", free_address());
+    node.start();
+    write_list(&file, 0..NAMES);
+    node.told(&["blocklist", "add", "ads", text(&file)]);
+    until("the list", || is_packed(&node));
+    let key = format!("X-API-Key: {}", node.told(&["token", "add", "reader", "--scope", "read"]).trim());
+    let get = |path: &str, accept: &str| {
+        let (status, body) = curl(&at, path, &["-H", &key, "-H", &format!("Accept: {accept}"), "--max-time", "120"]);
+        assert_eq!(status, "200", "{path}: {body}");
+        body
+    };
+    let json = |path: &str| serde_json::from_str::<Value>(&get(path, "application/json")).expect("JSON");
+    let names_in = |list: &Value| Vec::from_iter(list.as_array().expect("a list").iter().map(|it| word(&it["name"])));
+    let zone = "/api/v1/servers/localhost/zones/ads.list.";
+    let named = |name: &str| names_in(&json(&format!("{zone}?rrset_name={name}"))["rrsets"]);
+    assert_eq!(named("N7.example.ads.list"), ["n7.example.ads.list."]);
+    assert_eq!(named("*.n7.example.ads.list."), ["*.n7.example.ads.list."]);
+    for absent in ["www.n7.example.ads.list.", "rpz-set.ads.list.", "a%5C003ads.list.", "a..b", "list."] {
+        assert_eq!(named(absent), [""; 0], "{absent}");
+    }
+
+    let mut domains = Vec::from_iter((0..NAMES).map(|number| format!("n{number}.example")));
+    domains.push("good.n5000.example".to_owned());
+    domains.sort();
+    let owners = domains.iter().flat_map(|name| [format!("{name}.ads.list."), format!("*.{name}.ads.list.")]);
+    let mut owners = Vec::from_iter(owners.chain(["ads.list."; 2].map(str::to_owned)));
+    owners.sort();
+    let has_all_owners = |mut found: Vec<String>| {
+        found.sort();
+        found == owners
+    };
+    let growth = memory_growth(&node, || {
+        assert!(names_in(&json("/v1/zones/ads.list/names")) == domains);
+        assert!(has_all_owners(names_in(&json(zone)["rrsets"])));
+        let exported = get(&format!("{zone}/export"), "text/plain");
+        assert!(has_all_owners(exported.lines().filter_map(|it| Some(it.split_once('\t')?.0.to_owned())).collect()));
+        assert!(json(&format!("{zone}/export"))["zone"] == exported);
+    });
+    assert!(growth < 40, "{growth} MB");
 }
 
 #[test]

@@ -59,8 +59,8 @@ impl World {
             all.extend(group.clients.iter().map(|client| format!("{} has {client}", group.name)));
         }
         all.extend(blocking.devices.iter().map(|device| format!("device {}", device.name)));
-        let names = zones.get(&name(POLICY_ZONE)).map(|zone| listed_names(zone)).unwrap_or_default();
-        all.extend(names.into_iter().map(|listed| listed.name));
+        let names = zones.get(&name(POLICY_ZONE)).into_iter().flat_map(|zone| listed_names(zone));
+        all.extend(names.map(|listed| listed.name));
         let decisions = zones.state().decisions();
         let tables = decisions.tables();
         all.extend(tables.all::<TsigKey>().map(|key| format!("key {}", key.name)));

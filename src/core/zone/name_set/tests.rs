@@ -52,6 +52,22 @@ fn a_set_stands_for_exactly_its_records() {
 }
 
 #[test]
+fn sorted_and_single_names_are_those_of_the_unpacked_zone() {
+    let (_, mut packed) = both(3000, 1);
+    let address = RrsetBuf::new(RecordType::A, 60, [&Rdata::new([192, 0, 2, 1].as_slice())]);
+    packed.set(&name("n7.example.ads.list."), vec![address]);
+    let whole = packed.unpacked();
+    let blocks = Vec::from_iter(packed.sorted_unpacked_blocks().map(Cow::into_owned).filter(|it| it.rrset_count() > 0));
+    assert_eq!(blocks.len(), whole.blocks().filter(|it| it.rrset_count() > 0).count());
+    assert_eq!(packed.rebuilt(blocks.iter().cloned()), whole);
+    for block in &blocks {
+        assert_eq!(packed.unpacked_block(block.owner()).as_deref(), Some(block));
+    }
+    let text = |owner: Vec<u8>| Name::from_valid_wire(&owner).to_string().replace("*.", "");
+    assert!(packed.sorted_packed_owners().map(text).is_sorted());
+}
+
+#[test]
 fn versions_are_compared_without_unpacking_their_common_rules() {
     let with_record = |mut zone: Zone, owner: &str| {
         zone.set(&name(owner), vec![RrsetBuf::new(RecordType::A, 60, [&Rdata::new([192, 0, 2, 1].as_slice())])]);

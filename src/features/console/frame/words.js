@@ -210,6 +210,7 @@ export const words = {
   download: "Download",
   asText: "Edit as text",
   editText: (/** @type {string} */ zone) => `The text of ${zone}`,
+  tooLargeForText: (/** @type {number} */ most) => `A zone with more than ${plural(most, "record")} is too large for the text editor. Edit its records in the table, or download the zone.`,
   zoneText: "Text of the zone",
   showDifference: "Show the difference",
   sign: "Sign",

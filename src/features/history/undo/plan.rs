@@ -147,7 +147,7 @@ impl Planner<'_> {
                 zone.record_count()
                     > EMPTY_ZONE + changes.iter().filter(|change| matches!(change, Change::Remove(_))).count()
             }
-            _ => !listed_names(zone).is_empty(),
+            _ => listed_names(zone).next().is_some(),
         };
         for ClientGroup { name, zone, .. } in &self.removed_groups {
             let is_older =

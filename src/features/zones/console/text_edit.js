@@ -10,9 +10,12 @@ import { save } from "./tray.js";
 import { words } from "./words.js";
 
 const SHOWN = 40;
+/** A longer text would freeze the page. */
+const MAX_RECORDS = 100000;
 
-/** @param {string} origin */
-export async function editText(origin) {
+/** @param {string} origin @param {number} records */
+export async function editText(origin, records) {
+  if (records > MAX_RECORDS) return refuse(words.tooLargeForText(MAX_RECORDS));
   const url = `/v1/zones/${path(origin)}`;
   const version = await get(`${url}/show`).catch(refuse);
   if (!version) return;

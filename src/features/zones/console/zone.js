@@ -293,7 +293,7 @@ export function open(main, place) {
     renew(main,
       make("div", { class: "head" }, make("h1", { class: "title" }, page ? words.hasRecords(titled(origin), count) : plain(origin)),
         make("div", { class: "actions" }, make("a", { href: `#changes?text=${encodeURIComponent(plain(origin))}` }, words.history), make("button", { type: "button", onclick: download }, words.download),
-          isEditable() && button(words.asText, () => editText(origin)),
+          isEditable() && button(words.asText, () => editText(origin, count)),
           !may.administer() ? null : zone?.mirrored || zone?.signed ? make("button", { type: "button", onclick: adopt }, words.takeOver)
             : isEnding() ? button("Keep signing", sign) : zone?.has_signatures ? make("button", { type: "button", onclick: unsign }, words.unsign) : origin === withoutView(origin) && make("button", { type: "button", onclick: sign }, words.sign),
           may.editZone(origin) && make("button", { type: "button", class: "bad", onclick: remove }, words.deleteZone))),
