@@ -148,6 +148,28 @@ fn the_apis_send_all_rules_of_a_packed_list_with_little_memory() {
 }
 
 #[test]
+fn a_deployment_of_a_packed_list_shows_only_the_rules_that_differ() {
+    let cluster = Cluster::start_each(1, |_| vec!["--upstream".to_owned(), free_address().to_string()]);
+    let (node, [list, file]) = (&cluster.nodes[0], ["ads.txt", "ads.list.zone"].map(|it| cluster.scene.path(it)));
+    write_list(&list, 0..10_000);
+    node.told(&["blocklist", "add", "ads", text(&list)]);
+    until("the list", || is_packed(node));
+    let changes = |content: &str, flags: &[&str]| {
+        std::fs::write(&file, content).expect("it is ours");
+        let output = node.told(&[&["apply", text(&file)], flags].concat());
+        let words = |line: &str| Vec::from_iter(line.split(' ').take(2)).join(" ");
+        Vec::from_iter(output.lines().filter(|line| line.starts_with(['+', '-'])).map(words))
+    };
+    let shown = node.told(&["zone", "show", "ads.list"]);
+    assert_eq!(changes(&shown, &["--dry-run"]), [""; 0]);
+    let edited = shown.replace("\nn7.example ", "\nnew.example ");
+    for flags in [&["--dry-run"][..], &[]] {
+        assert_eq!(changes(&edited, flags), ["- n7.example.ads.list.", "+ new.example.ads.list."]);
+    }
+    assert!(is_blocked(node, "new.example") && !is_blocked(node, "n7.example") && is_blocked(node, "n8.example"));
+}
+
+#[test]
 fn a_disabled_list_is_unpacked_when_its_zone_is_signed() {
     let cluster = Cluster::start_each(1, |_| vec!["--upstream".to_owned(), free_address().to_string()]);
     let (node, file) = (&cluster.nodes[0], cluster.scene.path("ads.txt"));

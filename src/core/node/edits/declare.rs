@@ -8,7 +8,9 @@ use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
 use crate::replica::{ActorId, Declaration, Declared, EditOrigin, Staged, Stated};
-use crate::zone::{Change, Name, RecordType, Zone, catalog_name, is_cut_short, records_lost};
+use crate::zone::{
+    Change, NO_NAME, Name, Rdata, Record, RecordKey, RecordType, Rrset, Zone, catalog_name, is_cut_short, records_lost,
+};
 
 impl Edits {
     /// Answers a declaration that is refused or a dry run. Gives back any other, to be carried out.
@@ -53,7 +55,7 @@ impl Edits {
             Ok(declared) => declared,
             Err(error) => return self.done(state, ticket, Err(error)),
         };
-        self.expect_stating(ticket, declare.wait, Some(detail(&declared)), state.stated_by(declare));
+        self.expect_stating(ticket, declare.wait, Some(state.detail(declare, &declared)), state.stated_by(declare));
         let waiters = vec![Waiter { ticket, zone, changed: declared.batch.is_some() }];
         match declared.batch {
             Some(batch) => {
@@ -117,9 +119,26 @@ impl NodeState {
             (true, created())
         } else {
             let declared = self.declare(declare, ActorId([0; 16]), 0)?;
-            (declared.batch.is_some(), detail(&declared))
+            (declared.batch.is_some(), self.detail(declare, &declared))
         };
         Ok(Applied { detail: Some(Arc::new(detail)), ..applied(self, zone, changed) })
+    }
+
+    /// The changes of a declaration as users see them. If a user's records replace a name set, its rules count as records.
+    fn detail(&self, declare: &Declare, declared: &Declared) -> Detail {
+        let is_of_set = |change: &Change| change.rtype() == Some(RecordType::NAME_SET);
+        let replaces_set = declare.source.origin != EditOrigin::System && declared.changes.iter().any(is_of_set);
+        let served =
+            self.replica.serving(declare.content.origin()).map(|zone| zone.snapshot()).filter(|_| replaces_set);
+        let mut changes = Vec::from_iter(served.into_iter().flat_map(|served| removed_rules(served, &declare.content)));
+        let is_kept_rule = |change: &Change| match (change, served) {
+            (Change::Add(Record { owner, rtype: RecordType::CNAME, ttl, rdata }), Some(served)) => {
+                (rdata.as_wire(), *ttl) == (NO_NAME, served.packed_ttl()) && served.is_packed(owner.as_wire())
+            }
+            _ => false,
+        };
+        changes.extend(declared.changes.iter().filter(|it| !is_of_set(it) && !is_kept_rule(it)).cloned());
+        Detail { changes, ..Detail::default() }
     }
 
     /// Works out a declaration of a zone that exists.
@@ -156,9 +175,17 @@ fn loss(served: &Zone, content: &Zone, changes: &[Change]) -> (usize, usize) {
     (records_lost(&plain) + packed, served.written_count())
 }
 
-fn detail(declared: &Declared) -> Detail {
-    let changes = declared.changes.iter().filter(|change| change.rtype() != Some(RecordType::NAME_SET));
-    Detail { changes: changes.cloned().collect(), ..Detail::default() }
+/// The removals of the packed rules that `content` lacks, or has with another TTL.
+fn removed_rules<'z>(served: &'z Zone, content: &'z Zone) -> impl Iterator<Item = Change> {
+    let is_rule = |rrset: Rrset<'_>| rrset.ttl == served.packed_ttl() && rrset.rdatas().eq([NO_NAME]);
+    let is_kept = move |owner: &[u8]| content.get(owner).and_then(|it| it.get(RecordType::CNAME)).is_some_and(is_rule);
+    served.sorted_packed_owners().filter(move |owner| !is_kept(owner)).map(|owner| {
+        Change::Remove(RecordKey {
+            owner: Name::from_valid_wire(&owner),
+            rtype: RecordType::CNAME,
+            rdata: Rdata::new(NO_NAME),
+        })
+    })
 }
 
 fn created() -> Detail {
