@@ -28,7 +28,7 @@ pub(super) async fn keep_reporting(status_handle: StatusHandle, stop: Cancellati
             () = stop.cancelled() => return,
             () = sleep(part) => {}
         }
-        if timeout(part, status_handle.now()).await.is_ok() && last.as_ref().is_none_or(JoinHandle::is_finished) {
+        if timeout(part, status_handle.members()).await.is_ok() && last.as_ref().is_none_or(JoinHandle::is_finished) {
             last = tell(NotifyState::Watchdog);
         }
     }

@@ -18,7 +18,7 @@ use crate::jobs::Schedule;
 use crate::membership::MemberState;
 use crate::node::NodeStatus;
 use crate::pace::pause_after;
-use crate::ports::RecentStatus;
+use crate::ports::{RecentStatus, StatusScope};
 use crate::wall_clock::wall_ms;
 
 /// How often the runner checks for new zones, new members and due keys.
@@ -83,7 +83,7 @@ struct Runner<J: Job> {
 pub(crate) async fn run_job<J: Job>(job: J, cluster: Cluster, results: JobResults, stop: CancellationToken) {
     let mut runner = Runner {
         job: Arc::new(job),
-        status: RecentStatus::new(cluster.status_handle.clone()),
+        status: RecentStatus::new(cluster.status_handle.clone(), StatusScope::Members),
         cluster,
         results,
         began: Instant::now(),

@@ -12,7 +12,7 @@ use super::observation::Observation;
 use super::state::Reports;
 use crate::cluster::members::others;
 use crate::node::{Inspection, InspectionResult, MemberStatus, NodeStatus};
-use crate::ports::RecentStatus;
+use crate::ports::{RecentStatus, StatusScope};
 
 /// The pause between two rounds. Each round observes the member whose turn it is.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -23,7 +23,8 @@ const MEMBERS_PER_ROUND: usize = 100;
 
 /// Observes the members. It never ends.
 pub(crate) async fn watch_members(reports: Arc<Reports>) {
-    let (mut zones, mut differed) = (RecentStatus::new(reports.cluster.status_handle.clone()), HashSet::new());
+    let (mut zones, mut differed) =
+        (RecentStatus::new(reports.cluster.status_handle.clone(), StatusScope::Whole), HashSet::new());
     loop {
         let mut rounds = 1;
         if let Some(InspectionResult::Members(node_status)) = reports.ask_node(Inspection::Members).await {

@@ -15,7 +15,7 @@ impl Node {
     }
 
     /// The status without zones.
-    pub(super) fn status_of_members(&self, now: Now) -> NodeStatus {
+    pub fn status_of_members(&self, now: Now) -> NodeStatus {
         let mut members: Vec<MemberStatus> =
             self.state.membership.roster().iter().map(|member| self.member(member)).collect();
         let me = self.state.membership.me();

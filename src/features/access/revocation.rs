@@ -176,9 +176,9 @@ impl AccessFeature {
 
     /// The current status, or the last one if the node is in a long step.
     async fn quick_status(&self) -> Arc<NodeStatus> {
-        timeout(STORE_TIME, self.cluster.status_handle.now())
+        timeout(STORE_TIME, self.cluster.status_handle.members())
             .await
-            .unwrap_or_else(|_| self.cluster.status_handle.last())
+            .unwrap_or_else(|_| self.cluster.status_handle.last_members())
     }
 
     /// Makes several attempts that overlap, because a long step can begin on either node while a request is under way.

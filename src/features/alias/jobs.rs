@@ -123,8 +123,9 @@ impl Job for AliasJob {
         };
         let zones = ClusterSnapshot::clone(&self.cluster.zones.load());
         // Until the node knows its members, it cannot choose the form.
-        let input =
-            self.input(key, &zones).filter(|input| input.end == end && !self.cluster.status_handle.last().rejoining);
+        let input = self
+            .input(key, &zones)
+            .filter(|input| input.end == end && !self.cluster.status_handle.last_members().rejoining);
         let Some(mut input) = input else { return Ok(SOON) };
         let wait = self.record(key, &zones, &found, &mut input, &mut state.follower).await?;
         state.seen = Some(input);
@@ -146,7 +147,7 @@ impl AliasJob {
             end: alias_end(zones, origin, alias),
             observations: zone.alias_observations(&alias.owner),
             records: entry.addresses(),
-            is_legacy: self.cluster.status_handle.last().without_observations.is_some(),
+            is_legacy: self.cluster.status_handle.last_members().without_observations.is_some(),
         })
     }
 

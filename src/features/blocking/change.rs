@@ -358,7 +358,7 @@ impl BlockingFeature {
         if place != ForWhom::Everybody {
             return Err(bad("a rule for a device cannot also have a group or another policy zone"));
         }
-        if let Some(member) = self.cluster.status_handle.last().member_lacking(RESOLVER_RULES) {
+        if let Some(member) = self.cluster.status_handle.last_members().member_lacking(RESOLVER_RULES) {
             return Err(ApiError::new(
                 StatusCode::CONFLICT,
                 format!("{member} is not known to support device rules; upgrade and start it, or remove the member"),
@@ -491,7 +491,8 @@ impl BlockingFeature {
             edited.spread = self.zones.spread_of_zone(zone.clone(), &source, wait).await;
         }
         let missing =
-            Vec::from_iter(self.cluster.status_handle.last().missing().map(|member| member.name.clone())).join(", ");
+            Vec::from_iter(self.cluster.status_handle.last_members().missing().map(|member| member.name.clone()))
+                .join(", ");
         if edited.changed && !missing.is_empty() {
             edited.warnings.push(format!("members that are down get the change when they return: {missing}"));
         }

@@ -126,7 +126,7 @@ impl BlockingFeature {
         if request.schedules.len() > MAX_SCHEDULES {
             return Err(bad(format!("a filter has at most {MAX_SCHEDULES} schedules")));
         }
-        let old_member = self.cluster.status_handle.last().member_lacking(RESOLVER_RULES);
+        let old_member = self.cluster.status_handle.last_members().member_lacking(RESOLVER_RULES);
         if let Some(member) = old_member.filter(|_| request.enabled) {
             let message =
                 format!("{member} is not known to support content filters; upgrade and start it, or remove the member");

@@ -126,7 +126,7 @@ impl EditGuard {
 
     /// Refuses a secret file of this node early. The node that reads a file checks it too.
     async fn refuse_secret_file(&self, source: &str) -> Result<(), ApiError> {
-        let node_status = self.cluster.status_handle.last();
+        let node_status = self.cluster.status_handle.last_members();
         let Some((_, path)) = file_of(source).filter(|(node, _)| *node == node_status.name) else { return Ok(()) };
         let (path, secrets) = (Path::new(path).to_owned(), self.secret_files.clone());
         let check = move || match std::fs::metadata(&path) {

@@ -14,7 +14,7 @@ use crate::checks::{Probers, TargetId, Vote};
 use crate::clock::Now;
 use crate::node::NodeStatus;
 use crate::pace::pause_after;
-use crate::ports::RecentStatus;
+use crate::ports::{RecentStatus, StatusScope};
 use crate::wall_clock::wall_ms;
 
 /// How often the zones and the members are read.
@@ -47,8 +47,8 @@ struct Probing {
 pub(super) async fn run_probes(checks: Arc<ChecksFeature>, ProbeSockets(sockets): ProbeSockets) {
     let (handle, began) = (checks.cluster.status_handle.clone(), Instant::now());
     let mut probing = Probing {
-        status: handle.last(),
-        recent: RecentStatus::new(handle),
+        status: handle.last_members(),
+        recent: RecentStatus::new(handle, StatusScope::Members),
         checks,
         sockets,
         began,

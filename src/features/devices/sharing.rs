@@ -19,7 +19,7 @@ use crate::devices::{AddressEnd, Sighting};
 use crate::inquiry::{ListDevices, NamedRequest, RESOLVER_RULES, ShareDevices};
 use crate::local::Lease;
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
-use crate::ports::RecentStatus;
+use crate::ports::{RecentStatus, StatusScope};
 
 /// The maximum number of devices per message.
 const MAX_TOLD: usize = 1000;
@@ -57,7 +57,7 @@ pub(crate) struct DeviceSharing {
 
 impl DeviceSharing {
     pub(super) async fn run(mut self, stop: CancellationToken) -> Ended {
-        let mut node_status = RecentStatus::new(self.cluster.status_handle);
+        let mut node_status = RecentStatus::new(self.cluster.status_handle, StatusScope::Members);
         let own = stop.run_until_cancelled(node_status.get()).await.map(|status| status.name.clone());
         self.devices.learn(&leases_of_others(&self.cluster.zones.load(), &own.unwrap_or_default()));
         let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());

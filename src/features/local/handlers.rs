@@ -139,7 +139,7 @@ impl LocalFeature {
         let (zones, decisions) = (self.cluster.zones.load(), self.cluster.decisions());
         let mut names = local_names(decisions.tables()).peekable();
         let is_used = names.peek().is_some() || self.domain.borrow().is_some();
-        let old = self.cluster.status_handle.last().member_lacking(LOCAL_NAMES).filter(|_| is_used);
+        let old = self.cluster.status_handle.last_members().member_lacking(LOCAL_NAMES).filter(|_| is_used);
         let old = old.map(|member| format!("{member} runs a release that ignores local names; upgrade it"));
         let conflicts = decisions.local().conflicts().take(MAX_WARNINGS).map(|name| {
             Problem::LocalConflict { name: name.clone() }.says(format!(

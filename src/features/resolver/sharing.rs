@@ -14,7 +14,7 @@ use crate::cluster::{Ended, MemberClient};
 use crate::inquiry::SharedResolution;
 use crate::metrics::Metrics;
 use crate::node::{MemberStatus, NodeStatus, REQUEST_TIMEOUT};
-use crate::ports::{RecentStatus, StatusHandle};
+use crate::ports::{RecentStatus, StatusHandle, StatusScope};
 use crate::rendezvous::{choose_member, weight};
 use crate::resolver::{OwnerRequest, QuestionOwners, SharingMembers};
 
@@ -55,7 +55,7 @@ impl Distance {
 
 impl CacheSharing {
     pub(crate) async fn run(mut self, stop: CancellationToken) -> Ended {
-        let mut members = RecentStatus::new(self.status_handle);
+        let mut members = RecentStatus::new(self.status_handle, StatusScope::Members);
         let mut distances = HashMap::<SocketAddr, Distance>::new();
         let mut asked = JoinSet::new();
         let (mut known, mut sharers) = (None, Vec::new());

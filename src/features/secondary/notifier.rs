@@ -98,7 +98,7 @@ impl Notifier {
             unresolved: BTreeSet::new(),
             lookups: JoinSet::new(),
             exchanges: JoinSet::new(),
-            node_status: self.status_handle.last(),
+            node_status: self.status_handle.last_members(),
             next_status: Instant::now(),
             troubled: BTreeMap::new(),
             notifier: self,
@@ -230,7 +230,7 @@ impl Work {
     /// Records a change for the name servers of a zone that are not nodes of this cluster.
     fn note_servers(&mut self, zone: &Name, servers: &[IpAddr]) {
         let settings = self.notifier.settings.borrow().clone();
-        let node_status = self.notifier.status_handle.last();
+        let node_status = self.notifier.status_handle.last_members();
         for &server in servers {
             let members = node_status.members.iter().map(|member| member.gossip.ip());
             if settings.source_for(server).is_some() && !settings.is_own(server, members) {
@@ -245,7 +245,7 @@ impl Work {
             return;
         }
         let began = Instant::now();
-        self.node_status = self.notifier.status_handle.now().await;
+        self.node_status = self.notifier.status_handle.members().await;
         self.next_status = Instant::now() + pause_after(began.elapsed(), MEMBERS_AGE);
         let live = self.node_status.members.iter().filter(|member| member.this_node || member.state.is_active());
         let live = live.map(|member| member.name.clone()).collect();

@@ -70,7 +70,7 @@ impl Feature for ZonesFeature {
         on.later(|zones, SettleFile(zone)| async move {
             // A joining node stores edits without serving them. The member asks again.
             let status = &zones.cluster.status_handle;
-            if !status.last().initialised && !status.now().await.initialised {
+            if !status.last_members().initialised && !status.now().await.initialised {
                 return None;
             }
             let held = zones.files.settle(&zone).await.ok()?.map(cut);

@@ -84,7 +84,7 @@ async fn settle_one(shared: &ZonesFeature, zone: Name, deadline: Instant) -> Res
     let saves = match timeout_at(deadline, shared.settle_everywhere(&zone, &mut silent)).await {
         Ok(held) => ZoneSaves { held: held?, unsettled: Vec::new() },
         Err(_) if silent.is_empty() => {
-            ZoneSaves { held: None, unsettled: vec![shared.cluster.status_handle.last().name.clone()] }
+            ZoneSaves { held: None, unsettled: vec![shared.cluster.status_handle.last_members().name.clone()] }
         }
         Err(_) => ZoneSaves { held: None, unsettled: silent },
     };

@@ -22,6 +22,8 @@ use crate::zone::ZoneSet;
 
 /// The time between scans of all files. They find changes without a notification, as on network file systems.
 const RESCAN: Duration = Duration::from_secs(3);
+/// With thousands of zones, the time grows by this for each one. So an idle node stays at about a hundredth of a core.
+const RESCAN_PER_ZONE: Duration = Duration::from_millis(1);
 
 /// How long after an edit files are updated. By then all nodes have it, also if many share a machine.
 const PUBLISHED_PERIOD: Duration = Duration::from_millis(100);
@@ -186,7 +188,8 @@ impl ZoneFiles {
                 .watcher
                 .directories
                 .keep(|path| path == directory || self.entries.use_directory(path) || self.view_at(path).is_some());
-            inputs.next_rescan = now + pause_after(self.scan_took, RESCAN);
+            let period = RESCAN.max(RESCAN_PER_ZONE * self.entries.origins().count() as u32);
+            inputs.next_rescan = now + pause_after(self.scan_took, period);
         }
         self.hurry_settling(now, &inputs.settlings);
         self.dispatch(now, inputs.requests.has_room());

@@ -31,7 +31,7 @@ use crate::node::{
 use crate::pace::pause_after;
 use crate::ports::{
     CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, Published, StatusHandle,
-    StatusReply, VersionRequest,
+    StatusRequest, StatusScope, VersionRequest,
 };
 use crate::replica::{FoundVersion, HistoryError, VersionName, WriteSet};
 use crate::report::{NodeReport, WriteFailure};
@@ -59,6 +59,9 @@ const AT_ONCE: usize = 64;
 /// The shortest time between two statuses for those that wait for a change. A status of a large node is expensive.
 const VIEW_PERIOD: Duration = Duration::from_millis(50);
 
+/// The last whole status is the fallback during a long step. Requests for the members renew it after this many times its cost.
+const WHOLE_STATUS_PAUSE: u32 = 500;
+
 /// How long the last writes may take when the daemon stops.
 const DRAIN_TIME: Duration = Duration::from_secs(5);
 
@@ -70,6 +73,10 @@ pub trait Core: Send {
     fn next_deadline(&self) -> Option<Duration>;
     /// The core's status for people.
     fn node_status(&self, now: Now) -> NodeStatus;
+    /// The same, but it may lack the zones.
+    fn status_of_members(&self, now: Now) -> NodeStatus {
+        self.node_status(now)
+    }
     /// Details of the core's state that are too large for the status.
     fn inspect(&self, _question: &Inspection) -> Result<InspectionResult, CommandError> {
         Err(CommandError::NotInitialised)
@@ -91,6 +98,10 @@ impl Core for Node {
 
     fn node_status(&self, now: Now) -> NodeStatus {
         Node::node_status(self, now)
+    }
+
+    fn status_of_members(&self, now: Now) -> NodeStatus {
+        Node::status_of_members(self, now)
     }
 
     fn inspect(&self, question: &Inspection) -> Result<InspectionResult, CommandError> {
@@ -207,7 +218,7 @@ pub struct Driver<C> {
     urgent: Option<UrgentWork>,
     versions: mpsc::Receiver<VersionRequest>,
     history: mpsc::Sender<HistoryRequest>,
-    status_handle: mpsc::Receiver<StatusReply>,
+    status_handle: mpsc::Receiver<StatusRequest>,
     files: mpsc::Receiver<Vec<Zone>>,
     reports: mpsc::Receiver<NodeReport>,
     writes: mpsc::Sender<WriteSet<PersistId>>,
@@ -227,6 +238,7 @@ pub struct Driver<C> {
     replies: BTreeMap<InboundId, oneshot::Sender<Vec<u8>>>,
     last_id: u64,
     next_status: Instant,
+    next_whole_status: Instant,
     is_status_stale: bool,
     /// The latest time at which the driver ends, once the daemon stops.
     ending: Option<Instant>,
@@ -240,7 +252,7 @@ enum Wake {
     Command(CommandRequest),
     Question(InspectionRequest),
     Version(VersionRequest),
-    NodeStatus(StatusReply),
+    NodeStatus(StatusRequest),
     /// Something changed that needs no event: the store has room, or a datagram was dropped.
     Nothing,
     StatusStale,
@@ -338,6 +350,7 @@ impl<C: Core> Driver<C> {
             replies: BTreeMap::new(),
             last_id: 0,
             next_status: Instant::now(),
+            next_whole_status: Instant::now(),
             is_status_stale: true,
             ending: None,
         };
@@ -381,12 +394,7 @@ impl<C: Core> Driver<C> {
                     self.lookups.insert(ticket, answer);
                     self.feed(Event::FindVersion { ticket, zone, serial, version })?;
                 }
-                Wake::NodeStatus(reply) => {
-                    if self.is_status_stale {
-                        self.publish_status();
-                    }
-                    let _ = reply.send(Arc::clone(&self.node_status.borrow()));
-                }
+                Wake::NodeStatus((scope, reply)) => drop(reply.send(self.current_status(scope))),
                 Wake::Nothing => {}
                 Wake::StatusStale => self.publish_status(),
                 Wake::Stop => {
@@ -493,7 +501,7 @@ impl<C: Core> Driver<C> {
             Some(question) = self.questions.recv() => Wake::Question(question),
             event = self.inquiries.next() => Wake::Event(event),
             Some(request) = self.versions.recv(), if self.lookups.len() < MAX_LOOKUPS => Wake::Version(request),
-            Some(reply) = self.status_handle.recv() => Wake::NodeStatus(reply),
+            Some(request) = self.status_handle.recv() => Wake::NodeStatus(request),
             Some(files) = self.files.recv() => Wake::Files(files),
             Some(report) = self.reports.recv() => Wake::Event(Event::Report(Box::new(report))),
             Some(seeds) = self.seeds.recv() => Wake::Event(Event::Seeds(seeds)),
@@ -620,10 +628,21 @@ impl<C: Core> Driver<C> {
         self.is_status_stale && self.node_status.receiver_count() > 0
     }
 
+    fn current_status(&mut self, scope: StatusScope) -> Arc<NodeStatus> {
+        if self.is_status_stale {
+            if scope == StatusScope::Members && Instant::now() < self.next_whole_status {
+                return Arc::new(self.core.status_of_members(self.clock.now()));
+            }
+            self.publish_status();
+        }
+        Arc::clone(&self.node_status.borrow())
+    }
+
     fn publish_status(&mut self) {
         let began = Instant::now();
         self.node_status.send_replace(Arc::new(self.core.node_status(self.clock.now())));
         self.next_status = Instant::now() + pause_after(began.elapsed(), VIEW_PERIOD);
+        self.next_whole_status = Instant::now() + began.elapsed() * WHOLE_STATUS_PAUSE;
         self.is_status_stale = false;
     }
 

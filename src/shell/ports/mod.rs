@@ -14,7 +14,7 @@ pub use published::{Published, PublishedZones};
 pub use requests::{
     BackupRequest, CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, VersionRequest,
 };
-pub use status::{RecentStatus, StatusHandle, StatusReply};
+pub use status::{RecentStatus, StatusHandle, StatusRequest, StatusScope};
 
 /// Replaces a value, and notifies its receivers only if it differs.
 pub fn publish<T: PartialEq>(sender: &tokio::sync::watch::Sender<T>, value: T) {

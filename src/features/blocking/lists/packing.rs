@@ -20,7 +20,7 @@ pub(super) const RECHECK_AFTER: Duration = Duration::from_secs(1);
 /// Whether a list may have a name set.
 pub(super) fn may_pack(cluster: &Cluster, list: &Blocklist, zones: &ClusterSnapshot) -> bool {
     let is_signed = zones.get(&list.zone).is_some_and(|zone| !signing_plans(zone).is_empty());
-    !is_signed && cluster.status_handle.last().member_lacking(NAME_SETS).is_none()
+    !is_signed && cluster.status_handle.last_members().member_lacking(NAME_SETS).is_none()
 }
 
 /// Whether a list has a name set.

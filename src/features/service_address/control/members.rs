@@ -17,7 +17,7 @@ use crate::cluster::{ANSWER_TIME, CATCH_UP_TIME, MemberClient, others};
 use crate::inquiry::ServiceStates;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus, PROTOCOL};
-use crate::ports::{RecentStatus, StatusHandle, publish};
+use crate::ports::{RecentStatus, StatusHandle, StatusScope, publish};
 use crate::service_address::{Freshness, MemberLans, ServiceReport, ServiceState, SyncFacts};
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -74,7 +74,7 @@ impl MemberWatch {
     pub(super) async fn start(mut self, tasks: &mut JoinSet<()>) -> watch::Receiver<Arc<Members>> {
         let status_handle = self.status_handle.clone();
         let _ = timeout(CATCH_UP_TIME, status_handle.wait_for(|node_status| !self.is_outdated(node_status))).await;
-        let mut recent = RecentStatus::new(status_handle);
+        let mut recent = RecentStatus::new(status_handle, StatusScope::Members);
         let (sender, members) = watch::channel(Arc::new(self.read(&*recent.get().await)));
         tasks.spawn(async move {
             let (mut last, began) = (None, Instant::now());
