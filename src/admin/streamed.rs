@@ -1,7 +1,7 @@
 //! Response bodies that are produced while the client reads them.
 //!
-//! The text of a large blocklist takes ten times the memory of the list itself, so it is never held as a whole. Each body has
-//! its own thread, because a stalled client must not occupy the runtime's pool for blocking work.
+//! The JSON of a large blocklist would take ten times the memory of the list itself. Each body has its own
+//! thread, because a stalled client must not occupy the runtime's pool for blocking work.
 
 use std::io::{self, Write};
 

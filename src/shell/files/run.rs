@@ -22,7 +22,7 @@ use crate::zone::ZoneSet;
 
 /// The time between scans of all files. They find changes without a notification, as on network file systems.
 const RESCAN: Duration = Duration::from_secs(3);
-/// With thousands of zones, the time grows by this for each one. So an idle node stays at about a hundredth of a core.
+/// With thousands of zones, the time is this much for each one, which bounds the CPU time of an idle node.
 const RESCAN_PER_ZONE: Duration = Duration::from_millis(1);
 
 /// How long after an edit files are updated. By then all nodes have it, also if many share a machine.
