@@ -64,7 +64,7 @@ fn ten_views() -> ClusterSnapshot {
         rows.apply(&EntryChange::View(ViewEdit::Add(view))).expect("a valid view");
     }
     let mut catalog = ZoneContent::new(catalog_name(), Soa::inherited());
-    for change in rows.finish().0 {
+    for change in rows.finish().expect("valid rows").0 {
         if let Change::Add(record) = change {
             catalog.add(record);
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use grapevine::cluster_state::{ClusterSnapshot, EntryChange};
 use grapevine::node::{Command, Decide};
 
-use grapevine::settings::ClusterSetting;
+use grapevine::settings::{ClusterSetting, ListEdit};
 use rand::RngExt;
 
 use crate::script::Run;
@@ -34,8 +34,8 @@ impl Run {
             unites: true,
         };
         self.world.report.count("settings of the cluster changed");
-        let decide =
-            Decide { change: EntryChange::Set { change, default: None, seals: false }.into(), wait: None, source };
+        let change = EntryChange::Set { change, edit: ListEdit::default(), default: None, seals: false }.into();
+        let decide = Decide { change, wait: None, source };
         self.world.command(index, ticket, Command::Decide(decide));
     }
 

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
-use crate::local::{LocalEdit, check_undo};
+use crate::local::{LocalDraft, LocalEdit, check_undo};
 use crate::replica::{EntryEdit, NoteKind, catalog_notes_of};
 use crate::secondary::MirroredZone;
-use crate::settings::ClusterSetting;
+use crate::settings::{ClusterSetting, ListEdit};
 use crate::tables::{
     Author, ChangeRefused, DeletedZone, Kind, MissedChange, RowChange, RowDelta, RowId, TableDraft, TableError, Tables,
     Trouble,
 };
 use crate::users::{Logout, Token, User, UserScope};
-use crate::view::{View, ViewEdit, ViewRefusal};
+use crate::view::{View, ViewDraft, ViewEdit, ViewRefusal};
 use crate::zone::{Change, Name, ViewName, ZoneSet};
 
 /// A change.
@@ -49,6 +49,8 @@ pub enum EntryChange {
     Set {
         /// The change. Its value fits the setting.
         change: ClusterSetting,
+        /// Its effect on the elements, if the value is a list.
+        edit: ListEdit,
         /// The value that nodes use if the cluster has none.
         default: Option<String>,
         /// Whether all members can read it if it is sealed.
@@ -157,6 +159,8 @@ impl EntryChange {
 pub struct EntryDraft<'z> {
     zones: &'z ZoneSet,
     pub(crate) rows: TableDraft,
+    views: ViewDraft,
+    local: LocalDraft,
     /// The size of the edit if no change has an effect.
     idle_size: usize,
     observed: Vec<Change>,
@@ -171,15 +175,19 @@ impl EntryDraft<'_> {
             // If a later release has written the marker, the old forms still work.
             let _ = rows.switch();
         }
-        EntryDraft { zones, idle_size: rows.size(), rows, observed: Vec::new(), notes: Vec::new() }
+        let (views, local, observed, notes) = Default::default();
+        EntryDraft { zones, idle_size: rows.size(), rows, views, local, observed, notes }
     }
 
     /// Makes a change.
     pub fn apply(&mut self, change: &EntryChange) -> Result<(), ChangeRefused> {
         match change {
             EntryChange::Rows(rows) => rows.iter().try_for_each(|row| self.change(row))?,
-            EntryChange::Local(edit) => self.edit_local(edit)?,
-            EntryChange::View(edit) => self.change(&edit.row_change(self.rows.tables())?)?,
+            EntryChange::Local(edit) => {
+                edit.added_names().filter_map(Name::view).try_for_each(|view| self.require_view(&view))?;
+                self.local.apply(edit, self.rows.tables())?;
+            }
+            EntryChange::View(edit) => self.views.apply(edit, self.rows.tables())?,
             EntryChange::RemoveView(view) => self.remove_view(view)?,
             EntryChange::AddKeys(keys) => self.add_keys(keys)?,
             EntryChange::ChangeUser { name, rights, hash } => {
@@ -189,8 +197,8 @@ impl EntryDraft<'_> {
                 self.change(&RowChange::update(&User { rights, hash, name: old.name }))?;
             }
             EntryChange::EndSessions { ended, now_s } => self.end_sessions(ended, *now_s)?,
-            EntryChange::Set { change, default, seals } => {
-                self.notes.push(self.rows.set(change, default.as_deref(), *seals)?)
+            EntryChange::Set { change, edit, default, seals } => {
+                self.notes.push(self.rows.set(change, edit, default.as_deref(), *seals)?)
             }
             EntryChange::Follow(zone) if zone.origin.has_view() => Err(ViewRefusal::OnlyRecords(zone.origin.clone()))?,
             EntryChange::Follow(zone) => {
@@ -242,13 +250,17 @@ impl EntryDraft<'_> {
     }
 
     /// The edit of the catalog, and a note about it for the history.
-    pub fn finish(self) -> (Vec<Change>, String) {
+    pub fn finish(mut self) -> Result<(Vec<Change>, String), ChangeRefused> {
+        for row in std::mem::take(&mut self.views).finish(self.rows.tables())? {
+            self.change(&row)?;
+        }
+        self.write_local()?;
         let EntryDraft { rows, idle_size, mut observed, mut notes, .. } = self;
         if rows.size() != idle_size {
             observed.extend(rows.finish());
         }
         notes.retain(|note| !note.is_empty());
-        (observed, notes.join(", "))
+        Ok((observed, notes.join(", ")))
     }
 
     fn change(&mut self, change: &RowChange) -> Result<(), TableError> {
@@ -257,20 +269,20 @@ impl EntryDraft<'_> {
     }
 
     fn require_view(&self, view: &ViewName) -> Result<(), ViewRefusal> {
-        self.rows.tables().get::<View>(view.as_str()).map(drop).ok_or_else(|| ViewRefusal::NoSuchView(view.clone()))
+        if self.views.has(view, self.rows.tables()) { Ok(()) } else { Err(ViewRefusal::NoSuchView(view.clone())) }
     }
 
     fn remove_view(&mut self, view: &ViewName) -> Result<(), ChangeRefused> {
         self.require_view(view)?;
-        self.change(&RowChange::remove::<View>(view.as_str()))?;
-        self.edit_local(&LocalEdit::clearing(view, self.rows.tables()))
+        self.views.forget(view);
+        self.local.clear(view, self.rows.tables());
+        Ok(self.change(&RowChange::discard::<View>(view.as_str()))?)
     }
 
-    fn edit_local(&mut self, edit: &LocalEdit) -> Result<(), ChangeRefused> {
+    fn write_local(&mut self) -> Result<(), ChangeRefused> {
         /// The most rows that the note lists.
         const MAX_NOTED: usize = 20;
-        edit.added_names().filter_map(Name::view).try_for_each(|view| self.require_view(&view))?;
-        let rows = edit.row_changes(self.rows.tables())?;
+        let rows = std::mem::take(&mut self.local).finish(self.rows.tables())?;
         let mut notes = rows.iter().map(|row| self.rows.change(row)).collect::<Result<Vec<_>, _>>()?;
         notes.retain(|note| !note.is_empty());
         let more = notes.len().saturating_sub(MAX_NOTED);

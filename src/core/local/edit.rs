@@ -1,4 +1,4 @@
-//! Turns an edit of local names into changes of rows.
+//! Turns edits of local names into changes of rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -73,36 +73,55 @@ pub fn check_local_record(record: &RecordKey) -> Result<(), LocalRefusal> {
 type NameDraft = BTreeMap<String, u32>;
 
 impl LocalEdit {
-    /// The edit that removes all local names of a view.
-    pub fn clearing(view: &ViewName, tables: &Tables) -> LocalEdit {
-        let in_view = |name: &Name| (name.view().as_ref() == Some(view)).then(|| name.clone());
-        let owners = BTreeSet::from_iter(tables.all::<LocalRecord>().filter_map(|row| in_view(&row.name)));
-        let removed_domains = tables.all::<LocalDomain>().filter_map(|row| in_view(&row.name)).collect();
-        LocalEdit {
-            records: owners.into_iter().map(|owner| Change::RemoveOwner { owner }).collect(),
-            domains: Vec::new(),
-            removed_domains,
-        }
-    }
-
     /// The name of each record and each domain rule that the edit adds.
     pub fn added_names(&self) -> impl Iterator<Item = &Name> {
         let added = self.records.iter().filter(|change| matches!(change, Change::Add(_) | Change::AddDefault(_)));
         added.filter_map(Change::owner).chain(self.domains.iter().map(|domain| &domain.name))
     }
+}
 
-    /// The changes of rows. Records that are removed and added again are not touched.
-    pub fn row_changes(&self, tables: &Tables) -> Result<Vec<RowChange>, LocalRefusal> {
-        let mut by_name = BTreeMap::<&Name, Vec<&Change>>::new();
-        for change in &self.records {
-            by_name.entry(change.owner().ok_or(LocalRefusal::Type(RecordType::SOA))?).or_default().push(change);
+/// The local names that a series of edits has changed. Their rows are written at the end, so the time is linear in the edits.
+#[derive(Debug, Default)]
+pub struct LocalDraft {
+    names: BTreeMap<Name, NameDraft>,
+    /// `None` removes the rule.
+    domains: BTreeMap<Name, Option<LocalDomain>>,
+}
+
+impl LocalDraft {
+    /// Checks an edit and adds it.
+    pub fn apply(&mut self, edit: &LocalEdit, tables: &Tables) -> Result<(), LocalRefusal> {
+        // An RRset that one edit replaces keeps its TTL.
+        let earlier_ttl = |change| Ok(ttl_in(self.records_of(change, tables)?, &type_prefix(change)));
+        let earlier_ttls = edit.records.iter().map(earlier_ttl).collect::<Result<Vec<_>, _>>()?;
+        for (change, earlier_ttl) in edit.records.iter().zip(earlier_ttls) {
+            apply(self.records_of(change, tables)?, earlier_ttl, change)?;
         }
+        self.domains.extend(edit.removed_domains.iter().map(|name| (name.clone(), None)));
+        for domain in &edit.domains {
+            match &domain.name {
+                name if name.without_view().is_root() => return Err(LocalRefusal::Root(name.clone())),
+                name if name.is_wildcard() => return Err(LocalRefusal::WildcardDomain(name.clone())),
+                name => self.domains.insert(name.clone(), Some(domain.clone())),
+            };
+        }
+        Ok(())
+    }
+
+    /// Removes all local names of a view.
+    pub fn clear(&mut self, view: &ViewName, tables: &Tables) {
+        let in_view = |name: &Name| (name.view().as_ref() == Some(view)).then(|| name.clone());
+        let names = tables.all::<LocalRecord>().map(|row| &row.value.name).chain(self.names.keys());
+        self.names.extend(Vec::from_iter(names.filter_map(in_view).map(|name| (name, NameDraft::new()))));
+        let domains = tables.all::<LocalDomain>().map(|row| &row.value.name).chain(self.domains.keys());
+        self.domains.extend(Vec::from_iter(domains.filter_map(in_view).map(|name| (name, None))));
+    }
+
+    /// Checks the result, and returns the changes of rows. Records that are removed and added again are not touched.
+    pub fn finish(self, tables: &Tables) -> Result<Vec<RowChange>, LocalRefusal> {
         let mut rows = Vec::new();
-        for (name, changes) in by_name {
-            let stored = tables.with_prefix::<LocalRecord>(&format!("{name} "));
-            let before: NameDraft = stored.iter().map(|row| (row.data.clone(), row.ttl)).collect();
-            let mut after = before.clone();
-            changes.into_iter().try_for_each(|change| apply(&mut after, &before, change))?;
+        for (name, after) in &self.names {
+            let before = stored(name, tables);
             let row = |(data, ttl): (&String, &u32)| LocalRecord { name: name.clone(), data: data.clone(), ttl: *ttl };
             // A removal must be able to reduce a conflict that a merge has left.
             if after.keys().any(|data| !before.contains_key(data)) {
@@ -113,16 +132,20 @@ impl LocalEdit {
             let written = after.iter().filter(|(data, ttl)| before.get(*data) != Some(ttl));
             rows.extend(written.map(|it| RowChange::put(&row(it))));
         }
-        rows.extend(self.removed_domains.iter().map(|name| RowChange::discard::<LocalDomain>(&name.to_string())));
-        for domain in &self.domains {
-            match &domain.name {
-                name if name.without_view().is_root() => return Err(LocalRefusal::Root(name.clone())),
-                name if name.is_wildcard() => return Err(LocalRefusal::WildcardDomain(name.clone())),
-                _ => rows.push(RowChange::put(domain)),
-            }
-        }
+        rows.extend(self.domains.iter().map(|(name, domain)| {
+            domain.as_ref().map_or_else(|| RowChange::discard::<LocalDomain>(&name.to_string()), RowChange::put)
+        }));
         Ok(rows)
     }
+
+    fn records_of(&mut self, change: &Change, tables: &Tables) -> Result<&mut NameDraft, LocalRefusal> {
+        let name = change.owner().ok_or(LocalRefusal::Type(RecordType::SOA))?;
+        Ok(self.names.entry(name.clone()).or_insert_with(|| stored(name, tables)))
+    }
+}
+
+fn stored(name: &Name, tables: &Tables) -> NameDraft {
+    tables.with_prefix::<LocalRecord>(&format!("{name} ")).iter().map(|row| (row.data.clone(), row.ttl)).collect()
 }
 
 /// Checks that an undo restores no record beside a later one that replaces it. The tables only compare single rows.
@@ -139,15 +162,21 @@ pub fn check_undo(change: &RowDelta, before: &Tables, after: &Tables) -> Result<
     Ok(())
 }
 
-fn apply(draft: &mut NameDraft, before: &NameDraft, change: &Change) -> Result<(), LocalRefusal> {
-    let prefix = change.rtype().map(|rtype| format!("{rtype} ")).unwrap_or_default();
+/// The start of the data of the records that a change concerns.
+fn type_prefix(change: &Change) -> String {
+    change.rtype().map(|rtype| format!("{rtype} ")).unwrap_or_default()
+}
+
+fn ttl_in(draft: &NameDraft, prefix: &str) -> Option<u32> {
+    draft.range(prefix.to_owned()..).next().filter(|(data, _)| data.starts_with(prefix)).map(|(_, ttl)| *ttl)
+}
+
+fn apply(draft: &mut NameDraft, earlier_ttl: Option<u32>, change: &Change) -> Result<(), LocalRefusal> {
+    let prefix = type_prefix(change);
     let data = |key: &RecordKey| LocalRecord::new(key, 0).data;
-    let ttl_in = |draft: &NameDraft| {
-        draft.range(prefix.clone()..).next().filter(|(data, _)| data.starts_with(&prefix)).map(|(_, ttl)| *ttl)
-    };
     let (key, ttl) = match change {
         Change::Add(record) => (record.key(), record.ttl),
-        Change::AddDefault(key) => (key.clone(), ttl_in(draft).or(ttl_in(before)).unwrap_or(DEFAULT_TTL)),
+        Change::AddDefault(key) => (key.clone(), ttl_in(draft, &prefix).or(earlier_ttl).unwrap_or(DEFAULT_TTL)),
         Change::Remove(key) => {
             draft.remove(&data(key));
             return Ok(());
@@ -166,7 +195,7 @@ fn apply(draft: &mut NameDraft, before: &NameDraft, change: &Change) -> Result<(
         return Err(LocalRefusal::TooLarge(key.owner));
     }
     // An RRset has one TTL (RFC 2181 §5.2).
-    if ttl_in(draft) != Some(ttl) {
+    if ttl_in(draft, &prefix) != Some(ttl) {
         draft.iter_mut().filter(|(data, _)| data.starts_with(&prefix)).for_each(|(_, other)| *other = ttl);
     }
     draft.insert(data(&key), ttl);

@@ -3,11 +3,13 @@
 //! The list of settings is in `src/config/settings.rs`.
 
 mod change_table;
+mod list_edit;
 mod log;
 mod table;
 mod value;
 
 pub use change_table::SettingChange;
+pub use list_edit::ListEdit;
 pub use log::{RivalSettings, SettingLog};
 pub use table::{Setting, SettingHead, elements, list, strings};
 pub use value::{CheckedValue, ClusterSetting, NodeSetting, ValueSource};

@@ -4,19 +4,20 @@
 //! To add a kind, write its file in its feature's module, and list it in `registry`. `docs/internals/tables.md` has the design.
 //!
 //! ```text
-//! kind       the declaration of a table
-//! registry   the list of all kinds
-//! cell       one value of one field, and the key under which it replicates
-//! merge      the rows that concurrent cells stand for
-//! slot       everything that is stored under one key
-//! store      all tables in one version
-//! draft      a series of changes of rows
-//! slot_edit  the change of one row, as changes of cells
-//! set        the change of a setting
-//! order      positions of list elements
-//! undo       the inverse of a change in the history
-//! listing    the rows of any table, without secrets
-//! migration  the forms of release 135870b, including its records in the zone `rpz`
+//! kind         the declaration of a table
+//! registry     the list of all kinds
+//! cell         one value of one field, and the key under which it replicates
+//! merge        the rows that concurrent cells stand for
+//! slot         everything that is stored under one key
+//! store        all tables in one version
+//! draft        a series of changes of rows
+//! slot_edit    the change of one row, as changes of cells
+//! set          the change of a setting
+//! order        positions of list elements
+//! ordered_set  a list during a series of changes
+//! undo         the inverse of a change in the history
+//! listing      the rows of any table, without secrets
+//! migration    the forms of release 135870b, including its records in the zone `rpz`
 //! ```
 
 mod cell;
@@ -28,6 +29,7 @@ mod listing;
 mod merge;
 mod migration;
 mod order;
+mod ordered_set;
 mod set;
 mod slot;
 mod slot_edit;
@@ -44,6 +46,7 @@ pub use listing::ListedRow;
 pub use merge::Overruled;
 pub use migration::policy::{IgnoredRecord, PolicyKind, PolicyRecord, PolicyRecords, PolicyRows, PolicyWriter};
 pub(crate) use order::longest_sorted;
+pub use ordered_set::OrderedSet;
 pub use refusal::ChangeRefused;
 pub use slot::{Row, Trouble};
 pub use store::{RowId, Tables};

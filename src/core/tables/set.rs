@@ -8,7 +8,7 @@ use super::cell::is_cell;
 use super::draft::{RowChange, TableDraft, TableError};
 use super::kind::{Kind, Schema};
 use super::store::{RowId, Tables};
-use crate::settings::{ClusterSetting, Setting, SettingChange, elements};
+use crate::settings::{ClusterSetting, ListEdit, Setting, SettingChange, elements};
 
 /// The log keeps this many changes, and the last one of each setting.
 const MAX_CHANGES: usize = 200;
@@ -26,28 +26,33 @@ impl Tables {
 impl TableDraft {
     /// Changes a setting. Returns the description.
     ///
-    /// `change.before` is the value that the user saw. Elements that others have added or removed since stay that way. `default`
-    /// is the value that nodes use if the cluster has none. `seals` says whether URLs with secrets are encrypted.
-    pub fn set(&mut self, change: &ClusterSetting, default: Option<&str>, seals: bool) -> Result<String, TableError> {
+    /// The values in `change` are those that the user saw and wanted, and may be outdated. So a list changes only by `edit`.
+    /// `default` is the value that nodes use if the cluster has none. `seals` says whether URLs with secrets are encrypted.
+    pub fn set(
+        &mut self,
+        change: &ClusterSetting,
+        edit: &ListEdit,
+        default: Option<&str>,
+        seals: bool,
+    ) -> Result<String, TableError> {
         let change = ClusterSetting { changed_ms: self.tables.next_change_ms(change.changed_ms), ..change.clone() };
         let mut setting = Setting::after(&change);
         self.seals_urls = seals;
         if self.tables.writes_old_form(&Schema::of::<Setting>()) && !self.tables.exceeds_old_form(&change) {
             return self.append_old_setting(&change).map(|()| Setting::describe(None, Some(&setting)));
         }
-        let seen = elements(change.before.as_deref().or(default)).unwrap_or_default();
-        let present =
-            self.tables.get::<Setting>(&change.key).filter(|it| it.overruled.is_empty() && it.head.value.is_some());
-        match (&change.value, present) {
-            (None, _) => setting.elements = elements(default).unwrap_or_default(),
-            (Some(_), Some(present)) => rebase(&mut setting, &seen, &present.elements),
-            (Some(_), None) => {}
+        let default = || elements(default).unwrap_or_default();
+        if change.value.is_none() {
+            setting.elements = default();
+        } else if !setting.head.is_single() {
+            let present = self.tables.get::<Setting>(&change.key).filter(|it| it.head.value.is_some());
+            setting.elements = edit.apply(present.map_or_else(default, |it| it.elements.clone()));
         }
         let author = self.author.clone();
         self.author.at_ms = change.changed_ms;
-        let seen = Vec::from_iter(seen.into_iter().map(Value::String));
+        let removed = Vec::from_iter(edit.removed.iter().cloned().map(Value::String));
         self.forces_cells = true;
-        let description = self.change_dropping(&RowChange::put(&setting), &seen)?;
+        let description = self.change_dropping(&RowChange::put(&setting), &removed)?;
         self.forces_cells = false;
         self.change(&RowChange::put(&SettingChange::new(&change)))?;
         self.author = author;
@@ -68,14 +73,4 @@ impl TableDraft {
             }
         }
     }
-}
-
-/// Applies to a new list what has happened between the value that its author saw and the present one.
-fn rebase(new: &mut Setting, seen: &[String], present: &[String]) {
-    if new.head.is_single() || seen == present {
-        return;
-    }
-    let (seen, now): (BTreeSet<_>, BTreeSet<_>) = (seen.iter().collect(), present.iter().collect());
-    new.elements.retain(|element| now.contains(element) || !seen.contains(element));
-    new.elements.extend(present.iter().filter(|element| !seen.contains(element)).cloned());
 }

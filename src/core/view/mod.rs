@@ -19,5 +19,5 @@ pub use negative_ttl::negative_ttl_changes;
 pub use networks::Views;
 pub use prerequisites::overlay_prerequisites;
 pub use served::{SERIAL_OFFSET, ViewZones, overlay_obstacle};
-pub use table::{View, ViewEdit, ViewRefusal};
+pub use table::{View, ViewDraft, ViewEdit, ViewRefusal};
 pub use update::{displaced_by_cname, overlay_changes};

@@ -1,11 +1,11 @@
 //! The replicated rows of views, and their edits.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
-use crate::tables::{Field, Kind, Permission, Role, RowChange, Tables};
+use crate::tables::{Field, Kind, OrderedSet, Permission, Role, RowChange, Tables};
 use crate::zone::{Name, RecordType, ViewName};
 
 /// The most views. Each edit of a zone is applied to all views that have records in it.
@@ -82,37 +82,74 @@ pub enum ViewRefusal {
     OnlyRecords(Name),
 }
 
-impl ViewEdit {
-    /// The change of the view's row.
-    pub fn row_change(&self, tables: &Tables) -> Result<RowChange, ViewRefusal> {
+/// The views that a series of edits has changed. Each row is written once at the end, so the time is linear in the edits.
+#[derive(Debug, Default)]
+pub struct ViewDraft {
+    networks: BTreeMap<ViewName, OrderedSet<IpNet>>,
+    /// The views that each network was given to.
+    given: BTreeMap<IpNet, BTreeSet<ViewName>>,
+}
+
+impl ViewDraft {
+    /// Whether the view exists after the edits so far.
+    pub fn has(&self, name: &ViewName, tables: &Tables) -> bool {
+        self.networks.contains_key(name) || tables.get::<View>(name.as_str()).is_some()
+    }
+
+    /// Checks an edit and adds it.
+    pub fn apply(&mut self, edit: &ViewEdit, tables: &Tables) -> Result<(), ViewRefusal> {
         let (ViewEdit::Add(View { name, networks })
         | ViewEdit::Set(View { name, networks })
-        | ViewEdit::Remove(View { name, networks })) = self;
-        let given = BTreeSet::from_iter(networks);
-        let mut kept = match (tables.get::<View>(name.as_str()), self) {
-            (Some(row), _) => row.networks.clone(),
-            (None, ViewEdit::Add(_)) if tables.all::<View>().count() < MAX_VIEWS => Vec::new(),
-            (None, ViewEdit::Add(_)) => return Err(ViewRefusal::TooMany),
-            (None, _) => return Err(ViewRefusal::NoSuchView(name.clone())),
+        | ViewEdit::Remove(View { name, networks })) = edit;
+        if !self.has(name, tables) && !matches!(edit, ViewEdit::Add(_)) {
+            return Err(ViewRefusal::NoSuchView(name.clone()));
+        }
+        let stored = || tables.get::<View>(name.as_str()).into_iter().flat_map(|row| row.networks.clone()).collect();
+        let (listed, given) = (self.networks.entry(name.clone()).or_insert_with(stored), BTreeSet::from_iter(networks));
+        match edit {
+            ViewEdit::Remove(_) => {
+                let unlisted = given.into_iter().find(|network| !listed.remove(network));
+                return unlisted.map_or(Ok(()), |network| Err(ViewRefusal::NotListed(*network, name.clone())));
+            }
+            ViewEdit::Set(_) => listed.retain(|network| given.contains(network)),
+            ViewEdit::Add(_) => {}
+        }
+        listed.extend(networks.iter().copied());
+        for network in networks {
+            self.given.entry(*network).or_default().insert(name.clone());
+        }
+        if listed.count() > MAX_NETWORKS { Err(ViewRefusal::TooMany) } else { Ok(()) }
+    }
+
+    /// Drops the edits of a view that is removed.
+    pub fn forget(&mut self, name: &ViewName) {
+        self.networks.remove(name);
+    }
+
+    /// Checks the result, and returns the changes of rows.
+    pub fn finish(self, tables: &Tables) -> Result<Vec<RowChange>, ViewRefusal> {
+        if self.networks.is_empty() {
+            return Ok(Vec::new());
+        }
+        let row = |(name, networks): (&ViewName, &OrderedSet<IpNet>)| View {
+            name: name.clone(),
+            networks: networks.clone().into_vec(),
         };
-        let mut listed = BTreeSet::from_iter(kept.clone());
-        if let ViewEdit::Remove(_) = self {
-            if let Some(network) = networks.iter().find(|network| !listed.contains(network)) {
-                return Err(ViewRefusal::NotListed(*network, name.clone()));
-            }
-            kept.retain(|network| !given.contains(network));
-        } else {
-            for other in tables.all::<View>().filter(|other| other.name != *name) {
-                if let Some(network) = other.networks.iter().find(|network| given.contains(network)) {
-                    return Err(ViewRefusal::Taken(*network, other.name.clone()));
-                }
-            }
-            kept.retain(|network| matches!(self, ViewEdit::Add(_)) || given.contains(network));
-            kept.extend(networks.iter().filter(|network| listed.insert(**network)));
-            if kept.len() > MAX_NETWORKS {
-                return Err(ViewRefusal::TooMany);
+        let changed = Vec::from_iter(self.networks.iter().map(row));
+        let others = tables.all::<View>().map(|row| row.value).filter(|view| !self.networks.contains_key(&view.name));
+        let all = Vec::from_iter(others.chain(&changed));
+        if all.len() > MAX_VIEWS.max(tables.all::<View>().count()) {
+            return Err(ViewRefusal::TooMany);
+        }
+        for View { name, networks } in all {
+            let is_contested = |network: &&IpNet| {
+                let mut receivers = self.given.get(network).into_iter().flatten().filter(|other| *other != name);
+                receivers.any(|other| self.networks.get(other).is_some_and(|listed| listed.contains(network)))
+            };
+            if let Some(network) = networks.iter().find(is_contested) {
+                return Err(ViewRefusal::Taken(*network, name.clone()));
             }
         }
-        Ok(RowChange::put(&View { name: name.clone(), networks: kept }))
+        Ok(changed.iter().map(RowChange::put).collect())
     }
 }

@@ -1,6 +1,7 @@
 //! Atomic change sets: several changes, across zones, that one request applies and one request undoes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
@@ -9,7 +10,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use tokio::sync::MutexGuard;
+use tokio::sync::{MutexGuard, OnceCell};
 
 use crate::cluster::{blocking, request_of, set_of, source_of};
 use crate::features::access::read;
@@ -30,9 +31,9 @@ use crate::blocking::{
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::features::blocking::result_message;
 use crate::features::local::LocalRequest;
-use crate::node::{Applied, Command, Declare, Part, Together, Wait, WaitFor};
+use crate::node::{Applied, Command, Declare, NodeStatus, Part, Together, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms};
-use crate::zone::{Name, RecordType, catalog_name};
+use crate::zone::{Name, RecordType, ViewName, catalog_name};
 
 /// The maximum number of changes in a set.
 const MAX_CHANGES: usize = 10_000;
@@ -176,6 +177,17 @@ impl ChangedSet {
     }
 }
 
+/// The state that the changes of a set share while they are converted, so that none repeats the work of another.
+#[derive(Default)]
+struct SetDraft {
+    lists: ListDraft,
+    /// The changes of each setting. They become one.
+    settings: BTreeMap<String, Vec<ChangeSetting>>,
+    /// The views that have been added to.
+    views: BTreeSet<ViewName>,
+    status: OnceCell<Arc<NodeStatus>>,
+}
+
 pub(crate) const CHANGE_TOGETHER: ApiRequest<ChangeSet, ChangedSet> =
     post_body("/v1/changes", "Apply a set of changes atomically, also across zones");
 
@@ -215,12 +227,18 @@ impl HistoryFeature {
         let guard =
             if has_settings && caller.may(Needs::Admin, None) { Some(self.settings.lock.lock().await) } else { None };
         let (mut parts, mut warnings) = (Vec::new(), Vec::new());
-        let mut lists = ListDraft::with_names(request.changes.iter().filter_map(|change| match change {
+        let lists = ListDraft::with_names(request.changes.iter().filter_map(|change| match change {
             OneChange::List(list) => Some(list.name.to_ascii_lowercase()),
             _ => None,
         }));
+        let mut draft = SetDraft { lists, ..SetDraft::default() };
         for change in request.changes {
-            parts.extend(self.part(change, caller, &mut lists, &mut warnings).await?);
+            parts.extend(self.part(change, caller, &mut draft, &mut warnings).await?);
+        }
+        for (key, changes) in draft.settings {
+            let checked = self.settings.check_changes(&key, &changes, caller).await?;
+            warnings.extend(checked.warning);
+            parts.extend(checked.entry.map(|change| Part::Decide(change.into())));
         }
         let settings = Vec::from_iter(
             parts.iter().filter_map(setting_of).filter(|_| !request.dry_run && request.wait == WaitFor::All),
@@ -256,12 +274,12 @@ impl HistoryFeature {
         Ok(())
     }
 
-    /// Converts one change to the node's form. A setting that already has the value needs none.
+    /// Converts one change to the node's form. Those of settings are only collected.
     async fn part(
         &self,
         change: OneChange,
         caller: &Caller,
-        lists: &mut ListDraft,
+        draft: &mut SetDraft,
         warnings: &mut Vec<String>,
     ) -> Result<Vec<Part>, ApiError> {
         let names = |of: NamesFor, action| async move {
@@ -283,18 +301,19 @@ impl HistoryFeature {
             }
             OneChange::Setting(change) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
-                let wanted = self.settings.wanted_setting(&change)?;
-                let checked = self.settings.check_setting(wanted, change.accept_loss, caller).await?;
-                warnings.extend(checked.warning);
-                return Ok(checked.entry.map(|change| Part::Decide(change.into())).into_iter().collect());
+                draft.settings.entry(change.key.clone()).or_default().push(change);
+                return Ok(Vec::new());
             }
             OneChange::View(request) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
-                return self.views.parts(request, warnings).await;
+                let status = draft.status.get_or_init(|| self.cluster.node_status()).await;
+                return self.views.parts(request, status, &mut draft.views, warnings);
             }
             OneChange::Local(request) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
-                return Ok(vec![Part::Decide(EntryChange::Local(self.local.edit(request, warnings).await?).into())]);
+                let status = draft.status.get_or_init(|| self.cluster.node_status()).await;
+                let edit = self.local.edit(request, status, warnings).await?;
+                return Ok(vec![Part::Decide(EntryChange::Local(edit).into())]);
             }
             OneChange::Rule(rule) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
@@ -304,7 +323,7 @@ impl HistoryFeature {
                 return Ok(vec![Part::Decide(EntryChange::add_rule(&rule).into())]);
             }
             OneChange::Filter(request) => {
-                return Ok(self.with_deletions(self.blocking.filter_changes(&request, lists)?));
+                return Ok(self.with_deletions(self.blocking.filter_changes(&request, &mut draft.lists)?));
             }
             OneChange::Block(of) => names(of, Some(ListPurpose::Block)).await?,
             OneChange::Allow(of) => names(of, Some(ListPurpose::Allow)).await?,

@@ -16,6 +16,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::features::zones::{RecordVerb, RecordsRequest};
 use crate::inquiry::LOCAL_NAMES;
 use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalRecord, NameRefusal};
+use crate::node::NodeStatus;
 use crate::tables::Tables;
 
 use crate::observation::OwnName;
@@ -110,7 +111,12 @@ fn first<'a, T: Clone + 'a>(mut all: impl Iterator<Item = &'a T>, limit: usize, 
 
 impl LocalFeature {
     /// Parses a change, and adds the warnings about it.
-    pub(crate) async fn edit(&self, request: LocalRequest, warnings: &mut Vec<String>) -> Result<LocalEdit, ApiError> {
+    pub(crate) async fn edit(
+        &self,
+        request: LocalRequest,
+        status: &NodeStatus,
+        warnings: &mut Vec<String>,
+    ) -> Result<LocalEdit, ApiError> {
         let LocalRequest { verb, lines, ttl, domains, remove_domains: removed_domains } = request;
         let lines = RecordsRequest { verb, lines, ttl, source: Some("local".to_owned()), ..RecordsRequest::default() };
         let records = match lines.lines.is_empty() {
@@ -123,8 +129,7 @@ impl LocalFeature {
             let message = format!("one change adds at most {MAX_RECORDS} local names; split it, or use a zone");
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
-        if let Some(member) = self.cluster.node_status().await.member_lacking(LOCAL_NAMES).filter(|_| !added.is_empty())
-        {
+        if let Some(member) = status.member_lacking(LOCAL_NAMES).filter(|_| !added.is_empty()) {
             let message = format!(
                 "{member} is not known to support local names; upgrade and start it, or run `grapevine member remove {member}`"
             );

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::doubts::{needs_resolver_rules, without_effect};
+use super::draft::{SettingDraft, unprocessable};
 use super::report::{SettingOnNode, SettingsOfNodes, addresses, describe, on_node};
 use super::state::{Ctx, SettingsFeature};
 use crate::admin::api_request::{ApiRequest, post_body};
@@ -20,7 +21,10 @@ use crate::cluster_state::EntryChange;
 use crate::encryption::HIDDEN;
 use crate::features::access::read;
 use crate::inquiry::RESOLVER_RULES;
-use crate::settings::{ClusterSetting, RivalSettings, Setting, SettingChange, ValueSource, elements, list, strings};
+use crate::settings::{
+    ClusterSetting, ListEdit, RivalSettings, Setting, SettingChange, SettingLog, ValueSource, elements, list, strings,
+};
+use crate::tables::OrderedSet;
 use crate::wall_clock::wall_ms;
 
 /// The status with which a change that takes something from clients is refused until the user confirms it.
@@ -91,20 +95,6 @@ pub struct ChangedSetting {
     pub warnings: Vec<String>,
 }
 
-/// A requested value of a setting, with the values that it is based on. Concurrent changes by others are then neither
-/// undone nor mistaken for a loss.
-pub(crate) struct WantedSetting {
-    key: String,
-    /// `None` unsets the setting.
-    words: Option<Vec<String>>,
-    /// The cluster's value.
-    before: Option<String>,
-    /// The value in effect for clients now.
-    used: Option<String>,
-    /// The value that applies if the cluster has none.
-    default: Option<String>,
-}
-
 /// A validated change.
 pub(crate) struct CheckedSetting {
     /// The change. If nothing is new, the last one.
@@ -122,9 +112,9 @@ pub(crate) const CHANGE_SETTING: ApiRequest<ChangeSetting, ChangedSetting> =
 
 pub(crate) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<ChangedSetting>, ApiError> {
     let request: ChangeSetting = read(&body)?;
+    let wanted = || shared.edit(shared.draft(&request.key), &request);
     if request.dry_run {
-        let CheckedSetting { change, losses, warning, .. } =
-            shared.check_setting(shared.wanted_setting(&request)?, true, &caller).await?;
+        let CheckedSetting { change, losses, warning, .. } = shared.check_setting(wanted()?, true, &caller).await?;
         let warnings = losses.into_iter().chain(warning).collect();
         return Ok(Json(ChangedSetting {
             change,
@@ -134,7 +124,7 @@ pub(crate) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> R
             warnings,
         }));
     }
-    shared.change_setting(|| shared.wanted_setting(&request), request.accept_loss, &caller).await.map(Json)
+    shared.change_setting(wanted, request.accept_loss, &caller).await.map(Json)
 }
 
 pub(crate) const UNDO_SETTING: ApiRequest<UndoSetting, ChangedSetting> =
@@ -150,13 +140,13 @@ pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Res
         ApiError::new(StatusCode::NOT_FOUND, format!("nobody has changed {what} for the cluster"))
     })?;
     let wanted = || {
-        let (key, present) = (&last.change.key, shared.value_of_cluster(&last.change.key));
-        let before = shared.undone(last, present.as_ref()).ok_or_else(|| {
+        let (key, draft) = (&last.change.key, shared.draft(&last.change.key));
+        let before = shared.undone(last, draft.before.as_ref()).ok_or_else(|| {
             let message =
                 format!("nothing was undone: {key} was also changed concurrently; use `grapevine settings set {key}`");
             ApiError::new(StatusCode::CONFLICT, message)
         })?;
-        Ok(shared.setting_with(key, before.map(|value| vec![value])))
+        Ok(draft.with_value(before))
     };
     let mut changed = shared.change_setting(wanted, accept_loss, &caller).await?;
     changed.warnings.extend(shared.restored_access(&changed.change));
@@ -164,52 +154,6 @@ pub(crate) async fn undo(State(shared): Ctx, caller: Caller, body: Bytes) -> Res
 }
 
 impl SettingsFeature {
-    /// The setting with the value in a request.
-    pub(crate) fn wanted_setting(&self, request: &ChangeSetting) -> Result<WantedSetting, ApiError> {
-        let ChangeSetting { key, value, add, remove, .. } = request;
-        let wanted = self.setting_with(key, value.clone());
-        if add.is_empty() && remove.is_empty() {
-            return Ok(wanted);
-        }
-        let refuse = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
-        if value.is_some() {
-            return Err(refuse("a request has a whole value, or elements to add and to remove".to_owned()));
-        }
-        let parsed = |words: &[String]| {
-            if words.is_empty() {
-                return Ok(Vec::new());
-            }
-            let checked = self.settings.check(key, Some(words), None).map_err(|error| refuse(error.to_string()))?;
-            let single =
-                || refuse(format!("{key} has a single value: `grapevine settings set {key} VALUE` changes it"));
-            elements(Some(&checked.value)).ok_or_else(single)
-        };
-        let (added, removed) = (parsed(add)?, parsed(remove)?);
-        // Without a value of the cluster, the one in use is changed.
-        let own = || self.settings.own().iter().find(|own| own.key == *key).and_then(|own| own.value.clone());
-        let base = wanted.before.clone().or_else(own);
-        let mut present = elements(base.as_deref()).unwrap_or_default();
-        let (known, removed) = (HashSet::<&String>::from_iter(&present), HashSet::<&String>::from_iter(&removed));
-        if let Some(unknown) = removed.difference(&known).min() {
-            let message = format!("{unknown} is not in {key}; `grapevine settings list` shows its value");
-            return Err(ApiError::new(StatusCode::NOT_FOUND, message));
-        }
-        present.retain(|element| !removed.contains(element));
-        present.extend(added);
-        Ok(WantedSetting { words: Some(vec![distinct(present)]), used: base, ..wanted })
-    }
-
-    /// A setting with another value, or without one.
-    pub(crate) fn setting_with(&self, key: &str, words: Option<Vec<String>>) -> WantedSetting {
-        let before = self.value_of_cluster(key);
-        // Clients lose what this node gives them now. That can be an earlier value, or none.
-        let own = self.settings.own().iter().find(|own| own.key == key).cloned();
-        let default = self.default_of(key);
-        let used = own.filter(|own| own.source != ValueSource::Node);
-        let used = used.map_or(before.clone(), |own| own.value.filter(|_| own.source == ValueSource::Cluster));
-        WantedSetting { key: key.to_owned(), words, before, used, default }
-    }
-
     /// The value of a setting if neither the cluster nor this node sets it.
     pub(super) fn default_of(&self, key: &str) -> Option<String> {
         self.settings.check(key, None, None).ok().map(|checked| checked.value).filter(|value| !value.is_empty())
@@ -245,14 +189,17 @@ impl SettingsFeature {
 
     /// The cluster's value of a setting, as the nodes use it.
     pub(crate) fn value_of_cluster(&self, key: &str) -> Option<String> {
-        let is_valid = |value: &str| self.settings.check(key, Some(&[value.to_owned()]), None).is_ok();
-        self.cluster.decisions().settings().usable_value(key, is_valid)
+        self.usable_value(self.cluster.decisions().settings(), key)
+    }
+
+    pub(super) fn usable_value(&self, log: SettingLog<'_>, key: &str) -> Option<String> {
+        log.usable_value(key, |value| self.settings.check(key, Some(&[value.to_owned()]), None).is_ok())
     }
 
     /// Changes a setting, and waits until the nodes use it. `wanted` sees the result of every earlier change on this node.
     async fn change_setting(
         &self,
-        wanted: impl FnOnce() -> Result<WantedSetting, ApiError>,
+        wanted: impl FnOnce() -> Result<SettingDraft, ApiError>,
         accept_loss: bool,
         caller: &Caller,
     ) -> Result<ChangedSetting, ApiError> {
@@ -265,21 +212,40 @@ impl SettingsFeature {
         Ok(ChangedSetting { warnings: warning.into_iter().collect(), ..self.spread_of(change).await })
     }
 
+    /// Checks the changes of one setting in a change set, in their order. A loss must be accepted by each that removes something.
+    pub(crate) async fn check_changes(
+        &self,
+        key: &str,
+        changes: &[ChangeSetting],
+        caller: &Caller,
+    ) -> Result<CheckedSetting, ApiError> {
+        let mut draft = self.draft(key);
+        for change in changes {
+            draft = self.edit(draft, change)?;
+            tokio::task::yield_now().await;
+        }
+        let only_adds = |change: &ChangeSetting| !change.add.is_empty() && change.remove.is_empty();
+        let accept_loss =
+            changes.iter().any(|it| it.accept_loss) && changes.iter().all(|it| it.accept_loss || only_adds(it));
+        self.check_setting(draft, accept_loss, caller).await
+    }
+
     /// Checks a change of a setting, which may be one of several.
     pub(crate) async fn check_setting(
         &self,
-        WantedSetting { key, words, before, used, default }: WantedSetting,
+        draft: SettingDraft,
         accept_loss: bool,
         caller: &Caller,
     ) -> Result<CheckedSetting, ApiError> {
+        let (words, SettingDraft { key, before, stored, used, default, .. }) = (draft.words(), draft);
         let (key, words) = (&key[..], words.as_deref());
         if words.into_iter().flatten().any(|word| word.contains(HIDDEN)) {
             let message = format!("{HIDDEN} stands for a secret that is not shown: write the whole value of {key}");
-            return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+            return Err(unprocessable(message));
         }
         if words.into_iter().flatten().map(|word| word.len() + 4).sum::<usize>() > MAX_VALUE {
             let message = format!("the value of {key} is longer than {MAX_VALUE} bytes; set it in the nodes' files");
-            return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+            return Err(unprocessable(message));
         }
         let decisions = self.cluster.decisions();
         let log = decisions.settings();
@@ -288,9 +254,7 @@ impl SettingsFeature {
         let (mut value, mut losses) = (None, Vec::new());
         // A setting of a later release can only be taken away.
         if is_known || words.is_some() || last.is_none() {
-            let checked = self.settings.check(key, words, used.as_deref());
-            let mut checked =
-                checked.map_err(|error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
+            let mut checked = self.settings.check(key, words, used.as_deref()).map_err(unprocessable)?;
             checked.losses.extend(self.service_address.service_losses(key, &checked.value).await);
             if !accept_loss && !checked.losses.is_empty() {
                 let message = format!("nothing was changed, because {}", checked.losses.join("; "));
@@ -298,20 +262,23 @@ impl SettingsFeature {
                 return Err(ApiError::new(status, message));
             }
             losses = checked.losses;
+            let distinct = |elements| list(&OrderedSet::from_iter(elements).into_vec());
             value = words.is_some().then(|| elements(Some(&checked.value)).map_or(checked.value, distinct));
         }
         let node_status = self.cluster.node_status().await;
         let (who, node) = (caller.who().to_owned(), node_status.name.clone());
         let changed_ms = decisions.tables().next_change_ms(wall_ms());
         let change = ClusterSetting { key: key.to_owned(), value, before, changed_ms, who, node, unites: true };
-        if change.value == change.before && log.rival(key).is_none() && log.value(key) == change.before {
+        if change.value == change.before && log.rival(key).is_none() && stored == change.before {
             // A note about nothing would be undone instead of the last change.
             return Ok(CheckedSetting { change: last.unwrap_or(change), entry: None, warning: None, losses });
         }
         self.try_value(&change).await?;
 
         let warning = self.urls.readable_secret(&change).await;
-        let entry = Some(EntryChange::Set { change: change.clone(), default, seals: warning.is_none() });
+        let [seen, wanted] = [&stored, &change.value].map(|value| value.as_deref().or(default.as_deref()));
+        let edit = ListEdit::between(seen, wanted);
+        let entry = Some(EntryChange::Set { change: change.clone(), edit, default, seals: warning.is_none() });
         let warning = warning
             .or_else(|| without_effect(key, change.value.as_deref(), self.cluster.zones.load().state().blocking()));
         Ok(CheckedSetting { change, entry, warning, losses })
@@ -332,8 +299,7 @@ impl SettingsFeature {
         if key == SERVICE {
             let old = addresses(before.as_deref());
             let new = addresses(value.as_deref()).into_iter().filter(|address| !old.contains(address)).collect();
-            let tried = self.service_address.try_service_addresses(new).await;
-            tried.map_err(|error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
+            self.service_address.try_service_addresses(new).await.map_err(unprocessable)?;
         }
         Ok(())
     }
@@ -394,11 +360,4 @@ impl SettingsFeature {
             sleep(LOOK_EVERY).await;
         }
     }
-}
-
-/// The list of these elements without duplicates.
-fn distinct(mut elements: Vec<String>) -> String {
-    let mut seen = HashSet::new();
-    elements.retain(|element| seen.insert(element.clone()));
-    list(&elements)
 }

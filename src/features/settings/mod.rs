@@ -5,6 +5,7 @@
 pub(crate) mod change;
 pub(crate) mod commands;
 mod doubts;
+mod draft;
 mod feature;
 pub(crate) mod report;
 mod shared;

@@ -1,6 +1,6 @@
 //! The list of views, and their part of a change set.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::Json;
@@ -17,7 +17,7 @@ use crate::cluster_state::EntryChange;
 use crate::features::local::local_names;
 use crate::inquiry::VIEWS;
 use crate::net::network;
-use crate::node::Part;
+use crate::node::{NodeStatus, Part};
 use crate::view::{View, ViewEdit};
 use crate::zone::{Name, ViewName};
 
@@ -118,14 +118,16 @@ impl ViewsFeature {
         views.into_values().collect()
     }
 
-    /// Converts a change to the node's form, and adds the warnings about it.
-    pub(crate) async fn parts(
+    /// Converts a change to the node's form, and adds the warnings about it. `added` has the views that its set has added to.
+    pub(crate) fn parts(
         &self,
         ViewRequest { verb, name, networks }: ViewRequest,
+        status: &NodeStatus,
+        added: &mut BTreeSet<ViewName>,
         warnings: &mut Vec<String>,
     ) -> Result<Vec<Part>, ApiError> {
         let networks = networks.iter().map(|text| parse_network(text, warnings)).collect::<Result<_, _>>()?;
-        let (view, status) = (View { name: name.clone(), networks }, self.cluster.node_status().await);
+        let view = View { name: name.clone(), networks };
         if let (ViewVerb::Add, Some(member)) = (verb, status.member_lacking(VIEWS)) {
             let message = format!(
                 "{member} is not known to run a release with views; upgrade and start it, or run `grapevine member remove {member}`"
@@ -134,7 +136,7 @@ impl ViewsFeature {
         }
         let decisions = self.cluster.decisions();
         let before = decisions.tables().get::<View>(name.as_str()).map_or(0, |row| row.networks.len());
-        if verb == ViewVerb::Add && self.leftovers().contains(&name) {
+        if verb == ViewVerb::Add && added.insert(name.clone()) && self.leftovers().contains(&name) {
             warnings.push(format!(
                 "the view gets records of an earlier view {name}; `grapevine view show {name}` lists them"
             ));

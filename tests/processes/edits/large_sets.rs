@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::operation::http::{curl, with_http};
 use crate::support::harness::*;
+use crate::zones::views::clients::{INSIDE, OUTSIDE, expect};
 
 /// Creates the change with a number.
 type NthChange = fn(usize) -> Value;
@@ -26,9 +27,15 @@ fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
     let scene = Scene::new();
     let (mut node, at) = with_http(&scene, "one");
     node.start();
-    let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "kid", "--scope", "edit:rpz"]).trim());
+    let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "all", "--scope", "admin"]).trim());
     node.told(&["block", "ads.example"]);
-    let kinds: [(&str, NthChange); 5] = [
+    let kinds: [(&str, NthChange); 8] = [
+        ("networks of one view", |n| json!({"view": {"name": "inside", "networks": [address(n)]}})),
+        (
+            "records of two local names",
+            |n| json!({"local": {"lines": format!("add p{}.lan. A 10.0.{}.{}", n % 2, n / 256, n % 256)}}),
+        ),
+        ("elements of one setting", |n| json!({"setting": {"key": "dns.allow-transfer", "add": [address(n)]}})),
         ("blocks", |n| json!({"block": {"names": [format!("b{n}.example")]}})),
         ("groups", |n| json!({"group": {"name": format!("g{n}"), "clients": [address(n)]}})),
         ("clients of one group", |n| json!({"group": {"name": "kids", "add": [address(n)]}})),
@@ -51,6 +58,45 @@ fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
         // Quadratic work takes a hundred times as long. The margin is for coarse ticks and busy machines.
         assert!(large < 30 * small.max(5), "{kind}: {small} ticks for 500 changes, and {large} for 5,000");
     }
+}
+
+#[test]
+fn each_change_of_a_set_applies_to_the_result_of_those_before_it() {
+    let scene = Scene::new();
+    let (mut node, at) = with_http(&scene, "one");
+    node.start();
+    let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "all", "--scope", "admin"]).trim());
+    let send =
+        |changes: Value| curl(&at, "/v1/changes", &["-H", &bearer, "-d", &json!({"changes": changes}).to_string()]);
+    let exempt = |verb: &str, network: &str| json!({"setting": {"key": "dns.rrl.exempt", verb: [network]}});
+    let view =
+        |verb: &str, name: &str, networks: &[&str]| json!({"view": {"verb": verb, "name": name, "networks": networks}});
+    let local = |verb: &str, lines: &str| json!({"local": {"verb": verb, "lines": lines}});
+    node.told(&["settings", "set", "dns.rrl.exempt", "10.1.0.0/16", "10.2.0.0/16"]);
+    let (status, answer) = send(json!([
+        exempt("remove", "10.1.0.0/16"),
+        view("add", "old", &["127.1.0.0/16"]),
+        local("add", "nas.lan.@old. A 10.0.0.1"),
+        exempt("add", "10.3.0.0/16"),
+        view("delete", "old", &[]),
+        exempt("add", "10.1.0.0/16"),
+        view("add", "new", &["127.1.0.0/16", "127.9.0.0/16"]),
+        local("add", "nas.lan.@new. A 10.0.0.2\nnas.lan.@new. A 10.0.0.3"),
+        exempt("remove", "10.3.0.0/16"),
+        view("remove", "new", &["127.9.0.0/16"]),
+        local("delete", "nas.lan.@new. A 10.0.0.2"),
+    ]));
+    assert_eq!(status, "200", "{answer}");
+    let setting = || node.told(&["settings", "show", "dns.rrl.exempt"]);
+    until("the setting", || setting().contains(r#"["10.2.0.0/16", "10.1.0.0/16"]"#));
+    expect(node.dns, INSIDE, "nas.lan", "10.0.0.3");
+    expect(node.dns, OUTSIDE, "nas.lan", "");
+    assert!(!node.told(&["local", "list"]).contains("old"));
+    let (_, refusal) = send(json!([view("add", "a", &["10.0.0.0/8"]), view("add", "b", &["10.0.0.0/8"])]));
+    assert!(refusal.contains("10.0.0.0/8 belongs to the view a"), "{refusal}");
+    node.told(&["undo", "--yes"]);
+    until("the former setting", || setting().contains(r#"["10.1.0.0/16", "10.2.0.0/16"]"#));
+    expect(node.dns, INSIDE, "nas.lan", "");
 }
 
 #[test]

@@ -1,10 +1,12 @@
 //! Settings of the cluster: set on one node, and used by all.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use hickory_server::proto::rr::RecordType;
 
 use crate::support::client::resolve;
+use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 
 /// A name server outside the cluster, which answers about another zone.
@@ -115,6 +117,32 @@ fn a_change_that_would_leave_clients_without_answers_is_not_made_by_accident() {
 
 fn said_on(output: &std::process::Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
+#[test]
+fn concurrent_additions_and_removals_on_three_nodes_all_apply() {
+    const KEY: &str = "dns.allow-transfer";
+    let cluster = Cluster::start(3);
+    let networks = |node: usize| Vec::from_iter((0..30).map(|number| format!("10.{node}.0.{number}/32")));
+    let old = networks(2);
+    cluster.nodes[2]
+        .told(&[&["settings", "set", KEY, "--yes"][..], &Vec::from_iter(old.iter().map(String::as_str))].concat());
+    cluster.await_equal();
+    std::thread::scope(|scope| {
+        for (index, (node, verb)) in cluster.nodes.iter().zip(["add", "add", "remove"]).enumerate() {
+            scope.spawn(move || {
+                networks(index).iter().for_each(|it| drop(node.told(&["settings", verb, KEY, it, "--yes"])))
+            });
+        }
+    });
+    let expected = BTreeSet::from_iter([0, 1].into_iter().flat_map(networks));
+    for node in &cluster.nodes {
+        wait_for("exactly the added networks", || {
+            let shown = node.told(&["settings", "show", KEY]);
+            let found = BTreeSet::from_iter(shown.split('"').skip(1).step_by(2).map(str::to_owned));
+            if found == expected { Ok(()) } else { Err(&found ^ &expected) }
+        });
+    }
 }
 
 #[test]

@@ -86,10 +86,10 @@ impl Edits {
                     source.request.get_or_insert_with(|| ClientRequest::of_set("deletion", now));
                 }
                 let (mut catalog, mut entries) = (CatalogDraft::default(), state.entry_draft(&zones, &source));
-                if let Err(refused) = entries.apply(&deletion) {
-                    return self.done(state, ticket, Err(CommandError::Decision(refused)));
+                match entries.apply(&deletion).and_then(|()| entries.finish()) {
+                    Ok((edits, _)) => catalog.extend(edits),
+                    Err(refused) => return self.done(state, ticket, Err(CommandError::Decision(refused))),
                 }
-                catalog.extend(entries.finish().0);
                 let drafted = state.replica.draft_deletion(&mut catalog, zone);
                 drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now))
             }
@@ -125,10 +125,10 @@ impl Edits {
                 }
                 let zones = state.served();
                 let mut draft = state.entry_draft(&zones, source);
-                if let Err(refused) = draft.apply(change) {
-                    return self.done(state, ticket, Err(CommandError::Decision(refused)));
-                }
-                let (edits, note) = draft.finish();
+                let (edits, note) = match draft.apply(change).and_then(|()| draft.finish()) {
+                    Ok(finished) => finished,
+                    Err(refused) => return self.done(state, ticket, Err(CommandError::Decision(refused))),
+                };
                 if edits.is_empty() {
                     return self.finish_unchanged(state, vec![Waiter { ticket, zone, changed: false }]);
                 }

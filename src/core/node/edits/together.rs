@@ -176,7 +176,8 @@ impl Draft<'_> {
         if entries.changes_policy() {
             self.log_in_policy_zone(policy_note.clone())?;
         }
-        let (edits, note) = entries.finish();
+        let (edits, note) =
+            entries.finish().map_err(|refused| named(&catalog_name(), CommandError::Decision(refused)))?;
         let is_requested =
             !edits.is_empty() && parts.iter().any(|part| matches!(part, Part::Decide(ClusterChange::Entry(_))));
         catalog.extend(edits);

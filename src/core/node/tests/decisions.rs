@@ -212,7 +212,8 @@ impl World {
             node: format!("ns{at}"),
             unites: true,
         };
-        self.decide(at, &EntryChange::Set { change, default: None, seals: true }.into())
+        let edit = crate::settings::ListEdit::between(change.before.as_deref(), change.value.as_deref());
+        self.decide(at, &EntryChange::Set { change, edit, default: None, seals: true }.into())
     }
 }
 

@@ -102,12 +102,26 @@ fn concurrent_changes_of_a_long_list_all_survive_in_order() {
 }
 
 #[test]
+fn an_addition_keeps_the_reset_or_the_order_that_arrived_after_its_request_read_the_list() {
+    for (arrived, result) in [(None, networks([4])), (networks([3, 1, 2]), networks([3, 1, 2, 4]))] {
+        let [mut one, _] = partition(&[]);
+        one.set(LIST, networks([1, 2, 3]));
+        one.set(LIST, arrived);
+        one.set_after_reading(LIST, networks([1, 2, 3]), networks([1, 2, 3, 4]));
+        assert_eq!(one.value(LIST), result);
+    }
+}
+
+#[test]
 fn concurrent_changes_of_a_list_with_a_default_merge_by_element() {
     let set = |replica: &mut Replica, value: Option<&[u32]>| {
         let ([key, who, node], before) = ([LIST, "ann", replica.name].map(str::to_owned), replica.value(LIST));
         let value = value.and_then(|numbers| networks(numbers.iter().copied()));
+        let default = networks([1, 2]);
+        let [seen, wanted] = [&before, &value].map(|it| it.as_deref().or(default.as_deref()));
+        let edit = ListEdit::between(seen, wanted);
         let change = ClusterSetting { key, value: value.clone(), before, changed_ms: 1, who, node, unites: true };
-        replica.edit(|draft| draft.set(&change, networks([1, 2]).as_deref(), true)).expect("a change");
+        replica.edit(|draft| draft.set(&change, &edit, default.as_deref(), true)).expect("a change");
         assert_eq!(replica.value(LIST), value);
     };
     let merged = |shared: &[Option<&[u32]>], first: &[Option<&[u32]>], second: &[Option<&[u32]>]| {
@@ -291,7 +305,8 @@ fn the_log_of_settings_is_bounded_and_keeps_the_last_change_of_each() {
         ClusterSetting { key, value: Some(number.to_string()), before: None, changed_ms: 1, who, node, unites: true }
     };
     let changes = [change("a", 0)].into_iter().chain((0..250).map(|number| change("b", number)));
-    one.edit(|draft| changes.into_iter().try_for_each(|it| draft.set(&it, None, true).map(drop))).expect("changes");
+    one.edit(|draft| changes.into_iter().try_for_each(|it| draft.set(&it, &ListEdit::default(), None, true).map(drop)))
+        .expect("changes");
     let log: Vec<_> = one.tables.all::<SettingChange>().collect();
     assert_eq!((log.len(), &log[0].change.key[..], one.value("b").as_deref()), (201, "a", Some("249")));
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::*;
 use crate::access::TsigKey;
 use crate::encryption::KeySealer;
-use crate::settings::{ClusterSetting, Setting, list};
+use crate::settings::{ClusterSetting, ListEdit, Setting, list};
 use crate::users::{Token, TokenScope, User};
 use crate::zone::{Change, Rdata, Record, RecordKey, Soa, Zone, ZoneContent, ZoneDelta, catalog_name};
 
@@ -96,9 +96,15 @@ impl Replica {
 
     /// Changes a setting as the API does.
     pub(super) fn set(&mut self, key: &str, value: Option<String>) -> RowDelta {
-        let (before, who, node) = (self.value(key), "ann".to_owned(), self.name.to_owned());
+        self.set_after_reading(key, self.value(key), value)
+    }
+
+    /// The same for a request that has read the value `before`, which may be outdated by now.
+    pub(super) fn set_after_reading(&mut self, key: &str, before: Option<String>, value: Option<String>) -> RowDelta {
+        let (who, node) = ("ann".to_owned(), self.name.to_owned());
+        let edit = ListEdit::between(before.as_deref(), value.as_deref());
         let change = ClusterSetting { key: key.to_owned(), value, before, changed_ms: 1, who, node, unites: true };
-        self.edit(|draft| draft.set(&change, None, true)).expect("a valid change")
+        self.edit(|draft| draft.set(&change, &edit, None, true)).expect("a valid change")
     }
 
     pub(super) fn value(&self, key: &str) -> Option<String> {

@@ -1,6 +1,7 @@
 //! Random changes on three replicas with partitions, checked against what each author had seen.
 //!
-//! The oracle knows nothing about cells. It observes *facts*, such as "this password works", before and after each change.
+//! The oracle knows nothing about cells. It observes *facts*, such as "this password works", before and after each change. For a
+//! list it also knows the intent, because a lost update looks like a deliberate removal.
 //! `GRAPEVINE_TABLE_SEQUENCES` sets the number of sequences.
 
 use proptest::prelude::*;
@@ -8,7 +9,7 @@ use proptest::test_runner::RngSeed;
 
 use super::*;
 use crate::access::{Rule, TsigKey};
-use crate::settings::{Setting, list};
+use crate::settings::{Setting, elements, list};
 use crate::users::{Token, User};
 
 const NAMES: [&str; 3] = ["ns1", "ns2", "ns3"];
@@ -30,6 +31,8 @@ enum Action {
     AddElement(u32),
     RemoveElement(u32),
     ReverseList,
+    /// A request reads the list. The next addition or removal on this node is that request, so changes can arrive in between.
+    ReadList,
     /// Undoes the change that this node made so many changes ago.
     Undo(usize),
     Pull(usize),
@@ -44,7 +47,8 @@ fn steps(count: usize) -> impl Strategy<Value = Vec<(usize, Action)>> {
         10 => prop::sample::select(simple.to_vec()),
         2 => (0..3_usize).prop_map(AddUser),
         3 => (0..3_usize).prop_map(Scope),
-        2 => (1..5_u32).prop_map(AddElement),
+        2 => Just(ReadList),
+        3 => (1..5_u32).prop_map(AddElement),
         2 => (1..5_u32).prop_map(RemoveElement),
         4 => (0..3_usize).prop_map(Undo),
         4 => (0..3_usize).prop_map(Pull),
@@ -67,6 +71,8 @@ struct World {
     /// Whether ns3 runs the old release. It stays away until the end.
     has_old_node: bool,
     made: [Vec<RowDelta>; 3],
+    /// The value of the list that a waiting request has read.
+    read: [Option<Option<String>>; 3],
     events: Vec<Event>,
     serial: u8,
 }
@@ -111,9 +117,15 @@ impl World {
             }
             Action::RemoveUser => RowChange::remove::<User>("eve"),
             Action::AddElement(number) | Action::RemoveElement(number) => {
+                let before = self.read[at].take().unwrap_or_else(|| replica.value(LIST));
+                let mut listed = elements(before.as_deref()).expect("a list");
                 listed.retain(|element| *element != number.to_string());
                 listed.extend(matches!(action, Action::AddElement(_)).then(|| number.to_string()));
-                return Some(replica.set(LIST, Some(list(&listed))));
+                return Some(replica.set_after_reading(LIST, before, Some(list(&listed))));
+            }
+            Action::ReadList => {
+                self.read[at] = Some(replica.value(LIST));
+                return None;
             }
             Action::ReverseList => {
                 listed.reverse();
@@ -151,6 +163,7 @@ impl World {
             _ => {}
         }
         let (seen, before) = (self.replicas[at].seen.clone(), facts(&self.replicas[at].tables));
+        let read = self.read[at].clone().and_then(|value| elements(value.as_deref()));
         let Some(delta) = self.change(at, action) else { return };
         let after = facts(&self.replicas[at].tables);
         let mut undone = self.replicas[at].clone();
@@ -158,7 +171,19 @@ impl World {
             assert_eq!(facts(&undone.tables), before, "an undo restores the state");
         }
         let dot = (NAMES[at], seen.len() as u64 + 1);
-        self.events.push(Event { dot, seen, gained: &after - &before, lost: &before - &after });
+        let (gained, mut lost) = (&after - &before, &before - &after);
+        if let Action::AddElement(number) | Action::RemoveElement(number) = action {
+            let element = (number.to_string(), String::new());
+            assert!(
+                gained.union(&lost).all(|fact| *fact == element),
+                "{action:?} gains {gained:?}, and loses {lost:?}"
+            );
+            // The removal counts even if another one was faster.
+            let is_removal =
+                matches!(action, Action::RemoveElement(_)) && read.is_some_and(|it| it.contains(&element.0));
+            lost.extend(is_removal.then_some(element));
+        }
+        self.events.push(Event { dot, seen, gained, lost });
         self.made[at].push(delta);
     }
 
@@ -213,6 +238,7 @@ proptest! {
             replicas: [Replica::old(), Replica::old(), Replica::old()],
             has_old_node: false,
             made: Default::default(),
+            read: Default::default(),
             events: Vec::new(),
             serial: 1,
         };

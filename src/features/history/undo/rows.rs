@@ -82,18 +82,22 @@ impl Planner<'_> {
                 "the setting is encrypted with a cluster key that has since been rotated; use `grapevine settings set`",
             ));
         }
-        let mut values = BTreeMap::<&str, Option<String>>::new();
+        let mut values = BTreeMap::new();
         for entry in SettingLog::new(added).stored(None) {
             let key = entry.change.key.as_str();
-            let value = values.entry(key).or_insert_with(|| self.shared.settings.value_of_cluster(key));
+            let (_, value) = values.entry(key).or_insert_with(|| {
+                let draft = self.shared.settings.draft(key);
+                let value = draft.before.clone();
+                (draft, value)
+            });
             *value = self.shared.settings.undone(entry, value.as_ref()).ok_or_else(|| {
                 refused(format_args!(
                     "{key} was changed again since, or concurrently; `grapevine settings log` lists the changes"
                 ))
             })?;
         }
-        for (key, value) in values {
-            let wanted = self.shared.settings.setting_with(key, value.map(|value| vec![value]));
+        for (draft, value) in values.into_values() {
+            let wanted = draft.with_value(value);
             let checked = self.shared.settings.check_setting(wanted, self.accept_loss, self.caller).await?;
             self.plan.warnings.extend(checked.losses.into_iter().chain(checked.warning));
             let Some(entry) = checked.entry else { continue };
