@@ -30,8 +30,12 @@ pub struct CheckMonitor {
     targets: HashMap<TargetId, Watched>,
     /// The targets without a running probe, by the time of their next one.
     due: BTreeSet<(Duration, TargetId)>,
-    /// The number of times that so many members became unreachable that they may find addresses dead on their own.
+    /// The number of times that members became unreachable. They may find addresses dead on their own.
     partitions: u64,
+    /// When that last happened.
+    partitioned: Duration,
+    /// The start of the latest probe that has reached its server.
+    reached: Duration,
     /// The targets about which each member is to be asked.
     questions: BTreeMap<String, BTreeSet<TargetId>>,
     conclusions: Conclusions,
@@ -56,6 +60,8 @@ struct Progress {
     next: Option<Duration>,
     started: Duration,
     vote: Option<Vote>,
+    /// When the first of its consecutive failures ended.
+    failing_since: Duration,
     /// Whether the latest result may still lead to a verdict.
     is_open: bool,
     /// Whether the address counted as dead for all its names after the last probe.
@@ -74,8 +80,8 @@ impl CheckMonitor {
         if has_same_zones && probers == self.probers && networks == self.networks {
             return;
         }
-        if probers.unreachable.len() >= probers.quorum() && !probers.unreachable.is_subset(&self.probers.unreachable) {
-            self.partitions += 1;
+        if !probers.unreachable.is_subset(&self.probers.unreachable) {
+            (self.partitions, self.partitioned) = (self.partitions + 1, now);
         }
         (self.probers, self.networks) = (probers, networks);
         let mut targets = self.own_targets();
@@ -127,6 +133,15 @@ impl CheckMonitor {
         self.targets.len()
     }
 
+    /// Whether this member withholds verdicts, because it reaches neither another member nor a checked server.
+    pub fn is_cut_off(&self) -> bool {
+        let mut permitted = self.targets.values().filter(|watched| watched.is_permitted).peekable();
+        let is_unreached = |vote: Vote| vote.failure.is_some_and(|failure| !failure.has_connected());
+        self.probers.is_isolated()
+            && permitted.peek().is_some()
+            && permitted.all(|it| it.progress.vote.is_some_and(is_unreached))
+    }
+
     /// When the next probe is due.
     pub fn next_due(&self) -> Option<Duration> {
         self.due.first().map(|(at, _)| *at)
@@ -156,6 +171,13 @@ impl CheckMonitor {
         let before = watched.progress.vote.filter(|vote| !is_overruled || vote.failure.is_none());
         watched.progress.vote = Some(Vote::after(before, failure, now.wall_ms / 1000));
         watched.progress.is_open = true;
+        if before.is_none_or(|vote| vote.failure.is_none()) {
+            watched.progress.failing_since = now.mono;
+        }
+        if watched.is_permitted && failure.is_none_or(ProbeFailure::has_connected) {
+            let started = watched.progress.started;
+            self.reached = self.reached.max(started);
+        }
         self.confirm(id, zones);
         if self.conclude(id, None, zones, now) {
             let others = self.targets[&id].probers.iter().filter(|name| **name != self.probers.me);
@@ -210,6 +232,11 @@ impl CheckMonitor {
     fn conclude(&mut self, id: TargetId, other: Option<(&str, Vote)>, zones: &ZoneSet, now: Now) -> bool {
         let Some(watched) = self.targets.get_mut(&id).filter(|watched| watched.progress.is_open) else { return false };
         let Some(own) = watched.progress.vote else { return false };
+        // The fault may be an isolated member's own, unless it has reached a server since.
+        let has_reached = self.reached > watched.progress.failing_since.max(self.partitioned);
+        if own.failure.is_some() && self.probers.is_isolated() && !has_reached {
+            return false;
+        }
         let (address, interval, now_s) = (watched.target.address, watched.target.probe.interval, now.wall_ms / 1000);
         let (mut needs_votes, mut has_concluded) = (false, false);
         for (name, zone, current) in watched.verdicts(zones).filter(|(.., it)| own.opposes(it.as_ref(), interval)) {
@@ -218,23 +245,14 @@ impl CheckMonitor {
             let mut nodes: Vec<String> =
                 second.into_iter().chain([self.probers.me.as_str()]).map(str::to_owned).collect();
             nodes.sort();
-            let reversed = if nodes.len() >= votes_needed(current, watched.probers.len(), self.probers.quorum()) {
-                let (failure, flaps) = (own.failure, flaps_after(current, now_s));
-                Some(Verdict { address, probe: name.fingerprint, failure, since_s: Some(now_s), nodes, flaps })
-            } else if watched.probers.len() == 1 && current.is_some_and(|works| works.nodes == nodes) {
-                // An isolated member cannot find the address dead. It withdraws its "works", which would win after the partition.
-                None
-            } else {
+            if nodes.len() < votes_needed(current, watched.probers.len(), self.probers.quorum()) {
                 needs_votes = true;
                 continue;
-            };
+            }
+            let (failure, flaps) = (own.failure, flaps_after(current, now_s));
+            let reversed = Verdict { address, probe: name.fingerprint, failure, since_s: Some(now_s), nodes, flaps };
             has_concluded = true;
-            self.conclusions.entry(name.zone.clone()).or_default().push(replacement(
-                zone,
-                name,
-                &watched.target,
-                reversed,
-            ));
+            self.conclusions.entry(name.zone.clone()).or_default().push(replacement(zone, name, reversed));
         }
         watched.progress.is_open = !has_concluded;
         needs_votes
@@ -242,13 +260,10 @@ impl CheckMonitor {
 
     /// Records once in each network partition that an address works. That wins over the other side's concurrent "dead".
     fn confirm(&mut self, id: TargetId, zones: &ZoneSet) {
-        let is_partitioned = self.probers.unreachable.len() >= self.probers.quorum();
+        let is_partitioned = !self.probers.unreachable.is_empty();
         let Some(watched) = self.targets.get_mut(&id).filter(|it| is_partitioned && it.is_permitted) else { return };
         let is_passing = watched.progress.vote.is_some_and(|vote| vote.failure.is_none());
-        if !is_passing
-            || watched.progress.confirmed == self.partitions
-            || watched.probers.first() != Some(&self.probers.me)
-        {
+        if !is_passing || watched.progress.confirmed == self.partitions {
             return;
         }
         watched.progress.confirmed = self.partitions;
@@ -259,12 +274,7 @@ impl CheckMonitor {
                 Some(works) => Verdict { nodes, ..works },
                 None => Verdict { address, probe, failure: None, since_s: None, nodes, flaps: 0 },
             };
-            self.conclusions.entry(name.zone.clone()).or_default().push(replacement(
-                zone,
-                name,
-                &watched.target,
-                Some(works),
-            ));
+            self.conclusions.entry(name.zone.clone()).or_default().push(replacement(zone, name, works));
         }
     }
 }
@@ -282,10 +292,10 @@ impl Watched {
     }
 }
 
-/// The change that replaces all verdicts on a target's address at a name.
-fn replacement(zone: &Zone, name: &CheckedName, target: &ProbeTarget, verdict: Option<Verdict>) -> Change {
-    let known = zone.verdicts(&name.owner, target.address).into_iter().map(Observation::Verdict);
-    replace_observations(&name.owner, known, verdict.map(Observation::Verdict))
+/// The change that replaces all verdicts on an address at a name.
+fn replacement(zone: &Zone, name: &CheckedName, verdict: Verdict) -> Change {
+    let known = zone.verdicts(&name.owner, verdict.address).into_iter().map(Observation::Verdict);
+    replace_observations(&name.owner, known, [Observation::Verdict(verdict)])
 }
 
 /// Whether two versions of a zone have the same addresses to probe. Most new versions only have other verdicts or other names.

@@ -10,7 +10,7 @@ use crate::rendezvous::weight;
 
 /// The most members that probe one address, so that the load on a server does not grow with the cluster.
 const MAX_PROBERS: usize = 3;
-/// The number of members that must find an address dead, so that one member's bad route removes nothing.
+/// The number of live members that must find an address dead, so that one member's bad route removes nothing.
 const QUORUM: usize = 2;
 
 /// The members, as far as health checks depend on them.
@@ -20,10 +20,10 @@ pub struct Probers {
     pub me: String,
     /// The names and the sites of the members that can probe, this node included.
     pub live: Vec<(String, String)>,
-    /// The members that are down, and so may be on the other side of a network partition.
+    /// The members that are suspect or down, and so may be on the other side of a network partition.
     pub unreachable: BTreeSet<String>,
-    /// The number of all members, also of those that are down or stopped.
-    pub cluster_size: usize,
+    /// The number of members that are alive or suspect. This node waits for a suspect one, which thus notices a partition first.
+    pub voters: usize,
 }
 
 impl Probers {
@@ -34,17 +34,23 @@ impl Probers {
         let live = active()
             .filter(|member| knows_cluster && member.state == MemberState::Alive && member.supports_observations());
         let down = status.missing().filter(|member| member.state == MemberState::Down);
+        let suspect = active().filter(|member| member.state == MemberState::Suspect);
         Probers {
             me: status.name.clone(),
             live: live.map(|member| (member.name.clone(), member.site.clone())).collect(),
-            unreachable: down.map(|member| member.name.clone()).collect(),
-            cluster_size: active().count() + status.missing().count(),
+            unreachable: down.chain(suspect).map(|member| member.name.clone()).collect(),
+            voters: active().count(),
         }
     }
 
     /// The number of members that must find an address dead.
     pub fn quorum(&self) -> usize {
-        self.cluster_size.clamp(1, QUORUM)
+        self.voters.clamp(1, QUORUM)
+    }
+
+    /// Whether this node has lost all other members. Either they have failed, or it is cut off.
+    pub fn is_isolated(&self) -> bool {
+        self.voters <= 1 && !self.unreachable.is_empty()
     }
 
     /// The members that probe an address: by rendezvous hashing, and at different sites as far as possible.

@@ -18,11 +18,13 @@ struct Bench {
     now: Duration,
     probes: usize,
     edits: usize,
+    /// The result of all probes of 192.0.2.2.
+    second: Option<ProbeFailure>,
 }
 
 fn probers(me: usize, sites: &[&str]) -> Probers {
     let live = sites.iter().enumerate().map(|(index, site)| (format!("ns{index}"), (*site).to_owned())).collect();
-    Probers { me: format!("ns{me}"), live, unreachable: Default::default(), cluster_size: sites.len() }
+    Probers { me: format!("ns{me}"), live, unreachable: Default::default(), voters: sites.len() }
 }
 
 impl Bench {
@@ -31,7 +33,7 @@ impl Bench {
         let origin: Name = "shop.example.".parse().expect("a name");
         let file = ZoneFile::parse("shop", text.as_bytes(), &origin, &mut |_| Err(String::new())).expect("a zone");
         let members = (0..members).map(|me| (probers(me, &vec!["a"; members]), CheckMonitor::default())).collect();
-        Bench { zone: file.zone().clone(), members, now: Duration::ZERO, probes: 0, edits: 0 }
+        Bench { zone: file.zone().clone(), members, now: Duration::ZERO, probes: 0, edits: 0, second: None }
     }
 
     /// Runs for some seconds. `fails` decides by the member and the time whether its probe of 192.0.2.1 fails.
@@ -49,8 +51,9 @@ impl Bench {
         let (probers, monitor) = &mut self.members[member];
         monitor.update(&zones, probers.clone(), ProbeNetworks::default(), now.mono);
         while let Some((id, target)) = monitor.start_probe(&zones, now) {
-            let is_failure = target.address == IpAddr::from([192, 0, 2, 1]) && fails(&probers.me, now.mono);
-            monitor.on_result(id, is_failure.then_some(ProbeFailure::Refused), &zones, now);
+            let first = fails(&probers.me, now.mono).then_some(ProbeFailure::Refused);
+            let failure = if target.address == IpAddr::from([192, 0, 2, 1]) { first } else { self.second };
+            monitor.on_result(id, failure, &zones, now);
             self.probes += 1;
         }
         for (asked, targets) in monitor.take_questions() {
@@ -63,6 +66,12 @@ impl Bench {
             self.zone.change_observations(&change);
             self.edits += 1;
         }
+    }
+
+    /// The first of two members finds the other one down.
+    fn isolate(&mut self) {
+        self.members.truncate(1);
+        self.members[0].0 = Probers { unreachable: ["ns1".to_owned()].into(), ..probers(0, &["a"]) };
     }
 
     fn answered(&self) -> usize {
@@ -96,15 +105,27 @@ fn neither_one_members_failures_nor_single_failures_remove_an_address() {
 }
 
 #[test]
-fn the_last_live_member_of_a_larger_cluster_finds_nothing_dead_but_revives() {
+fn the_last_live_member_finds_an_address_dead_and_revives_it() {
     let mut bench = Bench::new(2, " CHECK tcp:80 interval=1s");
-    bench.run(5, |_, _| true);
-    bench.members.truncate(1);
-    bench.members[0].0.live.truncate(1);
-    bench.run(5, |_, _| false);
+    bench.isolate();
+    bench.run(4, |_, _| true);
+    assert_eq!(bench.answered(), 1);
+    bench.run(3, |_, _| false);
     assert_eq!(bench.answered(), 2);
+}
+
+#[test]
+fn an_isolated_member_finds_nothing_dead_until_it_reaches_a_server() {
+    let mut bench = Bench::new(2, " CHECK tcp:80 interval=1s");
+    // Its own route to one server has failed before, and it reached the other one until just now.
+    bench.run(5, |member, _| member == "ns0");
+    bench.isolate();
+    bench.second = Some(ProbeFailure::ConnectTimeout);
     bench.run(20, |_, _| true);
-    assert_eq!(bench.answered(), 2);
+    assert!(bench.edits == 0 && bench.members[0].1.is_cut_off());
+    bench.second = Some(ProbeFailure::Status(503));
+    bench.run(3, |_, _| true);
+    assert!(bench.edits == 2 && !bench.members[0].1.is_cut_off());
 }
 
 #[test]

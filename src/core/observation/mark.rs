@@ -106,6 +106,13 @@ pub enum ProbeFailure {
     CertificateUntrusted,
 }
 
+impl ProbeFailure {
+    /// Whether the server accepted the connection. A refusal can come from a firewall on the prober's machine.
+    pub fn has_connected(self) -> bool {
+        !matches!(self, ProbeFailure::Refused | ProbeFailure::Unreachable | ProbeFailure::ConnectTimeout)
+    }
+}
+
 /// As in the notes of the legacy form.
 impl fmt::Display for AliasTarget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -94,6 +94,20 @@ fn a_dead_address_leaves_signed_answers_and_secondaries_but_not_the_written_zone
 }
 
 #[test]
+fn the_survivor_of_two_machines_removes_the_address_of_the_other() {
+    let (mut cluster, port) = (Cluster::start(2), free_address().port());
+    let [one, two] = [ONE, TWO].map(|it| WebServer::start(it, port, Behaviour::Status(200)));
+    check(&cluster.nodes[0], &[ONE, TWO], &format!("tcp:{port}"));
+    await_states(&cluster.nodes[0], &["up"; 2]);
+    cluster.nodes[1].kill();
+    drop(two);
+    cluster.await_answer(WWW, RecordType::A, &[ONE]);
+    drop(one);
+    until("the warning", || said(&cluster.nodes[0].ctl(&["status"])).contains("health checks find no address dead"));
+    assert_eq!(lookup(cluster.nodes[0].dns, WWW, RecordType::A), [ONE]);
+}
+
+#[test]
 fn a_restart_forgets_no_dead_address() {
     for count in [1, 3] {
         let (mut cluster, port) = (Cluster::start(count), free_address().port());

@@ -86,19 +86,71 @@ impl Cluster {
 
 #[test]
 fn works_wins_when_each_side_of_a_partition_has_found_another_address_dead() {
-    for seed in 0..4 {
-        let mut cluster = Cluster::form(seed, 5);
-        cluster.partition(2);
-        cluster.bad_routes.extend((0..5).map(|node| (node, SERVERS[usize::from(node >= 2)])));
+    for (seed, (count, border)) in (0..4).flat_map(|seed| [(5, 2), (2, 1), (3, 1)].map(|split| (seed, split))) {
+        let mut cluster = Cluster::form(seed, count);
+        cluster.partition(border);
+        cluster.bad_routes.extend((0..count).map(|node| (node, SERVERS[usize::from(node >= border)])));
         cluster.pass(40);
-        assert_eq!([cluster.pool(0), cluster.pool(4)], [[false, true], [true, false]], "seed {seed}");
+        assert_eq!([cluster.pool(0), cluster.pool(count - 1)], [[false, true], [true, false]], "seed {seed}");
         cluster.world.network.heal();
         cluster.bad_routes.clear();
         for _ in 0..160 {
             cluster.tick();
-            assert!((0..5).all(|node| cluster.pool(node)[usize::from(node < 2)]), "seed {seed}");
+            assert!((0..count).all(|node| cluster.pool(node)[usize::from(node < border)]), "seed {seed}");
         }
         assert_eq!(cluster.settle(), Ok(()));
+    }
+}
+
+#[test]
+fn the_survivor_of_two_machines_removes_the_address_of_the_other() {
+    for (survivor, restarts) in [(0, false), (1, false), (0, true)] {
+        let mut cluster = Cluster::form(1, 2);
+        cluster.world.crash(1 - survivor);
+        cluster.dead.extend([SERVERS[0], SERVERS[3]]);
+        if restarts {
+            cluster.world.crash(survivor);
+            cluster.start(survivor);
+        }
+        cluster.pass(30);
+        assert_eq!(cluster.pool(survivor), [false, true]);
+        assert!(cluster.answers(survivor).contains(&format!("{} {}", NAMES[2], SERVERS[2])), "the backup is answered");
+    }
+}
+
+#[test]
+fn a_node_that_is_cut_off_changes_no_answer_of_the_others() {
+    // It still reaches no server, one of the pool, or only the backup.
+    for (count, reached) in [2, 3].into_iter().flat_map(|count| [None, Some(1), Some(2)].map(|it| (count, it))) {
+        let mut cluster = Cluster::form(count as u64, count);
+        assert_eq!(cluster.settle(), Ok(()));
+        let expected = cluster.model().answers();
+        // The first partition heals as soon as the node has reached a verdict.
+        for is_short in [true, false] {
+            cluster.partition(1);
+            cluster.bad_routes.extend((0..SERVERS.len()).filter(|it| Some(*it) != reached).map(|it| (0, SERVERS[it])));
+            for _ in 0..240 {
+                cluster.tick();
+                assert!(reached.is_some() || cluster.answers(0) == expected, "{count} nodes");
+                if is_short && cluster.answers(0) != expected {
+                    break;
+                }
+            }
+            assert_eq!(cluster.answers(0) == expected, reached.is_none(), "{count} nodes, {reached:?}");
+            cluster.world.network.heal();
+            cluster.bad_routes.clear();
+            let mut ticks_with_difference = 0;
+            for _ in 0..160 {
+                cluster.tick();
+                let differences = Vec::from_iter((1..count).flat_map(|node| &cluster.answers(node) ^ &expected));
+                let is_checked = |answer: &String| NAMES[1..].iter().any(|name| answer.starts_with(name));
+                assert!(!differences.iter().any(is_checked), "{count} nodes, {reached:?}: {differences:?}");
+                ticks_with_difference += usize::from(!differences.is_empty());
+            }
+            // The alias and the MX records that lead to the checked names are corrected by their jobs.
+            assert!(ticks_with_difference <= if reached.is_some() { 4 } else { 0 }, "{count} nodes, {reached:?}");
+            assert_eq!(cluster.settle(), Ok(()));
+        }
     }
 }
 
