@@ -42,11 +42,16 @@ groups:
           summary: >-
             {{ $labels.address }} of {{ $labels.name }} has been down for {{ $value | humanizeDuration }}:
             {{ $labels.reason }}, seen by {{ $labels.nodes }}.
+      - alert: GrapevineHiddenAddressDown
+        expr: max(grapevine_check_hidden_addresses_down) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "Checked addresses in views are down: {{ $value }}. `grapevine check list` shows them." }
       - alert: GrapevineCheckedNameDown
-        expr: min by (name) (grapevine_check_name_up) == 0
+        expr: min by (name) (grapevine_check_name_up) == 0 or max(grapevine_check_hidden_names_down) > 0
         for: 15s
         labels: { severity: critical }
-        annotations: { summary: "No address of {{ $labels.name }} works." }
+        annotations: { summary: 'No address of {{ or $labels.name "a name in a view" }} works.' }
       - alert: GrapevineEditsRefused
         expr: increase(grapevine_edits_refused_total[5m]) > 0
         labels: { severity: critical }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::admin::ApiRoute;
+use crate::admin::{ApiRoute, Caller};
 use crate::cli::CommandSpec;
 use crate::cluster::{ClusterFacts, Component, Gauge, Notices, Parts, ReportSource, Responders, Status, Tasks};
 use crate::config::Config;
@@ -54,8 +54,8 @@ pub(crate) trait Feature: Component {
     /// Adds its problems to `status`.
     fn notices(&self, _status: &Status, _facts: &ClusterFacts, _notices: &mut Notices) {}
 
-    /// Its gauges for the metrics, which anonymous clients can read.
-    fn gauges(&self) -> Vec<Gauge> {
+    /// Its gauges for the metrics, as far as the caller may see them.
+    fn gauges(&self, _caller: &Caller) -> Vec<Gauge> {
         Vec::new()
     }
 }
@@ -69,7 +69,7 @@ impl<F: Feature> ReportSource for F {
         Feature::notices(self, status, facts, notices);
     }
 
-    fn gauges(&self) -> Vec<Gauge> {
-        Feature::gauges(self)
+    fn gauges(&self, caller: &Caller) -> Vec<Gauge> {
+        Feature::gauges(self, caller)
     }
 }

@@ -17,7 +17,8 @@ impl Gauge {
     /// Adds a sample.
     pub(crate) fn add(&mut self, labels: &[(&str, String)], value: u64) {
         let labels: Vec<String> = labels.iter().map(|(name, value)| format!("{name}={}", label(value))).collect();
-        self.samples.push((format!("{{{}}}", labels.join(",")), value));
+        let labels = if labels.is_empty() { String::new() } else { format!("{{{}}}", labels.join(",")) };
+        self.samples.push((labels, value));
     }
 }
 

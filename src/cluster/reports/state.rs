@@ -8,6 +8,7 @@ use super::cluster_facts::ClusterFacts;
 use super::gauge::Gauge;
 use super::observation::Observations;
 use super::own_report::OwnReport;
+use crate::admin::Caller;
 use crate::cluster::Notice;
 use crate::cluster::handle::Cluster;
 use crate::cluster::parts::{Component, Parts};
@@ -15,12 +16,13 @@ use crate::cluster::status::{Process, Status};
 use crate::cluster::tasks::Tasks;
 use crate::metrics::Metrics;
 use crate::report::{NodeDetails, NodeReport};
+use crate::zone::Name;
 
 /// A feature that adds to this node's report or to the status of the cluster.
 pub(crate) trait ReportSource: Send + Sync {
     fn report(&self, report: &mut NodeReport, details: &mut NodeDetails);
     fn notices(&self, status: &Status, facts: &ClusterFacts, notices: &mut Notices);
-    fn gauges(&self) -> Vec<Gauge>;
+    fn gauges(&self, caller: &Caller) -> Vec<Gauge>;
 }
 
 /// The problems that `status` shows, each with its remedy.
@@ -29,6 +31,8 @@ pub(crate) struct Notices {
     pub(crate) public: Vec<Notice>,
     /// Callers without the scope `read` see only their number.
     pub(crate) restricted: Vec<Notice>,
+    /// Callers who may not read the zone see only their number.
+    pub(crate) of_zones: Vec<(Name, Notice)>,
 }
 
 /// This node's report, and its observations of the members.
@@ -72,9 +76,9 @@ impl Reports {
         });
     }
 
-    /// The gauges of all features.
-    pub(crate) fn gauges(&self) -> Vec<Gauge> {
-        self.sources().flat_map(|source| source.gauges()).collect()
+    /// The gauges of all features, as far as the caller may see them.
+    pub(crate) fn gauges(&self, caller: &Caller) -> Vec<Gauge> {
+        self.sources().flat_map(|source| source.gauges(caller)).collect()
     }
 
     /// The notices of all features.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::jobs::{AliasCleanupJob, AliasJob};
 use super::state::AliasFeature;
 use super::target::TargetResolver;
+use crate::admin::Caller;
 use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Problem, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
@@ -16,8 +17,8 @@ impl Feature for AliasFeature {
         tasks.spawn_job(AliasCleanupJob(self.cluster.clone()));
     }
 
-    fn gauges(&self) -> Vec<Gauge> {
-        vec![self.alias_gauge()]
+    fn gauges(&self, caller: &Caller) -> Vec<Gauge> {
+        vec![self.alias_gauge(caller)]
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {

@@ -137,12 +137,12 @@ impl AliasFeature {
         .collect()
     }
 
-    /// Whether the target of each alias in a public zone resolves.
-    pub(super) fn alias_gauge(&self) -> Gauge {
+    /// Whether the target of each alias that the caller may read resolves.
+    pub(super) fn alias_gauge(&self, caller: &Caller) -> Gauge {
         let mut up =
             Gauge::new("alias_up", "0 if the alias's target cannot be resolved or has no address, otherwise 1.");
-        let (zones, anonymous) = (self.cluster.zones.load(), Caller::public_reader());
-        for zone in zones.iter().filter(|zone| zone.has_aliases() && anonymous.may_read(&zones, zone.origin())) {
+        let zones = self.cluster.zones.load();
+        for zone in zones.iter().filter(|zone| zone.has_aliases() && caller.may_read(&zones, zone.origin())) {
             let notes = alias_notes(&zones, zone.origin());
             for (state, alias) in
                 zone.aliases().filter_map(|alias| Some((observed(zone, &alias, &notes)?.state, alias)))

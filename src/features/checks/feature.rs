@@ -8,6 +8,7 @@ use super::probing::run_probes;
 use super::state::ChecksFeature;
 use super::upkeep::CheckUpkeepJob;
 use super::votes::AskVotes;
+use crate::admin::Caller;
 use crate::admin::Needs::Reader;
 use crate::admin::routes::{ApiRoute, on};
 use crate::checks::ProbeNetworks;
@@ -63,10 +64,10 @@ impl Feature for ChecksFeature {
     }
 
     fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.public.extend(self.problems(&status.node_status));
+        self.add_problems(&status.node_status, notices);
     }
 
-    fn gauges(&self) -> Vec<Gauge> {
-        self.check_gauges()
+    fn gauges(&self, caller: &Caller) -> Vec<Gauge> {
+        self.check_gauges(caller)
     }
 }

@@ -6,8 +6,7 @@ use std::time::Duration;
 use super::report::{AddressHealth, CheckReport, CheckedAddress};
 use super::state::ChecksFeature;
 use crate::admin::Caller;
-use crate::checks::Probers;
-use crate::cluster::{Gauge, Notice, Problem};
+use crate::cluster::{Gauge, Notice, Notices, Problem};
 use crate::node::NodeStatus;
 use crate::text::{plural, span};
 use crate::zone::{Name, Record, RecordType, Zone};
@@ -16,32 +15,30 @@ use crate::zone::{Name, Record, RecordType, Zone};
 const MAX_NOTICES: usize = 20;
 
 impl ChecksFeature {
-    /// The problems of all checks, the most serious first.
-    pub(super) fn problems(&self, status: &NodeStatus) -> Vec<Notice> {
-        let (mut checks, probers) = (self.reports(&Caller::public_reader(), |_| true), Probers::of(status));
-        checks.sort_by_key(|check| !check.is_down);
+    /// Adds the problems of all checks.
+    pub(super) fn add_problems(&self, status: &NodeStatus, notices: &mut Notices) {
+        let checks = self.reports(&Caller::default(), |_| true);
         let old_member = status.without_observations.as_ref().filter(|_| !checks.is_empty());
         let old_member = old_member.map(|it| format!("{it} runs a release that ignores health checks; upgrade it"));
-        let lacks_quorum = probers.live.len() < probers.quorum() && checks.iter().any(|it| !it.probes.is_empty());
-        let without_quorum = lacks_quorum.then(|| {
-            "health checks cannot find addresses dead, because that takes two live members; start another member, or \
-             remove those that will not return"
+        let cut_off = self.monitor().is_cut_off().then(|| {
+            "health checks find no address dead, because this node reaches neither another member nor a checked server; \
+             check its network, or remove the members that will not return"
                 .to_owned()
         });
-        let addresses = checks
-            .iter()
-            .flat_map(|check| check.addresses.iter().filter_map(|it| dead_address(check, it, status.at_ms)));
-        let mut all = (Problem::Checks
-            .says_all(without_quorum.into_iter().chain(old_member))
-            .chain(checks.iter().filter_map(dead_name)))
-        .chain(addresses)
-        .chain(Problem::Checks.says_all(checks.iter().flat_map(|check| check.warnings.iter().cloned())));
-        let mut notices: Vec<Notice> = all.by_ref().take(MAX_NOTICES).collect();
-        if let more @ 1.. = all.count() {
-            let text = format!("{} with health checks: see `grapevine check list`", plural(more, "more problem"));
-            notices.push(Problem::Checks.says(text));
+        notices.public.extend(Problem::Checks.says_all(cut_off.into_iter().chain(old_member)));
+        let (public, hidden) = self.split_by_reader(checks, &Caller::public_reader());
+        notices.public.extend(problems(&public, status.at_ms));
+        for of_zone in hidden.chunk_by(|one, other| one.zone == other.zone) {
+            notices
+                .of_zones
+                .extend(problems(of_zone, status.at_ms).into_iter().map(|it| (of_zone[0].zone.clone(), it)));
         }
-        notices
+    }
+
+    /// The checks that a caller may read, and the others.
+    fn split_by_reader(&self, checks: Vec<CheckReport>, caller: &Caller) -> (Vec<CheckReport>, Vec<CheckReport>) {
+        let zones = self.cluster.zones.load();
+        checks.into_iter().partition(|check| caller.may_read(&zones, &check.zone))
     }
 
     /// Warnings about the checks and addresses that an edit has added, and that are not probed.
@@ -53,7 +50,8 @@ impl ChecksFeature {
         checks.iter().filter_map(CheckReport::unlisted_warning).take(MAX_NOTICES).collect()
     }
 
-    pub(super) fn check_gauges(&self) -> Vec<Gauge> {
+    /// The checks that the caller may not read are only counted.
+    pub(super) fn check_gauges(&self, caller: &Caller) -> Vec<Gauge> {
         let mut names = Gauge::new("check_name_up", "0 if no address of the checked name works, not even a backup.");
         let mut up = Gauge::new("check_address_up", "0 if the probed address was found dead, otherwise 1.");
         let mut down = Gauge::new(
@@ -62,12 +60,22 @@ impl ChecksFeature {
         );
         let mut maintenance = Gauge::new("check_address_maintenance", "1 for each address in maintenance.");
         let mut unprobed = Gauge::new("check_address_unprobed", "1 for each address that its check does not probe.");
-        for check in self.reports(&Caller::public_reader(), |_| true) {
+        let (readable, hidden) = self.split_by_reader(self.reports(&Caller::default(), |_| true), caller);
+        let mut hidden_names =
+            Gauge::new("check_hidden_names_down", "Names without a working address that the caller may not see.");
+        hidden_names.add(&[], hidden.iter().filter(|check| is_name_up(check) == Some(false)).count() as u64);
+        let mut hidden_addresses = Gauge::new(
+            "check_hidden_addresses_down",
+            "Dead addresses outside maintenance that the caller may not see.",
+        );
+        hidden_addresses.add(
+            &[],
+            hidden.iter().flat_map(|check| &check.addresses).filter(|it| is_unexpectedly_down(it)).count() as u64,
+        );
+        for check in readable {
             let of_name = [("zone", check.zone.to_string()), ("name", check.name.to_string())];
-            // A name whose addresses are all in maintenance is expected to be down.
-            let is_expected = check.is_down && check.addresses.iter().all(|it| it.is_in_maintenance);
-            if check.is_applied && !is_expected {
-                names.add(&of_name, u64::from(!check.is_down && !check.addresses.is_empty()));
+            if let Some(is_up) = is_name_up(&check) {
+                names.add(&of_name, u64::from(is_up));
             }
             for it in check.addresses {
                 let labels = [&of_name[..], &[("address", it.address.to_string())]].concat();
@@ -86,8 +94,34 @@ impl ChecksFeature {
                 }
             }
         }
-        vec![names, up, down, maintenance, unprobed]
+        vec![names, up, down, maintenance, unprobed, hidden_names, hidden_addresses]
     }
+}
+
+/// The problems of these checks, the most serious first.
+fn problems(checks: &[CheckReport], now_ms: u64) -> Vec<Notice> {
+    let mut checks = Vec::from_iter(checks);
+    checks.sort_by_key(|check| !check.is_down);
+    let addresses =
+        checks.iter().flat_map(|check| check.addresses.iter().filter_map(|it| dead_address(check, it, now_ms)));
+    let warnings = Problem::Checks.says_all(checks.iter().flat_map(|check| check.warnings.iter().cloned()));
+    let mut all = checks.iter().copied().filter_map(dead_name).chain(addresses).chain(warnings);
+    let mut notices: Vec<Notice> = all.by_ref().take(MAX_NOTICES).collect();
+    if let more @ 1.. = all.count() {
+        let text = format!("{} with health checks: see `grapevine check list`", plural(more, "more problem"));
+        notices.push(Problem::Checks.says(text));
+    }
+    notices
+}
+
+/// `None` if the check has no effect, or if all addresses are in maintenance, so that the name is expected to be down.
+fn is_name_up(check: &CheckReport) -> Option<bool> {
+    let is_expected = check.is_down && check.addresses.iter().all(|it| it.is_in_maintenance);
+    (check.is_applied && !is_expected).then_some(!check.is_down && !check.addresses.is_empty())
+}
+
+fn is_unexpectedly_down(address: &CheckedAddress) -> bool {
+    address.state == AddressHealth::Down && !address.is_in_maintenance
 }
 
 fn dead_name(check: &CheckReport) -> Option<Notice> {
@@ -102,9 +136,8 @@ fn dead_name(check: &CheckReport) -> Option<Notice> {
     Some(Problem::NameDown { name: check.name.clone(), is_down: check.is_down }.says(text))
 }
 
-/// An address in maintenance is expected to be down.
 fn dead_address(check: &CheckReport, it: &CheckedAddress, now_ms: u64) -> Option<Notice> {
-    let reason = it.reason.as_ref().filter(|_| it.state == AddressHealth::Down && !it.is_in_maintenance)?;
+    let reason = it.reason.as_ref().filter(|_| is_unexpectedly_down(it))?;
     let since_ms = it.since_ms.unwrap_or(now_ms);
     let time = span(Duration::from_millis(now_ms.saturating_sub(since_ms)));
     let (address, name, nodes) = (it.address, &check.name, it.nodes.join(" and "));

@@ -178,7 +178,7 @@ impl StatusFeature {
         if let Some(snapshot) = last.as_ref().filter(|snapshot| Instant::now() < snapshot.until) {
             return snapshot.text_for(caller);
         }
-        let (status, public) = self.whole_status(Refresh::Differing).await;
+        let (status, public) = self.whole_status(Refresh::Differing, &Caller::public_reader()).await;
         let changes = self.changes(DEFAULT_CHANGES, None).await.unwrap_or_default();
         let mut zones: Vec<&ZoneStatus> = status.node_status.zones.iter().collect();
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);

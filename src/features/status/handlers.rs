@@ -28,7 +28,7 @@ pub const STATUS: ApiRequest<(), Status> = get("/v1/status", "The node, the clus
 
 pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Query<StatusQuery>) -> Json<Status> {
     let refresh = if query.live.is_some_and(|value| value != "false") { Refresh::Live } else { Refresh::Differing };
-    let (mut status, public) = shared.whole_status(refresh).await;
+    let (mut status, public) = shared.whole_status(refresh, &caller).await;
     if caller.is_public_reader() {
         status.overview = public;
     }
@@ -40,7 +40,7 @@ pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Que
 }
 
 pub(crate) async fn metrics(State(shared): Ctx, caller: Caller) -> Response {
-    let (mut status, _) = shared.whole_status(Refresh::Nobody).await;
+    let (mut status, _) = shared.whole_status(Refresh::Nobody, &caller).await;
     status.node_status.zones.retain(|zone| caller.may_list(&zone.origin));
     let resolver = shared.resolver.get().map(|resolver| resolver.report());
     let page = exposition::render(
@@ -48,7 +48,7 @@ pub(crate) async fn metrics(State(shared): Ctx, caller: Caller) -> Response {
         &status,
         &shared.dnssec.present_plans(),
         resolver.as_ref(),
-        shared.reports.gauges(),
+        shared.reports.gauges(&caller),
         !caller.is_public_reader(),
     );
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], page).into_response()
@@ -81,8 +81,8 @@ impl StatusFeature {
         (caller.may_list(&held.held.origin) && !is_hidden).then_some(held)
     }
 
-    /// The status of the cluster, and its overview for callers without the scope `read`.
-    pub(crate) async fn whole_status(&self, refresh: Refresh) -> (Status, Overview) {
+    /// The status of the cluster, and its overview for `reader`, if that caller lacks the scope `read`.
+    pub(crate) async fn whole_status(&self, refresh: Refresh, reader: &Caller) -> (Status, Overview) {
         let node_status = Arc::unwrap_or_clone(self.cluster.node_status().await);
         let mut facts = self.reports.cluster_facts(&node_status, refresh).await;
         let held_on = |node: &str, files: &[HeldFile]| -> Vec<HeldOn> {
@@ -100,7 +100,7 @@ impl StatusFeature {
             overview: Overview::default(),
             node_status,
         };
-        let (overview, public) = self.overview(&status, facts);
+        let (overview, public) = self.overview(&status, facts, reader);
         (Status { overview, ..status }, public)
     }
 }

@@ -18,8 +18,8 @@ use crate::wall_clock::wall_ms;
 use crate::zone::ViewName;
 
 impl StatusFeature {
-    /// The overview of an otherwise complete status, and its variant for callers without the scope `read`.
-    pub(crate) fn overview(&self, status: &Status, facts: ClusterFacts) -> (Overview, Overview) {
+    /// The overview of an otherwise complete status, and its variant for `reader`, who lacks the scope `read`.
+    pub(crate) fn overview(&self, status: &Status, facts: ClusterFacts, reader: &Caller) -> (Overview, Overview) {
         let node_status = &status.node_status;
         let (unused, settings) = self.settings.other_settings(node_status, &facts);
         let of_features = self.reports.notices(status, &facts);
@@ -47,10 +47,19 @@ impl StatusFeature {
         notices.extend(members_away(node_status));
         notices.extend(node_status.zones.iter().flat_map(of_zone));
         notices.extend(Problem::Cluster.says_all(unused).chain(of_features.public).chain(of_features.restricted));
+        notices.extend(of_features.of_zones.iter().map(|(_, notice)| notice.clone()));
         notices.extend(Problem::Cluster.says_all(differing(&clocks)));
         notices.extend(of_members(&health, |report| &report.health.warnings));
         notices.extend(versions(&health));
         reserved.extend(notices.iter().map(|it| &it.text).filter(|text| is_reserved(text)).cloned());
+        let zones = self.cluster.zones.load();
+        for (zone, Notice { text, .. }) in of_features.of_zones {
+            if reader.may_read(&zones, &zone) {
+                reserved.remove(&text)
+            } else {
+                reserved.insert(text)
+            };
+        }
         let held = status.held.len() + status.held_elsewhere.len();
         let is_silent = others(node_status).any(|member| !health.contains_key(&member.name));
         let is_well = notices.is_empty() && lags.is_empty() && held == 0 && node_status.initialised && !is_silent;
@@ -73,7 +82,7 @@ impl StatusFeature {
         public.problems.extend((!reserved.is_empty()).then(|| {
             let count = plural(reserved.len(), "problem");
             Problem::Hidden { count: reserved.len() }
-                .says(format!("{count} with settings or blocklists: a token with the scope `read` shows more"))
+                .says(format!("{count} with settings, blocklists or views: a token with the scope `read` shows more"))
         }));
         (self.completed(whole, &Caller::default()), self.completed(public, &Caller::public_reader()))
     }

@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::support::client::dig;
 use crate::support::harness::*;
@@ -73,6 +73,29 @@ fn promtool_finds_nothing_wrong_with_the_metrics_and_the_alerts() {
     assert!(checked.status.success() && said(&checked).is_empty(), "{}", said(&checked));
     let rules = run("promtool", &["check", "rules", text(&packaged("alerts.yaml"))]);
     assert!(rules.status.success(), "{}", said(&rules));
+}
+
+#[test]
+fn the_alerts_fire_for_failing_checks_that_the_scraper_may_not_see() {
+    let (scene, alerts) = (Scene::new(), packaged("alerts.yaml"));
+    let series = ["names", "addresses"]
+        .map(|it| json!({"series": format!("grapevine_check_hidden_{it}_down"), "values": "2x5"}));
+    let expected = [
+        ("GrapevineCheckedNameDown", "critical", "No address of a name in a view works."),
+        (
+            "GrapevineHiddenAddressDown",
+            "warning",
+            "Checked addresses in views are down: 2. `grapevine check list` shows them.",
+        ),
+    ];
+    let expected = expected.map(|(name, severity, summary)| {
+        let alert = json!({"exp_labels": {"severity": severity}, "exp_annotations": {"summary": summary}});
+        json!({"eval_time": "3m", "alertname": name, "exp_alerts": [alert]})
+    });
+    let test = json!({"rule_files": [alerts], "tests": [{"interval": "1m", "input_series": series, "alert_rule_test": expected}]});
+    fs::write(scene.path("test.yaml"), test.to_string()).expect("the directory is ours");
+    let tested = run("promtool", &["test", "rules", text(&scene.path("test.yaml"))]);
+    assert!(tested.status.success(), "{}", said(&tested));
 }
 
 #[test]
