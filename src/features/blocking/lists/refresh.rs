@@ -74,6 +74,8 @@ struct ListInput {
     lacks_approval: bool,
     /// Whether the list may have a name set. A small one has none anyway.
     may_pack: bool,
+    /// The zone is deleted with its list. If the list is added again at once, the job sees no other change.
+    has_zone: bool,
 }
 
 impl ListJob {
@@ -97,7 +99,8 @@ impl ListJob {
         let lacks_approval = file.is_some() && !is_approved();
         let modified = file.filter(|_| !lacks_approval).and_then(|file| std::fs::metadata(file).ok()?.modified().ok());
         let disabling = Arc::clone(&self.disabling.lock().unwrap_or_else(PoisonError::into_inner));
-        ListInput { disabling, modified, lacks_approval, may_pack: may_pack(&self.cluster, list, zones) }
+        let (may_pack, has_zone) = (may_pack(&self.cluster, list, zones), zones.get(&list.zone).is_some());
+        ListInput { disabling, modified, lacks_approval, may_pack, has_zone }
     }
 }
 
@@ -157,9 +160,7 @@ impl Job for ListJob {
             return Err(error);
         }
         // With other disabled rules, in another form, or without its zone, the list is needed even if it has not changed.
-        if (&input.disabling, input.may_pack) != (&state.input.disabling, state.input.may_pack)
-            || self.cluster.zones.load().get(&list.zone).is_none()
-        {
+        if (&input.disabling, input.may_pack) != (&state.input.disabling, state.input.may_pack) || !input.has_zone {
             state.tag = None;
         }
         state.input = input;
@@ -188,7 +189,7 @@ impl Job for ListJob {
             let (name, source, problem) = (&list.name, list.shown_source(), without_quote(&message));
             tracing::warn!(list = name, source, problem, "a blocklist was not refreshed and stays as it is");
         })?;
-        state.read_ms = Some(wall_ms());
+        (state.read_ms, state.input.has_zone) = (Some(wall_ms()), true);
         if let ReadList::New { tag, rules, read } = read {
             (state.tag, state.rules, state.read) = (tag, Some(rules), Some(read));
         }
