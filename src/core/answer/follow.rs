@@ -60,7 +60,7 @@ pub fn policy_of_alias<'z>(
     target: &[u8],
 ) -> Option<AliasPolicy<'z>> {
     let policies = server.policies.of(zones.state(), question.client, question.device.as_deref(), question.now_s);
-    let (zone, action) = policy::find(zones, policies, target, question.client)?;
+    let (zone, action) = policy::find(zones, policies.for_target(true), target, question.client)?;
     let reply = match action {
         PolicyAction::Pass | PolicyAction::Truncate => return None,
         PolicyAction::NoName | PolicyAction::Drop => server.blocked,
@@ -85,7 +85,7 @@ pub fn max_ttl_of_aliases<'t>(
     let Deferred { client, device, now_s, .. } = question;
     let max_ttl = |target| {
         let of_client = server.policies.of(zones.state(), *client, device.as_deref(), *now_s);
-        policy::max_ttl(zones, &server.policies, of_client, target, *now_s)
+        policy::max_ttl(zones, &server.policies, of_client.for_target(true), target, *now_s)
     };
     targets.map(max_ttl).min().unwrap_or(u32::MAX)
 }

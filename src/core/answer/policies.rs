@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use smallvec::SmallVec;
 
 use super::rcode::Rcode;
-use crate::blocking::{DeviceRule, Hours, LocalMinute, PolicyZone, RulesOfGroup, TimeZone};
+use crate::blocking::{CompiledRules, DeviceRule, Hours, LocalMinute, PolicyZone, RulesOfGroup, TimeZone};
 use crate::cluster_state::ClusterState;
 use crate::devices::ClientDevice;
 use crate::zone::{Name, RecordType};
@@ -30,20 +30,23 @@ pub(super) struct ClientZones<'a> {
     now: Option<LocalMinute>,
     /// Whether they do not count now, except for canary domains.
     pub(super) is_paused: bool,
+    /// Whether the name is a CNAME target, and not the queried one.
+    pub(super) is_target: bool,
 }
 
 /// A policy zone, with its regular expressions if it can have some.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Consulted<'a> {
     pub(super) name: &'a Name,
-    pub(super) expressions: Option<&'a PolicyZone>,
+    pub(super) expressions: Option<&'a CompiledRules>,
+    pub(super) hours: Option<Hours>,
     /// The labels below which its names are, see [`PolicyZone::part`].
     pub(super) part: &'a [u8],
 }
 
 impl<'a> From<&'a PolicyZone> for Consulted<'a> {
     fn from(zone: &'a PolicyZone) -> Consulted<'a> {
-        Consulted { name: &zone.name, expressions: Some(zone), part: &zone.part }
+        Consulted { name: &zone.name, expressions: zone.expressions.as_deref(), hours: zone.hours, part: &zone.part }
     }
 }
 
@@ -51,32 +54,41 @@ impl<'a> ClientZones<'a> {
     /// Those that people edit. The first one that has a name counts.
     pub(super) fn zones(&self) -> impl Iterator<Item = Consulted<'a>> + use<'a> {
         let now = self.now;
-        self.edited().filter(move |zone| counts(zone, now)).map(|(consulted, _)| consulted)
+        self.edited().filter(move |zone| counts(zone.hours, now))
     }
 
     /// The same, with those that do not count now.
-    fn edited(&self) -> impl Iterator<Item = (Consulted<'a>, Option<Hours>)> + use<'a> {
+    fn edited(&self) -> impl Iterator<Item = Consulted<'a>> + use<'a> {
         let parts = self.state.policy_parts();
-        let of_parts = |zone: &'a PolicyZone| (Consulted::from(zone), zone.hours);
         let configured = self.configured.iter().flat_map(move |name| {
             let is_common = parts.first().is_some_and(|part| part.name == *name);
-            let other = (!is_common).then_some((Consulted { name, expressions: None, part: &[] }, None));
+            let other = (!is_common).then_some(Consulted { name, expressions: None, hours: None, part: &[] });
             let common = if is_common { parts } else { &[] };
-            common.iter().map(of_parts).chain(other)
+            common.iter().map(Consulted::from).chain(other)
         });
-        self.rules.own.iter().map(of_parts).chain(configured)
+        self.rules.own.iter().map(Consulted::from).chain(configured)
     }
 
     /// The blocklists, which come after them. An exception in any list counts for all.
     pub(super) fn lists(&self) -> impl Iterator<Item = &'a PolicyZone> + use<'a> {
         let now = self.now;
-        self.rules.lists.iter().filter(move |list| counts(&((), list.hours), now))
+        self.subscribed().filter(move |list| counts(list.hours, now))
+    }
+
+    /// The same, with those that do not count now.
+    fn subscribed(&self) -> impl Iterator<Item = &'a PolicyZone> + use<'a> {
+        let is_target = self.is_target;
+        self.rules.lists.iter().filter(move |list| list.has_targets || !is_target)
+    }
+
+    /// The same zones for a CNAME target, or for the queried name.
+    pub(super) fn for_target(self, is_target: bool) -> ClientZones<'a> {
+        ClientZones { is_target, ..self }
     }
 
     /// Those with a schedule.
     pub(super) fn scheduled(&self) -> impl Iterator<Item = (Consulted<'a>, Hours)> + use<'a> {
-        let lists = self.rules.lists.iter().map(|list| (Consulted::from(list), list.hours));
-        self.edited().chain(lists).filter_map(|(zone, hours)| Some((zone, hours?)))
+        self.edited().chain(self.subscribed().map(Consulted::from)).filter_map(|zone| Some((zone, zone.hours?)))
     }
 
     pub(super) fn is_active(&self, hours: Hours) -> bool {
@@ -113,7 +125,7 @@ impl<'a> ClientZones<'a> {
 }
 
 /// Whether something with these hours counts at this time.
-fn counts<T>((_, hours): &(T, Option<Hours>), now: Option<LocalMinute>) -> bool {
+fn counts(hours: Option<Hours>, now: Option<LocalMinute>) -> bool {
     hours.is_none_or(|hours| now.is_none_or(|now| hours.include(now)))
 }
 
@@ -140,7 +152,16 @@ impl Policies {
         let configured = if rules.is_exempt { &[][..] } else { &self.configured[..] };
         let has_hours = state.clients().has_hours || state.policy_parts().len() > 1;
         let now = if has_hours { Some(self.time_zone.minute_at(now_s)) } else { None };
-        ClientZones { state, configured, rules, client, device, now, is_paused: now_s < rules.paused_until_s }
+        ClientZones {
+            state,
+            configured,
+            rules,
+            client,
+            device,
+            now,
+            is_paused: now_s < rules.paused_until_s,
+            is_target: false,
+        }
     }
 
     /// The seconds until these hours begin.

@@ -20,6 +20,8 @@ use crate::zone::{
 
 /// The label below which a blocklist repeats its important rules. They count more than exceptions in other lists.
 const IMPORTANT: &[u8] = b"\x0drpz-important";
+/// The label below which a blocklist has its rules for CNAME targets, where they differ. A TXT record there means no rule.
+const TARGETS: &[u8] = b"\x09rpz-cname";
 
 /// The action of a policy zone for a name.
 #[derive(Clone, Copy)]
@@ -106,13 +108,21 @@ fn find_rule<'z>(
     if let Some(found) = policies.zones().find_map(|policy| by_name(policy).or_else(|| by_pattern(policy))) {
         return Some(found);
     }
-    let lists = policies.lists().map(Consulted::from);
-    let mut found = lists.flat_map(|list| [by_name(list), by_pattern(list)]).flatten();
+    let lists = || policies.lists().map(|list| consulted(zones, list, name, policies.is_target));
+    let mut found = lists().flat_map(|list| [by_name(list), by_pattern(list)]).flatten();
     let first = found.next()?;
     let is_pass = |(_, action): &(_, PolicyAction<'_>)| matches!(action, PolicyAction::Pass);
     let Some(other) = found.find(|other| is_pass(other) != is_pass(&first)) else { return Some(first) };
     let exception = if is_pass(&first) { first } else { other };
-    Some(important(zones, policies.lists(), name).unwrap_or(exception))
+    Some(important(zones, lists(), name).unwrap_or(exception))
+}
+
+/// The rules of a list that apply to a name.
+#[inline]
+pub(super) fn consulted<'l>(zones: &ZoneSet, list: &'l PolicyZone, name: &[u8], is_target: bool) -> Consulted<'l> {
+    let Some(expressions) = list.for_targets.as_deref().filter(|_| is_target) else { return list.into() };
+    let differs = zones.get(&list.name).is_some_and(|zone| trigger(zone, &below(name, TARGETS)).is_some());
+    Consulted { expressions: Some(expressions), part: if differs { TARGETS } else { &[] }, ..list.into() }
 }
 
 /// The rule of a policy zone for a client or a name.
@@ -146,7 +156,8 @@ pub(super) fn named_rule<'z>(
 #[inline]
 pub(super) fn rule_for_name<'z>(zone: &'z Zone, part: &[u8], name: &[u8]) -> Option<NamedRule<'z>> {
     if !part.is_empty() {
-        return trigger(zone, &below(name, part)).map(NamedRule::Records);
+        let is_rule = |entry: &NameEntry<'_>| part != TARGETS || entry.get(RecordType::TXT).is_none();
+        return trigger(zone, &below(name, part)).filter(is_rule).map(NamedRule::Records);
     }
     let (records, relative) = (trigger(zone, name), &name[..name.len() - 1]);
     // A name that is too long for the zone matches no exception either.
@@ -209,13 +220,12 @@ fn below(name: &[u8], labels: &[u8]) -> SmallVec<[u8; MAX_NAME]> {
 /// The strongest of the important rules for a name. They count more than exceptions.
 fn important<'z, 'l>(
     zones: &'z ZoneSet,
-    lists: impl Iterator<Item = &'l PolicyZone>,
+    lists: impl Iterator<Item = Consulted<'l>>,
     name: &[u8],
 ) -> Option<(&'z Zone, PolicyAction<'z>)> {
-    let marked = below(name, IMPORTANT);
-    let of_list = |list: &PolicyZone| {
-        let zone = &**zones.get(&list.name)?;
-        let pattern = list.find(name).map(|rule| rule.action);
+    let of_list = |list: Consulted<'_>| {
+        let (zone, marked) = (&**zones.get(list.name)?, below(&below(name, IMPORTANT), list.part));
+        let pattern = list.expressions.and_then(|rules| rules.find(name)).map(|rule| rule.action);
         let is_important = |found: &PatternAction| *found <= PatternAction::BlockAlways;
         let by_pattern = pattern.filter(is_important).map(action_of_pattern);
         Some([trigger(zone, &marked).map(action), by_pattern].map(|found| Some((zone, found?))))

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use super::name_buf::NameBuf;
 use super::policies::{Consulted, Policies};
-use super::policy::{NamedRule, PolicyAction, find, named_rule};
+use super::policy::{NamedRule, PolicyAction, consulted, find, named_rule};
 use crate::blocking::Hours;
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::ClientDevice;
@@ -51,15 +51,16 @@ impl From<PolicyAction<'_>> for PolicyEffect {
 
 impl Policies {
     /// The rule that decides about a name outside the node's zones for a client. `None` if none does.
+    /// The name comes with whether it is a CNAME target.
     pub fn rule(
         &self,
         zones: &ClusterSnapshot,
-        name: &Name,
+        (name, is_target): (&Name, bool),
         client: IpAddr,
         device: Option<&ClientDevice>,
         now_s: u64,
     ) -> Option<PolicyRule> {
-        let (asked, policies) = (name, self.of(zones.state(), client, device, now_s));
+        let (asked, policies) = (name, self.of(zones.state(), client, device, now_s).for_target(is_target));
         let name = NameBuf::of_question(asked.as_wire());
         let (zone, decided) = find(zones, policies, name.lower(), client)?;
         let effect = decided.into();
@@ -87,11 +88,10 @@ impl Policies {
             Some(owner.strip_suffix(&format!(".{suffix}")).unwrap_or(&owner).to_owned())
         };
         let by_pattern = |policy: &Consulted<'_>| Some(policy.expressions?.find(name.lower())?.to_string());
-        let consulted = policies.zones().chain(policies.lists().map(Consulted::from));
-        consulted.filter(|policy| policy.name == origin).find_map(|policy| {
+        let lists = policies.lists().map(|list| consulted(zones, list, name.lower(), is_target));
+        policies.zones().chain(lists).filter(|policy| policy.name == origin).find_map(|policy| {
             let rule = by_name(&policy).or_else(|| by_pattern(&policy))?;
-            let hours = policy.expressions.and_then(|zone| zone.hours);
-            Some(PolicyRule { zone: origin.clone(), rule, effect, hours, device: None })
+            Some(PolicyRule { zone: origin.clone(), rule, effect, hours: policy.hours, device: None })
         })
     }
 }

@@ -183,7 +183,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             },
         };
         let remaining = match filled {
-            Ok(false) => self.leave(&mut name),
+            Ok(false) => self.leave(&mut name, question.name),
             Ok(_) if self.is_synthetic => Ok(Remaining::Modified(Modification::Dns64)),
             Ok(_) => Ok(Remaining::Nothing),
             Err(full) => Err(full),
@@ -221,7 +221,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     }
 
     /// The name is outside the node's zones: applies local names, and then the policy zones.
-    fn leave(&mut self, name: &mut NameBuf<'q>) -> Result<Remaining, Full> {
+    fn leave(&mut self, name: &mut NameBuf<'q>, qname: &[u8]) -> Result<Remaining, Full> {
         let start = self.message.len();
         let is_local = self.answer_locally(name)?;
         let has_local_cname = self.message.len() > start;
@@ -247,7 +247,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         }
         self.message.set_tailored();
         let (client, device) = (asker.address, asker.device.as_deref());
-        let policies = self.policies.map(|policies| (policies, policies.of(self.state, client, device, now_s)));
+        let is_target = name.written() != qname;
+        let policies = self.policies.map(|it| (it, it.of(self.state, client, device, now_s).for_target(is_target)));
         let found = policies.and_then(|(_, zones)| policy::find(self.zones, zones, name.lower(), client));
         let is_allowed = matches!(found, Some((_, PolicyAction::Pass)));
         let resolve = |name: &NameBuf<'_>| {

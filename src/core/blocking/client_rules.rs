@@ -8,11 +8,10 @@ use ipnet::IpNet;
 
 use super::compiled::CompiledRules;
 use super::config::{Blocking, Blocklist, NamedDevice};
-use super::content_filter::rank;
+use super::content_filter::{is_service, rank};
 use super::device_rule_index::DeviceRuleIndex;
 use super::group_member::GroupMember;
 use super::hours::Hours;
-use super::name_pattern::NamePattern;
 use super::policy_zones::policy_zone;
 use super::zone_rules::{TIMED, ZoneRules};
 use crate::devices::ClientDevice;
@@ -50,14 +49,26 @@ pub struct PolicyZone {
     pub hours: Option<Hours>,
     /// The labels in wire form below which the names of this part are, without the root. Empty for the whole zone.
     pub part: Box<[u8]>,
-    expressions: Option<Arc<CompiledRules>>,
+    /// Whether its rules apply to CNAME targets at all.
+    pub has_targets: bool,
+    pub(crate) expressions: Option<Arc<CompiledRules>>,
+    /// See [`ZoneRules::for_targets`].
+    pub(crate) for_targets: Option<Arc<CompiledRules>>,
 }
 
 impl PolicyZone {
     /// A zone with its current rules.
     pub(super) fn new(name: &Name, zones: &NameMap<Arc<ZoneRules>>) -> PolicyZone {
         let expressions = zones.get(name).and_then(|rules| rules.expressions.clone());
-        PolicyZone { name: name.clone(), hours: None, part: Box::default(), expressions }
+        let for_targets = zones.get(name).and_then(|rules| rules.for_targets.clone());
+        PolicyZone {
+            name: name.clone(),
+            hours: None,
+            part: Box::default(),
+            has_targets: true,
+            expressions,
+            for_targets,
+        }
     }
 
     /// The scheduled parts of a zone, then the whole zone: a scheduled rule overrides a permanent one.
@@ -65,14 +76,14 @@ impl PolicyZone {
         let hours = zones.get(name).into_iter().flat_map(|rules| &rules.hours);
         let part = |hours: &Hours| {
             let labels = [&hours.to_label()[..], TIMED].map(|label| [&[label.len() as u8], label.as_bytes()].concat());
-            PolicyZone { name: name.clone(), hours: Some(*hours), part: labels.concat().into(), expressions: None }
+            PolicyZone {
+                hours: Some(*hours),
+                part: labels.concat().into(),
+                expressions: None,
+                ..PolicyZone::new(name, zones)
+            }
         };
         hours.map(part).chain([PolicyZone::new(name, zones)]).collect()
-    }
-
-    /// The first regular expression rule that matches a name in wire form.
-    pub fn find(&self, name: &[u8]) -> Option<&NamePattern> {
-        self.expressions.as_ref()?.find(name)
     }
 }
 
@@ -94,7 +105,9 @@ impl ClientRules {
     /// The rules that follow from this configuration and from the zones' own rules.
     pub(crate) fn new(blocking: &Blocking, zones: &NameMap<Arc<ZoneRules>>) -> ClientRules {
         let ready = |name: &Name| PolicyZone::new(name, zones);
-        let ready_list = |list: &Blocklist| PolicyZone { hours: list.hours, ..ready(&list.zone) };
+        // A service shares its hosting with unrelated sites, whose CNAMEs lead there.
+        let ready_list =
+            |list: &Blocklist| PolicyZone { hours: list.hours, has_targets: !is_service(list), ..ready(&list.zone) };
         let enabled = blocking.lists.iter().filter(|list| !list.is_off);
         let ranks = HashMap::<_, _>::from_iter(enabled.clone().map(|list| (&list.zone, rank(list))));
         let mut lists: Vec<_> = enabled.map(|list| (ready_list(list), &list.groups)).collect();

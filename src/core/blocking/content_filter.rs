@@ -65,13 +65,18 @@ pub fn filter_of(list: &Blocklist) -> Option<&str> {
     rewriting.map(|(name, ..)| *name).or(service_of(&list.source)).filter(|_| list.purpose == ListPurpose::Block)
 }
 
+/// Whether a list is the filter of a service.
+pub(super) fn is_service(list: &Blocklist) -> bool {
+    list.purpose == ListPurpose::Block && service_of(&list.source).is_some()
+}
+
 /// The position of a list among those of a client. A blocked service comes before the rewrites of any list, and safe search
 /// after all blocks, as in AdGuard Home. Otherwise a rewrite would lead around a block.
 pub(super) fn rank(list: &Blocklist) -> u8 {
-    match (filter_of(list), service_of(&list.source)) {
-        (Some(_), Some(_)) => 0,
-        (None, _) => 1,
-        (Some(_), None) => 2,
+    match filter_of(list) {
+        _ if is_service(list) => 0,
+        None => 1,
+        Some(_) => 2,
     }
 }
 

@@ -95,12 +95,11 @@ pub fn expression_strings(pattern: &NamePattern) -> [&str; 2] {
 
 /// The regular expression rules of a policy zone, in order of precedence.
 pub(crate) fn read_expressions(zone: &Zone) -> Vec<NamePattern> {
-    read_all(zone).0
+    read_all(zone, zone.origin()).0
 }
 
-/// The regular expression rules, and the number of records in an unknown format.
-pub(super) fn read_all(zone: &Zone) -> (Vec<NamePattern>, usize) {
-    let origin = zone.origin();
+/// The regular expression rules below an origin, and the number of records in an unknown format.
+pub(super) fn read_all(zone: &Zone, origin: &Name) -> (Vec<NamePattern>, usize) {
     let label = format!("{LABEL}.{origin}").parse::<Name>();
     // Without this name there is nothing below it.
     if label.is_err() || label.is_ok_and(|label| zone.get(label.as_wire()).is_none()) {
@@ -198,8 +197,8 @@ mod tests {
             let texts = crate::zone::RrsetBuf::new(RecordType::TXT, 300, [&record]);
             zone.set(&expression_owner(&rule.expression, &origin).expect("it is short"), vec![texts]);
         }
-        assert_eq!(read_all(&zone), (rules, 0));
-        assert_eq!(read_all(&empty), (Vec::new(), 0));
+        assert_eq!(read_all(&zone, &origin), (rules, 0));
+        assert_eq!(read_all(&empty, &origin), (Vec::new(), 0));
         assert!(has_same_expressions(&zone, &zone.clone()) && !has_same_expressions(&empty, &zone));
     }
 

@@ -88,4 +88,4 @@ pub use time_zone::TimeZone;
 pub use timed_rules::Key;
 pub use undo::{BlockingUndo, row_of};
 pub(crate) use zone_rules::ZoneRules;
-pub use zone_rules::{answers_owner, disabled_owner};
+pub use zone_rules::{answers_owner, disabled_owner, targets_origin};

@@ -408,7 +408,14 @@ fn a_state_follows_the_zones_and_shares_what_has_not_changed() {
     assert!(Arc::ptr_eq(first.state().blocking(), second.state().blocking()), "only a name was blocked");
     decided.make(names(ForWhom::Everybody, &["/^x/"], Some(ListPurpose::Block)));
     let third = next(&second, &decided);
-    let matches = |zones: &ClusterSnapshot| zones.state().policy_zone().find(name("x1.example.").as_wire()).is_some();
+    let matches = |zones: &ClusterSnapshot| {
+        zones
+            .state()
+            .policy_zone()
+            .expressions
+            .as_ref()
+            .is_some_and(|it| it.find(name("x1.example.").as_wire()).is_some())
+    };
     assert!(matches(&third) && !matches(&second));
     decided.make(BlockingChange::RemoveGroup("kids".to_owned()));
     let fourth = next(&third, &decided);

@@ -20,6 +20,8 @@ pub(crate) struct ZoneRules {
     pub(crate) zone: Arc<Zone>,
     /// `None` if it has none.
     pub(super) expressions: Option<Arc<CompiledRules>>,
+    /// The regular expressions that apply to CNAME targets, if the list has a part for them.
+    pub(super) for_targets: Option<Arc<CompiledRules>>,
     /// The number of regular expression records in an unknown format.
     pub(crate) unknown: usize,
     /// Whether the list has rewrites. Such lists come before those that only block. Otherwise a safe search rewrite
@@ -39,17 +41,24 @@ impl ZoneRules {
         let (expressions, unknown) = match before {
             Some(before) if has_same_expressions(&before.zone, zone) => (before.expressions.clone(), before.unknown),
             _ => {
-                let (rules, unknown) = read_all(zone);
+                let (rules, unknown) = read_all(zone, zone.origin());
                 let known = before.and_then(|before| before.expressions.as_deref());
                 let compiled = (!rules.is_empty()).then(|| known.unwrap_or(&CompiledRules::default()).after(&rules));
                 (compiled.map(Arc::new), unknown)
             }
         };
+        let part = targets_origin(zone.origin()).filter(|part| zone.get(part.as_wire()).is_some());
+        let for_targets = part.map(|part| {
+            let ((mut rules, _), (limited, _)) = (read_all(zone, zone.origin()), read_all(zone, &part));
+            rules.retain(|rule| limited.binary_search(rule).is_err());
+            Arc::new(expressions.as_deref().unwrap_or(&CompiledRules::default()).after(&rules))
+        });
         let has_answers = texts_at(zone, answers_owner(zone.origin())).next().is_some();
         let disabling = texts_at(zone, disabled_owner(zone.origin())).filter_map(rdata::joined_strings).collect();
         ZoneRules {
             zone: Arc::clone(zone),
             expressions,
+            for_targets,
             unknown,
             has_answers,
             disabling,
@@ -65,6 +74,8 @@ impl ZoneRules {
             (one, other) => one.is_none() && other.is_none(),
         };
         same_expressions
+            && self.for_targets.is_none()
+            && other.for_targets.is_none()
             && self.of_devices == other.of_devices
             && (self.has_answers, &self.hours) == (other.has_answers, &other.hours)
     }
@@ -83,6 +94,11 @@ impl ZoneRules {
 /// The owner of the record that marks a list with rewrites. `None` if the list's name is too long.
 pub fn answers_owner(list: &Name) -> Option<Name> {
     special_owner("rpz-answers", list)
+}
+
+/// The origin of a list's rules for CNAME targets, where they differ from those for the queried name.
+pub fn targets_origin(list: &Name) -> Option<Name> {
+    special_owner("rpz-cname", list)
 }
 
 /// The owner of a list's lines that disable rules.

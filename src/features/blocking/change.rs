@@ -442,7 +442,7 @@ impl BlockingFeature {
         let client = client.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
         if let CommandError::Decision(ChangeRefused::Blocking(refusal)) = error
             && let BlockingRefusal::NoRule { name: Subject::Domain(name), .. } = *refusal
-            && let Some(rule) = self.answers.policy_rule(&name, client)
+            && let Some(rule) = self.answers.policy_rule(&name, false, client)
         {
             return refused.and(&reason(&name, &rule));
         }

@@ -143,7 +143,8 @@ pub(crate) async fn explain(
                 continue;
             }
             let is_first = first_outside.is_none();
-            let outside = shared.outside_step(step.name.clone(), rtype, client, (is_first, is_subject));
+            let outside =
+                shared.outside_step(step.name.clone(), rtype, client, (is_first, is_subject, !steps.is_empty()));
             let effect = outside.rule.as_ref().map(|rule| rule.effect);
             steps.push(outside.into());
             // A name that is allowed frees the aliases behind it.
@@ -254,7 +255,7 @@ impl ExplainFeature {
         match trace(&self.zones_for(client), name, rtype).first() {
             Some(step) if step.zone.is_some() => (describe(step, rtype).2, None),
             _ => {
-                let step = self.outside_step(name.clone(), rtype, client, (true, true));
+                let step = self.outside_step(name.clone(), rtype, client, (true, true, false));
                 (step.why, step.rule)
             }
         }
@@ -339,13 +340,13 @@ impl ExplainFeature {
     }
 
     /// A step outside the cluster's zones. All but the first are CNAME targets from upstreams. `is_subject` says
-    /// whether a policy can block it.
+    /// whether a policy can block it, and `is_target` whether any CNAME led to it.
     fn outside_step(
         &self,
         name: Name,
         rtype: RecordType,
         client: Option<IpAddr>,
-        (is_first, is_subject): (bool, bool),
+        (is_first, is_subject, is_target): (bool, bool, bool),
     ) -> OutsideStep {
         let place = if is_first { "no zone of this cluster has it" } else { "an alias leads here" };
         let answers = &self.answers;
@@ -360,7 +361,7 @@ impl ExplainFeature {
             return OutsideStep { name, why, rule: None };
         }
         let client = client.unwrap_or(Ipv4Addr::LOCALHOST.into());
-        let rule = is_subject.then(|| answers.policy_rule(&name, client)).flatten();
+        let rule = is_subject.then(|| answers.policy_rule(&name, is_target, client)).flatten();
         let own = resolver.reason_for_own_answer(&name, rtype).filter(|_| is_first);
         let why = match (&rule, own) {
             (Some(rule), _) => format!("{place}, and {}", reason(&name, rule)),

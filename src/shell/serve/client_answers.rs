@@ -80,8 +80,8 @@ impl ClientAnswers {
         self.0.policies().is_configured(zone)
     }
 
-    /// The rule of a policy zone that decides about such a name for this client.
-    pub fn policy_rule(&self, name: &Name, client: IpAddr) -> Option<PolicyRule> {
-        self.0.now().policy_rule(name, client)
+    /// The rule of a policy zone that decides about such a name for this client, as a CNAME target or as the queried name.
+    pub fn policy_rule(&self, name: &Name, is_target: bool, client: IpAddr) -> Option<PolicyRule> {
+        self.0.now().policy_rule((name, is_target), client)
     }
 }

@@ -169,7 +169,7 @@ impl AnswerData {
     }
 
     /// The rule of a policy zone that decides about a name outside the node's zones for a client.
-    pub(super) fn policy_rule(&self, name: &Name, client: IpAddr) -> Option<PolicyRule> {
+    pub(super) fn policy_rule(&self, name: (&Name, bool), client: IpAddr) -> Option<PolicyRule> {
         self.policy.policies().rule(
             self.zones.of_client(client),
             name,

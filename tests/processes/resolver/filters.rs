@@ -14,7 +14,7 @@ use crate::zones::views::clients::command;
 pub(crate) const REAL: &str = "192.0.2.1";
 pub(crate) const SAFE: &str = "192.0.2.2";
 
-const FILES: [(&str, &str); 5] = [
+const FILES: [(&str, &str); 6] = [
     (
         "services.json",
         r#"{"blocked_services": [
@@ -25,6 +25,7 @@ const FILES: [(&str, &str); 5] = [
     ("engines_safe_search.txt", "|search.example^$dnsrewrite=NOERROR;CNAME;safe.example\n"),
     ("youtube_safe_search.txt", "|www.video.example^$dnsrewrite=NOERROR;CNAME;safe.example\n"),
     ("ads.txt", "0.0.0.0 ads.example\n"),
+    ("hosting.txt", "||cloud.example^$dnstype=~CNAME\n||tracker.cloud.example^\n"),
     ("search.txt", "||search.example^\n"),
 ];
 
@@ -59,6 +60,45 @@ pub(crate) fn await_outcome(node: &Node, question: &str, expected: &str) {
 /// The start of the hour that is this many hours from now, in UTC.
 pub(crate) fn hour_in(hours: u64) -> String {
     format!("{:02}:00", (UNIX_EPOCH.elapsed().expect("it is after 1970").as_secs() / 3600 + hours) % 24)
+}
+
+#[test]
+fn a_service_filter_and_a_rule_with_dnstype_not_cname_spare_sites_whose_cname_leads_there() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let registry = Registry::start(&node);
+    // The name `X.via.example` is a CNAME for `X.example`.
+    let upstream = Upstream::start(|name, _| {
+        name.strip_suffix(".via.example").map_or(format!("A {REAL}"), |target| format!("CNAME {target}.example."))
+    });
+    command(&node, &format!("settings set resolver.upstreams {}\nfilter add tiktok", upstream.address));
+    command(
+        &node,
+        &format!("blocklist add hosting {}/hosting.txt\nrecord add {ORIGIN} own CNAME clips.example.", registry.url),
+    );
+    for name in ["clips.example", "lb.cloud.example", "tracker.cloud.via.example"] {
+        await_outcome(&node, name, "NXDOMAIN");
+    }
+    for name in ["clips.via.example", "lb.cloud.via.example", "own.example.test"] {
+        let outcome = Outcome::of(node.dns, name);
+        assert!(outcome.targets.len() == 1 && outcome.to_string() != "NXDOMAIN", "{name}: {outcome:?}");
+        assert!(!command(&node, &format!("explain {name}")).contains("block"), "{name}");
+    }
+}
+
+#[test]
+fn a_list_that_is_removed_and_added_again_at_once_blocks_again() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let registry = Registry::start(&node);
+    let add = format!("blocklist add ads {}/ads.txt", registry.url);
+    command(&node, &format!("settings set resolver.upstreams {}\n{add}", registry.upstream.address));
+    // The refresh job must miss the moment without the list.
+    for _ in 0..8 {
+        await_outcome(&node, "ads.example", "NXDOMAIN");
+        command(&node, &format!("blocklist remove ads\n{add}"));
+    }
+    await_outcome(&node, "ads.example", "NXDOMAIN");
 }
 
 #[test]

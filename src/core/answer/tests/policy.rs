@@ -214,7 +214,13 @@ fn the_rule_that_decides_is_known() {
     )]);
     let policies = Policies::new(vec!["rpz.".parse().expect("a name")]);
     let rule = |name: &str, client: &str| {
-        let found = policies.rule(&zones, &name.parse().expect("a name"), client.parse().expect("an address"), None, 0);
+        let found = policies.rule(
+            &zones,
+            (&name.parse().expect("a name"), false),
+            client.parse().expect("an address"),
+            None,
+            0,
+        );
         found.map(|found| (found.rule, found.effect))
     };
     for (name, expected) in [
@@ -266,7 +272,7 @@ fn a_rule_counts_in_its_hours_and_clients_forget_the_answer_before() {
     assert_eq!(ask("chat.test.", monday + 16 * 3600), Some((6 * 24 + 16) * 3600), "until the next Monday");
     assert_eq!(ask("other.test.", monday), Some(u32::MAX));
     let name = "a.games.test.".parse().expect("a name");
-    let rule = server.policies.rule(&zones, &name, CLIENT, None, monday).expect("a rule");
+    let rule = server.policies.rule(&zones, (&name, false), CLIENT, None, monday).expect("a rule");
     let hours = rule.hours.map(|hours| hours.to_string());
     assert_eq!((&rule.rule[..], hours.as_deref()), ("*.games.test", Some("from 20:00 to 07:00")));
 }

@@ -42,7 +42,7 @@ pub(super) fn add(line: &str, rules: &mut Rules) -> LineResult {
     let (rule, modifiers) = split_modifiers(line);
     let (pattern, mut action) =
         rule.strip_prefix("@@").map_or((rule, ListAction::Block), |pattern| (pattern, ListAction::Allow));
-    let (mut is_important, mut excluded) = (false, "");
+    let (mut is_important, mut is_qname_only, mut excluded) = (false, false, "");
     for modifier in modifiers.split(',') {
         match modifier.split_once('=').unwrap_or((modifier, "")) {
             ("", "") => {}
@@ -57,20 +57,26 @@ pub(super) fn add(line: &str, rules: &mut Rules) -> LineResult {
                     return Ok(());
                 }
             }
-            // All types but one that clients do not ask for.
-            ("dnstype", "~CNAME") => {}
+            // AdGuard Home checks each CNAME target like a query for that type.
+            ("dnstype", types) if types.eq_ignore_ascii_case("~CNAME") => is_qname_only = true,
             ("client" | "ctag" | "dnstype", _) => return Err("it applies to some clients or record types only"),
             _ => return Err("it has a modifier that DNS filtering does not know"),
         }
     }
     let action = if is_important { action.important() } else { action };
+    // A name without any mark stands for itself.
+    let is_mask = pattern.len() < line.len();
+    let add = |rules: &mut Rules| add_excluding(pattern, excluded, is_mask, action, rules);
+    if is_qname_only { rules.add_for_qname(add) } else { add(rules) }
+}
+
+/// Adds the names that a pattern matches, except those below the domains of `denyallow`.
+fn add_excluding(pattern: &str, excluded: &str, is_mask: bool, action: ListAction, rules: &mut Rules) -> LineResult {
     if !excluded.is_empty()
         && let Some(expression) = excluding(pattern, excluded)?
     {
         return rules.add_pattern(&expression, action);
     }
-    // A name without any mark stands for itself.
-    let is_mask = pattern.len() < line.len();
     match pattern.strip_prefix("://") {
         // The address of a page, where the name begins.
         Some(name) => add_pattern(&format!("|{name}"), is_mask, action, rules),

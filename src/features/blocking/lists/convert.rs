@@ -1,7 +1,7 @@
 //! Converts a blocklist to a policy zone.
 //!
 //! The input is a response policy zone (RPZ) or a list of [`Rules`]. Rules that override exceptions are repeated below
-//! `rpz-important`, so that they keep their precedence across lists.
+//! `rpz-important`, so that they keep their precedence across lists. [`super::targets`] describes the part for CNAME targets.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -12,10 +12,13 @@ use super::omitted::OmittedLines;
 use super::policy_zone;
 use super::read::read;
 use super::rules::{Covers, ListAction, NameRule, Rules};
+use super::targets::{patterns_without_targets, rules_for_targets};
 use super::unpack::{UnpackError, unpacked};
-use crate::blocking::{ListPurpose, answers_owner, disabled_owner, expression_owner, expression_strings};
+use crate::blocking::{
+    ListPurpose, NamePattern, answers_owner, disabled_owner, expression_owner, expression_strings, targets_origin,
+};
 use crate::text::into_text;
-use crate::zone::{NO_NAME, Name, NameError, NameSetBuilder, Rdata, RecordType, Soa, Zone, ZoneBuilder};
+use crate::zone::{MAX_NAME, NO_NAME, Name, NameError, NameSetBuilder, Rdata, RecordType, Soa, Zone, ZoneBuilder};
 
 /// The no-break space, common in web pages.
 const NO_BREAK_SPACE: char = '\u{a0}';
@@ -122,18 +125,46 @@ fn decoded(bytes: Vec<u8>) -> Result<String, UnpackError> {
 
 /// The zone for the rules of a list, which are grouped by name.
 fn zone_of(origin: &Name, mut list: Rules, is_packed: bool) -> Zone {
-    if list.are_ranked {
-        drop_outranked(&mut list.names, &list.text);
-    }
     let mut builder = ZoneBuilder::default();
+    if let Some(part) = targets_origin(origin) {
+        add_names(&mut builder, None, &part, rules_for_targets(&list), &list);
+        add_patterns(&mut builder, &part, patterns_without_targets(&list));
+    }
     let mut set =
         is_packed.then(|| NameSetBuilder::with_capacity(list.names.len(), list.text.len() + list.names.len()));
     if !is_packed {
         builder.reserve(2 * list.names.len(), 64 * list.names.len());
     }
     builder.add(origin.as_wire(), RecordType::NS, TTL, LOCALHOST);
+    if let Some(owner) = answers_owner(origin).filter(|_| list.names.iter().any(|rule| rule.action.is_answer())) {
+        builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&["yes"]));
+    }
+    add_names(&mut builder, set.as_mut(), origin, std::mem::take(&mut list.names), &list);
+    add_patterns(&mut builder, origin, &list.patterns);
+    if let Some(owner) = disabled_owner(origin) {
+        let lines = list.disabling.iter().take(MAX_SHARED);
+        for line in lines {
+            builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&[line]));
+        }
+    }
+    drop(list);
+    let plain = builder.finish(origin.clone(), soa());
+    set.map_or_else(|| plain.clone(), |set| set.finish(&plain, TTL))
+}
+
+/// Adds rules of a list below an origin. With a name set, the plain blocks go there.
+fn add_names(
+    builder: &mut ZoneBuilder,
+    mut set: Option<&mut NameSetBuilder>,
+    origin: &Name,
+    mut names: Vec<NameRule>,
+    list: &Rules,
+) {
+    if list.are_ranked {
+        drop_outranked(&mut names, &list.text);
+    }
     let (mut owner, root) = (Vec::new(), Name::root());
-    for rules in list.names.chunk_by(|a, b| a.has_name_of(b, &list.text)) {
+    for rules in names.chunk_by(|a, b| a.has_name_of(b, &list.text)) {
         let (name, mut packed) = (rules[0].name(&list.text), [false; 2]);
         let is_redirected = rules.iter().any(|rule| rule.covers == Covers::Redirected);
         for wildcard in [false, true] {
@@ -143,21 +174,24 @@ fn zone_of(origin: &Name, mut list: Rules, is_packed: bool) -> Zone {
                 Covers::Domain | Covers::Redirected => true,
             };
             let actions = rules.iter().filter(is_meant).map(|rule| rule.action);
-            let Some(first) = actions.clone().next() else { continue };
-            if is_packed && first == ListAction::Block {
+            let Some(first) = actions.clone().min() else { continue };
+            if set.is_some() && first == ListAction::Block {
                 packed[usize::from(wildcard)] = true;
                 continue;
             }
             // A name has one action, or several addresses.
-            let addresses = actions.skip(1).filter(|action| {
+            let addresses = actions.filter(|action| {
                 use ListAction::{Answer, Rewrite};
-                matches!((first, action), (Answer(_), Answer(_)) | (Rewrite(_), Rewrite(_)))
+                *action != first && matches!((first, action), (Answer(_), Answer(_)) | (Rewrite(_), Rewrite(_)))
             });
             let labels: &[&str] = if first < ListAction::Allow { &["", IMPORTANT] } else { &[""] };
             for label in labels {
                 set_owner(&mut owner, wildcard, name, label, origin);
+                if owner.len() > MAX_NAME {
+                    continue;
+                }
                 let actions = [first].into_iter().chain(addresses.clone());
-                actions.for_each(|action| add_action(&mut builder, &owner, action, &list.aliases));
+                actions.for_each(|action| add_action(builder, &owner, action, &list.aliases));
             }
         }
         if let Some(set) = set.as_mut().filter(|_| packed != [false; 2]) {
@@ -165,22 +199,13 @@ fn zone_of(origin: &Name, mut list: Rules, is_packed: bool) -> Zone {
             set.add(&owner[..owner.len() - 1], packed[0], packed[1]);
         }
     }
-    for rule in &list.patterns {
+}
+
+fn add_patterns<'p>(builder: &mut ZoneBuilder, origin: &Name, patterns: impl IntoIterator<Item = &'p NamePattern>) {
+    for rule in patterns {
         let Some(owner) = expression_owner(&rule.expression, origin) else { break };
         builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&expression_strings(rule)));
     }
-    if let Some(owner) = disabled_owner(origin) {
-        let lines = list.disabling.iter().take(MAX_SHARED);
-        for line in lines {
-            builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&[line]));
-        }
-    }
-    if let Some(owner) = answers_owner(origin).filter(|_| list.names.iter().any(|rule| rule.action.is_answer())) {
-        builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&["yes"]));
-    }
-    drop(list);
-    let plain = builder.finish(origin.clone(), soa());
-    set.map_or_else(|| plain.clone(), |set| set.finish(&plain, TTL))
 }
 
 /// The name in wire form, below a label and the origin.
@@ -205,6 +230,7 @@ fn add_action(builder: &mut ZoneBuilder, owner: &[u8], action: ListAction, alias
         ListAction::Block | ListAction::BlockAlways | ListAction::Refuse => {
             builder.add(owner, RecordType::CNAME, TTL, NO_NAME)
         }
+        ListAction::Skip => builder.add(owner, RecordType::TXT, TTL, &txt(&["none"])),
         ListAction::NoData => builder.add(owner, RecordType::CNAME, TTL, NO_DATA),
         ListAction::Answer(address) | ListAction::Rewrite(address) => match address {
             IpAddr::V4(address) => builder.add(owner, RecordType::A, TTL, &address.octets()),
@@ -232,7 +258,7 @@ pub(super) fn txt(strings: &[&str]) -> Vec<u8> {
 /// Removes the rules for names below a domain whose own rule takes precedence, such as an exception. In a policy zone
 /// the longest name would win.
 fn drop_outranked(rules: &mut Vec<NameRule>, text: &str) {
-    let is_above = |rule: &&NameRule| rule.covers != Covers::Name && rule.action != ListAction::Block;
+    let is_above = |rule: &&NameRule| rule.covers != Covers::Name && rule.action < ListAction::Block;
     let mut strong: HashMap<&str, ListAction> = HashMap::new();
     // The first rule for a name is its strongest.
     for rule in rules.iter().filter(is_above) {

@@ -19,6 +19,7 @@ mod requests;
 mod rules;
 mod server_line;
 pub(crate) mod services;
+mod targets;
 #[cfg(test)]
 mod tests;
 pub(crate) mod trial;

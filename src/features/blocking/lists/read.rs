@@ -138,6 +138,7 @@ mod tests {
                 ListAction::Block => name,
                 ListAction::BlockAlways | ListAction::Refuse => format!("!{name}"),
                 ListAction::NoData => format!("!{name}="),
+                ListAction::Skip => unreachable!("no line has this action"),
             }
         };
         let names: Vec<String> = read.names.iter().copied().map(name).collect();

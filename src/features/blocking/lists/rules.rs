@@ -1,5 +1,6 @@
 //! The rules of a blocklist, independent of its format.
 
+use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault};
 use std::net::IpAddr;
 
@@ -31,6 +32,8 @@ pub(super) enum ListAction {
     Answer(IpAddr),
     /// NXDOMAIN.
     Block,
+    /// No effect. For CNAME targets, it hides a rule that exempts them.
+    Skip,
 }
 
 impl ListAction {
@@ -65,7 +68,7 @@ impl ListAction {
             // Clients get the usual reply about blocked names, because there is no record that could say more.
             ListAction::Refuse | ListAction::NoData | ListAction::BlockAlways => PatternAction::BlockAlways,
             ListAction::Allow => PatternAction::Allow,
-            ListAction::Alias(_) | ListAction::Rewrite(_) | ListAction::Answer(_) => return None,
+            ListAction::Alias(_) | ListAction::Rewrite(_) | ListAction::Answer(_) | ListAction::Skip => return None,
             ListAction::Block => PatternAction::Block,
         })
     }
@@ -94,12 +97,19 @@ pub(super) struct NameRule {
     hash: u32,
     pub(super) action: ListAction,
     pub(super) covers: Covers,
+    /// Whether it applies only to the queried name, and not to CNAME targets.
+    pub(super) is_qname_only: bool,
 }
 
 impl NameRule {
     /// Its name, from the text of its rules.
     pub(super) fn name<'t>(&self, text: &'t str) -> &'t str {
         &text[self.start as usize..][..usize::from(self.length)]
+    }
+
+    /// The same rule with another action.
+    pub(super) fn with_action(self, action: ListAction) -> NameRule {
+        NameRule { action, ..self }
     }
 
     /// Whether another rule is for the same name.
@@ -117,6 +127,8 @@ pub(super) struct Rules {
     /// Their names one after another, in lower case and ASCII, without trailing dots.
     pub(super) text: String,
     pub(super) patterns: Vec<NamePattern>,
+    /// The indexes of those that apply only to the queried name.
+    pub(super) qname_patterns: BTreeSet<usize>,
     /// The targets of aliases.
     pub(super) aliases: Vec<Box<str>>,
     /// Whether the strongest rule for a name or a domain above it wins, as for ad blockers. For name servers, the rule
@@ -146,18 +158,34 @@ impl Rules {
         added
     }
 
+    /// Adds rules that apply only to the queried name.
+    pub(super) fn add_for_qname(&mut self, add: impl FnOnce(&mut Rules) -> LineResult) -> LineResult {
+        let (names, patterns) = (self.names.len(), self.patterns.len());
+        add(self)?;
+        self.names[names..].iter_mut().for_each(|rule| rule.is_qname_only = true);
+        self.qname_patterns.extend(patterns..self.patterns.len());
+        Ok(())
+    }
+
     /// Adds a rule for a name.
     pub(super) fn add(&mut self, word: &str, covers: Covers, action: ListAction) -> LineResult {
         let name = usable(word)?;
         let hash = (BuildHasherDefault::<NameHasher>::new().hash_one(&name) >> 32) as u32;
-        self.names.push(NameRule { start: self.text.len() as u32, length: name.len() as u8, hash, action, covers });
+        self.names.push(NameRule {
+            start: self.text.len() as u32,
+            length: name.len() as u8,
+            hash,
+            action,
+            covers,
+            is_qname_only: false,
+        });
         self.text.push_str(&name);
         Ok(())
     }
 
     /// Makes the rules for each name adjacent, with the strongest first, and removes duplicates.
     pub(super) fn group_by_name(&mut self) {
-        let key = |rule: &NameRule| (rule.name(&self.text), rule.action, rule.covers);
+        let key = |rule: &NameRule| (rule.name(&self.text), rule.action, rule.covers, rule.is_qname_only);
         self.names.sort_unstable_by(|a, b| a.hash.cmp(&b.hash).then_with(|| key(a).cmp(&key(b))));
         self.names.dedup_by(|a, b| a.hash == b.hash && key(a) == key(b));
     }

@@ -31,7 +31,7 @@ fn snapshot(lists: Vec<Zone>) -> ClusterSnapshot {
 }
 
 fn rule(zones: &ClusterSnapshot, name: &Name) -> Option<PolicyRule> {
-    Policies::default().rule(zones, name, IpAddr::V4(Ipv4Addr::LOCALHOST), None, 0)
+    Policies::default().rule(zones, (name, false), IpAddr::V4(Ipv4Addr::LOCALHOST), None, 0)
 }
 
 /// Checks the effect of these lists on each name.
@@ -47,6 +47,48 @@ fn check(lists: &[&str], expected: &[(&str, Option<PolicyEffect>)]) {
     for (name, expected) in expected {
         let rule = rule(&zones, &name.parse().expect("a name"));
         assert_eq!(rule.as_ref().map(|rule| rule.effect), *expected, "{name} with {lists:?}: {rule:?}");
+    }
+}
+
+#[test]
+fn a_rule_with_dnstype_not_cname_applies_to_queried_names_and_is_absent_for_cname_targets() {
+    const NAMES: [&str; 6] =
+        ["a.example", "b.a.example", "c.b.a.example", "d.c.b.a.example", "e.a.example", "f.example"];
+    const FORMS: [&str; 9] =
+        ["||N^$", "||N^$", "|N^$", "||*.N^$", "@@||N^$", "@@|N^$", "||N^$important,", "@@||N^$important,", "||*N^$"];
+    let (mut random, filler) =
+        (StdRng::seed_from_u64(1), String::from_iter((0..10_000).map(|it| format!("||n{it}.test^\n"))));
+    for round in 0..200 {
+        let mut random_rule = |_| {
+            let rule =
+                FORMS[random.random_range(0..FORMS.len())].replace('N', NAMES[random.random_range(0..NAMES.len())]);
+            (random.random_range(0..2), rule, random.random_bool(0.5))
+        };
+        let rules = Vec::from_iter((0..6).map(&mut random_rule));
+        // Two lists, whose limited rules get this modifier, or are omitted.
+        let lists = |modifier: Option<&str>| {
+            let zone = |number: usize| {
+                let own = rules.iter().filter(|(list, ..)| *list == number);
+                let lines = own.filter_map(|(_, rule, is_limited)| {
+                    Some(format!("{rule}{}\n", if *is_limited { modifier? } else { "" }))
+                });
+                let text = format!("||z.test^\n{}{}", String::from_iter(lines), if round < 2 { &filler } else { "" });
+                let origin = format!("l{number}.list.").parse().expect("a name");
+                convert(&origin, text.into_bytes(), ListPurpose::Block, &[], true).expect("a list").zone
+            };
+            snapshot(vec![zone(0), zone(1)])
+        };
+        let [limited, unlimited, omitted] = [Some("dnstype=~CNAME"), Some(""), None].map(lists);
+        for name in NAMES.iter().flat_map(|name| [format!("{name}."), format!("x.{name}.")]) {
+            let name = name.parse().expect("a name");
+            let effect = |zones, is_target| {
+                Policies::default()
+                    .rule(zones, (&name, is_target), Ipv4Addr::LOCALHOST.into(), None, 0)
+                    .map(|it| it.effect)
+            };
+            assert_eq!(effect(&limited, false), effect(&unlimited, false), "{name} with {rules:?}");
+            assert_eq!(effect(&limited, true), effect(&omitted, false), "the target {name} with {rules:?}");
+        }
     }
 }
 
