@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::cluster_keys::{ClusterKeys, ClusterKeysError};
 use crate::config::Config;
 use crate::encryption::{KeyChange, KeySealer, KeyStep, KeyText};
-use crate::gossip::{ClusterKey, Keyring, Secrets};
+use crate::gossip::{ClusterKey, HttpAccess, Keyring, Secrets};
 use crate::ports::{CredentialCheck, Published};
 use crate::serve::CookieRoots;
 
@@ -24,8 +24,8 @@ pub(crate) struct NodeKeys {
     zones: Arc<Published>,
     cookies: Arc<CookieRoots>,
     state: Mutex<KeyState>,
-    /// Whether browsers on other machines reach this node's web console.
-    has_page: bool,
+    /// The settings that invited machines copy.
+    http: HttpAccess,
 }
 
 struct KeyState {
@@ -44,8 +44,9 @@ impl NodeKeys {
         cookies: Arc<CookieRoots>,
     ) -> NodeKeys {
         let state = Mutex::new(KeyState { file: config.gossip.key_file.clone(), exchange: None });
-        let has_page = config.http.listen.iter().any(|address| !address.ip().is_loopback());
-        NodeKeys { secrets, sealer, zones, cookies, state, has_page }
+        let is_reachable = config.http.listen.iter().any(|address| !address.ip().is_loopback());
+        let http = HttpAccess { is_reachable, is_anonymous: config.http.anonymous };
+        NodeKeys { secrets, sealer, zones, cookies, state, http }
     }
 
     fn state(&self) -> MutexGuard<'_, KeyState> {
@@ -98,9 +99,7 @@ impl ClusterKeys for NodeKeys {
         let file = state.file.as_ref().ok_or(ClusterKeysError::NoKey)?;
         // The key file may have been replaced since it was last read.
         let loaded = Keyring::load(file)?;
-        self.secrets
-            .invite(&loaded.keyring, valid, names, service, self.has_page, inviter)
-            .map_err(ClusterKeysError::Key)
+        self.secrets.invite(&loaded.keyring, valid, names, service, self.http, inviter).map_err(ClusterKeysError::Key)
     }
 
     fn generate(&self) -> Result<KeyText, ClusterKeysError> {

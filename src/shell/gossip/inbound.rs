@@ -108,7 +108,7 @@ async fn serve_connection(stream: TcpStream, from: SocketAddr, shared: Arc<Accep
     drop(newcomer);
     if let Some(invitation) = shared.secrets.invited(stream.key()) {
         tracing::info!(%from, "a machine with an invitation received the cluster's keys");
-        for message in [&invitation.keys, &invitation.names, &invitation.service, &invitation.page] {
+        for message in invitation.messages() {
             let _ = timeout(REQUEST_TIMEOUT, stream.write_message(message.as_bytes())).await;
         }
         return;

@@ -30,8 +30,26 @@ pub(super) struct Invitation {
     pub(super) names: String,
     /// The service addresses, one on each line.
     pub(super) service: String,
-    /// Whether the node has a page for browsers, as a line.
-    pub(super) page: String,
+    pub(super) http: HttpAccess,
+}
+
+/// The HTTP settings that a new machine copies from the inviting node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct HttpAccess {
+    /// Whether other machines reach its HTTP listener.
+    pub is_reachable: bool,
+    /// Whether it serves anonymous clients. Nodes of earlier releases do not report that, so it is then false.
+    pub is_anonymous: bool,
+}
+
+impl Invitation {
+    /// The messages for the new machine. Earlier releases read four, and would open a listener to anonymous clients.
+    pub(super) fn messages(&self) -> [&str; 6] {
+        let HttpAccess { is_reachable, is_anonymous } = self.http;
+        let flag = |is_set| if is_set { "yes" } else { "" };
+        let [open, reachable, anonymous] = [is_reachable && is_anonymous, is_reachable, is_anonymous].map(flag);
+        [&self.keys, &self.names, &self.service, open, reachable, anonymous]
+    }
 }
 
 /// What a new machine receives.
@@ -45,9 +63,8 @@ pub struct Invited {
     pub names: Vec<String>,
     /// Its service addresses at that time. Nodes of earlier releases do not tell them.
     pub service: Vec<String>,
-    /// Whether the node that made the invitation has a page for browsers of other machines. Nodes of earlier releases do not
-    /// tell it.
-    pub has_page: bool,
+    /// The HTTP settings of the node that made the invitation.
+    pub http: HttpAccess,
 }
 
 /// Why an invitation was not accepted.
@@ -88,7 +105,7 @@ impl Secrets {
         valid: Duration,
         names: &[String],
         service: &[String],
-        has_page: bool,
+        http: HttpAccess,
         inviter: CredentialCheck,
     ) -> Result<String, KeyError> {
         if valid.is_zero() {
@@ -107,7 +124,7 @@ impl Secrets {
             keys: keyring.to_text(),
             names: names.join("\n"),
             service: service.join("\n"),
-            page: if has_page { "yes".to_owned() } else { String::new() },
+            http,
         });
         Ok(format!("{}.{secret}", self.cluster()))
     }
@@ -129,8 +146,10 @@ pub async fn accept_invitation(host: &str, token: &str) -> Result<Invited, Invit
             let text = stream.read_message().await.map_err(refused)?.unwrap_or_default();
             Ok(String::from_utf8_lossy(&text).lines().map(ToOwned::to_owned).collect::<Vec<_>>())
         };
-        let (names, service, page) = (lines().await?, lines().await?, lines().await?);
-        Ok(Invited { cluster: cluster.to_owned(), keys, names, service, has_page: !page.is_empty() })
+        let (names, service) = (lines().await?, lines().await?);
+        let [open, reachable, anonymous] = [lines().await?, lines().await?, lines().await?].map(|it| !it.is_empty());
+        let http = HttpAccess { is_reachable: open || reachable, is_anonymous: anonymous };
+        Ok(Invited { cluster: cluster.to_owned(), keys, names, service, http })
     };
     timeout(EXCHANGE_TIME, exchange).await.unwrap_or_else(|_| Err(InvitationError::Silent(host.to_owned())))
 }

@@ -27,7 +27,7 @@ mod tunnel;
 pub use driver::{Core, Driver, DriverError, DriverOptions, Ports, SystemClock};
 pub use endpoint::{Endpoint, EndpointError};
 pub use freshness::{DatagramHead, Freshness, Verdict};
-pub use invitation::{InvitationError, Invited, accept_invitation};
+pub use invitation::{HttpAccess, InvitationError, Invited, accept_invitation};
 pub use key::{ClusterKey, KeyError, KeyId, KeyStepError, Keyring, LoadedKeyring};
 pub use noise::{NoiseStream, StreamError};
 pub use seal::{MAX_PAYLOAD, OpenError, Opened, Sealer};

@@ -6,6 +6,8 @@ use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+use grapevine::config::{Config, Overrides};
+
 use crate::support::client::dig;
 use crate::support::harness::*;
 
@@ -99,6 +101,26 @@ fn three_machines_become_a_cluster_with_one_invitation() {
     assert!(said(&late).contains("expired") && !scene.path("machine4/grapevine.toml").exists(), "{}", said(&late));
     run("kill", &["-s", "TERM", &nodes[2].process.id().to_string()]);
     nodes[2].hear("STOPPING=1");
+}
+
+#[test]
+fn a_joined_machine_is_as_closed_to_anonymous_clients_as_the_inviting_node() {
+    for is_anonymous in [true, false] {
+        let scene = Scene::new();
+        let mut node = scene.node("one").flag("--http", format!("0.0.0.0:{}", free_address().port()));
+        fs::write(node.home.join("grapevine.toml"), format!("[http]\nanonymous = {is_anonymous}\n"))
+            .expect("the directory is ours");
+        node.start();
+        let joined = set_up(&scene, 2, &["join", &node.gossip.to_string(), "--token", node.told(&["invite"]).trim()]);
+        assert!(
+            joined.status.success() && said(&joined).contains("needs a login") != is_anonymous,
+            "{}",
+            said(&joined)
+        );
+        let config =
+            Config::load(&Overrides::of_file(Some(scene.path("machine2/grapevine.toml")))).expect("a valid file");
+        assert_eq!((config.http.listen.len(), config.http.anonymous), (1, is_anonymous));
+    }
 }
 
 #[test]

@@ -20,7 +20,7 @@ use crate::features::encryption::INVITE;
 use crate::features::service_address::{allow_service, has_service};
 use crate::features::users::{ask_new, hashed, page_url};
 use crate::features::zones::parse_timeout;
-use crate::gossip::{ClusterKey, Keyring, accept_invitation};
+use crate::gossip::{ClusterKey, HttpAccess, Keyring, accept_invitation};
 
 /// The user of the package's service.
 const SERVICE_USER: &str = "grapevine";
@@ -95,8 +95,7 @@ struct NewNode {
     cluster: String,
     join: Option<String>,
     file: PathBuf,
-    /// Whether it has a page for browsers.
-    has_page: bool,
+    http: HttpAccess,
 }
 
 /// What a person wants for the first node of a cluster.
@@ -123,7 +122,14 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
     let first = if is_asked { FirstNode::suggested(args, &file)? } else { FirstNode::of_flags(args)? };
     let FirstNode { name, address, cluster, service, upstreams, networks, queries, has_page, person } = first;
     let person = person.filter(|_| has_page);
-    let node = NewNode { name, address, cluster, join: None, file, has_page };
+    let node = NewNode {
+        name,
+        address,
+        cluster,
+        join: None,
+        file,
+        http: HttpAccess { is_reachable: has_page, is_anonymous: true },
+    };
     node.refuse_existing()?;
     let password = match &person {
         Some(name) => Some(hashed(&ask_new(name)?)?),
@@ -283,7 +289,8 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
     };
     let (name, address, file) = args.machine.complete(&[&host])?;
     let token = answer(args.token.clone(), "--token", "Invitation (`grapevine invite` prints it)", "")?;
-    let mut node = NewNode { name, address, cluster: String::new(), join: Some(host.clone()), file, has_page: false };
+    let mut node =
+        NewNode { name, address, cluster: String::new(), join: Some(host.clone()), file, http: HttpAccess::default() };
     node.refuse_existing()?;
     let invited = ask(async { accept_invitation(&host, &token).await.or_exit(Exit::Refused) })?;
     if invited.names.contains(&node.name) {
@@ -294,7 +301,7 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
         );
         return Err(CommandFailure::say(Exit::Refused, message));
     }
-    (node.cluster, node.has_page) = (invited.cluster, invited.has_page);
+    (node.cluster, node.http) = (invited.cluster, invited.http);
     node.make_directory()?;
     let mut options = std::fs::OpenOptions::new();
     let mut key_file = options.write(true).create_new(true).mode(0o600).open(node.key_file()).or_exit(Exit::No)?;
@@ -305,8 +312,9 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
     node.write()?;
     let (start, NewNode { name, address, cluster, file, .. }) = (node.start(), &node);
     let file = file.display();
-    let page = if node.has_page {
-        format!("its web console will be at {}\n", page_url(node.at(PAGE_PORT)))
+    let page = if node.http.is_reachable {
+        let login = if node.http.is_anonymous { "" } else { ", and needs a login (http.anonymous = false)" };
+        format!("its web console will be at {}{login}\n", page_url(node.at(PAGE_PORT)))
     } else {
         String::new()
     };
@@ -443,7 +451,8 @@ impl NewNode {
             None => "# Members through which this node finds the cluster after a long absence.\n# join = [\"ns2.example.net\"]".to_owned(),
         };
         let (dns, gossip, http) = (self.at(53), self.at(GOSSIP_PORT), self.at(PAGE_PORT));
-        let off = if self.has_page { "" } else { "# " };
+        let off = if self.http.is_reachable { "" } else { "# " };
+        let closed = if self.http.is_anonymous { String::new() } else { format!("{off}anonymous = false\n") };
         format!(
             "\
 # This node of a Grapevine cluster. `grapevine local-config show` shows all settings, and SIGHUP applies most changes.
@@ -465,7 +474,7 @@ listen = [\"{dns}\"]
 # The web console, metrics, and the API. Changes need a token: `grapevine token add`.
 {off}[http]
 {off}listen = [\"{http}\"]
-
+{closed}
 [gossip]
 listen = \"{gossip}\"
 key-file = \"{state}cluster.key\"

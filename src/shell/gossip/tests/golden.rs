@@ -31,7 +31,7 @@ fn the_golden_key_file_and_invitation() {
         golden.text(what, &text.escape_default().to_string());
     }
     let invitation = secrets("home.example", &[1])
-        .invite(&keyring(&[1]), std::time::Duration::ZERO, &[], &[], false, Default::default())
+        .invite(&keyring(&[1]), std::time::Duration::ZERO, &[], &[], Default::default(), Default::default())
         .unwrap();
     golden.readable("an invitation", invitation.as_bytes(), |token| {
         let (cluster, _) = read_token(std::str::from_utf8(token).unwrap()).unwrap();

@@ -222,13 +222,14 @@ async fn keys_rotate_without_a_gap_and_old_ones_lose_their_streams() {
 async fn an_invitation_is_valid_until_its_time_whatever_others_are_made() {
     let server = Server::start(secrets("home", &[1])).await;
     let host = server.addr.to_string();
+    let http = crate::gossip::HttpAccess { is_reachable: true, is_anonymous: false };
     let invite = |valid: u64| {
-        server.secrets.invite(&keyring(&[1]), Duration::from_secs(valid), &[], &[], true, Default::default())
+        server.secrets.invite(&keyring(&[1]), Duration::from_secs(valid), &[], &[], http, Default::default())
     };
     let tokens = [invite(60).unwrap(), invite(60).unwrap()];
     for token in &tokens {
         let invited = accept_invitation(&host, token).await.unwrap();
-        assert_eq!((invited.keys, invited.has_page), (keyring(&[1]).to_text(), true));
+        assert_eq!((invited.keys, invited.http), (keyring(&[1]).to_text(), http));
     }
     for _ in tokens.len()..MAX_INVITATIONS {
         invite(60).unwrap();
