@@ -6,6 +6,7 @@
 mod clients;
 mod key;
 mod left_out;
+mod match_clients;
 mod rules;
 mod server;
 mod syntax;

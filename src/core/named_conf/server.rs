@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::clients::Acls;
 use super::key::KeyFile;
 use super::left_out::{LeftOut, LeftOutReason, LeftOuts};
+use super::match_clients::MatchClients;
 use super::rules::rules;
 use super::syntax::{Statement, last};
 use super::zones::{BindZone, Remote, Remotes, ZoneSource, source};
@@ -24,6 +25,8 @@ pub struct BindServer {
     pub rules: Vec<AccessRule>,
     /// The statements that are not taken over.
     pub left_out: Vec<LeftOut>,
+    /// The view that the zones come from, if it is not for all clients.
+    pub restricted_view: Option<String>,
 }
 
 /// Why a configuration was not read.
@@ -81,6 +84,10 @@ impl BindServer {
             let lists = level.iter().filter(|statement| statement.name() == "acl");
             acls.extend(lists.filter_map(|list| Some((list.word(1)?, list.block()))));
         }
+        let clients = MatchClients::of_view(of_view, &acls).ok();
+        let is_for_all = clients.as_ref().is_some_and(|clients| MatchClients::all().are_within(clients));
+        let restricted_view = view.filter(|_| !is_for_all).and_then(|view| view.word(1)).map(str::to_owned);
+        let clients = clients.unwrap_or_else(MatchClients::all);
         let mut left_out = LeftOuts::default();
         let (mut zones, mut found) = (Vec::new(), Vec::new());
         for zone in statements.iter().chain(of_view).filter(|statement| is_internet(statement, "zone")) {
@@ -105,7 +112,14 @@ impl BindServer {
                     left_out.add(&list.place, "also-notify", Some(&origin), reason);
                 }
             }
-            zones.push(BindZone { origin, place: zone.place.clone(), source });
+            let restricts = |name, clients: &MatchClients| {
+                settings
+                    .iter()
+                    .find_map(|of| last(of, &[name]))
+                    .is_some_and(|it| !clients.are_admitted_by(it.block(), &acls))
+            };
+            let is_restricted = restricts("allow-query", &clients) || restricts("allow-query-on", &MatchClients::all());
+            zones.push(BindZone { origin, place: zone.place.clone(), source, is_restricted });
         }
         let unnamed = statements.iter().filter(|statement| !matches!(statement.name(), "server" | "include"));
         unnamed.chain(options).chain(of_view).for_each(|statement| left_out.add_statement(statement, None));
@@ -137,6 +151,7 @@ impl BindServer {
             rules: join_rules(found),
             zones,
             left_out: left_out.finish(),
+            restricted_view,
         })
     }
 }

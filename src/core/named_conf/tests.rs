@@ -263,3 +263,25 @@ fn the_updates_of_a_view_never_get_the_rule_of_the_base() {
         assert_eq!(Vec::from_iter(server.rules.iter().map(ToString::to_string)).join(", "), expected);
     }
 }
+
+#[test]
+fn a_zone_is_restricted_if_allow_query_may_refuse_a_client_of_its_view() {
+    for (options, view, zone, is_restricted) in [
+        ("", "", "", false),
+        ("allow-query { localnets; any; };", "", "", false),
+        ("allow-query { 10/8; };", "", "allow-query { any; };", false),
+        ("allow-query { lan; };", "match-clients { 10.1/16; };", "", false),
+        ("", "match-clients { lan; }; allow-query { lan; };", "", false),
+        ("allow-query { lan; };", "", "", true),
+        ("allow-query { localnets; };", "", "", true),
+        ("allow-query-on { 10.0.0.1; };", "match-clients { lan; };", "", true),
+        ("", "", "allow-query { !192.0.2.7; any; };", true),
+        ("", "", "allow-query { key k; };", true),
+        ("", "match-clients { lan; };", "allow-query { 10.1/16; };", true),
+    ] {
+        let text = format!(
+            "acl lan {{ 10/8; }}; options {{ {options} }}; view v {{ {view} zone a {{ type primary; file a; {zone} }}; }};"
+        );
+        assert_eq!(server(&text, None).expect("one view").zones[0].is_restricted, is_restricted, "{text}");
+    }
+}

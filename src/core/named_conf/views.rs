@@ -1,20 +1,18 @@
 //! Converts BIND's views. There the first view that matches a client applies, and here the one with the narrowest network.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::iter::successors;
 
 use ipnet::IpNet;
 
-use super::clients::{Acls, MAX_DEPTH, network};
+use super::clients::Acls;
 use super::left_out::{LeftOut, LeftOutReason};
+use super::match_clients::{ANY, MatchClients, uniform_parts};
 use super::server::{BindServer, Choice, is_internet};
-use super::syntax::{Place, Statement, last};
+use super::syntax::{Place, Statement};
 use super::zones::{BindZone, ZoneSource};
 use crate::access::{AccessRule, ClientAction};
 use crate::view::{View, Views};
 use crate::zone::{Name, ViewName};
-
-const ANY: &[&str] = &["0.0.0.0/0", "::/0"];
 
 /// One view of the configuration.
 struct BindView {
@@ -24,20 +22,12 @@ struct BindView {
     server: BindServer,
 }
 
-/// A `match-clients` list without nesting.
-#[derive(Default)]
-struct MatchClients {
-    /// Each network with its position, and whether it is included. The first one that contains a client counts.
-    networks: BTreeMap<IpNet, (usize, bool)>,
-    /// Each key with whether it is included.
-    keys: BTreeMap<Name, bool>,
-}
-
 /// Reads a configuration with all its views. The first view that matches any client becomes the base. The zones of the others have
 /// qualified origins, unless they share their source with the base.
 pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>), Choice> {
     let names = match BindServer::read(statements, None) {
         Err(Choice::Needed(names)) => names,
+        Ok(BindServer { restricted_view: Some(name), .. }) => vec![name],
         single => return Ok((single?, Vec::new())),
     };
     let views = statements.iter().filter(|statement| is_internet(statement, "view"));
@@ -64,7 +54,8 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
     converted.retain(|view, networks| *view != name(base) || !networks.is_empty());
     let converted = Vec::from_iter(converted.into_iter().map(|(name, networks)| View { name, networks }));
     let (zones, rules, left_out) = Default::default();
-    let mut server = BindServer { zones, rules, left_out, ..BindServer::read(statements, Some(&names[0]))? };
+    let mut server =
+        BindServer { zones, rules, left_out, restricted_view: None, ..BindServer::read(statements, Some(&names[0]))? };
     for view in &views {
         view.add_zones(base, &mut server);
         view.add_rules(base, &views, &converted, &mut server);
@@ -75,24 +66,11 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
 
 impl BindView {
     fn read(statements: &[Statement], view: &Statement) -> Result<BindView, Choice> {
-        let (written, mut clients) = (view.word(1).unwrap_or_default(), MatchClients::default());
+        let written = view.word(1).unwrap_or_default();
         let unsupported = |what: String| Choice::Unsupported { view: written.to_owned(), what };
         let lists = statements.iter().chain(view.block()).filter(|statement| statement.name() == "acl");
         let acls: Acls<'_> = lists.filter_map(|list| Some((list.word(1)?, list.block()))).collect();
-        let restricts = |it: &&Statement| match it.name() {
-            "match-destinations" => it.block().first().is_none_or(|first| first.name() != "any"),
-            "match-recursive-only" => matches!(it.word(1), Some("yes" | "true" | "1")),
-            _ => false,
-        };
-        if let Some(other) = view.block().iter().find(restricts) {
-            return Err(unsupported(other.name().to_owned()));
-        }
-        match last(view.block(), &["match-clients"]) {
-            Some(list) => {
-                clients.add_list(list.block(), &acls, 0).map_err(|it| unsupported(format!("{it} in match-clients")))?
-            }
-            None => clients.add(ANY, true),
-        }
+        let clients = MatchClients::of_view(view.block(), &acls).map_err(unsupported)?;
         let name = written.replace(['.', ' '], "-").parse().map_err(|_| unsupported("an unusual name".to_owned()))?;
         let mut server = BindServer::read_zone_by_zone(statements, Some(written))?;
         server
@@ -212,77 +190,6 @@ impl BindView {
         let mut known = BTreeSet::from_iter(server.rules.iter().map(AccessRule::to_string));
         server.rules.extend(rules.into_iter().filter(|rule| known.insert(rule.to_string())));
     }
-}
-
-impl MatchClients {
-    fn include(&self, network: IpNet) -> bool {
-        let matching = successors(Some(network), IpNet::supernet).filter_map(|it| self.networks.get(&it));
-        matching.min().is_some_and(|(_, is_included)| *is_included)
-    }
-
-    fn add(&mut self, networks: &[&str], is_included: bool) {
-        for network in networks.iter().filter_map(|text| network(text)) {
-            let position = self.networks.len();
-            self.networks.entry(network).or_insert((position, is_included));
-        }
-    }
-
-    /// The error is an element that cannot be converted.
-    fn add_list(&mut self, list: &[Statement], acls: &Acls<'_>, depth: usize) -> Result<(), String> {
-        for element in list {
-            let is_included = !element.name().starts_with('!');
-            let words = Vec::from_iter(
-                element.words().map(|word| word.trim_start_matches('!')).filter(|word| !word.is_empty()),
-            );
-            let nested = if element.has_block() {
-                Some(element.block())
-            } else {
-                words.first().and_then(|name| acls.get(name).copied())
-            };
-            match (&words[..], nested) {
-                (_, Some(list)) if depth < MAX_DEPTH => {
-                    let mut inner = MatchClients::default();
-                    inner.add_list(list, acls, depth + 1)?;
-                    self.add_nested(&inner, is_included);
-                }
-                (["none"], _) => self.add(ANY, false),
-                (["any"], _) => self.add(ANY, is_included),
-                (["localhost"], _) => self.add(&["127.0.0.1", "::1"], is_included),
-                (["key", name], _) => {
-                    self.keys.entry(name.parse().map_err(|_| words.join(" "))?).or_insert(is_included);
-                }
-                ([word], _) if network(word).is_some() => self.add(&[word], is_included),
-                _ => return Err(words.join(" ")),
-            }
-        }
-        Ok(())
-    }
-
-    /// A nested list matches only the clients that it includes. Those that it excludes go on to the next element.
-    fn add_nested(&mut self, inner: &MatchClients, is_included: bool) {
-        let listed = inner.networks.keys().copied().collect();
-        for part in ANY.iter().filter_map(|text| network(text)).flat_map(|all| uniform_parts(all, &listed)) {
-            if inner.include(part) {
-                self.add(&[&part.to_string()], is_included);
-            }
-        }
-        for (key, _) in inner.keys.iter().filter(|(_, is_listed)| **is_listed) {
-            self.keys.entry(key.clone()).or_insert(is_included);
-        }
-    }
-}
-
-/// Splits a network until no part contains a narrower one of `listed`.
-fn uniform_parts(whole: IpNet, listed: &BTreeSet<IpNet>) -> Vec<IpNet> {
-    let (mut open, mut parts) = (vec![whole.trunc()], Vec::new());
-    while let Some(network) = open.pop() {
-        if listed.range(network..).find(|it| **it != network).is_some_and(|it| network.contains(it)) {
-            open.extend(network.subnets(network.prefix_len() + 1).into_iter().flatten());
-        } else {
-            parts.push(network);
-        }
-    }
-    parts
 }
 
 /// The view that a key in `match-clients` selects. One that views only exclude selects the base.

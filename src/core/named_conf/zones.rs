@@ -21,6 +21,8 @@ pub struct BindZone {
     pub place: Place,
     /// Where its content comes from.
     pub source: ZoneSource,
+    /// Whether `allow-query` or `allow-query-on` may refuse some clients of its view.
+    pub is_restricted: bool,
 }
 
 /// Where the content of a zone comes from.

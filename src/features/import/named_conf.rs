@@ -1,6 +1,6 @@
 //! `grapevine zone import`: imports the zones, keys and ACLs of a BIND server.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -8,7 +8,7 @@ use anyhow::{anyhow, bail};
 
 use super::bind_advice::{is_solved_by_transfer, why_skipped, with_advice};
 use super::bind_views;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ask, print};
+use crate::cli::{Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, TextTable, ask, print};
 use crate::client::ControlClient;
 use crate::features::access::{ADD_RULE, ADD_TSIG_KEYS, AddKeys, SharedKey};
 use crate::features::history::commands::apply;
@@ -24,7 +24,7 @@ use crate::zone::{Name, RecordType, Zone};
 ///
 /// Zones are read from their files. With --from they become secondary zones of the running server, until
 /// `grapevine zone adopt` makes them editable. Secondary zones keep their own primaries. The output ends with each
-/// unsupported statement and what to do about it.
+/// unsupported statement and what to do about it. A zone that more clients could query than in BIND needs confirmation.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneImportArgs {
     /// named.conf, or the output of `named-checkconf -p`
@@ -41,6 +41,8 @@ pub(crate) struct ZoneImportArgs {
     /// Show what would be done, and do nothing
     #[arg(long)]
     dry_run: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
     #[command(flatten)]
     control: ControlArgs,
 }
@@ -64,6 +66,10 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     let is_news = |left_out: &&LeftOut| args.from.is_none() || !is_solved_by_transfer(left_out);
     let mut left_out: Vec<String> = server.left_out.iter().filter(is_news).map(with_advice).collect();
     left_out.extend(server.zones.iter().filter_map(|zone| args.unfinished(zone)));
+    // `--view` says that its zones are for all clients.
+    let is_view_lost = server.restricted_view.is_some() && args.view.is_none();
+    let restricted = server.zones.iter().filter(|zone| zone.is_restricted || is_view_lost);
+    let restricted: HashSet<Name> = restricted.map(|zone| zone.origin.clone()).collect();
     let steps = with_bases(server.zones.into_iter().map(|zone| args.step(zone, &directory)).collect());
     let mut table = TextTable::new(&[("ZONE", Alignment::Left), ("ACTION", Alignment::Left)]);
     for (origin, step) in &steps {
@@ -74,6 +80,8 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     print(&views.iter().map(bind_views::describe).collect::<String>())?;
     rules.iter().try_for_each(|rule| print(&format!("rule: {rule}\n")))?;
     left_out.extend(server.keys.unusable.iter().map(|(name, why)| format!("key {name}: {why}")));
+    let imported = steps.iter().filter(|(_, step)| !matches!(step, ImportStep::Skip(_))).map(|(origin, _)| origin);
+    args.confirm_exposure(&Vec::from_iter(imported.filter(|origin| restricted.contains(origin)).map(Name::to_string)))?;
     let mut exit = Exit::Ok;
     if args.dry_run {
         left_out.extend(steps.iter().filter_map(|(origin, step)| step.problem(origin)));
@@ -155,6 +163,26 @@ impl ZoneImportArgs {
             (view, _) => BindServer::read(&statements, view.as_deref()).map(|server| (server, Vec::new())),
         };
         server.map_err(|error| self.unusable(error))
+    }
+
+    /// Asks before these zones are served to clients that BIND refuses.
+    fn confirm_exposure(&self, zones: &[String]) -> Result<(), CommandFailure> {
+        if zones.is_empty() {
+            return Ok(());
+        }
+        let warning = format!("clients that BIND refuses by allow-query or by a view could query {}", zones.join(", "));
+        if self.dry_run || self.confirm.is_given() {
+            eprintln!("warning: {warning}");
+            return Ok(());
+        }
+        let advice = "to keep them private, import their files from a BIND view whose match-clients lists the permitted networks";
+        if self.confirm.asks() {
+            return self.confirm.ask(&format!("{warning}; {advice}.\nImport them anyway?"), "nothing was imported");
+        }
+        Err(CommandFailure::say(
+            Exit::Usage,
+            format!("nothing was imported: {warning}; {advice}, or confirm with --yes"),
+        ))
     }
 
     /// The manual steps that an imported secondary zone still needs.

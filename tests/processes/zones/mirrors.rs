@@ -422,7 +422,7 @@ fn an_import_from_files_takes_over_rights_and_names_the_rest() {
     write("named.conf", format!("{old_key}{key}{}include \"named.conf.l*\";\n", zone("a.test", rights)));
     write("named.conf.local", zone("b.test", ""));
     let node = &cluster.nodes[0];
-    let done = node.told(&["zone", "import", text(&scene.path("named.conf"))]);
+    let done = node.told(&["zone", "import", text(&scene.path("named.conf")), "--yes"]);
     for part in ["2 zones imported", "rule: ext. update a.test.", "key rndc-key: ", "allow-query of a.test.: everybody"]
     {
         assert!(done.contains(part), "{part} is not in {done}");

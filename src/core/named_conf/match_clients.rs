@@ -1,0 +1,133 @@
+//! The clients that an address match list selects, with its exclusions: those of a view, or of `allow-query`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
+
+use ipnet::IpNet;
+
+use super::clients::{Acls, MAX_DEPTH, clients, network};
+use super::syntax::{Statement, last};
+use crate::zone::Name;
+
+pub(super) const ANY: &[&str] = &["0.0.0.0/0", "::/0"];
+
+/// An address match list without nesting.
+#[derive(Default)]
+pub(super) struct MatchClients {
+    /// Each network with its position, and whether it is included. The first one that contains a client counts.
+    pub(super) networks: BTreeMap<IpNet, (usize, bool)>,
+    /// Each key with whether it is included.
+    pub(super) keys: BTreeMap<Name, bool>,
+}
+
+impl MatchClients {
+    /// The clients of a view, or of a configuration without views. The error is a part that cannot be converted.
+    pub(super) fn of_view(view: &[Statement], acls: &Acls<'_>) -> Result<MatchClients, String> {
+        let restricts = |it: &&Statement| match it.name() {
+            "match-destinations" => it.block().first().is_none_or(|first| first.name() != "any"),
+            "match-recursive-only" => matches!(it.word(1), Some("yes" | "true" | "1")),
+            _ => false,
+        };
+        if let Some(other) = view.iter().find(restricts) {
+            return Err(other.name().to_owned());
+        }
+        let Some(list) = last(view, &["match-clients"]) else { return Ok(MatchClients::all()) };
+        let mut clients = MatchClients::default();
+        clients.add_list(list.block(), acls, 0).map_err(|it| format!("{it} in match-clients"))?;
+        Ok(clients)
+    }
+
+    pub(super) fn all() -> MatchClients {
+        let mut clients = MatchClients::default();
+        clients.add(ANY, true);
+        clients
+    }
+
+    /// Whether a list certainly admits all these clients.
+    pub(super) fn are_admitted_by(&self, list: &[Statement], acls: &Acls<'_>) -> bool {
+        let mut admitted = MatchClients::default();
+        // `any` can follow an element that cannot be converted.
+        ANY.iter().all(|all| clients(list, acls).allowed.iter().any(|it| it == all))
+            || admitted.add_list(list, acls, 0).is_ok() && self.are_within(&admitted)
+    }
+
+    /// Whether another list includes all addresses that this one includes.
+    pub(super) fn are_within(&self, other: &MatchClients) -> bool {
+        let listed = self.networks.keys().chain(other.networks.keys()).copied().collect();
+        all_parts(&listed).all(|part| !self.include(part) || other.include(part))
+    }
+
+    pub(super) fn include(&self, network: IpNet) -> bool {
+        let matching = successors(Some(network), IpNet::supernet).filter_map(|it| self.networks.get(&it));
+        matching.min().is_some_and(|(_, is_included)| *is_included)
+    }
+
+    fn add(&mut self, networks: &[&str], is_included: bool) {
+        for network in networks.iter().filter_map(|text| network(text)) {
+            let position = self.networks.len();
+            self.networks.entry(network).or_insert((position, is_included));
+        }
+    }
+
+    /// The error is an element that cannot be converted.
+    fn add_list(&mut self, list: &[Statement], acls: &Acls<'_>, depth: usize) -> Result<(), String> {
+        for element in list {
+            let is_included = !element.name().starts_with('!');
+            let words = Vec::from_iter(
+                element.words().map(|word| word.trim_start_matches('!')).filter(|word| !word.is_empty()),
+            );
+            let nested = if element.has_block() {
+                Some(element.block())
+            } else {
+                words.first().and_then(|name| acls.get(name).copied())
+            };
+            match (&words[..], nested) {
+                (_, Some(list)) if depth < MAX_DEPTH => {
+                    let mut inner = MatchClients::default();
+                    inner.add_list(list, acls, depth + 1)?;
+                    self.add_nested(&inner, is_included);
+                }
+                (["none"], _) => self.add(ANY, false),
+                (["any"], _) => self.add(ANY, is_included),
+                (["localhost"], _) => self.add(&["127.0.0.1", "::1"], is_included),
+                (["key", name], _) => {
+                    self.keys.entry(name.parse().map_err(|_| words.join(" "))?).or_insert(is_included);
+                }
+                ([word], _) if network(word).is_some() => self.add(&[word], is_included),
+                _ => return Err(words.join(" ")),
+            }
+        }
+        Ok(())
+    }
+
+    /// A nested list matches only the clients that it includes. Those that it excludes go on to the next element.
+    fn add_nested(&mut self, inner: &MatchClients, is_included: bool) {
+        let listed = inner.networks.keys().copied().collect();
+        for part in all_parts(&listed) {
+            if inner.include(part) {
+                self.add(&[&part.to_string()], is_included);
+            }
+        }
+        for (key, _) in inner.keys.iter().filter(|(_, is_listed)| **is_listed) {
+            self.keys.entry(key.clone()).or_insert(is_included);
+        }
+    }
+}
+
+/// The [`uniform_parts`] of all addresses.
+fn all_parts(listed: &BTreeSet<IpNet>) -> impl Iterator<Item = IpNet> {
+    ANY.iter().filter_map(|text| network(text)).flat_map(|all| uniform_parts(all, listed))
+}
+
+/// Splits a network until no part contains a narrower one of `listed`.
+pub(super) fn uniform_parts(whole: IpNet, listed: &BTreeSet<IpNet>) -> Vec<IpNet> {
+    let (mut open, mut parts) = (vec![whole.trunc()], Vec::new());
+    while let Some(network) = open.pop() {
+        if listed.range(network..).find(|it| **it != network).is_some_and(|it| network.contains(it)) {
+            open.extend(network.subnets(network.prefix_len() + 1).into_iter().flatten());
+        } else {
+            parts.push(network);
+        }
+    }
+    parts
+}
