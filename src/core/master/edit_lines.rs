@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 use super::lexer::{Extent, Lexer, Token};
 use super::parser::{RecordHeader, explained, header, name};
 use super::rdata::{self, TextError};
+use super::view_comment::misplaced_overlay;
 use super::{Diagnostic, Level, MAX_TTL, parse_ttl};
 use crate::zone::rdata::{Field, shape};
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, ViewName, receivable};
@@ -58,6 +59,9 @@ impl EditLines {
         ttl: Option<u32>,
     ) -> Result<EditLines, Vec<Diagnostic>> {
         let (view, origin) = (origin.view(), &origin.without_view());
+        if let Some(refusal) = misplaced_overlay(path, text).filter(|_| view.is_none() && verb != Some(Verb::Delete)) {
+            return Err(vec![refusal]);
+        }
         let mut reader = EditLineReader {
             view,
             zone: origin,

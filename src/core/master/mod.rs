@@ -25,6 +25,7 @@ mod signatures;
 mod soa_owner;
 mod splice;
 mod ttl;
+mod view_comment;
 mod zone_file;
 
 pub use check::{all_doubts, doubts, signature_doubts};
@@ -33,7 +34,8 @@ pub use edit_lines::{EditLines, Verb};
 pub use foreign::is_binary_zone;
 pub use marker::Marker;
 pub use rdata::{RdataTextError, parse_rdata, rdata_to_text, record_to_text};
-pub use render::{render, stated_view, view_comment};
+pub use render::render;
 pub use soa_owner::{Contradiction, contradiction, soa_owner};
 pub use ttl::{MAX_TTL, parse_ttl};
+pub use view_comment::{stated_view, view_comment};
 pub use zone_file::{Hunk, ZoneFile};

@@ -10,6 +10,7 @@ use super::foreign::foreign_form;
 use super::lexer::{BOM, Extent, Lexer, Token};
 use super::rdata::{self, TextError};
 use super::ttl::{MAX_TTL, TtlState, parse_ttl};
+use super::view_comment::misplaced_overlay;
 use super::zone_file::TextForm;
 use super::{Diagnostic, Level, Marker, ZoneFile, check};
 use crate::zone::{Name, Rdata, RecordType, Soa, ViewName, Zone, ZoneBuilder, is_wire_at_or_below};
@@ -130,6 +131,10 @@ impl<'i> Parser<'i> {
         self.read(path, text);
         if self.is_stopped {
             return None;
+        }
+        let mut public = self.sources.iter().filter(|_| self.view.is_none());
+        if let Some(refusal) = public.find_map(|source| misplaced_overlay(&source.path, &source.text)) {
+            return Some(Err(vec![refusal]));
         }
         let soa = self.soa.clone().unwrap_or_else(Soa::inherited);
         let zone = std::mem::take(&mut self.records).finish(self.origin.clone(), soa);

@@ -4,10 +4,8 @@ use std::collections::HashMap;
 use std::fmt::Write;
 
 use super::name_text::{name_text, write_name};
-use super::{Marker, rdata};
-use crate::zone::{NameEntry, RecordType, Rrset, ViewName, Zone};
-
-const VIEW_COMMENT: &str = "; The records of the view ";
+use super::{Marker, rdata, view_comment};
+use crate::zone::{NameEntry, RecordType, Rrset, Zone};
 
 /// Longer owners do not widen the column for all others.
 const MAX_OWNER_COLUMN: usize = 32;
@@ -118,16 +116,4 @@ fn most_common_ttl(zone: &Zone) -> u32 {
         *counts.entry(rrset.ttl).or_default() += rrset.count();
     }
     counts.into_iter().max_by_key(|&(ttl, count)| (count, std::cmp::Reverse(ttl))).map_or(zone.soa().ttl, |best| best.0)
-}
-
-/// The line that marks a file as that of a view.
-pub fn view_comment(view: &ViewName) -> String {
-    format!("{VIEW_COMMENT}{view}.\n")
-}
-
-/// The view that a rendered file names in one of its first comments.
-pub fn stated_view(text: &str) -> Option<ViewName> {
-    text.lines()
-        .take_while(|line| line.starts_with(';'))
-        .find_map(|line| line.strip_prefix(VIEW_COMMENT)?.strip_suffix('.')?.parse().ok())
 }

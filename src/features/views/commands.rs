@@ -9,6 +9,7 @@ use crate::cli::{
 use crate::client::{ClientError, ControlClient};
 use crate::features::history::commands::change_set;
 use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange};
+use crate::features::zones::ZONES;
 use crate::features::zones::person;
 use crate::text::plural;
 use crate::zone::ViewName;
@@ -82,14 +83,19 @@ pub(crate) fn run(command: &ViewCommand) -> Result<Exit, CommandFailure> {
     }
 }
 
-/// The names of the cluster's views. `None` if the client may not list them.
-pub(crate) fn known_views(client: &ControlClient) -> Result<Option<BTreeSet<ViewName>>, CommandFailure> {
+/// The names of the cluster's views. A client that may not list them gets those whose overlays it sees, and `apparent`.
+pub(crate) fn known_views(
+    client: &ControlClient,
+    apparent: impl Fn() -> BTreeSet<ViewName>,
+) -> Result<BTreeSet<ViewName>, CommandFailure> {
     ask(async {
         match client.send(LIST_VIEWS).await {
-            Ok(report) => Ok(Some(report.views.into_iter().map(|view| view.name).collect())),
+            Ok(report) => Ok(report.views.into_iter().map(|view| view.name).collect()),
             // The node runs an earlier release.
-            Err(ClientError::Refused { status: 404, .. }) => Ok(Some(BTreeSet::new())),
-            Err(ClientError::Refused { status: 401 | 403, .. }) => Ok(None),
+            Err(ClientError::Refused { status: 404, .. }) => Ok(BTreeSet::new()),
+            Err(ClientError::Refused { status: 401 | 403, .. }) => {
+                Ok(client.send(ZONES).await?.iter().filter_map(|zone| zone.origin.view()).chain(apparent()).collect())
+            }
             Err(error) => Err(error),
         }
     })

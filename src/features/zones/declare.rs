@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::body::Bytes;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use futures_util::future::OptionFuture;
 use serde::{Deserialize, Serialize};
@@ -26,7 +26,7 @@ use crate::node::{
     Applied, Command, CommandError, Decide, Declare, DirectEdit, Edit, NodeStatus, Spread, Wait, WaitFor,
 };
 use crate::replica::{EditSource, EditTerms, WholeSource};
-use crate::zone::{Name, RecordType, Zone};
+use crate::zone::{Name, RecordType, ViewName, Zone};
 
 /// The maximum size of a request: the text of a zone with a few million records.
 pub(crate) const MAX_BODY: usize = 256 << 20;
@@ -63,6 +63,13 @@ pub struct DeclareRequest {
     pub note: Option<String>,
 }
 
+/// The context of a deployment.
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct DeclareQuery {
+    /// The name of the file's directory. If a view has that name, a deployment to the base zone is refused.
+    directory: Option<ViewName>,
+}
+
 pub(crate) const DECLARE_ZONE: ApiRequest<DeclareRequest, Edited> =
     post_body("/v1/zones/{origin}/declare", "Deploy the text of a whole zone");
 
@@ -70,9 +77,20 @@ pub(crate) async fn declare(
     State(shared): Ctx,
     caller: Caller,
     Path(origin): Path<String>,
+    Query(DeclareQuery { directory }): Query<DeclareQuery>,
     body: Bytes,
 ) -> Result<(StatusCode, Json<Edited>), ApiError> {
     let origin = parse_origin(&origin)?;
+    // A client without the scope `read` cannot know that.
+    if let Some(view) =
+        directory.filter(|it| !origin.has_view() && shared.cluster.zones.load().views().position(it).is_some())
+    {
+        let message = format!(
+            "nothing was changed: the file is in the directory of a view; deploy it with `--view {view}`, or move it to serve it to \
+             all clients"
+        );
+        return Err(ApiError::new(StatusCode::CONFLICT, message));
+    }
     let zone = origin.clone();
     let (request, mut content, unfit) = blocking(move || read(&zone, &body)).await??;
     let wait = parse_wait(request.wait, request.timeout.as_deref())?;

@@ -24,7 +24,10 @@ impl Feature for ZonesFeature {
             on(record_pages::RECORDS, Reader, record_pages::records).query::<record_pages::RecordsQuery>(),
             on(wait::WAIT, Reader, wait::wait).query::<wait::WaitQuery>(),
             on(records::EDIT_RECORDS, RecordEditor, records::edit).takes_up_to(records::MAX_BODY).may_be_pending(),
-            on(declare::DECLARE_ZONE, RecordEditor, declare::declare).takes_up_to(declare::MAX_BODY).may_be_pending(),
+            on(declare::DECLARE_ZONE, RecordEditor, declare::declare)
+                .query::<declare::DeclareQuery>()
+                .takes_up_to(declare::MAX_BODY)
+                .may_be_pending(),
             on(text_edit::EDIT_TEXT, RecordEditor, text_edit::edit_text)
                 .takes_up_to(2 * records::MAX_BODY)
                 .may_be_pending(),

@@ -22,7 +22,7 @@ pub(crate) mod wait;
 
 pub(crate) use adopt::take_over;
 pub use adopt::{AdoptZone, Adopted};
-pub(crate) use commands::files::{ZoneFileArgs, include, origin_by_name, read};
+pub(crate) use commands::files::{ZoneFileArgs, include, origin_by_name, possible_view, read};
 pub(crate) use commands::record::{
     compose, exit_of, in_zone, level, outcome, person, print_edit, render_changes, saves_note, unsettled,
 };

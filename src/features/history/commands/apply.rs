@@ -13,8 +13,8 @@ use crate::client::ControlClient;
 use crate::features::history::change_set::{CHANGE_TOGETHER, ChangeSet, DeclareOne, OneChange};
 use crate::features::views::known_views;
 use crate::features::zones::{
-    DECLARE_ZONE, DeclareRequest, Edited, ZoneFileArgs, exit_of, include, level, outcome, parse_timeout, person, read,
-    render_changes, unsettled,
+    DECLARE_ZONE, DeclareRequest, Edited, ZoneFileArgs, exit_of, include, level, outcome, parse_timeout, person,
+    possible_view, read, render_changes, unsettled,
 };
 use crate::master::{Level, ZoneFile, render};
 use crate::node::WaitFor;
@@ -80,9 +80,9 @@ struct ApplyReport {
 
 pub(crate) fn run(args: &ApplyArgs) -> Result<Exit, CommandFailure> {
     // Errors in the files are reported even if no node answers.
-    let views = args.control.client().and_then(|client| known_views(&client));
-    let mut deployments =
-        read_all(&args.files, &views.as_ref().ok().cloned().flatten().unwrap_or_else(|| args.files.apparent_views()))?;
+    let apparent = || args.files.apparent_views();
+    let views = args.control.client().and_then(|client| known_views(&client, apparent));
+    let mut deployments = read_all(&args.files, &views.as_ref().cloned().unwrap_or_else(|_| apparent()))?;
     deployments.sort_by_key(|deployment| deployment.origin.has_view());
     let is_deployed = |origin: &Name| deployments.iter().any(|deployment| deployment.origin == *origin);
     if let Some((origin, _)) = args.expect.iter().find(|(origin, _)| !is_deployed(origin)) {
@@ -178,7 +178,9 @@ impl ApplyArgs {
             timeout: Some(format!("{}ms", self.timeout.as_millis())),
             who: person(),
         };
-        ask(client.send(DECLARE_ZONE.with(&request).of(&deployment.origin).longer_by(self.timeout)))
+        let call =
+            DECLARE_ZONE.with(&request).of(&deployment.origin).maybe("directory", possible_view(&deployment.path));
+        ask(client.send(call.longer_by(self.timeout)))
     }
 }
 

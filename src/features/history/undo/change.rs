@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 
 use super::fetch::FetchedVersions;
-use crate::admin::ApiError;
+use crate::admin::{ApiError, Caller};
 use crate::blocking::{list_of, policy_zone};
 use crate::cluster::{by, change_id, is_dnssec_command, set_of};
 use crate::features::history::state::HistoryFeature;
@@ -168,8 +168,11 @@ impl HistoryFeature {
                  that was up at the time, or `grapevine zone rollback`",
                 if entry.zone == catalog_name() {
                     "the cluster's configuration".to_owned()
-                } else {
+                } else if Caller::public_reader().may_list(&entry.zone) {
                     format!("zone {}", entry.zone)
+                } else {
+                    // The client's permissions are not checked yet.
+                    "the zone".to_owned()
                 }
             )));
         };

@@ -67,7 +67,7 @@ impl ZoneFileArgs {
         };
         let near = self.files.iter().flat_map(|path| children(path).chain([path.clone()]));
         let overlays = near.flat_map(|path| children(&path).chain([path])).filter(is_overlay);
-        overlays.filter_map(|file| directory_of(&file)?.file_name()?.to_str()?.parse().ok()).collect()
+        overlays.filter_map(|file| possible_view(&file)).collect()
     }
 }
 
@@ -86,12 +86,19 @@ fn origin_first(paths: &[PathBuf]) -> Option<(Option<Name>, &[PathBuf])> {
     Some((Some(origin), std::slice::from_ref(&paths[1])))
 }
 
-/// An exported overlay must not become public. A pipe can be read only once, so it needs `--view`.
+/// The view of an exported overlay. A pipe can be read only once, so it needs `--view`.
 fn view_by_comment(path: &Path) -> Option<ViewName> {
     const HEAD_BYTES: u64 = 4096;
     let mut head = Vec::new();
     path.is_file().then(|| fs::File::open(path)?.take(HEAD_BYTES).read_to_end(&mut head))?.ok()?;
-    stated_view(&String::from_utf8_lossy(&head))
+    stated_view(&head).map(|(view, _)| view)
+}
+
+/// The view that a file belongs to by its directory, if there is such a view.
+pub(crate) fn possible_view(file: &Path) -> Option<ViewName> {
+    let directory = directory_of(file)?;
+    let name = directory.file_name()?.to_str()?;
+    name.parse().ok().filter(|view: &ViewName| view.as_str() == name)
 }
 
 fn directory_of(file: &Path) -> Option<PathBuf> {

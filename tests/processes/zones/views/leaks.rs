@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::clients::*;
 use crate::operation::http::{curl, with_http};
@@ -179,5 +179,128 @@ fn a_token_for_one_type_cannot_displace_a_cname() {
         let body = format!(r#"{{"verb": "add", "lines": "{name} TXT x"}}"#);
         let response = curl(&url, "/v1/zones/example.test.@inside/records", &["-H", &header, "--json", &body]);
         assert_eq!(response.0, status, "{response:?}");
+    }
+}
+
+/// A node with an HTTP listener, [`ZONE`] and the view `inside`.
+fn with_view(scene: &Scene) -> (Node, String) {
+    let (mut node, url) = with_http(scene, "one");
+    node.save(ORIGIN, ZONE);
+    node.start();
+    command(&node, ADD_INSIDE);
+    (node, url)
+}
+
+#[test]
+fn a_token_for_records_deploys_a_file_in_the_directory_of_a_view_to_that_view_or_not_at_all() {
+    let scene = Scene::new();
+    let (node, url) = with_view(&scene);
+    command(&node, "record add example.test own A 10.0.0.1 --view inside");
+    let apply = |directory: &str, scope: &str| {
+        let (home, token) =
+            (scene.path(directory), node.told(&["token", "add", &format!("t{}", scope.len()), "--scope", scope]));
+        fs::create_dir_all(&home).expect("the directory is ours");
+        fs::write(home.join("example.test.zone"), format!("{ZONE}secret A {}\n", MARKERS[1]))
+            .expect("the directory is ours");
+        let words = ["apply", "example.test.zone", "--server", &url, "--token", token.trim()];
+        node.command(&words).current_dir(home).output().expect("it runs")
+    };
+    let refused = apply("inside", "records:example.test");
+    assert!(!refused.status.success() && said(&refused).contains("--view inside"), "{}", said(&refused));
+    let deployed = apply("inside", "records:example.test,example.test.@inside:all:all");
+    assert!(deployed.status.success(), "{}", said(&deployed));
+    expect(node.dns, INSIDE, "secret.example.test", MARKERS[1]);
+    expect(node.dns, OUTSIDE, "secret.example.test", "");
+    assert!(apply("public", "records:example.test:all").status.success());
+    expect(node.dns, OUTSIDE, "secret.example.test", MARKERS[1]);
+}
+
+#[test]
+fn the_export_of_a_view_never_becomes_a_zone_for_all_clients() {
+    let scene = Scene::new();
+    let (node, url) = with_view(&scene);
+    command(&node, "zone add lab.test --view inside\nrecord add lab.test db A 10.66.66.66 --view inside");
+    let (export, file) = (command(&node, "zone show lab.test --view inside"), scene.path("export"));
+    for content in [export.clone(), format!("\u{feff}{}", export.replace('\n', "\r\n")), format!("$TTL 5\n\n{export}")]
+    {
+        fs::write(&file, content).expect("the directory is ours");
+        let mut apply = node.command(&["apply", "lab.test", "-", "--control", text(&node.data)]);
+        let piped = apply.stdin(fs::File::open(&file).expect("the export")).output().expect("it runs");
+        assert!(!piped.status.success() && said(&piped).contains("--view"), "{}", said(&piped));
+    }
+    let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "ci", "--scope", "edit"]).trim());
+    let body = json!({"content": export}).to_string();
+    assert_eq!(curl(&url, "/v1/zones/lab.test/declare", &["-H", &bearer, "-d", &body]).0, "422");
+    command(&node, "record add example.test db A 10.66.66.66 --view inside");
+    assert!(
+        !node.ctl(&["record", "add", ORIGIN, &command(&node, "zone show example.test --view inside")]).status.success()
+    );
+    node.save("lab.test", &export);
+    until("the held file", || node.status()["held"].to_string().contains("belong to a view"));
+    assert!(!curl(&url, "/v1/status", &[]).1.contains("inside"));
+    expect(node.dns, OUTSIDE, "db.lab.test", "");
+    expect(node.dns, INSIDE, "db.lab.test", MARKERS[1]);
+}
+
+#[test]
+fn no_refusal_of_an_undo_names_a_view_to_a_token_for_records() {
+    let scene = Scene::new();
+    let (node, url) = with_view(&scene);
+    command(&node, "zone add secret.test --view inside\nrecord add example.test db A 10.0.0.9 --view inside");
+    let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "acme", "--scope", "records"]).trim());
+    let changes: Value = serde_json::from_str(&node.told(&["change", "list", "--json"])).expect("JSON");
+    for number in 1..=changes[0]["number"].as_u64().expect("a number") {
+        let body = json!({"number": number, "dry_run": true}).to_string();
+        let (status, refusal) = curl(&url, "/v1/undo", &["-H", &bearer, "-d", &body]);
+        assert!(status != "200" && !refusal.contains("inside") && !refusal.contains("secret"), "{refusal}");
+    }
+}
+
+#[test]
+fn an_import_serves_a_zone_that_bind_restricts_only_in_a_view_or_after_confirmation() {
+    let scene = Scene::new();
+    let (node, file) = (scene.serving_node("one"), scene.path("named.conf"));
+    fs::write(scene.path("db"), ZONE.replace(ORIGIN, "lab.test")).expect("the directory is ours");
+    let zone = "zone lab.test { type primary; file db; };";
+    let in_view = format!("view lan {{ match-clients {{ 127.1/16; }}; allow-query {{ 127.1/16; }}; {zone} }};");
+    for (configuration, flags) in
+        [(&format!("options {{ allow-query {{ 127.1/16; }}; }}; {zone}"), ""), (&in_view, "--from 127.0.0.1:1")]
+    {
+        fs::write(&file, configuration).expect("the directory is ours");
+        assert_refused(&node, &format!("zone import {} {flags}", text(&file)), "could query lab.test.");
+        assert!(node.zone("lab.test").is_none());
+    }
+    command(&node, &format!("zone import {}", text(&file)));
+    expect(node.dns, INSIDE, "www.lab.test", "192.0.2.80");
+    expect(node.dns, OUTSIDE, "www.lab.test", "");
+}
+
+#[test]
+fn a_failing_check_in_a_view_is_named_to_its_readers_and_counted_for_all_others() {
+    let scene = Scene::new();
+    let (node, url) = with_view(&scene);
+    let check =
+        format!("check add secret.example.test tcp:{} --interval 1s --yes --view inside", free_address().port());
+    command(&node, &format!("record add example.test secret A 127.0.68.66 --view inside\n{check}"));
+    let name = "secret.example.test.@inside.";
+    until("the problem", || said(&node.ctl(&["status"])).contains(&format!("{name} has no working address")));
+    assert!(!node.ctl(&["status", "--check"]).status.success());
+    for (scope, is_named) in [("read", true), ("records:example.test.@inside", true), ("records", false), ("", false)] {
+        let token =
+            (!scope.is_empty()).then(|| node.told(&["token", "add", &format!("t{}", scope.len()), "--scope", scope]));
+        let header = token.map_or("X-None: 1".to_owned(), |token| format!("Authorization: Bearer {}", token.trim()));
+        let [status, metrics] = ["/v1/status", "/metrics"].map(|path| curl(&url, path, &["-H", &header]).1);
+        assert_eq!(
+            [&status, &metrics].map(|it| it.contains("secret") || it.contains("68.66")),
+            [is_named; 2],
+            "{scope}"
+        );
+        assert!(status.contains("\"is_well\":false") && status.contains("\"kind\":\"hidden\"") != is_named, "{status}");
+        for gauge in ["names", "addresses"] {
+            assert!(
+                metrics.contains(&format!("grapevine_check_hidden_{gauge}_down {}\n", u8::from(!is_named))),
+                "{metrics}"
+            );
+        }
     }
 }
