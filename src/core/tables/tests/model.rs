@@ -47,11 +47,23 @@ fn steps(count: usize) -> impl Strategy<Value = Vec<(usize, Action)>> {
         10 => prop::sample::select(simple.to_vec()),
         2 => (0..3_usize).prop_map(AddUser),
         3 => (0..3_usize).prop_map(Scope),
-        2 => Just(ReadList),
-        3 => (1..5_u32).prop_map(AddElement),
+        1 => Just(ReadList),
+        2 => (1..5_u32).prop_map(AddElement),
         2 => (1..5_u32).prop_map(RemoveElement),
         4 => (0..3_usize).prop_map(Undo),
         4 => (0..3_usize).prop_map(Pull),
+    ];
+    prop::collection::vec((0..3_usize, action), 0..count)
+}
+
+/// Only changes of the list. Among those of all tables, they rarely race.
+fn list_steps(count: usize) -> impl Strategy<Value = Vec<(usize, Action)>> {
+    use Action::*;
+    let action = prop_oneof![
+        Just(ReadList),
+        (1..9_u32).prop_map(AddElement),
+        (1..9_u32).prop_map(RemoveElement),
+        (0..3_usize).prop_map(Pull),
     ];
     prop::collection::vec((0..3_usize, action), 0..count)
 }
@@ -221,7 +233,7 @@ impl World {
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        cases: std::env::var("GRAPEVINE_TABLE_SEQUENCES").map_or(150, |count| count.parse().expect("a number")),
+        cases: std::env::var("GRAPEVINE_TABLE_SEQUENCES").map_or(300, |count| count.parse().expect("a number")),
         rng_seed: RngSeed::Fixed(1),
         max_shrink_iters: 5000,
         failure_persistence: None,
@@ -232,7 +244,7 @@ proptest! {
     fn revocations_win_additions_survive_and_undo_restores(
         before_upgrade in steps(8),
         has_old_node: bool,
-        steps in steps(40),
+        steps in prop_oneof![steps(40), list_steps(40)],
     ) {
         let mut world = World {
             replicas: [Replica::old(), Replica::old(), Replica::old()],
