@@ -9,15 +9,15 @@ use tokio::time::{Instant, sleep, timeout};
 use super::own_report::LastReport;
 use super::state::Reports;
 use crate::inquiry::{
-    ALIASES, LOCAL_NAMES, LOGGED_ADDRESSES, NAME_SETS, OBSERVATIONS, RESOLVER_RULES, SEALED_URLS, SEVERAL_RECORDS,
-    SIGNING, VIEWS, WHOLE_CHANGES,
+    ALIASES, CONFIRMS_CHECKS, LOCAL_NAMES, LOGGED_ADDRESSES, NAME_SETS, OBSERVATIONS, RESOLVER_RULES, SEALED_URLS,
+    SEVERAL_RECORDS, SIGNING, VIEWS, WHOLE_CHANGES,
 };
 use crate::node::{Inspection, InspectionResult};
 use crate::report::{DiskFault, NodeDetails, NodeReport};
 use crate::wall_clock::wall_ms;
 
 /// The features of this release that not every release has.
-const CAPABILITIES: [&str; 11] = [
+const CAPABILITIES: [&str; 12] = [
     SEALED_URLS,
     SEVERAL_RECORDS,
     ALIASES,
@@ -29,6 +29,7 @@ const CAPABILITIES: [&str; 11] = [
     VIEWS,
     LOGGED_ADDRESSES,
     NAME_SETS,
+    CONFIRMS_CHECKS,
 ];
 /// How often the facts without a notification are read, such as the state of upstreams.
 const POLL: Duration = Duration::from_millis(500);

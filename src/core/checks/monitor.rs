@@ -4,6 +4,7 @@
 //! and writes a new verdict if enough agree. So nothing is sent or stored while all is well.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -234,9 +235,7 @@ impl CheckMonitor {
         let Some(own) = watched.progress.vote else { return false };
         // The fault may be an isolated member's own, unless it has reached a server since.
         let has_reached = self.reached > watched.progress.failing_since.max(self.partitioned);
-        if own.failure.is_some() && self.probers.is_isolated() && !has_reached {
-            return false;
-        }
+        let is_in_doubt = own.failure.is_some() && self.probers.is_isolated() && !has_reached;
         let (address, interval, now_s) = (watched.target.address, watched.target.probe.interval, now.wall_ms / 1000);
         let (mut needs_votes, mut has_concluded) = (false, false);
         for (name, zone, current) in watched.verdicts(zones).filter(|(.., it)| own.opposes(it.as_ref(), interval)) {
@@ -245,14 +244,19 @@ impl CheckMonitor {
             let mut nodes: Vec<String> =
                 second.into_iter().chain([self.probers.me.as_str()]).map(str::to_owned).collect();
             nodes.sort();
-            if nodes.len() < votes_needed(current, watched.probers.len(), self.probers.quorum()) {
+            let needed = votes_needed(current, watched.probers.len(), self.probers.quorum());
+            let reversed = if nodes.len() >= needed && !is_in_doubt {
+                let (failure, flaps) = (own.failure, flaps_after(current, now_s));
+                Some(Verdict { address, probe: name.fingerprint, failure, since_s: Some(now_s), nodes, flaps })
+            } else if watched.probers.len() == 1 && current.is_some_and(|works| works.nodes == nodes) {
+                // This member cannot find the address dead. It withdraws its "works", which would win after the partition.
+                None
+            } else {
                 needs_votes = true;
                 continue;
-            }
-            let (failure, flaps) = (own.failure, flaps_after(current, now_s));
-            let reversed = Verdict { address, probe: name.fingerprint, failure, since_s: Some(now_s), nodes, flaps };
+            };
             has_concluded = true;
-            self.conclusions.entry(name.zone.clone()).or_default().push(replacement(zone, name, reversed));
+            self.conclusions.entry(name.zone.clone()).or_default().push(replacement(zone, name, address, reversed));
         }
         watched.progress.is_open = !has_concluded;
         needs_votes
@@ -274,7 +278,7 @@ impl CheckMonitor {
                 Some(works) => Verdict { nodes, ..works },
                 None => Verdict { address, probe, failure: None, since_s: None, nodes, flaps: 0 },
             };
-            self.conclusions.entry(name.zone.clone()).or_default().push(replacement(zone, name, works));
+            self.conclusions.entry(name.zone.clone()).or_default().push(replacement(zone, name, address, Some(works)));
         }
     }
 }
@@ -293,9 +297,9 @@ impl Watched {
 }
 
 /// The change that replaces all verdicts on an address at a name.
-fn replacement(zone: &Zone, name: &CheckedName, verdict: Verdict) -> Change {
-    let known = zone.verdicts(&name.owner, verdict.address).into_iter().map(Observation::Verdict);
-    replace_observations(&name.owner, known, [Observation::Verdict(verdict)])
+fn replacement(zone: &Zone, name: &CheckedName, address: IpAddr, verdict: Option<Verdict>) -> Change {
+    let known = zone.verdicts(&name.owner, address).into_iter().map(Observation::Verdict);
+    replace_observations(&name.owner, known, verdict.map(Observation::Verdict))
 }
 
 /// Whether two versions of a zone have the same addresses to probe. Most new versions only have other verdicts or other names.

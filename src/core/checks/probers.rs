@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use crate::inquiry::CONFIRMS_CHECKS;
 use crate::membership::MemberState;
 use crate::node::NodeStatus;
 use crate::rendezvous::weight;
@@ -33,13 +34,15 @@ impl Probers {
         let active = || status.members.iter().filter(|member| member.state.is_active());
         let live = active()
             .filter(|member| knows_cluster && member.state == MemberState::Alive && member.supports_observations());
-        let down = status.missing().filter(|member| member.state == MemberState::Down);
+        let down = || status.missing().filter(|member| member.state == MemberState::Down);
+        // An earlier release would not overrule this node's verdicts after a partition, so it keeps its vote.
+        let old = down().filter(|member| member.report.as_ref().is_some_and(|report| !report.has(CONFIRMS_CHECKS)));
         let suspect = active().filter(|member| member.state == MemberState::Suspect);
         Probers {
             me: status.name.clone(),
             live: live.map(|member| (member.name.clone(), member.site.clone())).collect(),
-            unreachable: down.chain(suspect).map(|member| member.name.clone()).collect(),
-            voters: active().count(),
+            unreachable: down().chain(suspect).map(|member| member.name.clone()).collect(),
+            voters: active().count() + old.count(),
         }
     }
 

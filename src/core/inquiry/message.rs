@@ -176,6 +176,8 @@ pub const RESOLVER_RULES: &str = "resolver-rules";
 pub const LOGGED_ADDRESSES: &str = "logged-addresses";
 /// The ability to apply the packed rules of large blocklists.
 pub const NAME_SETS: &str = "name-sets";
+/// The member records that checked addresses work as soon as one other member is unreachable.
+pub const CONFIRMS_CHECKS: &str = "confirms-checks";
 /// The ability to sign zones.
 pub const SIGNING: &str = "signing";
 /// The member records all edits of a command as one change.

@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use grapevine::checks::Probers;
+use grapevine::inquiry::{CONFIRMS_CHECKS, OBSERVATIONS};
+use grapevine::report::NodeReport;
 use grapevine::zone::Zone;
 use rand::RngExt;
 
@@ -151,6 +154,36 @@ fn a_node_that_is_cut_off_changes_no_answer_of_the_others() {
             assert!(ticks_with_difference <= if reached.is_some() { 4 } else { 0 }, "{count} nodes, {reached:?}");
             assert_eq!(cluster.settle(), Ok(()));
         }
+    }
+}
+
+#[test]
+fn a_node_that_is_cut_off_does_not_revive_a_server_that_died_after_it_was_last_reached() {
+    let mut cluster = Cluster::form(1, 3);
+    cluster.partition(1);
+    cluster.bad_routes.extend(SERVERS[1..].iter().map(|server| (0, *server)));
+    cluster.pass(60);
+    cluster.dead.insert(SERVERS[0]);
+    cluster.pass(5);
+    cluster.world.network.heal();
+    cluster.bad_routes.clear();
+    for _ in 0..160 {
+        cluster.tick();
+        assert_eq!([cluster.pool(1), cluster.pool(2)], [[false, true]; 2]);
+    }
+}
+
+#[test]
+fn a_member_of_an_earlier_release_keeps_its_vote_while_it_is_down() {
+    let mut cluster = Cluster::form(1, 2);
+    cluster.world.crash(1);
+    cluster.pass(30);
+    let machine = &cluster.world.machines[0];
+    let mut status = machine.node.as_ref().expect("it runs").node_status(machine.clock(cluster.world.now));
+    for (capability, quorum) in [(CONFIRMS_CHECKS, 1), (OBSERVATIONS, 2)] {
+        let report = Arc::new(NodeReport { capabilities: vec![capability.to_owned()], ..NodeReport::default() });
+        status.members.iter_mut().for_each(|member| member.report = Some(Arc::clone(&report)));
+        assert_eq!(Probers::of(&status).quorum(), quorum);
     }
 }
 
