@@ -112,6 +112,10 @@ impl BindServer {
                     left_out.add(&list.place, "also-notify", Some(&origin), reason);
                 }
             }
+            let template = last(zone.block(), &["template"]).and_then(|it| it.word(1));
+            let template =
+                statements.iter().find(|it| template.is_some() && it.name() == "template" && it.word(1) == template);
+            let settings = [zone.block(), template.map(Statement::block).unwrap_or_default(), of_view, options];
             let restricts = |name, clients: &MatchClients| {
                 settings
                     .iter()

@@ -98,7 +98,7 @@ impl Statement {
 
 /// The last statement with one of these names. BIND has older names for some.
 pub(super) fn last<'s>(statements: &'s [Statement], names: &[&str]) -> Option<&'s Statement> {
-    statements.iter().rev().find(|statement| names.contains(&statement.name()))
+    statements.iter().rev().find(|statement| names.iter().any(|name| name.eq_ignore_ascii_case(statement.name())))
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

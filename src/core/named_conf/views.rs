@@ -25,9 +25,12 @@ struct BindView {
 /// Reads a configuration with all its views. The first view that matches any client becomes the base. The zones of the others have
 /// qualified origins, unless they share their source with the base.
 pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>), Choice> {
+    let is_secondary =
+        |zone: &BindZone| matches!(zone.source, ZoneSource::Primaries(..) | ZoneSource::UnknownPrimaries(_));
     let names = match BindServer::read(statements, None) {
         Err(Choice::Needed(names)) => names,
-        Ok(BindServer { restricted_view: Some(name), .. }) => vec![name],
+        // A secondary zone cannot be in a view.
+        Ok(BindServer { restricted_view: Some(name), zones, .. }) if !zones.iter().any(is_secondary) => vec![name],
         single => return Ok((single?, Vec::new())),
     };
     let views = statements.iter().filter(|statement| is_internet(statement, "view"));
@@ -59,6 +62,10 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
     for view in &views {
         view.add_zones(base, &mut server);
         view.add_rules(base, &views, &converted, &mut server);
+    }
+    // Clients that match no view of BIND get the base.
+    if converted.iter().any(|view| view.name == name(None)) {
+        server.zones.iter_mut().for_each(|zone| zone.is_restricted |= !zone.origin.has_view());
     }
     server.zones.sort_by_key(|zone| zone.origin.has_view());
     Ok((server, converted))

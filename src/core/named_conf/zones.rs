@@ -21,7 +21,7 @@ pub struct BindZone {
     pub place: Place,
     /// Where its content comes from.
     pub source: ZoneSource,
-    /// Whether `allow-query` or `allow-query-on` may refuse some clients of its view.
+    /// Whether BIND may refuse some clients of its view, such as by `allow-query`.
     pub is_restricted: bool,
 }
 

@@ -91,18 +91,19 @@ fn view_by_comment(path: &Path) -> Option<ViewName> {
     const HEAD_BYTES: u64 = 4096;
     let mut head = Vec::new();
     path.is_file().then(|| fs::File::open(path)?.take(HEAD_BYTES).read_to_end(&mut head))?.ok()?;
-    stated_view(&head).map(|(view, _)| view)
+    // After records, the comment does not describe the whole file. The parser refuses that.
+    let mut comments = head.split(|byte| *byte == b'\n').take_while(|line| line.starts_with(b";"));
+    comments.find_map(stated_view).map(|(view, _)| view)
 }
 
 /// The view that a file belongs to by its directory, if there is such a view.
 pub(crate) fn possible_view(file: &Path) -> Option<ViewName> {
-    let directory = directory_of(file)?;
-    let name = directory.file_name()?.to_str()?;
-    name.parse().ok().filter(|view: &ViewName| view.as_str() == name)
+    directory_of(file)?.file_name()?.to_str()?.parse().ok()
 }
 
 fn directory_of(file: &Path) -> Option<PathBuf> {
-    Some(std::path::absolute(file).ok().filter(|_| !is_stdin(file))?.parent()?.to_owned())
+    let directory = std::path::absolute(file).ok().filter(|_| !is_stdin(file))?.parent()?.to_owned();
+    if directory.ends_with("..") { directory.canonicalize().ok() } else { Some(directory) }
 }
 
 fn is_stdin(path: &Path) -> bool {

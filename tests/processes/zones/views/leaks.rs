@@ -199,11 +199,11 @@ fn a_token_for_records_deploys_a_file_in_the_directory_of_a_view_to_that_view_or
     let apply = |directory: &str, scope: &str| {
         let (home, token) =
             (scene.path(directory), node.told(&["token", "add", &format!("t{}", scope.len()), "--scope", scope]));
-        fs::create_dir_all(&home).expect("the directory is ours");
+        fs::create_dir_all(home.join("ci")).expect("the directory is ours");
         fs::write(home.join("example.test.zone"), format!("{ZONE}secret A {}\n", MARKERS[1]))
             .expect("the directory is ours");
-        let words = ["apply", "example.test.zone", "--server", &url, "--token", token.trim()];
-        node.command(&words).current_dir(home).output().expect("it runs")
+        let words = ["apply", "../example.test.zone", "--server", &url, "--token", token.trim()];
+        node.command(&words).current_dir(home.join("ci")).output().expect("it runs")
     };
     let refused = apply("inside", "records:example.test");
     assert!(!refused.status.success() && said(&refused).contains("--view inside"), "{}", said(&refused));
@@ -263,9 +263,13 @@ fn an_import_serves_a_zone_that_bind_restricts_only_in_a_view_or_after_confirmat
     fs::write(scene.path("db"), ZONE.replace(ORIGIN, "lab.test")).expect("the directory is ours");
     let zone = "zone lab.test { type primary; file db; };";
     let in_view = format!("view lan {{ match-clients {{ 127.1/16; }}; allow-query {{ 127.1/16; }}; {zone} }};");
-    for (configuration, flags) in
-        [(&format!("options {{ allow-query {{ 127.1/16; }}; }}; {zone}"), ""), (&in_view, "--from 127.0.0.1:1")]
-    {
+    for (configuration, flags) in [
+        (&format!("options {{ allow-query {{ 127.1/16; }}; }}; {zone}"), ""),
+        (&format!("template t {{ ALLOW-QUERY {{ none; }}; }}; {}", zone.replace("file", "template t; file")), ""),
+        (&in_view.replace("127.1/16", "!127.9/16; any"), ""),
+        (&in_view.replace("primary;", "secondary; primaries { 127.0.0.1 port 1; };"), ""),
+        (&in_view, "--from 127.0.0.1:1"),
+    ] {
         fs::write(&file, configuration).expect("the directory is ours");
         assert_refused(&node, &format!("zone import {} {flags}", text(&file)), "could query lab.test.");
         assert!(node.zone("lab.test").is_none());
