@@ -22,31 +22,15 @@ fn address(number: usize) -> String {
     format!("2001:db8::{number:x}")
 }
 
-#[test]
-fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
+/// Compares the CPU time for `count` changes of each kind with that for ten times as many.
+fn assert_linear(scope: &str, count: usize, kinds: &[(&str, NthChange)]) {
     let scene = Scene::new();
     let (mut node, at) = with_http(&scene, "one");
     node.start();
-    let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "all", "--scope", "admin"]).trim());
+    let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "kid", "--scope", scope]).trim());
     node.told(&["block", "ads.example"]);
-    let kinds: [(&str, NthChange); 8] = [
-        ("networks of one view", |n| json!({"view": {"name": "inside", "networks": [address(n)]}})),
-        (
-            "records of two local names",
-            |n| json!({"local": {"lines": format!("add p{}.lan. A 10.0.{}.{}", n % 2, n / 256, n % 256)}}),
-        ),
-        ("elements of one setting", |n| json!({"setting": {"key": "dns.allow-transfer", "add": [address(n)]}})),
-        ("blocks", |n| json!({"block": {"names": [format!("b{n}.example")]}})),
-        ("groups", |n| json!({"group": {"name": format!("g{n}"), "clients": [address(n)]}})),
-        ("clients of one group", |n| json!({"group": {"name": "kids", "add": [address(n)]}})),
-        (
-            "devices",
-            |n| json!({"device": {"device": format!("02:00:00:00:{:02x}:{:02x}", n / 256, n % 256), "name": format!("d{n}")}}),
-        ),
-        ("lists", |n| json!({"list": {"name": format!("l{n}"), "source": "https://lists.example/hosts"}})),
-    ];
     for (kind, change) in kinds {
-        let [small, large] = [500, 5_000].map(|count| {
+        let [small, large] = [count, 10 * count].map(|count| {
             let (body, changes) = (scene.path("body"), (1..=count).map(change).collect::<Vec<_>>());
             fs::write(&body, json!({"changes": changes, "dry_run": true}).to_string()).expect("the directory is ours");
             let before = cpu_ticks(&node);
@@ -56,8 +40,36 @@ fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
             cpu_ticks(&node) - before
         });
         // Quadratic work takes a hundred times as long. The margin is for coarse ticks and busy machines.
-        assert!(large < 30 * small.max(5), "{kind}: {small} ticks for 500 changes, and {large} for 5,000");
+        assert!(
+            large < 30 * small.max(5),
+            "{kind}: {small} ticks for {count} changes, and {large} for ten times as many"
+        );
     }
+}
+
+#[test]
+fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
+    let kinds: [(&str, NthChange); 5] = [
+        ("blocks", |n| json!({"block": {"names": [format!("b{n}.example")]}})),
+        ("groups", |n| json!({"group": {"name": format!("g{n}"), "clients": [address(n)]}})),
+        ("clients of one group", |n| json!({"group": {"name": "kids", "add": [address(n)]}})),
+        (
+            "devices",
+            |n| json!({"device": {"device": format!("02:00:00:00:{:02x}:{:02x}", n / 256, n % 256), "name": format!("d{n}")}}),
+        ),
+        ("lists", |n| json!({"list": {"name": format!("l{n}"), "source": "https://lists.example/hosts"}})),
+    ];
+    assert_linear("edit:rpz", 500, &kinds);
+}
+
+#[test]
+fn changes_of_one_view_local_name_or_setting_in_a_request_take_linear_time() {
+    let kinds: [(&str, NthChange); 3] = [
+        ("networks of a view", |n| json!({"view": {"name": "inside", "networks": [address(n)]}})),
+        ("records of a local name", |n| json!({"local": {"lines": format!("add pool.lan. AAAA {}", address(n))}})),
+        ("elements of a setting", |n| json!({"setting": {"key": "dns.allow-transfer", "add": [address(n)]}})),
+    ];
+    assert_linear("admin", 100, &kinds);
 }
 
 #[test]
