@@ -10,7 +10,7 @@ pub struct OrderedSet<T> {
 }
 
 impl<T: Ord> OrderedSet<T> {
-    /// Whether it has the element.
+    /// Whether the set contains the element.
     pub fn contains(&self, element: &T) -> bool {
         self.positions.contains_key(element)
     }

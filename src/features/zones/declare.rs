@@ -81,7 +81,7 @@ pub(crate) async fn declare(
     body: Bytes,
 ) -> Result<(StatusCode, Json<Edited>), ApiError> {
     let origin = parse_origin(&origin)?;
-    // A client without the scope `read` cannot know that.
+    // The node checks the directory, because a client without the scope `read` cannot list the views.
     if let Some(view) =
         directory.filter(|it| !origin.has_view() && shared.cluster.zones.load().views().position(it).is_some())
     {

@@ -36,9 +36,9 @@ pub(super) struct Invitation {
 /// The HTTP settings that a new machine copies from the inviting node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct HttpAccess {
-    /// Whether other machines reach its HTTP listener.
+    /// Whether `http.listen` has a non-loopback address.
     pub is_reachable: bool,
-    /// Whether it serves anonymous clients. Nodes of earlier releases do not report that, so it is then false.
+    /// The value of `http.anonymous`. False if the inviting node runs an earlier release, which does not send it.
     pub is_anonymous: bool,
 }
 

@@ -97,7 +97,7 @@ pub(super) struct NameRule {
     hash: u32,
     pub(super) action: ListAction,
     pub(super) covers: Covers,
-    /// Whether it applies only to the queried name, and not to CNAME targets.
+    /// Whether the rule has `$dnstype=~CNAME`: it matches the QNAME, but not CNAME targets.
     pub(super) is_qname_only: bool,
 }
 
@@ -127,7 +127,7 @@ pub(super) struct Rules {
     /// Their names one after another, in lower case and ASCII, without trailing dots.
     pub(super) text: String,
     pub(super) patterns: Vec<NamePattern>,
-    /// The indexes of those that apply only to the queried name.
+    /// The indexes in `patterns` of the rules with `$dnstype=~CNAME`.
     pub(super) qname_patterns: BTreeSet<usize>,
     /// The targets of aliases.
     pub(super) aliases: Vec<Box<str>>,
