@@ -27,7 +27,7 @@ fn run_with(statement: &str) -> (bool, String) {
     write(&root.join("src/main.rs"), "fn main() {}\n");
     write(&root.join("tests/processes/main.rs"), FLAKY);
     write(&root.join("tests/other.rs"), &format!("#[test]\nfn other() {{\n    {statement};\n}}\n"));
-    for step in ["scripts/setup", "scripts/previous", "scripts/mutants", ".ci/run"] {
+    for step in ["scripts/setup", "tests/releases/build.sh", "tests/sim/mutants.sh", ".ci/run"] {
         write(&root.join(step), "#!/bin/sh\n");
     }
     for script in ["test", "rustc-with-clippy", "rustdoc-with-docs"] {

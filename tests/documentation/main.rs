@@ -11,7 +11,7 @@ mod terms;
 
 #[test]
 fn the_commands_on_all_pages_do_what_is_printed() {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/documented");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/documentation/documented.sh");
     // The tutorials need root, so they have a test in `processes`.
     let variables = [("GRAPEVINE_BIN", env!("CARGO_BIN_EXE_grapevine")), ("DOCUMENTED_TUTORIALS", "no")];
     let run = Command::new(script).envs(variables).output().expect("it runs");

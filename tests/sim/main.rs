@@ -2,7 +2,7 @@
 //!
 //! Every run is determined by its seed. A failed run prints it, and `GRAPEVINE_SIM_SEED=<seed> cargo test --test sim`
 //! repeats the run with a trace. `GRAPEVINE_SIM_SEEDS=<n>` sets the number of seeds, `GRAPEVINE_SIM_FIRST=<n>` the
-//! first one. `scripts/sim` runs many seeds with an optimised build.
+//! first one. `tests/sim/run.sh` runs many seeds with an optimised build.
 
 mod agreement;
 mod anycast;
@@ -248,7 +248,7 @@ fn a_run_replays_from_its_seed() {
 }
 
 #[test]
-#[ignore = "takes minutes unless optimised: scripts/sim runs it"]
+#[ignore = "takes minutes unless optimised: tests/sim/run.sh runs it"]
 fn a_thousand_nodes_agree() {
     let nodes = number("GRAPEVINE_SIM_NODES").unwrap_or(1000) as usize;
     let started = Instant::now();

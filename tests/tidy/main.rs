@@ -248,7 +248,8 @@ fn check(sources: &[Source]) -> Vec<Complaint> {
 /// The rules for every text.
 fn text(source: &Source, complain: &mut impl FnMut(usize, String)) {
     let is_code = source.path.ends_with(".rs");
-    let is_ours = is_code || source.path.ends_with(".md") || source.path.starts_with("scripts/");
+    let is_ours =
+        is_code || [".md", ".sh"].iter().any(|end| source.path.ends_with(end)) || source.path.starts_with("scripts/");
     for (line, text) in source.text.lines().enumerate() {
         let lower = text.to_ascii_lowercase();
         for (start, end) in FOREIGN {

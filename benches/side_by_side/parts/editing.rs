@@ -263,9 +263,9 @@ fn percentile(mut values: Vec<f64>, percent: usize) -> f64 {
     values.get(at).copied().unwrap_or(f64::NAN)
 }
 
-/// The time until an empty server has a large zone: runs `scripts/transfer` several times.
+/// The time until an empty server has a large zone: runs `benches/transfer.sh` several times.
 pub(crate) fn bootstrap(options: &Options) -> io::Result<()> {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/transfer");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/transfer.sh");
     let mut samples = Samples::default();
     for _ in 0..options.rounds.min(3) {
         let mut command = Command::new(&script);
@@ -291,7 +291,7 @@ pub(crate) fn bootstrap(options: &Options) -> io::Result<()> {
     }
     let mut report = Report::new("bootstrap", &format!("Initial transfer of {} records", options.large));
     report.say(
-        "The time from its start until it serves the whole zone, between two network namespaces (`scripts/transfer`).",
+        "The time from its start until it serves the whole zone, between two network namespaces (`benches/transfer.sh`).",
     );
     let row = |kind: Kind| {
         let cell = |key, digits| cell(samples.spread(key, kind), digits);

@@ -1,4 +1,4 @@
-//! Finds the controls of the console that no browser test operates. `scripts/test` and `scripts/console-coverage` run it.
+//! Finds the controls of the console that no browser test operates. `scripts/test` and `tests/processes/console/coverage.sh` run it.
 //!
 //! A control is a call in the console's source that creates a button, field or link, so those in dialogs that no test
 //! opens are found too. The browser records the call stack that created each operated element.

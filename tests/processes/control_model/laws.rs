@@ -223,7 +223,7 @@ fn random_sequences_of_commands_keep_the_laws() {
         let config = Config { cases: 1, max_shrink_iters, failure_persistence: None, ..Config::default() };
         let outcome =
             TestRunner::new_with_rng(config, rng).run(&prop::collection::vec(step(), 1..=30), |steps| check(&steps));
-        outcome.unwrap_or_else(|failure| panic!("seed {seed}; `scripts/control-model 1 {seed}` shrinks it: {failure}"));
+        outcome.unwrap_or_else(|failure| panic!("seed {seed}; `tests/processes/control_model/run.sh 1 {seed}` shrinks it: {failure}"));
     }
 }
 

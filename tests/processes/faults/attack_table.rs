@@ -1,5 +1,5 @@
 //! What each load of `loads` costs the others: a cluster of five nodes is queried and edited all the time, without the
-//! load and with it. `scripts/attack` runs it for longer, prints the table, and fails if a goal is missed. Here it is
+//! load and with it. `benches/attack.sh` runs it for longer, prints the table, and fails if a goal is missed. Here it is
 //! short, and it fails only if a node ends or an edit is lost.
 
 use std::fs;

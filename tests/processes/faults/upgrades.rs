@@ -26,7 +26,7 @@ const NONE: usize = usize::MAX;
 
 /// The program of the previous release.
 fn previous() -> String {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/previous");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases/build.sh");
     let built = run(text(&script), &[]);
     assert!(built.status.success(), "{}", said(&built));
     String::from_utf8(built.stdout).expect("a path").trim().to_owned()

@@ -150,7 +150,7 @@ fn the_examples_with_curl_work() {
     node.save(ORIGIN, ZONE);
     node.start();
     let token = node.told(&["token", "add", "try", "--scope", "edit:try.example"]);
-    let script = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/api");
+    let script = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/api.sh");
     let shown = run(text(&script), &[&url, token.trim()]);
     assert!(shown.status.success(), "{}", said(&shown));
     assert!(said(&shown).contains("192.0.2.7") && said(&shown).contains("token try"), "{}", said(&shown));

@@ -271,7 +271,7 @@ fn measure(server: &str, scene: &Scene, net: &Net, nodes: &mut [Node], mut keepa
 }
 
 #[test]
-#[ignore = "measures: scripts/takeover runs it"]
+#[ignore = "measures: benches/takeover.sh runs it"]
 fn takeover_times() {
     let (scene, net) = (Scene::new(), Net::new(NODES + 1));
     let mut nodes = cluster(&scene, &net);

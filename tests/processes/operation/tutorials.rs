@@ -8,7 +8,7 @@ use crate::support::harness::PROGRAM;
 #[test]
 #[ignore = "needs root: creates network namespaces"]
 fn the_tutorials_work_as_printed() {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/tutorials");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/documentation/tutorials.sh");
     let run = Command::new(script).env("GRAPEVINE_BIN", PROGRAM).output().expect("it runs");
     assert!(run.status.success(), "{}{}", String::from_utf8_lossy(&run.stdout), String::from_utf8_lossy(&run.stderr));
 }

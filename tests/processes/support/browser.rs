@@ -199,7 +199,7 @@ impl Drop for Browser {
     }
 }
 
-/// The file that collects the calls which created the operated controls, for `scripts/console-coverage`.
+/// The file that collects the calls which created the operated controls, for `tests/processes/console/coverage.sh`.
 pub(crate) fn operated_calls_file() -> Option<PathBuf> {
     std::env::var_os("GRAPEVINE_OPERATED").map(PathBuf::from)
 }

@@ -1,6 +1,6 @@
 //! Generated configurations of dnsmasq and Unbound: the real program beside a node that has imported the file.
 //!
-//! `scripts/import-oracle` runs more of them than the test suite does.
+//! `tests/processes/resolver/import_oracle/run.sh` runs more of them than the test suite does.
 
 mod comparison;
 mod config;

@@ -2,17 +2,17 @@
 # Runs the commands in README.md and docs/ as they are printed, page by page, against a node with the zones of this
 # repository. It fails if a command fails that does not on the page, or if an edit or a refusal prints something else.
 #
-#   scripts/documented [PAGE...]
+#   tests/documentation/documented.sh [PAGE...]
 #
 # GRAPEVINE_BIN selects the program (target/release/grapevine), and DOCUMENTED_PORT the first of seven ports (5800).
 # Addresses for documentation (RFC 5737) stand for nodes on loopback here. The examples that need several nodes are passed
-# to scripts/tutorials, which needs root; DOCUMENTED_TUTORIALS=no skips them.
+# to tests/documentation/tutorials.sh, which needs root; DOCUMENTED_TUTORIALS=no skips them.
 set -euo pipefail
 # The addresses of the examples can be real ones in this machine's network.
 if [[ -z ${DOCUMENTED_ISOLATED:-} ]] && unshare --net ip link set lo up 2>/dev/null; then
     DOCUMENTED_ISOLATED=1 exec unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$0" "$@"
 fi
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 bin=$(realpath "${GRAPEVINE_BIN:-target/release/grapevine}") port=${DOCUMENTED_PORT:-5800} root=$PWD
 (($#)) || set -- README.md docs/*/*.md
 
@@ -156,9 +156,9 @@ done
 printf '%s commands ran\n' "$count"
 if ((${#tutorials[@]})); then
     if [[ ${DOCUMENTED_TUTORIALS:-} == no || $(id -u) -ne 0 ]]; then
-        printf 'skipped; run scripts/tutorials as root: %s\n' "${tutorials[*]}"
+        printf 'skipped; run tests/documentation/tutorials.sh as root: %s\n' "${tutorials[*]}"
     else
-        GRAPEVINE_BIN=$bin scripts/tutorials "${tutorials[@]}" || failed=1
+        GRAPEVINE_BIN=$bin tests/documentation/tutorials.sh "${tutorials[@]}" || failed=1
     fi
 fi
 exit "$failed"

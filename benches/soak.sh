@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures and stresses a cluster of five nodes on this machine.
 #
-#   scripts/soak [EDITS [ROUNDS [SEED]]]     100 edits, 20 rounds
+#   benches/soak.sh [EDITS [ROUNDS [SEED]]]     100 edits, 20 rounds
 #
 # First it saves EDITS edits, one after another, each on a random node. It prints the median and the 99th percentile of the time
 # from the save until all five nodes serve the edit. Then it saves twice as many edits, and in the meantime kills and restarts a

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Records a terminal beside three nodes with one address.
 #
-#   scripts/recording         in one network; writes docs/images/recording.svg
-#   scripts/recording sites   at three sites, whose routers have BIRD; writes docs/images/sites.svg
+#   docs/images/record.sh         in one network; writes docs/images/recording.svg
+#   docs/images/record.sh sites   at three sites, whose routers have BIRD; writes docs/images/sites.svg
 #
 # Needs root: each node is a machine of its own, in a network namespace. GRAPEVINE_BIN selects another program. On a system with
 # apt, asciinema and BIRD are installed. npm gets svg-term-cli.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 export PATH="$PATH:/usr/sbin:/sbin"
 
 if [[ ${1:-} == --scene ]]; then
@@ -162,5 +162,5 @@ else
 fi
 ln -s "$bin" "$scratch/grapevine"
 PATH=$scratch:$PATH TERM=xterm-256color ip netns exec "$network-client" asciinema rec --quiet --overwrite --cols 80 --rows "$rows" \
-    --command "$PWD/scripts/recording --scene ${1:-}" "$scratch/cast"
+    --command "$PWD/docs/images/record.sh --scene ${1:-}" "$scratch/cast"
 "$tools/node_modules/.bin/svg-term" --in "$scratch/cast" --out "docs/images/$name.svg" --window --no-cursor

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Does with curl what programs do with a node's HTTP interface, and prints every request and its answer.
 #
-#   scripts/api URL TOKEN [ZONE]
+#   examples/api.sh URL TOKEN [ZONE]
 #
 # It creates ZONE (try.example), edits it, takes the edit back and deletes the zone. It fails if a request does.
 # `grapevine token add try --scope edit:try.example` makes a token for it.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Loads a cluster of five nodes on this machine while it is edited and queried, and prints what the others notice of each load.
 #
-#   scripts/attack [SECONDS [LOAD]]     9 seconds for each load, or for those whose name contains LOAD
+#   benches/attack.sh [SECONDS [LOAD]]     9 seconds for each load, or for those whose name contains LOAD
 #
 # The loads and their goals are in tests/processes/support/loads.rs. It must run as root: it records the gossip between the nodes, and gives
 # one of them a small disk. It fails if a node ends, an acknowledged edit is lost, or a goal is missed. All traffic stays on loopback.

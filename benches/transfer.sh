@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures how a large zone reaches an empty node, and compares it with an AXFR of the same zone from Knot to Knot.
 #
-#   scripts/transfer [RECORDS]     1,000,000 records unless another number is given
+#   benches/transfer.sh [RECORDS]     1,000,000 records unless another number is given
 #
 # The sender and the receiver run in two network namespaces with a virtual cable between them, so that all bytes are counted.
 # For both servers the script prints the time from the receiver's start until it serves the whole zone, the bytes in both
@@ -17,7 +17,7 @@ export PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
 
 records=${1:-1000000}
 if ! [[ $records =~ ^[0-9]+$ ]] || (($# > 1 || records < 1000)); then
-    printf 'transfer: scripts/transfer [RECORDS], at least 1000\n' >&2
+    printf 'transfer: benches/transfer.sh [RECORDS], at least 1000\n' >&2
     exit 2
 fi
 for need in knotd kdig ip; do

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Runs the simulator with many seeds in an optimised build, and then one cluster of a thousand nodes.
 #
-#   scripts/sim [SEEDS [FIRST]]     20,000 seeds from 0
+#   tests/sim/run.sh [SEEDS [FIRST]]     20,000 seeds from 0
 #
 # It prints how often each fault happened, the time, and the seeds per second. It fails on a violation and prints its seed. To replay one: GRAPEVINE_SIM_SEED=<seed> cargo test --test sim clusters -- --nocapture
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 export GRAPEVINE_SIM_SEEDS="${1:-20000}"
 export GRAPEVINE_SIM_FIRST="${2:-0}"

@@ -2,7 +2,7 @@
 # Goes from the package to a cluster on three real Debian systems, loses one of them, and cleans up. Prints the time of each step.
 # The first commands are taken verbatim from the manual.
 #
-#   scripts/rehearsal [PACKAGE]     the package of scripts/package, if no other is given
+#   packaging/rehearsal.sh [PACKAGE]     the package of scripts/package, if no other is given
 #
 # It must run as root. The systems run their own systemd in containers, in network namespaces of their own. They are in
 # target/rehearsal, and are deleted at the end.

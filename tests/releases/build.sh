@@ -3,7 +3,7 @@
 #
 # tests/previous-release names the commit. The exit status is 3 if this clone does not have it.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 commit=$(sed '/^#/d' tests/previous-release)
 program=$PWD/target/previous/$commit

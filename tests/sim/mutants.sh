@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Breaks the rules of replication on purpose, one at a time, and checks that the simulator detects it.
 #
-#   scripts/mutants             every mutation, at most 500 seeds each
-#   scripts/mutants --quick     the first two
-#   scripts/mutants NAME...     only these
+#   tests/sim/mutants.sh             every mutation, at most 500 seeds each
+#   tests/sim/mutants.sh --quick     the first two
+#   tests/sim/mutants.sh NAME...     only these
 #
 # A mutation is a file in tests/mutants. It has the name of a source file, a description, a text that appears once in that
 # file, and its replacement, in which MUTATED is true if this mutation is on. All mutations are made in a copy of the core
@@ -14,7 +14,7 @@
 # an edit is used again while that edit waits for its dependencies, a crash must keep an edit and lose its dependencies twice
 # in a row to show it, which does not happen in 500 seeds.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 # The most seeds for one mutation.
 seeds=500

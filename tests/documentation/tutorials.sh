@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
 # Follows the getting-started guides and the scripts/cluster examples as printed, in empty network namespaces.
 #
-#   scripts/tutorials [PAGE...]
+#   tests/documentation/tutorials.sh [PAGE...]
 #
 # It needs root. GRAPEVINE_BIN selects the program (target/release/grapevine).
 #
 # A page lists its machines in a table, and the prompt of a command names its machine. Every printed line must appear in the
 # output, with … as a wildcard. A later command can reuse a word that ends in …, such as an invitation. The machines have
-# stand-ins for apt, sudo and systemctl; scripts/rehearsal tests the real ones. `router` and `dc` run dnsmasq.
+# stand-ins for apt, sudo and systemctl; packaging/rehearsal.sh tests the real ones. `router` and `dc` run dnsmasq.
 set -euo pipefail
 if [[ $$ -ne 1 || -z ${TUTORIALS_ISOLATED:-} ]]; then
     if [[ $(id -u) -ne 0 ]]; then printf 'tutorials: this needs root for its namespaces\n' >&2 && exit 1; fi
     # All processes of the PID namespace end with this script.
     TUTORIALS_ISOLATED=1 exec unshare --net --pid --kill-child --mount-proc "$0" "$@"
 fi
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 bin=$(realpath "${GRAPEVINE_BIN:-target/release/grapevine}")
 (($#)) || set -- README.md docs/getting-started/*.md docs/internals/distributed-design.md
 

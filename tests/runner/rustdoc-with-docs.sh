@@ -14,6 +14,6 @@ if [[ " $* " == *' --test '* ]]; then
             *) options+=("${all[at]}") ;;
         esac
     done
-    rustdoc "${options[@]}" --deny warnings --out-dir "$(dirname "$0")/../target/doc"
+    rustdoc "${options[@]}" --deny warnings --out-dir "$(dirname "$0")/../../target/doc"
 fi
 exec rustdoc "$@"

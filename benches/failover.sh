@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Compares health checks with those of gdnsd and of PowerDNS (ifurlup), at the same interval and against the same three web servers.
 #
-#   scripts/failover [--interval SECONDS] [--rounds N] [--nodes N]
+#   benches/failover.sh [--interval SECONDS] [--rounds N] [--nodes N]
 #
 # Five nodes serve a signed zone, with BIND as a secondary. The script kills a web server in each round, restarts all DNS servers
 # while one is dead, and counts the probes with 5 nodes and with --nodes (50). delv validates the answers in each state.

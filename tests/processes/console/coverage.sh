@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Runs the browser tests, and fails with the list of the console's controls that none of them operates. Needs root.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 
 scripts/setup test
 export PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
 GRAPEVINE_OPERATED=$(mktemp)
-export GRAPEVINE_OPERATED RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/rustc-with-clippy
+export GRAPEVINE_OPERATED RUSTC_WORKSPACE_WRAPPER=$PWD/tests/runner/rustc-with-clippy.sh
 trap 'rm -f "$GRAPEVINE_OPERATED"' EXIT
 
 cargo test --locked --test processes -- console::
