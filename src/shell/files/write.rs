@@ -293,9 +293,13 @@ pub(super) mod tests {
     pub(in crate::files) static BLOCKED: (tokio::sync::RwLock<()>, Mutex<Vec<PathBuf>>) =
         (tokio::sync::RwLock::const_new(()), Mutex::new(Vec::new()));
 
+    /// The files whose writers have reached that lock.
+    pub(in crate::files) static WAITING: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
+
     pub(super) fn wait_if_blocked(path: &Path) {
         let is_blocked = BLOCKED.1.lock().expect("no panic").iter().any(|file| file == path);
         if is_blocked {
+            WAITING.lock().expect("no panic").push(path.to_owned());
             drop(BLOCKED.0.blocking_read());
         }
     }

@@ -131,6 +131,8 @@ impl FileWork {
             Err(error) if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {
                 Some(FileEvent::DiskFull(error.to_string()))
             }
+            // The next look reports the directory.
+            Err(_) if !self.around.directory.exists() => self.look_first(),
             Err(error) => Some(FileEvent::Unwritable(error.to_string())),
         }
     }

@@ -5,6 +5,7 @@ use std::fs::{self, File, FileTimes};
 use std::time::{Duration, SystemTime};
 
 use super::bench::{Bench, EXAMPLE, name, parse};
+use crate::files::write::tests::{BLOCKED, WAITING};
 use crate::node::CommandError;
 use crate::working_copy::Decision;
 use crate::zone::Change;
@@ -91,6 +92,25 @@ async fn a_vanished_directory_deletes_nothing_and_is_reported() {
     bench.settled("example.zone", "example.").await;
     bench.sed("example.zone", "192.0.2.10", "192.0.2.15");
     bench.until("saves are seen again", |bench| bench.world().serial("example.") == 102).await;
+}
+
+#[tokio::test]
+async fn a_directory_that_vanishes_during_a_write_is_not_reported_as_an_unwritable_file() {
+    let bench = Bench::example().await;
+    let (file, away) = (bench.path("example.zone"), bench.zones().with_file_name("away"));
+    let guard = BLOCKED.0.write().await;
+    BLOCKED.1.lock().expect("no panic").push(file.clone());
+    bench.world().edit("example.", |zone| *zone = parse("example.", &format!("{EXAMPLE}remote A 192.0.2.50\n")));
+    bench.until("the write begins", |_| WAITING.lock().expect("no panic").contains(&file)).await;
+    fs::rename(bench.zones(), &away).expect("a rename");
+    drop(guard);
+    bench.until("the directory is missed", |bench| bench.holds(".", "the zone directory cannot be read")).await;
+    // The worker of a zone takes a decision only after its write.
+    let message = bench.decide("example.", Decision::Approve).await.expect_err("nothing can be approved");
+    assert!(message.contains("no file of zone example. is held") && bench.held().len() == 1, "{:?}", bench.held());
+    fs::rename(&away, bench.zones()).expect("a rename");
+    bench.settled("example.zone", "example.").await;
+    assert!(bench.read("example.zone").contains("remote"));
 }
 
 #[tokio::test]
