@@ -42,8 +42,17 @@ fn a_user_can_be_removed_and_can_log_out() {
     browser.click("dialog[aria-label] button.main");
     until("the own role", || !node.told(&["user", "list"]).contains("admin"));
 
+    // A check of the session is under way during the logout, and must not report an ended session.
+    browser.script(
+        "const send = fetch, turn = new Promise(resolve => window.release = resolve);
+        window.fetch = (url, options) => url === '/v1/session' ? window.check = turn.then(() => send(url, options)) : send(url, options);
+        dispatchEvent(new Event('reconnected'));
+        window.fetch = send",
+    );
     browser.click(".who summary");
     browser.click(".who button >> Log out");
+    browser.await_text("#log-in", "Log in");
+    browser.script("release(); return check.then(() => fetch('/v1/session')).then(it => it.text())");
     browser.click("#log-in");
     browser.click("dialog button >> Cancel");
     assert!(browser.script("return fetch('/v1/session').then(it => it.json())")["who"].is_null());

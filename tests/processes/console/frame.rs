@@ -79,6 +79,35 @@ fn the_history_can_be_filtered_paged_and_undone() {
 }
 
 #[test]
+fn a_change_in_the_cluster_does_not_cancel_the_request_for_more_rows() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    let records = String::from_iter((100..210).map(|number| format!("n{number} A 192.0.2.8\n")));
+    node.told(&["record", "add", ORIGIN, &records]);
+    (100..210)
+        .for_each(|number| node.save(&format!("z{number}.test"), &ZONE.replace(ORIGIN, &format!("z{number}.test"))));
+    until("all zones", || node.status()["zones"].as_array().is_some_and(|zones| zones.len() > 110));
+    let browser = logged_in(node, "admin", "now");
+    // Requests for a later page never return, so the reload after a change overtakes them.
+    browser.script(
+        "const send = fetch;
+        window.fetch = (url, options) => /(before|after)=|skip=100/.test(url) ? new Promise(() => {}) : send(url, options)",
+    );
+    for (view, more) in [("zones", "100 more"), ("changes", "Older changes"), ("zones/example.test.", "100 more")] {
+        visit(&browser, view, more);
+        let shown = || {
+            browser
+                .script("return document.querySelector('main').innerText.match(/\\b[nz]\\d{3}\\b/g)?.length")
+                .as_u64()
+        };
+        let before = shown().expect("a first page");
+        browser.click(&format!("main button >> {more}"));
+        node.told(&["record", "add", ORIGIN, &format!("other TXT {view}")]);
+        until(&format!("more rows in {view}"), || shown() > Some(before + 5));
+    }
+}
+
+#[test]
 fn a_refusal_outside_a_form_has_a_dialog() {
     let cluster = cluster_with_pages(1);
     let node = &cluster.nodes[0];

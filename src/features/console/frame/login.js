@@ -143,6 +143,8 @@ async function askForLogin(reason) {
 
 export async function logOut() {
   token.set(null);
+  // The node closes the event stream before it responds, which must not look like a revocation.
+  if (live.session) live.session = { ...live.session, who: null };
   // The cookie is gone even if no node can store the logout.
   live.session = await post("/v1/session/end").catch(error => {
     refuse(error);

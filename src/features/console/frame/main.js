@@ -1,6 +1,6 @@
 /** The frame of all views: the bar, the way from one to the next, the keyboard, and what to do when a node dies. */
 
-import { follow, live, refreshSession, token } from "./api.js";
+import { follow, get, live, refreshSession, token } from "./api.js";
 import { bold, byId, make, renew, text } from "./dom.js";
 import { findForm } from "./find.js";
 import { clock } from "./format.js";
@@ -124,8 +124,11 @@ function arrived(state) {
 /** After a move or an upgrade, the node may have another page than this one. The session may have been revoked. */
 async function checkSession() {
   const before = live.session;
-  await refreshSession().catch(() => {});
-  if (before?.page && live.session?.page !== before.page) isOldPage = true;
+  const session = await get("/v1/session").catch(() => before);
+  if (before?.page && session?.page !== before.page) isOldPage = true;
+  // After a login or a logout in the meantime, this response is outdated.
+  if (live.session !== before) return news();
+  live.session = session;
   news();
   if (before?.who && !live.session?.who) {
     sessionChanged();

@@ -23,11 +23,14 @@ export function open(main, place) {
   let toDecide = [];
   let isAll = false;
   let turn = 0;
+  /** The number of changes that was last requested. A reload keeps it, even if it supersedes that request. */
+  let size = PAGE;
 
   const until = () => (wanted.day ? new Date(`${wanted.day}T23:59:59`).getTime() : undefined);
 
   async function load(more = false, limit = PAGE) {
     const mine = ++turn;
+    size = limit + (more && changes ? changes.length : 0);
     const found = await older({ who: wanted.who, text: wanted.text, until: until(), limit, before: more ? changes?.at(-1)?.number : undefined }).catch(() => []);
     if (mine !== turn) return;
     isAll = found.length < limit;
@@ -65,7 +68,7 @@ export function open(main, place) {
   }
   show();
   load();
-  const reload = () => load(false, Math.min(MAX_PAGE, Math.max(PAGE, changes?.length ?? 0)));
+  const reload = () => load(false, Math.min(MAX_PAGE, size));
   const follow = onChange(reload);
   return {
     reload,

@@ -50,10 +50,13 @@ export function open(main, place) {
   /** @type {string[]} */
   let doubts = [];
   let turn = 0;
+  /** The number of records that was last requested. A reload keeps it, even if it supersedes that request. */
+  let size = 100;
   let isClosed = false;
 
   async function load(more = false, limit = 100) {
     const mine = ++turn;
+    size = limit + (more && page ? page.rows.length : 0);
     try {
       const next = await get(`${url}/records${query({ ...wanted, limit, after: more ? page?.after : undefined })}`);
       if (mine !== turn) return;
@@ -85,8 +88,7 @@ export function open(main, place) {
     signing = signed.find((/** @type {import("./types").SignedZone} */ it) => it.zone === origin);
     show();
   };
-  /** Loads the zone again, with as many records as are shown. */
-  const reload = () => Promise.all([load(false, Math.max(100, page?.rows.length ?? 0)), about()]);
+  const reload = () => Promise.all([load(false, size), about()]);
 
   /** The lines of the edit. */
   function lines() {

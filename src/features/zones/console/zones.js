@@ -56,10 +56,13 @@ export function open(main, place) {
   /** @type {import("./types").ZonesPage | null} */
   let page = null;
   let turn = 0;
+  /** The number of zones that was last requested. A reload keeps it, even if it supersedes that request. */
+  let size = 0;
 
   async function load(more = false, limit = 100) {
     const mine = ++turn;
     const skip = more && page ? page.zones.length : 0;
+    size = skip + limit;
     const next = await get(`/v1/find/zones${query({ ...wanted, skip, limit, without_policies: true })}`);
     if (mine !== turn) return;
     page = more && page ? { ...next, zones: [...page.zones, ...next.zones] } : next;
@@ -113,7 +116,7 @@ export function open(main, place) {
     remember({});
     newZone();
   }
-  const reload = () => load(false, Math.max(100, page?.zones.length ?? 0));
+  const reload = () => load(false, size);
   return {
     reload,
     update: onChange(reload),
