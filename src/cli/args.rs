@@ -40,9 +40,9 @@ fn parse_and_run(args: &[OsString]) -> Result<Exit, clap::Error> {
         return Ok(Exit::Ok);
     }
     let (program, typed) = args.split_at(args.len().min(1));
-    let commands = commands();
-    // The definitions are dropped here, because `serve` runs for a long time.
     let args = [program, &former_names::translate(typed)].concat();
+    let commands = commands().narrowed_to(args.get(1).and_then(|word| word.to_str()).unwrap_or_default());
+    // The definitions are dropped here, because `serve` runs for a long time.
     let matches = root(&commands, typed).try_get_matches_from(&args).map_err(|error| match error.kind() {
         // A mistyped former name gets its tip too.
         ErrorKind::InvalidSubcommand => {

@@ -93,6 +93,14 @@ impl CommandSet {
         CommandSet { specs }
     }
 
+    /// Keeps only the top-level command `word` and its verbs, if there is one. Defining all commands takes longer than most run.
+    pub(super) fn narrowed_to(mut self, word: &str) -> CommandSet {
+        if self.specs.iter().any(|spec| spec.path == word) {
+            self.specs.retain(|spec| spec.path.split(' ').next() == Some(word));
+        }
+        self
+    }
+
     /// Adds all commands to `root`. Panics if a verb's noun is not declared.
     pub(super) fn attach_to(&self, root: Command) -> Command {
         let attach = |root, spec: &CommandSpec| {
